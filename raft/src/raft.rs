@@ -338,9 +338,14 @@ impl Raft {
         let config = self.openraft.clone();
         let core = Core::new(self.node, config, connections, log.clone(), state_machine)
             .await
-            .map_err(|fatal: Fatal<_>| OpenError::Recover {
-                group,
-                reason: fatal.to_string(),
+            .map_err(|fatal: Fatal<_>| {
+                let reason = fatal.to_string();
+                // The entries since its last sync are applied again with this.
+                if machine.has_stopped() {
+                    OpenError::Machine { group, reason }
+                } else {
+                    OpenError::Recover { group, reason }
+                }
             })?;
         Ok(Group::new(Parts {
             id: group,

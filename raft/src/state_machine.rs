@@ -119,6 +119,13 @@ impl SharedMachine {
         }
     }
 
+    /// Whether a fault has ended it.
+    pub(crate) fn has_stopped(&self) -> bool {
+        self.machine
+            .lock()
+            .map_or(true, |machine| machine.is_none())
+    }
+
     /// Lets go of the machine, once the call in progress is over.
     pub(crate) async fn stop(&self) {
         let machine = self.machine.clone();

@@ -11,6 +11,7 @@ use std::fmt;
 use bytes::Bytes;
 
 use super::Group;
+use crate::state_machine::MachineError;
 use crate::{GroupId, SnapshotRead};
 
 /// A state at one moment. Everything in it is committed.
@@ -52,15 +53,22 @@ impl Group {
         let group = self.replica.id;
         let copied = self.replica.machine.call(|machine| {
             let Some(marker) = machine.applied()? else {
-                return Ok(None);
+                return Ok(Ok(None));
             };
-            let parts = machine.snapshot()?;
-            Ok(Some(Copied { marker, parts }))
+            match machine.snapshot() {
+                // That there is no copy for another node now does not stop this one's replica.
+                Err(fault) if fault.may_pass() => Ok(Err(fault.into())),
+                parts => {
+                    let parts = parts?;
+                    Ok(Ok(Some(Copied { marker, parts })))
+                }
+            }
         });
-        let copied = copied.await.map_err(|error| CopyError::Machine {
+        let failed = |error: MachineError| CopyError::Machine {
             group,
             reason: error.chain(),
-        })?;
+        };
+        let copied = copied.await.map_err(failed)?.map_err(failed)?;
         copied.ok_or(CopyError::Empty { group })
     }
 }

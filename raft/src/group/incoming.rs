@@ -48,13 +48,18 @@ impl Incoming {
         }
     }
 
-    /// Begins a transfer. What an earlier one has brought is dropped.
+    /// Begins a transfer, when none is being installed: they would write to the same place. What an
+    /// earlier one has brought is dropped.
     pub(super) async fn begin(
         &self,
         id: u128,
         vote: v1::Vote,
         meta: v1::Marker,
     ) -> Result<(), MachineError> {
+        let installing = self.install.lock().await.clone();
+        if let Some((_, ended)) = installing {
+            ended.await;
+        }
         let mut transfer = self.transfer.lock().await;
         *transfer = None;
         let parts = self.machine.call(|machine| Ok(machine.begin_install()?));

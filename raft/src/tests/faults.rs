@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::cluster::{Cluster, GROUP, eventually};
-use crate::{Config, Effect, NodeId, ProposeError, ReadError};
+use crate::{Config, Effect, NodeId, OpenError, ProposeError, ReadError};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_node_takes_over_and_the_old_leader_comes_back() {
@@ -151,4 +151,15 @@ async fn a_fault_of_the_machine_stops_the_replica_and_says_why() {
     assert!(matches!(error, ProposeError::Stopped { .. }), "{error}");
     let read = group.read_index().await;
     assert!(matches!(read, Err(ReadError::Stopped { .. })), "{read:?}");
+
+    // It meets the same entry when it is opened again. That is told as what it is: another node may
+    // have the state.
+    let raft = &cluster.nodes[&NodeId(1)].raft;
+    raft.close(GROUP).await;
+    let machine = Box::new(cluster.journal(NodeId(1)).clone());
+    let opened = raft.open(GROUP, machine).await;
+    assert!(
+        matches!(opened, Err(OpenError::Machine { .. })),
+        "{opened:?}"
+    );
 }

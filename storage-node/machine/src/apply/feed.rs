@@ -34,7 +34,8 @@ pub(super) fn append(
         kind,
     };
     let sequence = event.sequence;
-    txn.put_new(&EventKey { slot, sequence }, &event)?;
+    // A restore that was given up may have left one there.
+    txn.put(&EventKey { slot, sequence }, &event)?;
     let keep_from = (feed.last + 1).saturating_sub(MAX_SLOT_EVENTS);
     drop_before(txn, slot, &mut feed, keep_from)?;
     txn.put(&FeedKey(slot), &feed)

@@ -140,7 +140,7 @@ fn put_packs(txn: &mut Txn<'_>, id: RepositoryId, packs: Vec<NumberedPack>) -> R
     };
     for NumberedPack { pack, .. } in &packs {
         for blob in [pack.pack, pack.index] {
-            if load(txn, &key(blob))?.is_none() {
+            if load(txn, &key(blob))?.is_none_or(|header| header.owners == 0) {
                 return Err(Refusal::NoBlob(blob).into());
             }
         }

@@ -57,8 +57,14 @@ impl SqliteMachine {
 
     /// The marker of the last [`apply`](Self::apply) that the state contains:
     /// the log goes on after it. `None` for an empty replica.
+    ///
+    /// A replica that a fault has stopped begins again with this, as after a crash.
     pub fn applied(&self) -> Result<Option<Bytes>, Fault> {
-        marker(&self.store.lock().connection)
+        let mut active = self.store.lock();
+        if active.stopped {
+            self.store.open_again(&mut active)?;
+        }
+        marker(&active.connection)
     }
 
     /// Applies committed entries, each a log index and the bytes of a

@@ -121,6 +121,26 @@ fn the_marker_and_replies_are_kept_for_entries_without_a_command() {
 }
 
 #[test]
+fn a_replica_that_a_fault_has_stopped_begins_again() {
+    let directory = tempfile::tempdir().unwrap();
+    for machine in [
+        SqliteMachine::in_memory().unwrap(),
+        SqliteMachine::open(directory.path()).unwrap(),
+    ] {
+        machine.apply(&[(1, None)], b"one").unwrap();
+        machine.sync().unwrap();
+        let unreadable = Some(Bytes::from_static(b"?"));
+        machine.apply(&[(2, unreadable)], b"two").unwrap_err();
+        machine.apply(&[(2, None)], b"two").unwrap_err();
+        let again = machine.reader().machine();
+        assert_eq!(again.applied().unwrap().as_deref(), Some(&b"one"[..]));
+        again.apply(&[(2, None)], b"two").unwrap();
+        assert_eq!(again.applied().unwrap().as_deref(), Some(&b"two"[..]));
+        assert_eq!(again.reader().check().unwrap(), None);
+    }
+}
+
+#[test]
 fn an_entry_that_runs_for_too_long_is_refused_and_its_group_goes_on() {
     let mut replica = Replica::in_memory();
     let reading = batch(2, &format!("{ENDLESS} SELECT count(*) FROM n"));
@@ -165,7 +185,7 @@ fn an_unknown_entry_stops_the_replica_and_changes_nothing() {
     let mut replica = Replica::in_memory();
     replica.apply(vec![insert(1)]);
     let before = replica.machine.state_hash().unwrap();
-    let marker = replica.machine.applied().unwrap();
+    let marker = replica.machine.sync().unwrap();
     let good = Command::encode(insert(2)).unwrap();
     let unknown = Bytes::from_static(b"\x02?");
     let entries = [(3, Some(good.clone())), (4, Some(unknown))];

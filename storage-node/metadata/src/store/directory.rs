@@ -15,13 +15,8 @@ const TEMPORARY: &str = ".part";
 /// and removes what a crash left.
 pub(super) fn prepare(directory: &Path) -> Result<u64, Fault> {
     fs::create_dir_all(directory).map_err(Fault::file("create", directory))?;
-    let names = names(directory)?;
-    let number = names
-        .iter()
-        .filter_map(|name| state_number(name))
-        .max()
-        .unwrap_or(1);
-    for name in &names {
+    let number = newest(directory)?;
+    for name in &names(directory)? {
         let current = state_number(name).is_some_and(|found| found == number);
         let side = |suffix| *name == format!("{PREFIX}{number}{SUFFIX}{suffix}");
         let ours = name.starts_with(PREFIX) || name.contains(TEMPORARY);
@@ -31,6 +26,13 @@ pub(super) fn prepare(directory: &Path) -> Result<u64, Fault> {
         }
     }
     Ok(number)
+}
+
+/// The number of the state, 1 if there is none yet.
+pub(super) fn newest(directory: &Path) -> Result<u64, Fault> {
+    let names = names(directory)?;
+    let numbers = names.iter().filter_map(|name| state_number(name));
+    Ok(numbers.max().unwrap_or(1))
 }
 
 pub(super) fn state_path(directory: &Path, number: u64) -> PathBuf {

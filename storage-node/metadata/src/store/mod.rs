@@ -122,6 +122,22 @@ impl Store {
         Some(directory::temporary_path(self.directory()?, number))
     }
 
+    /// Begins again with what a restart would find, after a fault: it may have passed.
+    pub(crate) fn open_again(&self, active: &mut Active) -> Result<(), Fault> {
+        let mut number = self.number.load(Ordering::Acquire);
+        *active = match &self.place {
+            Place::Memory(directory) => Active::new(directory.open()?)?,
+            Place::Directory(path) => {
+                // A snapshot may have been on its way into the place of the last one.
+                number = directory::newest(path)?;
+                Active::open(&directory::state_path(path, number))?
+            }
+        };
+        self.number.store(number, Ordering::Release);
+        self.readers.forget();
+        Ok(())
+    }
+
     /// Makes the state what a restart finds, if the replica is in memory.
     pub(crate) fn keep_image(&self, active: &Active) -> Result<(), Fault> {
         match &self.place {

@@ -172,7 +172,11 @@ impl StorageNode {
     /// Whether every group can be written to, as far as this node knows.
     pub fn is_ready(&self) -> bool {
         let groups = self.groups();
-        !groups.is_empty() && groups.iter().all(|(_, group)| group.has_quorum())
+        // What a lone node does not have open nobody has.
+        let is_whole = self.current_map().is_none_or(|map| {
+            map.nodes.len() > 1 || groups.len() == members::group_ids(&map).count()
+        });
+        is_whole && !groups.is_empty() && groups.iter().all(|(_, group)| group.has_quorum())
     }
 
     /// The consensus of this node, for what serves its peers.

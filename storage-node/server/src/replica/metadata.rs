@@ -46,7 +46,7 @@ impl Machine for MetadataMachine {
         let reader = self
             .0
             .snapshot()
-            .map_err(|error| Fault::new("begin a snapshot of the facts", error))?;
+            .map_err(|error| reading("begin a snapshot of the facts", error))?;
         Ok(Box::new(Reading(reader)))
     }
 
@@ -63,14 +63,17 @@ struct Reading(SnapshotReader);
 
 impl SnapshotRead for Reading {
     fn next(&mut self, max_bytes: usize) -> Result<Option<Bytes>, Fault> {
-        let doing = "read a snapshot of the facts";
-        self.0.next(max_bytes).map_err(|error| {
-            if error.is_damage() {
-                Fault::new(doing, error)
-            } else {
-                Fault::passing(doing, error)
-            }
-        })
+        let next = self.0.next(max_bytes);
+        next.map_err(|error| reading("read a snapshot of the facts", error))
+    }
+}
+
+/// A fault of reading: unless the files are damaged, it may go better later.
+fn reading(doing: &'static str, error: storage_node_metadata::Fault) -> Fault {
+    if error.is_damage() {
+        Fault::new(doing, error)
+    } else {
+        Fault::passing(doing, error)
     }
 }
 

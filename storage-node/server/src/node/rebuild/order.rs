@@ -51,7 +51,9 @@ impl StorageNode {
             }
         }
         let voters = u32::try_from(status.voters.len()).unwrap_or(u32::MAX);
-        if answering * 2 > voters {
+        // Two replicas that differ are no majority anyway, and one of them has to give way.
+        let is_the_way_out = self.parts.scrubbing.doubts(group) && answering > 0;
+        if answering * 2 > voters || is_the_way_out {
             return Ok(());
         }
         Err(RebuildError::Quorum {

@@ -168,13 +168,14 @@ impl StorageNode {
     async fn judge(&self, group: GroupId, seen: &[Seen], confirmed: bool) -> bool {
         match verdict(self.id(), seen) {
             Verdict::Open => return false,
-            Verdict::Equal => {}
+            Verdict::Equal => self.parts.scrubbing.no_doubt(group),
             _ if !confirmed => return false,
             Verdict::Wrong => {
                 let reason = "its state differs from that of most replicas at the same index";
                 self.distrust(group, reason.to_owned()).await;
             }
             Verdict::Right(others) => {
+                self.parts.scrubbing.no_doubt(group);
                 tracing::error!(
                     group.id = group.0,
                     ?others,
@@ -191,7 +192,7 @@ impl StorageNode {
                     "its state differs from that of {others:?} at the same index, and there is no majority to say which is right: compare them with a backup, and order the wrong one to be rebuilt (`devflow cluster node rebuild`)"
                 );
                 let fault = ReplicaFault { group, reason };
-                self.parts.scrubbing.distrust(fault);
+                self.parts.scrubbing.doubt(fault);
             }
         }
         true

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -30,6 +31,8 @@ struct State {
     pace: Option<Pace>,
     /// Corrupt chunks that nobody has and no blob needs.
     dead: u64,
+    /// Groups of whose replicas nobody can say which is right. They are in the report, and go on.
+    undecided: BTreeSet<GroupId>,
 }
 
 impl Scrubbing {
@@ -177,20 +180,38 @@ impl Scrubbing {
         true
     }
 
-    /// A replica was rebuilt.
+    /// Replicas differ, and nobody can say which is right.
+    pub(super) fn doubt(&self, fault: ReplicaFault) {
+        let group = fault.group;
+        if self.distrust(fault) {
+            self.lock().undecided.insert(group);
+        }
+    }
+
+    /// It was found that this replica is right.
+    pub(super) fn no_doubt(&self, group: GroupId) {
+        if self.doubts(group) {
+            self.trust(group);
+        }
+    }
+
+    /// A replica was rebuilt, or is right after all.
     pub(in crate::node) fn trust(&self, group: GroupId) {
-        let known = &mut self.lock().report.replicas;
-        known.retain(|known| known.group != group);
+        let mut state = self.lock();
+        state.undecided.remove(&group);
+        state.report.replicas.retain(|known| known.group != group);
+    }
+
+    /// Whether a replica of this group differs from others, and may be the right one.
+    pub(in crate::node) fn doubts(&self, group: GroupId) -> bool {
+        self.lock().undecided.contains(&group)
     }
 
     /// Whether a replica of this group was found wrong.
     pub(in crate::node) fn distrusts(&self, group: GroupId) -> bool {
         let state = self.lock();
-        state
-            .report
-            .replicas
-            .iter()
-            .any(|known| known.group == group)
+        let mut known = state.report.replicas.iter();
+        known.any(|known| known.group == group) && !state.undecided.contains(&group)
     }
 
     /// Chunks were replaced.
