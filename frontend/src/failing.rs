@@ -32,6 +32,7 @@ failing! {
     domain::CommitError,
     domain::FactsError,
     domain::accounts::CreateUserError,
+    domain::accounts::EditAccountError,
     domain::accounts::SignInError,
     domain::keys::AddKeyError,
     domain::keys::RemoveKeyError,

@@ -85,6 +85,7 @@ impl Accounts {
             return Err(CreateUserError::FullName);
         }
         let password = self.passwords.hash(new.password).await?;
+        let now = self.facts.now();
         let user = User {
             id: AccountId::random(&*self.facts.runtime.random),
             name: name.to_string(),
@@ -92,7 +93,8 @@ impl Accounts {
             full_name: new.full_name.to_owned(),
             is_admin: new.is_admin,
             is_active: true,
-            created: self.facts.now(),
+            created: now,
+            updated: now,
         };
         let name_key = Value::from(user.name.to_ascii_lowercase());
         let email_key = Value::from(user.email.to_lowercase());
@@ -123,7 +125,7 @@ impl Accounts {
                     user.is_admin.into(),
                     user.is_active.into(),
                     time(user.created),
-                    time(user.created),
+                    time(user.updated),
                 ],
             ),
         ];

@@ -8,6 +8,7 @@
 
 mod administrator;
 mod create;
+mod edit;
 mod name;
 mod password;
 mod service;
@@ -16,6 +17,7 @@ mod user;
 
 pub use administrator::EnsureAdministratorError;
 pub use create::{CreateUserError, NewUser};
+pub use edit::{AccountEdit, EditAccountError};
 pub use name::{UserName, UserNameError};
 pub use password::{PasswordCost, PasswordError};
 pub use service::Accounts;

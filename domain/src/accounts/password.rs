@@ -32,6 +32,9 @@ pub enum PasswordError {
     /// Under [`PASSWORD_MIN`].
     #[error("a password has at least {PASSWORD_MIN} characters")]
     TooShort,
+    /// Among the first that anyone tries.
+    #[error("this password is among the first that anyone tries: take another one")]
+    TooCommon,
     /// Over [`PASSWORD_MAX`].
     #[error("a password has at most {PASSWORD_MAX} bytes")]
     TooLong,
@@ -47,11 +50,37 @@ impl PasswordError {
     /// What kind of failure this is.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::TooShort | Self::TooLong => Failure::Invalid,
+            Self::TooShort | Self::TooCommon | Self::TooLong => Failure::Invalid,
             Self::Overloaded => Failure::Overloaded,
             Self::Failed => Failure::Internal,
         }
     }
+}
+
+/// Whether a password is one letter or a run of them all through, or one of those that lists of leaked
+/// passwords begin with, whatever the case.
+fn is_common(password: &str) -> bool {
+    const FIRST: [&str; 12] = [
+        "password",
+        "password1",
+        "passw0rd",
+        "iloveyou",
+        "sunshine",
+        "princess",
+        "football",
+        "baseball",
+        "superman",
+        "trustno1",
+        "administrator",
+        "changeme",
+    ];
+    const RUNS: &str = "01234567890 abcdefghijklmnopqrstuvwxyz qwertyuiop asdfghjkl 1q2w3e4r5t6y";
+    let password = password.to_lowercase();
+    let mut letters = password.chars();
+    let first = letters.next();
+    letters.all(|letter| Some(letter) == first)
+        || FIRST.contains(&password.as_str())
+        || RUNS.contains(&password)
 }
 
 /// Hashes and checks passwords, a bounded number at a time.
@@ -94,8 +123,11 @@ impl Passwords {
 
     /// The PHC string to keep for a new password.
     pub(crate) async fn hash(&self, password: &str) -> Result<String, PasswordError> {
-        if password.chars().count() < PASSWORD_MIN {
+        if password.trim().chars().count() < PASSWORD_MIN {
             return Err(PasswordError::TooShort);
+        }
+        if is_common(password) {
+            return Err(PasswordError::TooCommon);
         }
         if password.len() > PASSWORD_MAX {
             return Err(PasswordError::TooLong);

@@ -20,11 +20,16 @@ impl Accounts {
 
     /// The active account of that name, in any case.
     pub async fn by_name(&self, name: &str) -> Result<Option<User>, FactsError> {
+        let user = self.by_name_even_disabled(name).await?;
+        Ok(user.filter(|user| user.is_active))
+    }
+
+    /// The account of that name, in any case, for who administers accounts.
+    pub async fn by_name_even_disabled(&self, name: &str) -> Result<Option<User>, FactsError> {
         if !is_plain(name) {
             return Ok(None);
         }
-        let sql =
-            format!("SELECT {USER_COLUMNS} FROM users u WHERE u.name_key = $1 AND u.is_active = 1");
+        let sql = format!("SELECT {USER_COLUMNS} FROM users u WHERE u.name_key = $1");
         let rows = self
             .facts
             .query(&sql, [name.to_ascii_lowercase().into()])

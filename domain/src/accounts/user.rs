@@ -20,6 +20,9 @@ pub struct User {
     pub is_active: bool,
     /// When it was made.
     pub created: Timestamp,
+    /// When its password, or what it may do, was changed last: who gave the
+    /// password before gives it again.
+    pub updated: Timestamp,
 }
 
 /// What everyone may know of a repository's owner.
@@ -48,7 +51,7 @@ impl From<&User> for Owner {
 
 /// The columns of table `users` (as `u`) that [`read_user`] reads.
 pub(crate) const USER_COLUMNS: &str =
-    "u.id, u.name, u.email, u.full_name, u.is_admin, u.is_active, u.created";
+    "u.id, u.name, u.email, u.full_name, u.is_admin, u.is_active, u.created, u.updated";
 
 pub(crate) fn read_user(row: &mut Columns) -> Result<User, FactsError> {
     Ok(User {
@@ -59,5 +62,6 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, FactsError> {
         is_admin: row.boolean()?,
         is_active: row.boolean()?,
         created: row.time()?,
+        updated: row.time()?,
     })
 }

@@ -12,7 +12,7 @@ pub enum Holder {
         /// Whose.
         user: User,
         /// The key.
-        key: Key,
+        key: Box<Key>,
     },
     /// One repository.
     Repository(DeployKey),
@@ -60,7 +60,10 @@ impl Keys {
         let key = read_key(&mut row)?;
         self.last_used.note(key.id, key.last_used, self.facts.now());
         Ok(Some(match key.owner {
-            KeyOwner::Account(_) => Holder::Account { user, key },
+            KeyOwner::Account(_) => Holder::Account {
+                user,
+                key: Box::new(key),
+            },
             KeyOwner::Repository { repository, by } => Holder::Repository(DeployKey {
                 id: key.id,
                 repository,

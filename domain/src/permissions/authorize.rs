@@ -170,6 +170,7 @@ mod tests {
             is_admin,
             is_active: true,
             created: Timestamp(0),
+            updated: Timestamp(0),
         }
     }
 

@@ -1,4 +1,4 @@
-use storage_node_api::ReadPoint;
+use storage_node_api::{ReadPoint, Timestamp};
 
 use crate::accounts::{USER_COLUMNS, read_user};
 use crate::facts::{FactsError, time};
@@ -29,21 +29,32 @@ impl Forge {
             Viewer::Anonymous => Ok(Viewer::Anonymous),
             Viewer::DeployKey(key) => self.deploy_key(key.id, point).await,
             Viewer::SignedIn(someone) => {
-                self.viewer_of(someone.user.id, someone.means, point).await
+                let known = someone.user.updated;
+                self.viewer_of(someone.user.id, someone.means, known, point)
+                    .await
             }
         }
     }
 
-    /// Who proved so to have that account, as [`Forge::present`] has it.
+    /// Who proved so to have that account, as [`Forge::present`] has it. `known`
+    /// is when the account had been changed last then: a later change ends what
+    /// was proved by its password.
     pub async fn viewer_of(
         &self,
         account: AccountId,
         means: Means,
+        known: Timestamp,
         point: ReadPoint,
     ) -> Result<Viewer, FactsError> {
         let now = match means {
             Means::Certificate { until: Some(until) } if until <= self.accounts.facts.now() => None,
-            Means::Password | Means::Certificate { .. } => {
+            Means::Password => {
+                let user = self.accounts.by_id(account, point).await?;
+                // A replica that is behind may know of an earlier change only.
+                let user = user.filter(|user| user.updated <= known);
+                user.map(|user| (user, Scopes::all()))
+            }
+            Means::Certificate { .. } => {
                 let user = self.accounts.by_id(account, point).await?;
                 user.map(|user| (user, Scopes::all()))
             }

@@ -199,8 +199,8 @@ mod tests {
     async fn sessions_end() {
         let (forge, clock) = forge_and_clock().await;
         let alice = user(&forge, "alice").await;
-        let first = forge.tokens.open_session(alice.id).await.unwrap();
-        let second = forge.tokens.open_session(alice.id).await.unwrap();
+        let first = forge.tokens.open_session(&alice).await.unwrap();
+        let second = forge.tokens.open_session(&alice).await.unwrap();
         assert_eq!(
             forge.tokens.resume_session(&first).await.unwrap().user,
             alice

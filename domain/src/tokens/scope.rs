@@ -152,6 +152,11 @@ impl Scopes {
         names
     }
 
+    /// Whether they are everything that the account may do.
+    pub fn is_all(&self) -> bool {
+        *self == Self::all()
+    }
+
     /// Whether they include this much of that category.
     pub fn allow(&self, level: Level, category: Category) -> bool {
         self.levels

@@ -1,22 +1,24 @@
-use storage_node_api::metadata::Statement;
+use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
-use crate::facts::FactsError;
+use crate::accounts::SignInError;
+use crate::facts::{FactsError, time};
 use crate::limits::SESSION_LIFE;
 use crate::tokens::service::insert;
 use crate::tokens::token::SESSION;
 use crate::tokens::{Scopes, Token, TokenSecret, Tokens};
-use crate::{AccountId, TokenId};
+use crate::{TokenId, User};
 
 impl Tokens {
     /// Opens a session for someone who has just signed in; the secret goes into
-    /// the browser's cookie. It lives for [`SESSION_LIFE`].
-    pub async fn open_session(&self, account: AccountId) -> Result<TokenSecret, FactsError> {
+    /// the browser's cookie. It lives for [`SESSION_LIFE`]. If the account was
+    /// changed since, the password may be another by now, and is wrong.
+    pub async fn open_session(&self, user: &User) -> Result<TokenSecret, SignInError> {
         let secret = TokenSecret::random(&*self.facts.runtime.random);
         let id = TokenId::random(&*self.facts.runtime.random);
         let now = self.facts.now();
         let session = Token {
             id,
-            account,
+            account: user.id,
             name: id.to_string(),
             last_eight: secret.last_eight().to_owned(),
             scopes: Scopes::all(),
@@ -24,10 +26,19 @@ impl Tokens {
             expires: Some(now.plus(SESSION_LIFE)),
             last_used: None,
         };
-        self.facts
-            .execute(vec![insert(&session, SESSION, &secret)])
-            .await?;
-        Ok(secret)
+        let is_as_read = Statement::new(
+            "SELECT id FROM users WHERE id = $1 AND updated = $2 AND is_active = 1",
+            [user.id.into(), time(user.updated)],
+        );
+        let statements = vec![
+            is_as_read.guarded(Guard::Rows(1)),
+            insert(&session, SESSION, &secret),
+        ];
+        match self.facts.execute(statements).await {
+            Ok(_) => Ok(secret),
+            Err(ExecuteError::Guard { .. }) => Err(SignInError::Wrong),
+            Err(error) => Err(FactsError::from(error).into()),
+        }
     }
 
     /// Ends a session. No effect if it has ended.

@@ -1,5 +1,3 @@
-use std::net::{IpAddr, Ipv4Addr};
-
 use domain::permissions::Means;
 use domain::{AccountId, Viewer};
 use http::{HeaderMap, header};
@@ -29,11 +27,8 @@ pub(super) enum Rank {
 enum Who {
     /// Someone with an account, wherever they come from.
     User(AccountId),
-    /// Strangers from one address.
-    Address(Ipv4Addr),
-    /// Strangers from one network of version 6: its first 64 bits, since each
-    /// site has as many addresses below as it likes.
-    Network(u64),
+    /// Strangers from one [site](Peer::site).
+    Site(Peer),
 }
 
 /// Words in the name of a client by which it says that nobody waits for it, such
@@ -51,13 +46,9 @@ impl Tenant {
             },
             Viewer::DeployKey(_) | Viewer::Anonymous => Rank::Program,
         };
-        let who = match (viewer.user(), peer.0) {
-            (Some(user), _) => Who::User(user.id),
-            (None, IpAddr::V4(address)) => Who::Address(address),
-            (None, IpAddr::V6(address)) => match address.to_ipv4_mapped() {
-                Some(address) => Who::Address(address),
-                None => Who::Network((u128::from(address) >> 64) as u64),
-            },
+        let who = match viewer.user() {
+            Some(user) => Who::User(user.id),
+            None => Who::Site(peer.site()),
         };
         Self { rank, who }
     }
@@ -81,7 +72,7 @@ impl Tenant {
     /// Someone of whom only a number is known.
     #[cfg(test)]
     pub(crate) fn numbered(number: u8) -> Self {
-        let address = Ipv4Addr::new(192, 0, 2, number);
+        let address = std::net::Ipv4Addr::new(192, 0, 2, number);
         Self::of(&Viewer::Anonymous, Peer(address.into()))
     }
 

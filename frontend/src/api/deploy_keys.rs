@@ -78,6 +78,11 @@ pub(super) async fn add(
     Body(asked): Body<CreateKey>,
 ) -> Result<(StatusCode, Json<DeployKey>), ApiError> {
     let (row, owner) = administered(&site, &viewer, &owner, &name).await?;
+    let someone = viewer.signed_in();
+    if someone.is_some_and(|someone| someone.scopes.public_only()) {
+        let message = "the key would go on when the repository is private, which this token does not reach: use one without \"public-only\"";
+        return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+    }
     let key = site.forge.keys.add(owner, asked.new_key()).await?;
     let repository = describe(&site, &row, &viewer, &base).await?;
     Ok((

@@ -106,6 +106,11 @@ impl Asker {
         account: &Account,
         asked: &CreateKey,
     ) -> Result<(StatusCode, Json<PublicKey>), ApiError> {
+        let someone = self.viewer.signed_in();
+        if !someone.is_some_and(|someone| someone.scopes.is_all()) {
+            let message = "a key may do all that its account may: add it with the password, or with a token of scope \"all\"";
+            return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+        }
         let owner = KeyOwner::Account(account.id);
         let key = self.site.forge.keys.add(owner, asked.new_key()).await?;
         Ok((StatusCode::CREATED, Json(self.shape(&key, account))))

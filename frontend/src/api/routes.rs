@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
-use axum::routing::{delete, get, post};
+use axum::routing::{delete, get, patch, post};
 use http::StatusCode;
 
 use crate::api::identify::identify;
@@ -41,6 +41,7 @@ pub(crate) fn routes(site: &Arc<Site>) -> Router<Arc<Site>> {
         )
         .route("/users/{name}/keys", get(keys::list_of_user))
         .route("/admin/users", post(admin::create_user))
+        .route("/admin/users/{name}", patch(admin::edit_user))
         .route("/admin/users/{name}/keys", post(keys::add_for))
         .route("/admin/users/{name}/keys/{id}", delete(keys::remove_for))
         .route("/repos/search", get(search::repositories))

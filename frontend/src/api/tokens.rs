@@ -8,11 +8,13 @@ use domain::tokens::{NewToken, Scopes};
 use domain::{User, Viewer};
 use http::StatusCode;
 use serde::Deserialize;
+use storage_node_api::Timestamp;
 
 use crate::api::json::Body;
 use crate::api::model::AccessToken;
 use crate::api::paging::Paging;
 use crate::api::{ApiError, lookup};
+use crate::moment::parse_rfc3339;
 use crate::site::Site;
 
 /// What a token is to be.
@@ -21,6 +23,7 @@ pub(super) struct CreateAccessToken {
     name: String,
     #[serde(default)]
     scopes: Vec<String>,
+    expires_at: Option<String>,
 }
 
 /// The account whose tokens these are. Only who gives the password may touch
@@ -71,16 +74,29 @@ pub(super) async fn create(
     let owner = owner(&site, &viewer, &name).await?;
     let scopes = Scopes::parse(asked.scopes.iter().map(String::as_str));
     let scopes = scopes.map_err(|error| ApiError::invalid(error.to_string()))?;
+    let expires = match asked.expires_at.as_deref() {
+        None | Some("") => None,
+        Some(text) => Some(later(text, site.runtime.clock.now())?),
+    };
     let new = NewToken {
         name: &asked.name,
         scopes,
-        expires: None,
+        expires,
     };
     let (token, secret) = site.forge.tokens.create(owner.id, new).await?;
     Ok((
         StatusCode::CREATED,
         Json(AccessToken::of(&token, Some(&secret))),
     ))
+}
+
+/// A time that is still to come.
+fn later(text: &str, now: Timestamp) -> Result<Timestamp, ApiError> {
+    let time = parse_rfc3339(text).and_then(|(seconds, _)| u64::try_from(seconds).ok());
+    let time = time.map(|seconds| Timestamp(seconds.saturating_mul(1000)));
+    time.filter(|time| *time > now).ok_or_else(|| {
+        ApiError::invalid("expires_at is to be a time to come, such as 2030-01-31T12:00:00Z")
+    })
 }
 
 /// `DELETE /users/{name}/tokens/{token}`, by id or name.

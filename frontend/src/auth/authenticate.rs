@@ -72,7 +72,12 @@ async fn check_password(
     if !site.throttle.allows(peer, name, now) {
         return Err(AuthError::Throttled);
     }
-    match site.forge.accounts.sign_in(name, password).await {
+    let found = site.forge.accounts.sign_in(name, password).await;
+    // Others may have been tried meanwhile: who tries many at once is not told which was right.
+    if !site.throttle.allows(peer, name, now) {
+        return Err(AuthError::Throttled);
+    }
+    match found {
         Ok(user) => Ok(Viewer::with_password(user)),
         Err(SignInError::Wrong) => {
             site.throttle.failed(peer, name, now);

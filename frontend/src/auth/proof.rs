@@ -13,6 +13,10 @@ pub(crate) enum Proof {
     None,
     Password {
         account: i64,
+        /// When the account had been changed last, in milliseconds since the Unix epoch. The
+        /// release before did not say it.
+        #[serde(default)]
+        updated: Option<u64>,
     },
     Token {
         account: i64,
@@ -39,7 +43,10 @@ impl Proof {
         };
         let account = account.0;
         match means {
-            Means::Password => Self::Password { account },
+            Means::Password => Self::Password {
+                account,
+                updated: viewer.user().map(|user| user.updated.millis()),
+            },
             Means::Token(id) => Self::Token { account, id: id.0 },
             Means::Session(id) => Self::Session { account, id: id.0 },
             Means::Key(id) => Self::Key(id.0),
@@ -53,10 +60,14 @@ impl Proof {
     /// Whose it is, with the rights of now; nobody in particular if it is good no more.
     pub(crate) async fn viewer(self, site: &Site) -> Result<Viewer, FactsError> {
         let point = ReadPoint::Linearizable;
+        let mut known = Timestamp(u64::MAX);
         let (account, means) = match self {
             Self::None => return Ok(Viewer::Anonymous),
             Self::Key(id) => return site.forge.viewer_of_key(KeyId(id), point).await,
-            Self::Password { account } => (account, Means::Password),
+            Self::Password { account, updated } => {
+                known = updated.map_or(known, Timestamp);
+                (account, Means::Password)
+            }
             Self::Token { account, id } => (account, Means::Token(TokenId(id))),
             Self::Session { account, id } => (account, Means::Session(TokenId(id))),
             Self::Certificate { account, until } => {
@@ -64,6 +75,7 @@ impl Proof {
                 (account, Means::Certificate { until })
             }
         };
-        site.forge.viewer_of(AccountId(account), means, point).await
+        let account = AccountId(account);
+        site.forge.viewer_of(account, means, known, point).await
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::limits::{FAILED_SIGN_INS, FAILED_SIGN_INS_OF_ADDRESS, THROTTLE_WINDOW, THROTTLED};
 use crate::request::Peer;
 
-/// Counts wrong passwords per address, and per address and account.
+/// Counts wrong passwords per [site](Peer::site), and per site and account.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle {
     counts: Mutex<HashMap<Key, Count>>,
@@ -59,8 +59,11 @@ impl Throttle {
         for (key, _) in keys {
             if counts.len() >= THROTTLED && !counts.contains_key(&key) {
                 counts.retain(|_, count| !is_over(count, now));
-                if counts.len() >= THROTTLED {
-                    return;
+                let oldest = counts.iter().min_by_key(|(_, count)| count.since);
+                if let Some(oldest) = oldest.map(|(key, _)| key.clone())
+                    && counts.len() >= THROTTLED
+                {
+                    counts.remove(&oldest);
                 }
             }
             let count = counts.entry(key).or_insert(Count {
@@ -82,12 +85,13 @@ fn keys(peer: Peer, account: &str) -> [(Key, u32); 2] {
     // No account has a longer name; cut ones may share a count.
     let account: String = account.chars().take(domain::limits::EMAIL).collect();
     let account = Some(account.to_lowercase());
+    let peer = peer.site();
     [address_key(peer), (Key { peer, account }, FAILED_SIGN_INS)]
 }
 
 fn address_key(peer: Peer) -> (Key, u32) {
     let key = Key {
-        peer,
+        peer: peer.site(),
         account: None,
     };
     (key, FAILED_SIGN_INS_OF_ADDRESS)
@@ -120,6 +124,21 @@ mod tests {
         assert!(throttle.allows(peer, "bob", now));
         assert!(throttle.allows(other, "alice", now));
         assert!(throttle.allows(peer, "alice", now + THROTTLE_WINDOW));
+    }
+
+    #[test]
+    fn a_network_of_version_6_is_one_address() {
+        let throttle = Throttle::default();
+        let peer = |text: &str| Peer(text.parse().unwrap());
+        for number in 0..FAILED_SIGN_INS {
+            throttle.failed(
+                peer(&format!("2001:db8::{number}")),
+                "alice",
+                Duration::ZERO,
+            );
+        }
+        assert!(!throttle.allows(peer("2001:db8::ffff"), "alice", Duration::ZERO));
+        assert!(throttle.allows(peer("2001:db8:0:1::1"), "alice", Duration::ZERO));
     }
 
     #[test]

@@ -4,6 +4,7 @@ use maud::{DOCTYPE, Markup, html};
 
 use crate::pages::asset::STYLE_PATH;
 use crate::pages::keys::KEYS_PATH;
+use crate::pages::password::PASSWORD_PATH;
 use crate::pages::policy::{PAGE_POLICY, content_policy};
 use crate::pages::visitor::Visitor;
 
@@ -57,6 +58,7 @@ fn bar(visitor: &Visitor) -> Markup {
                     @if let Some(user) = visitor.user() {
                         a href={ "/" (user.name) } { (user.name) }
                         a href=(KEYS_PATH) { "Keys" }
+                        a href=(PASSWORD_PATH) { "Password" }
                         form method="post" action="/logout" {
                             input type="hidden" name="token"
                                 value=(visitor.form_token.as_deref().unwrap_or_default());

@@ -23,6 +23,7 @@ mod listing;
 mod lookup;
 mod markdown;
 mod owner;
+mod password;
 mod policy;
 mod raw;
 mod refs;

@@ -15,10 +15,11 @@ use crate::failing::public_message;
 use crate::pages::asset::{STYLE_PATH, style};
 use crate::pages::error::PageError;
 use crate::pages::keys::KEYS_PATH;
+use crate::pages::password::PASSWORD_PATH;
 use crate::pages::visitor::Visitor;
 use crate::pages::{
-    archive, blame, commit, commits, edit, home, keys, owner, raw, refs, repository, search,
-    sign_in,
+    archive, blame, commit, commits, edit, home, keys, owner, password, raw, refs, repository,
+    search, sign_in,
 };
 use crate::request::{Area, Peer, observe, security_headers};
 use crate::site::Site;
@@ -31,6 +32,7 @@ pub(crate) fn routes(site: &Arc<Site>) -> Router<Arc<Site>> {
         .route("/logout", post(sign_in::sign_out))
         .route(KEYS_PATH, get(keys::show).post(keys::add))
         .route("/user/settings/keys/remove", post(keys::remove))
+        .route(PASSWORD_PATH, get(password::show).post(password::change))
         .route("/{owner}", get(owner::owner))
         .route("/{owner}/{name}", get(repository::overview))
         .route(
@@ -63,7 +65,12 @@ pub(crate) async fn error_page(request: Request) -> Response {
     let path = request.uri().path();
     // People and programs put a slash at the end of what has none.
     let trimmed = path.trim_end_matches('/');
-    if trimmed.len() < path.len() && !trimmed.is_empty() && !trimmed.starts_with("//") {
+    // Browsers take two of these for the beginning of another host.
+    let leaves = trimmed
+        .chars()
+        .nth(1)
+        .is_some_and(|second| "/\\".contains(second));
+    if trimmed.len() < path.len() && !trimmed.is_empty() && !leaves {
         return Redirect::permanent(trimmed).into_response();
     }
     let visitor = Visitor {

@@ -79,7 +79,7 @@ pub(super) async fn submit(
         }
     };
     let user = viewer.user().ok_or_else(PageError::not_found)?;
-    let secret = site.forge.tokens.open_session(user.id).await?;
+    let secret = site.forge.tokens.open_session(user).await?;
     let mut response = Redirect::to("/").into_response();
     let cookie = session_cookie(&secret, base.is_secure());
     response.headers_mut().append(header::SET_COOKIE, cookie);

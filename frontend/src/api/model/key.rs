@@ -2,6 +2,7 @@ use domain::keys::Key;
 use domain::{User as Account, Viewer};
 use serde::Serialize;
 
+use crate::api::model::user::sees_all;
 use crate::api::model::{Repository, User};
 use crate::moment::rfc3339;
 use crate::request::BaseUrl;
@@ -15,7 +16,9 @@ pub(in crate::api) struct PublicKey {
     title: String,
     fingerprint: String,
     created_at: String,
-    last_used_at: String,
+    /// For the account itself and administrators.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_used_at: Option<String>,
     user: User,
     read_only: bool,
     key_type: &'static str,
@@ -23,6 +26,7 @@ pub(in crate::api) struct PublicKey {
 
 impl PublicKey {
     pub(in crate::api) fn of(key: &Key, owner: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
+        let is_shown = sees_all(viewer, owner);
         Self {
             id: key.id.0,
             key: key.content.clone(),
@@ -30,7 +34,7 @@ impl PublicKey {
             title: key.title.clone(),
             fingerprint: key.fingerprint.clone(),
             created_at: rfc3339(key.created),
-            last_used_at: rfc3339(key.last_used.unwrap_or(key.created)),
+            last_used_at: is_shown.then(|| rfc3339(key.last_used.unwrap_or(key.created))),
             user: User::of(owner, viewer, base),
             read_only: key.read_only,
             key_type: "user",

@@ -33,15 +33,20 @@ pub(in crate::api) struct User {
     starred_repos_count: u64,
 }
 
+/// Whether someone is shown what an account keeps to itself and administrators.
+pub(super) fn sees_all(viewer: &Viewer, account: &Account) -> bool {
+    let someone = viewer.user();
+    authorize_account(viewer, Level::Read, Category::User) == Access::Granted
+        && someone.is_some_and(|someone| someone.id == account.id || someone.is_admin)
+}
+
 impl User {
     /// As everyone may see it; the account itself and administrators see more.
     pub(in crate::api) fn of(user: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
         let mut shown = Self::owner(&user.into(), base);
-        let may_see_all = authorize_account(viewer, Level::Read, Category::User) == Access::Granted
-            && viewer
-                .user()
-                .is_some_and(|someone| someone.id == user.id || someone.is_admin);
-        if may_see_all {
+        shown.active = user.is_active;
+        shown.prohibit_login = !user.is_active;
+        if sees_all(viewer, user) {
             shown.email.clone_from(&user.email);
             shown.is_admin = user.is_admin;
         }
