@@ -126,11 +126,11 @@ impl Passwords {
         if password.trim().chars().count() < PASSWORD_MIN {
             return Err(PasswordError::TooShort);
         }
-        if is_common(password) {
-            return Err(PasswordError::TooCommon);
-        }
         if password.len() > PASSWORD_MAX {
             return Err(PasswordError::TooLong);
+        }
+        if is_common(password) {
+            return Err(PasswordError::TooCommon);
         }
         self.hash_unchecked(password.to_owned()).await
     }

@@ -1,5 +1,7 @@
 //! Changes of accounts: passwords, and who may still come in.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
 use crate::clone_and_push::create;
@@ -53,6 +55,11 @@ async fn a_person_changes_their_password_and_other_sessions_end() {
         ),
         ([PASSWORD, NEW, "battery", &token], 422, "typed in two ways"),
         ([PASSWORD, "short", "short", &token], 422, "at least"),
+        (
+            [PASSWORD, "12345678", "12345678", &token],
+            422,
+            "anyone tries",
+        ),
     ] {
         let refused = change(&forge, &mine, sent).await;
         assert_eq!(refused.status, status, "{said}");
@@ -150,4 +157,52 @@ async fn an_administrator_changes_accounts_but_the_last_one_stays() {
     assert_eq!(forge.send(demote().token(&narrow)).await.status, 403);
     assert_eq!(forge.send(demote().by("alice")).await.status, 401);
     assert_eq!(forge.send(demote().basic("alice", NEW)).await.status, 200);
+}
+
+#[tokio::test]
+async fn a_token_adds_no_key_that_may_do_more_than_itself() {
+    let forge = TestForge::start().await;
+    let alice = forge.user("alice").await;
+    create(&forge, &alice, "open", false).await;
+    let (of_account, of_repository) = ("/api/v1/user/keys", "/api/v1/repos/alice/open/keys");
+    for (name, path, scopes, status) in [
+        ("a", of_account, &["write:user"][..], 403),
+        ("b", of_account, &["all", "public-only"], 403),
+        ("c", of_account, &["all"], 201),
+        (
+            "d",
+            of_repository,
+            &["write:repository", "public-only"],
+            403,
+        ),
+        ("e", of_repository, &["write:repository"], 201),
+    ] {
+        let key = KeyFile::new(&forge, name).await.public();
+        let token = forge.token(&alice, scopes).await;
+        let add = Request::new("POST", path).token(&token);
+        let added = forge
+            .send(add.json(&json!({"title": name, "key": key})))
+            .await;
+        assert_eq!(added.status, status, "{scopes:?}: {}", added.text());
+    }
+}
+
+#[tokio::test]
+async fn a_token_ends_when_it_was_told_to() {
+    const CENTURY: Duration = Duration::from_secs(100 * 366 * 24 * 3600);
+    let (forge, clock) = TestForge::start_in_slow_motion().await;
+    forge.user("alice").await;
+    let make = async |time: &str| {
+        let asked = json!({"name": "ci", "scopes": ["all"], "expires_at": time});
+        let request = Request::new("POST", "/api/v1/users/alice/tokens");
+        forge.send(request.by("alice").json(&asked)).await
+    };
+    for bad in ["tomorrow", "1970-01-01T00:00:00Z"] {
+        assert_eq!(make(bad).await.status, 422, "{bad}");
+    }
+    let made = make("2069-01-01T00:00:00Z").await.json();
+    let user = || Request::get("/api/v1/user").token(made["sha1"].as_str().unwrap());
+    assert_eq!(forge.send(user()).await.status, 200);
+    clock.advance(CENTURY);
+    assert_eq!(forge.send(user()).await.status, 401);
 }
