@@ -357,7 +357,11 @@ impl RaftSnapshotBuilder<Types> for SnapshotBuilder {
                     last_log_id,
                     last_membership,
                 };
-                Ok((meta, machine.snapshot()?))
+                let parts = match machine.snapshot() {
+                    Err(fault) if fault.may_pass() => Box::new(NotBegun(Arc::new(fault))),
+                    parts => parts?,
+                };
+                Ok((meta, parts))
             })
             .await;
         let (meta, parts) = built?;
@@ -365,5 +369,15 @@ impl RaftSnapshotBuilder<Types> for SnapshotBuilder {
             meta,
             snapshot: SnapshotData::Outgoing(parts),
         })
+    }
+}
+
+/// A snapshot that could not be begun just now. That fails the transfer which reads it, if any does,
+/// and does not stop the replica.
+struct NotBegun(Arc<Fault>);
+
+impl SnapshotRead for NotBegun {
+    fn next(&mut self, _max_bytes: usize) -> Result<Option<Bytes>, Fault> {
+        Err(Fault::passing("read a snapshot", Arc::clone(&self.0)))
     }
 }

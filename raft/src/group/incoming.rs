@@ -56,11 +56,12 @@ impl Incoming {
         vote: v1::Vote,
         meta: v1::Marker,
     ) -> Result<(), MachineError> {
-        let installing = self.install.lock().await.clone();
-        if let Some((_, ended)) = installing {
+        let installing = self.install.lock().await;
+        if let Some((_, ended)) = installing.clone() {
             ended.await;
         }
         let mut transfer = self.transfer.lock().await;
+        drop(installing);
         *transfer = None;
         let parts = self.machine.call(|machine| Ok(machine.begin_install()?));
         *transfer = Some(Transfer {

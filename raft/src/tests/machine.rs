@@ -24,7 +24,7 @@ pub(crate) const SLOW_INSTALL: Duration = Duration::from_secs(2);
 
 /// Keeps every command under its index, unsynced until it is told to sync. Answers with the
 /// command's length. The command `fault` is a fault, and a snapshot with the command `slow` in it
-/// takes [`SLOW_INSTALL`] to install.
+/// takes [`SLOW_INSTALL`] to install. After `busy` no snapshot can be begun until `free`.
 #[derive(Clone, Debug)]
 pub(crate) struct Journal {
     store: Arc<dyn KeyValue>,
@@ -111,6 +111,9 @@ impl Machine for Journal {
     }
 
     fn snapshot(&mut self) -> Result<Box<dyn SnapshotRead>, Fault> {
+        if self.has("busy") && !self.has("free") {
+            return Err(Fault::passing("begin a snapshot", "too many open files"));
+        }
         Ok(Box::new(Reading {
             view: self.store.view(),
             after: None,

@@ -106,3 +106,20 @@ async fn an_install_that_outlasts_every_answer_is_waited_for_and_not_begun_again
     cluster.converged().await;
     assert_eq!(cluster.journal(behind).installs(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_that_cannot_be_begun_for_a_while_stops_nobody() {
+    let mut cluster = Cluster::of(3).await;
+    let leader = cluster.propose("busy").await;
+    let behind = *cluster.nodes.keys().find(|node| **node != leader).unwrap();
+    let stopped = cluster.stop(behind).await;
+    for i in 0..150 {
+        cluster.propose(&format!("{i}")).await;
+    }
+    cut(&cluster, leader).await;
+    cluster.restart(stopped).await;
+    cluster.group(leader, GROUP).copy().await.unwrap_err();
+    cluster.propose("free").await;
+    cluster.converged().await;
+    assert!(cluster.journal(behind).installs() >= 1);
+}

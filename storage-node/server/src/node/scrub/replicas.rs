@@ -168,6 +168,8 @@ impl StorageNode {
     async fn judge(&self, group: GroupId, seen: &[Seen], confirmed: bool) -> bool {
         match verdict(self.id(), seen) {
             Verdict::Open => return false,
+            // Whoever it differed from may only be away.
+            Verdict::Equal if seen.len() == 1 => {}
             Verdict::Equal => self.parts.scrubbing.no_doubt(group),
             _ if !confirmed => return false,
             Verdict::Wrong => {

@@ -167,8 +167,14 @@ impl Scrubbing {
         self.metrics.show(&state.report);
     }
 
-    /// A replica cannot be trusted. Says whether that is new.
-    pub(super) fn distrust(&self, fault: ReplicaFault) -> bool {
+    /// A replica cannot be trusted, whatever was in doubt of it before.
+    pub(super) fn distrust(&self, fault: ReplicaFault) {
+        self.no_doubt(fault.group);
+        self.list(fault);
+    }
+
+    /// Puts a replica into the report. Says whether that is new.
+    fn list(&self, fault: ReplicaFault) -> bool {
         let mut state = self.lock();
         let known = &mut state.report.replicas;
         if known.iter().any(|known| known.group == fault.group) {
@@ -183,12 +189,12 @@ impl Scrubbing {
     /// Replicas differ, and nobody can say which is right.
     pub(super) fn doubt(&self, fault: ReplicaFault) {
         let group = fault.group;
-        if self.distrust(fault) {
+        if self.list(fault) {
             self.lock().undecided.insert(group);
         }
     }
 
-    /// It was found that this replica is right.
+    /// It was found out which replica is right.
     pub(super) fn no_doubt(&self, group: GroupId) {
         if self.doubts(group) {
             self.trust(group);
@@ -243,5 +249,30 @@ fn fill(report: &mut ScrubReport, scrub: &Scrub) {
     if !scrub.is_under_way() {
         report.surplus = scrub.surplus();
         report.unindexed = scrub.unindexed();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replica_in_doubt_is_served_until_it_is_found_wrong() {
+        let (scrubbing, group) = (
+            Scrubbing::new(1, Default::default(), Vec::new()),
+            GroupId(16),
+        );
+        let fault = |reason: &str| ReplicaFault {
+            group,
+            reason: reason.to_owned(),
+        };
+        let standing = || (scrubbing.doubts(group), scrubbing.distrusts(group));
+        scrubbing.doubt(fault("differs"));
+        assert_eq!(standing(), (true, false));
+        scrubbing.distrust(fault("wrong"));
+        scrubbing.doubt(fault("differs"));
+        scrubbing.no_doubt(group);
+        assert_eq!(standing(), (false, true));
+        assert_eq!(scrubbing.lock().report.replicas, [fault("wrong")]);
     }
 }
