@@ -56,10 +56,13 @@ pub(crate) struct Options {
     /// For blobs: the largest, in MiB.
     #[arg(long, default_value_t = 1024)]
     largest: usize,
-    /// For deduplication: a directory whose files, in the order of their names,
-    /// are versions of one thing. May be given several times.
-    #[arg(long, value_name = "DIR")]
+    /// For deduplication: directories whose files, in the order of their names,
+    /// are versions of one thing. `benches/samples` makes real ones.
+    #[arg(long, value_name = "DIR", num_args = 1..)]
     versions: Vec<PathBuf>,
+    /// For deduplication: a git repository that is pushed and forked.
+    #[arg(long, value_name = "REPOSITORY")]
+    forks: Option<PathBuf>,
     /// For settings: an environment variable of one side's nodes. May be given several times.
     #[arg(long = "with", value_name = "NAME=VALUE", value_parser = variable)]
     variables: Vec<(String, String)>,
@@ -84,7 +87,7 @@ enum Figure {
     LongWays,
     /// Many groups that nobody writes to.
     IdleGroups,
-    /// Successive versions beside restic and borg. Among all if --versions is given.
+    /// Successive versions beside restic and borg. Among all if --versions or --forks is given.
     Deduplication,
     /// A node whose disk was lost, beside a raw copy.
     Rebuild,
@@ -99,7 +102,7 @@ enum Figure {
 /// Measures and prints what was asked for.
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let all = Figure::value_variants().iter().copied();
-    let has_versions = !options.versions.is_empty();
+    let has_versions = !options.versions.is_empty() || options.forks.is_some();
     let which = match options.which.as_slice() {
         [] => all
             .filter(|figure| match figure {
@@ -121,7 +124,9 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
             Figure::Regions => regions::measure(place.path(), options.rounds)?,
             Figure::LongWays => long_ways::measure(place.path(), options.rounds)?,
             Figure::IdleGroups => idle::measure(place.path(), options.rounds, options.groups)?,
-            Figure::Deduplication => deduplication::measure(place.path(), &options.versions)?,
+            Figure::Deduplication => {
+                deduplication::measure(place.path(), &options.versions, options.forks.as_deref())?
+            }
             Figure::Rebuild => rebuild::measure(place.path(), options.rounds)?,
             Figure::Collection => collection::measure(place.path(), options.chunks)?,
             Figure::Transfer => transfer::measure(place.path(), options.rounds)?,
