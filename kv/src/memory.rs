@@ -82,9 +82,17 @@ impl Memory {
     #[must_use = "the store as it was is dead"]
     pub fn crash(&self, survives: Survives) -> Self {
         let mut old = self.lock();
-        let mut state = old.clone();
         old.crashed = true;
-        drop(old);
+        Self::restarted(old.clone(), survives)
+    }
+
+    /// A copy of what is on the disk at this instant. The store goes on.
+    #[must_use]
+    pub fn snapshot(&self) -> Self {
+        Self::restarted(self.lock().clone(), Survives::Nothing)
+    }
+
+    fn restarted(mut state: State, survives: Survives) -> Self {
         let rest = state.unsynced.drain(..).chain(state.doubtful.take());
         let rest: Vec<Batch> = rest.collect();
         let keep = match survives {

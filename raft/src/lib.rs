@@ -9,6 +9,7 @@
 //!   entries of all groups pass through one ordered writer ([`log`](self) internals);
 //! - acknowledged is durable: an entry counts as stored only after its sync returned;
 //! - the log is never cut ahead of what the machine says is on disk;
+//! - a node whose log has lost what it had synced is not listened to by any that knows (`witness`);
 //! - every failed proposal says whether it may have happened ([`Effect`]);
 //! - every queue, message, entry and transfer has a limit, in [`limits`].
 //!
@@ -58,6 +59,7 @@ mod queues;
 mod raft;
 mod state_machine;
 mod types;
+mod witness;
 
 #[cfg(test)]
 mod tests;
@@ -75,3 +77,4 @@ pub use machine::{Committed, Fault, Machine, SnapshotRead, SnapshotWrite};
 pub use metrics::Metrics;
 pub use net::{PeerError, PeerRequest, PeerResponse, Peers, WireError};
 pub use raft::Raft;
+pub use witness::RolledBack;

@@ -39,8 +39,9 @@ impl Network {
         }
     }
 
-    /// The way into the network for one node.
+    /// The way into the network for one node. It gets responses at once, and requests when it is connected.
     pub fn peers(&self, from: NodeId) -> Arc<dyn Peers> {
+        self.wires().nodes.entry(from).or_default();
         Arc::new(Wire {
             from,
             network: self.clone(),
@@ -100,7 +101,7 @@ impl Network {
         self.wires.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn route(&self, from: NodeId, to: NodeId) -> Result<Arc<Raft>, PeerError> {
+    async fn route(&self, from: NodeId, to: NodeId) -> Result<Weak<Raft>, PeerError> {
         let routed = self.route_now(from, to);
         if routed.is_err() && self.wires().silent {
             std::future::pending::<()>().await;
@@ -108,10 +109,10 @@ impl Network {
         routed
     }
 
-    fn route_now(&self, from: NodeId, to: NodeId) -> Result<Arc<Raft>, PeerError> {
+    fn route_now(&self, from: NodeId, to: NodeId) -> Result<Weak<Raft>, PeerError> {
         let wires = self.wires();
         let lost = wires.lost_permille > 0 && self.random.below(1000) < wires.lost_permille;
-        let node = wires.nodes.get(&to).and_then(Weak::upgrade);
+        let node = wires.nodes.get(&to).cloned();
         match node {
             Some(node) if !lost && !wires.cut.contains(&(from, to)) => Ok(node),
             _ => Err(PeerError::Unreachable {
@@ -137,6 +138,10 @@ impl Peers for Wire {
         request: PeerRequest,
     ) -> Result<PeerResponse, PeerError> {
         let node = self.network.route(self.from, to).await?;
+        let node = node.upgrade().ok_or_else(|| PeerError::Unreachable {
+            to,
+            reason: "it does not listen".to_owned(),
+        })?;
         let bad = |error: crate::WireError| PeerError::BadResponse {
             to,
             reason: error.to_string(),

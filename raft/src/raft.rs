@@ -17,13 +17,11 @@ use crate::group::Parts;
 use crate::hibernate::{Boot, Nodes, Watch};
 use crate::limits::{GROUP_QUEUE_CALLS, MAX_APPEND_ENTRIES};
 use crate::log::{self, GroupLog, LoadError, LogWriter, STATE, WriterTask, fence_key, node_key};
-use crate::net::message::{Answer, Message};
 use crate::net::{Connections, Outboxes, Sending, Timeouts};
 use crate::state_machine::{SharedMachine, StateMachine};
 use crate::types::{Core, LogId};
-use crate::{
-    Checked, Fence, Group, GroupId, Machine, Metrics, NodeId, PeerRequest, PeerResponse, Peers,
-};
+use crate::witness::{RolledBack, Witness};
+use crate::{Checked, Fence, Group, GroupId, Machine, Metrics, NodeId, Peers, Timing};
 
 /// The replicas of one node: one per process.
 pub struct Raft {
@@ -40,6 +38,7 @@ pub struct Raft {
     groups: Mutex<BTreeMap<GroupId, Slot>>,
     fence: Mutex<Arc<Fence>>,
     watch: Watch,
+    witness: Arc<Witness>,
 }
 
 enum Slot {
@@ -66,19 +65,30 @@ impl Raft {
     ) -> Result<Arc<Self>, StartError> {
         let openraft = openraft_config(&config)?;
         let store = log.clone();
-        let fence = run_blocking(&*runtime.tasks, "raft-start", move || claim(&*store, node))
+        let boot = Boot(runtime.random.u64());
+        let load =
+            move || Ok::<_, StartError>((claim(&*store, node)?, Witness::load(&*store, boot)?));
+        let (fence, witness) = run_blocking(&*runtime.tasks, "raft-start", load)
             .await
             .map_err(|failed| StartError::Config {
                 reason: failed.to_string(),
             })??;
+        let witness = Arc::new(witness);
         let timeouts = Timeouts {
             signal: config.timing().election_min,
             exchange: config.exchange_timeout,
             snapshot: config.snapshot_timeout,
         };
-        let (writer, writer_task) = LogWriter::start(log.clone(), &runtime, metrics.clone());
-        let outboxes = Outboxes::new(node, peers, runtime.clone(), timeouts, metrics.clone());
-        let boot = Boot(runtime.random.u64());
+        let (writer, writer_task) =
+            LogWriter::start(log.clone(), witness.clone(), &runtime, metrics.clone());
+        let outboxes = Outboxes::new(
+            node,
+            peers,
+            witness.clone(),
+            runtime.clone(),
+            timeouts,
+            metrics.clone(),
+        );
         let raft = Arc::new(Self {
             node,
             watch: Watch::new(boot, config.timing().election_max),
@@ -92,6 +102,7 @@ impl Raft {
             writer_task,
             groups: Mutex::new(BTreeMap::new()),
             fence: Mutex::new(Arc::new(fence)),
+            witness,
         });
         raft.watch.begin(&raft);
         Ok(raft)
@@ -134,39 +145,16 @@ impl Raft {
         open.map(|(group, _)| *group).collect()
     }
 
-    /// Answers what another node asks: a transport's server calls this. `from` is the node that
-    /// the transport has authenticated; a request that says to be from another, or is meant for
-    /// another, is not looked at.
-    pub async fn receive(&self, from: NodeId, request: PeerRequest) -> PeerResponse {
-        if self.fence().is_removed(from) {
-            let answers = request.messages.iter().map(|_| Answer::Removed).collect();
-            return PeerResponse { answers };
-        }
-        let ours = request.from == from && request.to == self.node;
-        if !ours {
-            tracing::warn!(%from, claimed = %request.from, to = %request.to, "stray request");
-        }
-        let answers = request.messages.into_iter().map(|(group, message)| {
-            let group = self.group(group).filter(|_| ours);
-            async move {
-                match (message, group) {
-                    (Message::Beat { boot, hears }, _) if ours => {
-                        self.answer_beat(from, boot, hears)
-                    }
-                    (message, Some(group)) => group.answer(message).await,
-                    (_, None) => Answer::NoReplica,
-                }
-            }
-        });
-        PeerResponse {
-            answers: join_all(answers).await,
-        }
-    }
-
     /// From now on these nodes are not listened to, until a later fence. Kept in memory: whoever
     /// knows the members says so again after a start.
+    ///
+    /// One from before a [rescue](crate::rescue) does not take the place of that which it has left.
     pub fn set_fence(&self, fence: Fence) {
-        *self.fence.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(fence);
+        let mut known = self.fence.lock().unwrap_or_else(PoisonError::into_inner);
+        if fence.next >= known.next {
+            self.witness.forget(|node| fence.is_removed(node));
+            *known = Arc::new(fence);
+        }
     }
 
     /// Whether a peer has said that this node was removed from the cluster.
@@ -185,17 +173,41 @@ impl Raft {
         self.outboxes.allow_ends();
     }
 
-    /// Whether groups that this node leads may sleep.
-    pub(crate) fn may_sleep(&self) -> bool {
-        self.watch.is_allowed() && !self.config.hibernate_after.is_zero()
+    /// From now on nodes are witnesses of each other's disks: every node of the cluster runs a release
+    /// that knows how. A node that has been one needs not be told again after a start.
+    pub fn allow_stamps(&self) {
+        self.witness.allow();
     }
 
-    fn answer_beat(&self, from: NodeId, boot: Boot, hears: bool) -> Answer {
-        if hears {
-            let now = self.runtime.clock.monotonic();
-            self.watch.nodes.heard(from, boot, now);
+    /// The proof that this node's log has lost what it had synced, once a peer has given it. From then
+    /// on no replica here speaks or is spoken to. Kept in memory only.
+    pub fn rolled_back(&self) -> Option<RolledBack> {
+        self.witness.rolled_back()
+    }
+
+    /// Has what was heard of other nodes' logs written down, if there is anything new.
+    pub(crate) fn write_news(&self) -> impl Future<Output = ()> + use<> {
+        let work = self.writer().clone().zip(self.witness.take_news());
+        async move {
+            if let Some((writer, news)) = work {
+                // The node is ending then.
+                let _ = writer.note(news).await;
+            }
         }
-        Answer::Beat(self.watch.nodes.own())
+    }
+
+    pub(crate) fn witness(&self) -> &Witness {
+        &self.witness
+    }
+
+    /// Whether all nodes know beats. Followers hear of each other by these alone.
+    pub(crate) fn may_beat(&self) -> bool {
+        self.watch.is_allowed()
+    }
+
+    /// Whether groups that this node leads may sleep.
+    pub(crate) fn may_sleep(&self) -> bool {
+        self.may_beat() && !self.config.hibernate_after.is_zero()
     }
 
     pub(crate) fn nodes(&self) -> &Arc<Nodes> {
@@ -210,8 +222,8 @@ impl Raft {
         &self.outboxes
     }
 
-    pub(crate) fn heartbeat(&self) -> Duration {
-        self.config.timing().heartbeat
+    pub(crate) fn timing(&self) -> Timing {
+        self.config.timing()
     }
 
     /// The replicas that are open.
@@ -224,7 +236,7 @@ impl Raft {
         open.collect()
     }
 
-    fn fence(&self) -> Arc<Fence> {
+    pub(crate) fn fence(&self) -> Arc<Fence> {
         let fence = self.fence.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(&fence)
     }
@@ -266,6 +278,7 @@ impl Raft {
     /// are let go of, and the log too once the last [`Group`] handle is dropped.
     pub async fn shutdown(&self) {
         self.watch.end().await;
+        self.write_news().await;
         let writer = self.writer().take();
         let slots = std::mem::take(&mut *self.groups());
         let ending = slots.into_values().filter_map(|slot| match slot {

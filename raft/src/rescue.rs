@@ -42,8 +42,6 @@ pub struct Found {
     pub last: Option<u64>,
     /// The last entry that it knows to be committed.
     pub committed: Option<u64>,
-    /// The last term that it has voted in, and for whom.
-    pub vote: (u64, NodeId),
 }
 
 /// Why nothing was rescued. The log is as it was.
@@ -94,9 +92,6 @@ pub fn look(log: &dyn KeyValue, group: GroupId) -> Result<Found, RescueError> {
         group,
         last: ends.last.map(|id| id.index),
         committed: ends.committed.map(|id| id.index),
-        vote: ends
-            .vote
-            .map_or((0, NodeId(0)), |vote| (vote.term, NodeId(vote.leader))),
     })
 }
 

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use frontend::{Frontend, Metrics};
 use prometheus_client::registry::Registry;
@@ -19,7 +20,10 @@ use crate::cli::FrontendArguments;
 use crate::config::{AdminConfig, Config};
 use crate::telemetry;
 
-/// Serves until asked to stop.
+/// How often the map is looked at for a recovery.
+const LOOK: Duration = Duration::from_millis(100);
+
+/// Serves until asked to stop, or until the cluster was recovered with loss.
 pub(crate) fn run(arguments: &FrontendArguments) -> anyhow::Result<()> {
     let config = Config::load(&arguments.common, Some(&arguments.listen))?;
     telemetry::start(&config.log)?;
@@ -46,7 +50,35 @@ async fn connect(config: Config, seeds: &[SocketAddr]) -> anyhow::Result<()> {
     runtime
         .tasks
         .spawn("note the cluster's nodes", Box::pin(follow));
-    serve(config, cache, storage, runtime, registry, sockets).await
+    let served = serve(
+        config,
+        cache,
+        storage.clone(),
+        runtime.clone(),
+        registry,
+        sockets,
+    );
+    tokio::select! {
+        served = served => served,
+        () = recovered(&*storage, &runtime) => anyhow::bail!(
+            "the cluster was recovered with loss, and this frontend may remember refs and packs that are gone: start it again"
+        ),
+    }
+}
+
+/// Ends when the cluster is recovered from a survivor. Versions of repositories may go back then, and all
+/// that a frontend keeps in memory counts on their only rising.
+async fn recovered(storage: &dyn Storage, runtime: &Runtime) {
+    let mut first = None;
+    loop {
+        if let Ok(map) = storage.map().await {
+            let recoveries = map.members.recoveries;
+            if *first.get_or_insert(recoveries) != recoveries {
+                return;
+            }
+        }
+        runtime.clock.sleep(LOOK).await;
+    }
 }
 
 /// Brings the schema up to date, makes the first administrator, and serves

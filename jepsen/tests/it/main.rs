@@ -14,6 +14,7 @@ mod collect;
 mod crowd;
 mod rebuild;
 mod repair;
+mod rollback;
 mod shim;
 mod starts;
 

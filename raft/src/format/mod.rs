@@ -42,18 +42,28 @@ pub(crate) fn damaged(reason: impl ToString) -> FormatError {
 
 /// Writes the version byte and the value.
 pub(crate) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
+    encode_as(VERSION, value)
+}
+
+/// The same for what has a later version than the rest.
+pub(crate) fn encode_as<T: Serialize>(version: u8, value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(USUAL_BYTES);
-    bytes.push(VERSION);
+    bytes.push(version);
     postcard::to_extend(value, bytes).expect("our types serialise into memory without fail")
 }
 
 /// Reads what [`encode`] wrote; every byte must belong to it.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FormatError> {
+    decode_as(VERSION, bytes)
+}
+
+/// Reads what [`encode_as`] wrote.
+pub(crate) fn decode_as<T: DeserializeOwned>(known: u8, bytes: &[u8]) -> Result<T, FormatError> {
     let (version, rest) = bytes.split_first().ok_or_else(|| damaged("it is empty"))?;
-    if *version != VERSION {
+    if *version != known {
         return Err(FormatError::Version {
             found: *version,
-            known: VERSION,
+            known,
         });
     }
     let (value, rest) = postcard::take_from_bytes(rest).map_err(damaged)?;

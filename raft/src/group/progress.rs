@@ -51,18 +51,6 @@ impl Group {
             .collect()
     }
 
-    /// The last entry that another member has said to have, synced, and the term in which it did; nothing
-    /// where this node does not lead or has not heard so.
-    pub fn promised(&self, node: NodeId) -> Option<(u64, u64)> {
-        let metrics = self.replica.core.metrics();
-        let metrics = metrics.borrow_watched();
-        if metrics.running_state.is_err() || metrics.current_leader != Some(self.replica.node) {
-            return None;
-        }
-        let matched = metrics.replication.as_ref()?.get(&node)?.as_ref()?;
-        Some((metrics.current_term, matched.index()))
-    }
-
     /// Whether the group can be written to, as far as this node can tell: somebody leads, and a majority of
     /// its voters answers. As long as no other has ever answered, only the first counts.
     pub fn has_quorum(&self) -> bool {

@@ -144,6 +144,7 @@ async fn strangers_and_the_dead_are_unreachable() {
             from,
             to: NodeId(1),
             messages: Vec::new(),
+            stamp: None,
         };
         peers.send(NodeId(1), address, request).await
     };
@@ -171,6 +172,7 @@ async fn a_peer_that_was_unreachable_is_left_alone_for_a_while() {
             from: NodeId(1),
             to: NodeId(2),
             messages: Vec::new(),
+            stamp: None,
         };
         match peers.send(NodeId(2), "127.0.0.1:1", request).await {
             Err(PeerError::Unreachable { reason, .. }) => reason.contains("a moment ago"),

@@ -1,4 +1,5 @@
-//! What keeps an eye on all groups of a node, and lets other nodes know that it is alive.
+//! What keeps an eye on all groups of a node, lets other nodes know that it is alive, and has what
+//! was heard of them written down.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -15,11 +16,8 @@ use super::nodes::{Boot, Nodes};
 use super::sleep::Due;
 use crate::limits::DOZING_GROUPS;
 use crate::net::Lane;
-use crate::net::message::{Answer, Message};
-use crate::{Group, GroupId, NodeId, Raft};
-
-/// The place of a group in messages that concern nodes.
-const NODE: GroupId = GroupId(0);
+use crate::net::message::{Answer, Message, NODE};
+use crate::{Group, NodeId, Raft};
 
 /// After so many beats it is looked anew whom they go to.
 const BEATS_PER_CENSUS: u64 = 8;
@@ -81,6 +79,7 @@ type UnderWay = FuturesUnordered<BoxFuture<'static, ()>>;
 async fn run(raft: Weak<Raft>) {
     let mut peers = BTreeMap::new();
     let (mut beats, mut next_beat) = (0_u64, Duration::ZERO);
+    let mut next_news = Duration::ZERO;
     let mut under_way = UnderWay::new();
     loop {
         let Some(strong) = raft.upgrade() else { return };
@@ -89,14 +88,18 @@ async fn run(raft: Weak<Raft>) {
         let groups = strong.open_groups();
         let may_sleep = strong.may_sleep();
         if now >= next_beat {
-            next_beat = now + strong.heartbeat();
-            if may_sleep {
+            next_beat = now + strong.timing().heartbeat;
+            if strong.may_beat() {
                 if beats.is_multiple_of(BEATS_PER_CENSUS) {
                     peers = groups.iter().flat_map(Group::others).collect();
                 }
                 beats += 1;
                 beat(&strong, &peers, now, &under_way);
             }
+        }
+        if now >= next_news {
+            next_news = now + strong.timing().election_min;
+            under_way.push(Box::pin(strong.write_news()));
         }
         let next = look(&strong, groups, now, may_sleep, &under_way);
         let next = next.map_or(next_beat, |at| at.min(next_beat));
@@ -156,7 +159,7 @@ fn look(
     }
     if !dozing.is_empty() {
         // Heartbeats that are under way would wake who was told.
-        let pause = raft.runtime().clock.sleep(raft.heartbeat());
+        let pause = raft.runtime().clock.sleep(raft.timing().heartbeat);
         under_way.push(Box::pin(async move {
             pause.await;
             let dozing = dozing.into_iter();

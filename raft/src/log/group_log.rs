@@ -124,7 +124,7 @@ impl GroupLog {
 
     async fn send(&self, batch: Batch, durability: Durability, done: Done) -> io::Result<()> {
         let operation = Operation {
-            group: self.state.clone(),
+            group: Some(self.state.clone()),
             batch,
             durability,
             done,

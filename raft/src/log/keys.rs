@@ -49,6 +49,16 @@ pub(crate) fn fence_key() -> &'static [u8] {
     b"fence"
 }
 
+/// Where the log counts its syncs.
+pub(crate) fn syncs_key() -> &'static [u8] {
+    b"syncs"
+}
+
+/// Where it keeps how far the logs of other nodes were heard to be.
+pub(crate) fn heard_key() -> &'static [u8] {
+    b"heard"
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -19,7 +19,9 @@ mod writer;
 mod tests;
 
 pub(crate) use group_log::{GroupLog, LoadError, purged};
-pub(crate) use keys::{Kind, LOG, STATE, fence_key, log_key, node_key, state_key};
+pub(crate) use keys::{
+    Kind, LOG, STATE, fence_key, heard_key, log_key, node_key, state_key, syncs_key,
+};
 pub(crate) use writer::{LogWriter, WriterTask};
 
 /// The families that the store given to [`Raft::start`](crate::Raft::start) must have.

@@ -19,6 +19,7 @@ use crate::net::Sending;
 use crate::state_machine::{SharedMachine, StateMachine};
 use crate::tests::machine::Journal;
 use crate::types::{Command, Entry, LeaderId, LogId, Payload, Types, Vote};
+use crate::witness::Witness;
 use crate::{GroupId, Metrics, NodeId};
 
 fn machine() -> StateMachine {
@@ -32,7 +33,12 @@ fn machine() -> StateMachine {
 
 fn load(store: Arc<dyn KeyValue>, group: u64) -> (WriterTask, GroupLog) {
     let runtime = Runtime::real();
-    let (writer, task) = LogWriter::start(store.clone(), &runtime, Metrics::default());
+    let (writer, task) = LogWriter::start(
+        store.clone(),
+        Witness::blank(),
+        &runtime,
+        Metrics::default(),
+    );
     let log = GroupLog::load(GroupId(group), store, writer, runtime).unwrap();
     (task, log)
 }
@@ -112,7 +118,12 @@ async fn many_groups_share_syncs_and_each_gets_its_callbacks_in_order() {
     let store = Memory::new(&FAMILIES);
     let runtime = Runtime::real();
     let shared: Arc<dyn KeyValue> = Arc::new(store.clone());
-    let (writer, _task) = LogWriter::start(shared.clone(), &runtime, Metrics::default());
+    let (writer, _task) = LogWriter::start(
+        shared.clone(),
+        Witness::blank(),
+        &runtime,
+        Metrics::default(),
+    );
     let mut callbacks = Vec::new();
     for group in 0..20 {
         let group = GroupId(group);

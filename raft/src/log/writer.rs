@@ -15,6 +15,7 @@ use super::group_log::GroupState;
 use crate::Metrics;
 use crate::limits::{BRIEF_SYNC, LOG_BATCH_BYTES, LOG_BATCH_OPERATIONS, LOG_QUEUE_OPERATIONS};
 use crate::types::Types;
+use crate::witness::Witness;
 
 /// The queue to the writer. Clones share it; the writer ends when the last one is gone.
 #[derive(Clone, Debug)]
@@ -23,9 +24,9 @@ pub(crate) struct LogWriter {
     metrics: Metrics,
 }
 
-/// One change of one group's log.
+/// One change of one group's log, or a note of the node itself.
 pub(super) struct Operation {
-    pub(super) group: Arc<GroupState>,
+    pub(super) group: Option<Arc<GroupState>>,
     pub(super) batch: Batch,
     pub(super) durability: Durability,
     pub(super) done: Done,
@@ -71,6 +72,7 @@ impl LogWriter {
     /// Starts the writer.
     pub(crate) fn start(
         store: Arc<dyn KeyValue>,
+        witness: Arc<Witness>,
         runtime: &Runtime,
         metrics: Metrics,
     ) -> (Self, WriterTask) {
@@ -78,6 +80,7 @@ impl LogWriter {
         let end = Arc::new(Notify::new());
         let task = Writer {
             store,
+            witness,
             operations,
             runtime: runtime.clone(),
             metrics: metrics.clone(),
@@ -87,6 +90,17 @@ impl LogWriter {
         let run = Box::pin(task.run(Arc::clone(&end)));
         let handle = runtime.tasks.spawn("raft-log-writer", run);
         (Self { queue, metrics }, WriterTask { handle, end })
+    }
+
+    /// Has what belongs to no group written and synced, without waiting for that.
+    pub(crate) async fn note(&self, batch: Batch) -> Result<(), WriteFailed> {
+        let note = Operation {
+            group: None,
+            batch,
+            durability: Durability::Synced,
+            done: Done::Nobody,
+        };
+        self.send(note).await
     }
 
     pub(super) async fn send(&self, operation: Operation) -> Result<(), WriteFailed> {
@@ -114,6 +128,7 @@ impl WriterTask {
 
 struct Writer {
     store: Arc<dyn KeyValue>,
+    witness: Arc<Witness>,
     operations: mpsc::Receiver<Operation>,
     runtime: Runtime,
     metrics: Metrics,
@@ -189,11 +204,16 @@ impl Writer {
         }
         let mut batch = Batch::new();
         let mut durability = Durability::Buffered;
+        // Notes do not, or two idle nodes would for ever write down each other's counts.
+        let mut counts = false;
         for operation in &mut *operations {
             batch.append(std::mem::take(&mut operation.batch));
-            operation.group.save_committed(&mut batch);
+            if let Some(group) = &operation.group {
+                group.save_committed(&mut batch);
+            }
             if operation.durability == Durability::Synced {
                 durability = Durability::Synced;
+                counts |= operation.group.is_some();
             }
         }
         self.metrics.log_operations.inc_by(operations.len() as u64);
@@ -202,7 +222,11 @@ impl Writer {
         if durability == Durability::Synced {
             self.metrics.recent_syncs.begin(begun);
         }
-        let written = self.store.write(batch, durability);
+        let write = |batch| self.store.write(batch, durability);
+        let written = match counts {
+            true => self.witness.count(batch, write),
+            false => write(batch),
+        };
         if durability == Durability::Synced {
             let ended = self.runtime.clock.monotonic();
             let took = ended.saturating_sub(begun);
@@ -234,8 +258,8 @@ impl Operation {
     fn finish(self, result: Result<(), WriteFailed>) {
         match self.done {
             Done::Append { number, callback } => {
-                if result.is_ok() {
-                    self.group.written(number);
+                if let (Ok(()), Some(group)) = (&result, &self.group) {
+                    group.written(number);
                 }
                 callback.io_completed(result.map_err(io::Error::from));
             }

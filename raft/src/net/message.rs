@@ -3,8 +3,12 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::GroupId;
 use crate::format::v1::{Entry, LogId, Marker, Vote};
 use crate::hibernate::Boot;
+
+/// The place of a group in messages that concern nodes.
+pub(crate) const NODE: GroupId = GroupId(0);
 
 /// What one group's replica asks another.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

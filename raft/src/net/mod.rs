@@ -6,6 +6,7 @@
 
 mod adapter;
 mod commits;
+mod exchange;
 pub(crate) mod message;
 mod outbox;
 mod peers;

@@ -19,6 +19,7 @@ use crate::limits::{
     FLIGHTS_PER_LANE, MAX_FLIGHT_BYTES, MAX_FLIGHT_MESSAGES, PEER_QUEUE_MESSAGES,
     SLOWEST_BYTES_PER_SECOND,
 };
+use crate::witness::Witness;
 use crate::{GroupId, Metrics, NodeId};
 
 /// Messages that may wait for each other.
@@ -61,6 +62,7 @@ pub(crate) struct Timeouts {
 pub(crate) struct Outboxes {
     from: NodeId,
     peers: Arc<dyn Peers>,
+    witness: Arc<Witness>,
     runtime: Runtime,
     timeouts: Timeouts,
     metrics: Metrics,
@@ -93,6 +95,7 @@ impl Outboxes {
     pub(crate) fn new(
         from: NodeId,
         peers: Arc<dyn Peers>,
+        witness: Arc<Witness>,
         runtime: Runtime,
         timeouts: Timeouts,
         metrics: Metrics,
@@ -100,6 +103,7 @@ impl Outboxes {
         Self {
             from,
             peers,
+            witness,
             runtime,
             timeouts,
             metrics,
@@ -172,6 +176,9 @@ impl Outboxes {
     }
 
     fn queue(&self, to: NodeId, lane: Lane) -> Option<mpsc::Sender<Envelope>> {
+        if self.witness.rolled_back().is_some() {
+            return None;
+        }
         let mut open = self.lock();
         let outbox = open.as_mut()?.entry((to, lane)).or_insert_with(|| {
             let (queue, waiting) = mpsc::channel(PEER_QUEUE_MESSAGES);
@@ -180,6 +187,7 @@ impl Outboxes {
                 to,
                 waiting,
                 peers: self.peers.clone(),
+                witness: self.witness.clone(),
                 runtime: self.runtime.clone(),
                 timeout: match lane {
                     Lane::Beats | Lane::Signals => self.timeouts.signal,
@@ -204,6 +212,7 @@ struct Courier {
     to: NodeId,
     waiting: mpsc::Receiver<Envelope>,
     peers: Arc<dyn Peers>,
+    witness: Arc<Witness>,
     runtime: Runtime,
     timeout: Duration,
     metrics: Metrics,
@@ -255,7 +264,7 @@ impl Courier {
             .sum();
         let on_its_way = Duration::from_millis(bytes as u64 * 1000 / SLOWEST_BYTES_PER_SECOND);
         let (to, after) = (self.to, self.timeout + on_its_way);
-        let peers = self.peers.clone();
+        let (peers, witness) = (self.peers.clone(), self.witness.clone());
         let clock = self.runtime.clock.clone();
         let address = flight.last().map(|last| last.address.clone());
         let mut messages = Vec::with_capacity(flight.len());
@@ -268,6 +277,7 @@ impl Courier {
             from: self.from,
             to,
             messages,
+            stamp: witness.stamp(to),
         };
         self.metrics.flights.inc();
         async move {
@@ -278,6 +288,10 @@ impl Courier {
                 Either::Right(((), _)) => Err(PeerError::Timeout { to, after }),
             };
             let answers = response.and_then(|response| {
+                if !witness.admits(to, response.stamp) {
+                    let reason = "its disk or this node's was rolled back".to_owned();
+                    return Err(PeerError::Unreachable { to, reason });
+                }
                 let (found, asked) = (response.answers.len(), replies.len());
                 if found == asked {
                     return Ok(response.answers);
@@ -330,13 +344,17 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(20)).await;
             match to {
                 NodeId(8) => std::future::pending().await,
-                NodeId(9) => Ok(PeerResponse { answers: vec![] }),
+                NodeId(9) => Ok(PeerResponse {
+                    answers: vec![],
+                    stamp: None,
+                }),
                 _ => Ok(PeerResponse {
                     answers: request
                         .messages
                         .iter()
                         .map(|(group, _)| Answer::ReadIndex(group.0))
                         .collect(),
+                    stamp: None,
                 }),
             }
         }
@@ -350,7 +368,14 @@ mod tests {
             snapshot: Duration::from_millis(100),
         };
         let (runtime, metrics) = (Runtime::real(), Metrics::default());
-        let outboxes = Outboxes::new(NodeId(1), slow.clone(), runtime, timeouts, metrics);
+        let outboxes = Outboxes::new(
+            NodeId(1),
+            slow.clone(),
+            Witness::blank(),
+            runtime,
+            timeouts,
+            metrics,
+        );
         (slow, outboxes)
     }
 

@@ -4,14 +4,19 @@ use std::fmt;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::message::{Answer, Message};
-use crate::format::{decode, encode};
+use crate::format::{decode, decode_as, encode, encode_as};
 use crate::limits::MAX_FLIGHT_MESSAGES;
+use crate::witness::Stamp;
 use crate::{GroupId, NodeId};
 
 pub use crate::format::FormatError as WireError;
+
+/// The version of requests and responses that is version 1 with a [`Stamp`] at its end.
+const STAMPED: u8 = 2;
 
 /// Carries requests to other nodes. An implementation may fail or lose any of them and may
 /// deliver one that it reported as failed, but does not alter them and brings them to nobody
@@ -63,12 +68,16 @@ pub struct PeerRequest {
     pub(crate) from: NodeId,
     pub(crate) to: NodeId,
     pub(crate) messages: Vec<(GroupId, Message)>,
+    #[serde(skip)]
+    pub(crate) stamp: Option<Stamp>,
 }
 
 /// One answer to each message of a request, in order.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PeerResponse {
     pub(crate) answers: Vec<Answer>,
+    #[serde(skip)]
+    pub(crate) stamp: Option<Stamp>,
 }
 
 impl PeerRequest {
@@ -94,29 +103,45 @@ impl PeerRequest {
 
     /// Its bytes on the wire.
     pub fn encode(&self) -> Vec<u8> {
-        encode(self)
+        encode_stamped(self, self.stamp)
     }
 
     /// Reads what [`encode`](Self::encode) made. Anything else is an error.
     pub fn decode(bytes: &[u8]) -> Result<Self, WireError> {
-        let request: Self = decode(bytes)?;
+        let (request, stamp) = decode_stamped::<Self>(bytes)?;
         if request.messages.len() > MAX_FLIGHT_MESSAGES {
             return Err(crate::format::damaged("it holds too many messages"));
         }
-        Ok(request)
+        Ok(Self { stamp, ..request })
     }
 }
 
 impl PeerResponse {
     /// Its bytes on the wire.
     pub fn encode(&self) -> Vec<u8> {
-        encode(self)
+        encode_stamped(self, self.stamp)
     }
 
     /// Reads what [`encode`](Self::encode) made. Anything else is an error.
     pub fn decode(bytes: &[u8]) -> Result<Self, WireError> {
-        decode(bytes)
+        let (response, stamp) = decode_stamped(bytes)?;
+        Ok(Self { stamp, ..response })
     }
+}
+
+fn encode_stamped<T: Serialize>(value: &T, stamp: Option<Stamp>) -> Vec<u8> {
+    match stamp {
+        Some(stamp) => encode_as(STAMPED, &(value, stamp)),
+        None => encode(value),
+    }
+}
+
+fn decode_stamped<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, Option<Stamp>), WireError> {
+    if bytes.first() < Some(&STAMPED) {
+        return Ok((decode(bytes)?, None));
+    }
+    let (value, stamp) = decode_as(STAMPED, bytes)?;
+    Ok((value, Some(stamp)))
 }
 
 #[cfg(test)]
@@ -125,6 +150,7 @@ mod tests {
     use crate::format::v1::{LogId, Vote};
     use crate::hibernate::Boot;
     use crate::net::message::{Append, Ballot};
+    use crate::witness::Mark;
 
     const VOTE: Vote = Vote {
         term: 2,
@@ -150,6 +176,7 @@ mod tests {
             from: NodeId(1),
             to: NodeId(2),
             messages: both.into_iter().cycle().take(messages).collect(),
+            stamp: None,
         }
     }
 
@@ -160,6 +187,7 @@ mod tests {
         assert_eq!(request(2).encode(), expect);
         let response = PeerResponse {
             answers: vec![Answer::Appended, Answer::ReadIndex(300), Answer::NoReplica],
+            stamp: None,
         };
         assert_eq!(response.encode(), [1, 3, 0, 8, 172, 2, 10]);
         assert_eq!(PeerResponse::decode(&response.encode()), Ok(response));
@@ -179,14 +207,39 @@ mod tests {
             from: NodeId(1),
             to: NodeId(2),
             messages: vec![(GroupId(7), sleep), (GroupId(0), beat)],
+            stamp: None,
         };
         let expect = [1, 1, 2, 2, 7, 8, 2, 1, 1, 2, 1, 9, 172, 2, 0, 9, 172, 2, 1];
         assert_eq!(request.encode(), expect);
         assert_eq!(PeerRequest::decode(&expect), Ok(request));
         let response = PeerResponse {
             answers: vec![Answer::Asleep, Answer::Awake, Answer::Beat(boot)],
+            stamp: None,
         };
         assert_eq!(response.encode(), [1, 3, 14, 15, 16, 172, 2]);
+        assert_eq!(PeerResponse::decode(&response.encode()), Ok(response));
+    }
+
+    #[test]
+    fn the_bytes_of_stamps_are_fixed() {
+        let mark = |boot, syncs| Mark {
+            boot: Boot(boot),
+            syncs,
+        };
+        let stamp = Some(Stamp {
+            began: 5,
+            own: mark(300, 6),
+            heard: Some(mark(7, 8)),
+        });
+        let request = PeerRequest {
+            stamp,
+            ..request(0)
+        };
+        assert_eq!(request.encode(), [2, 1, 2, 0, 5, 172, 2, 6, 1, 7, 8]);
+        assert_eq!(PeerRequest::decode(&request.encode()), Ok(request));
+        let answers = vec![Answer::Appended];
+        let response = PeerResponse { answers, stamp };
+        assert_eq!(response.encode(), [2, 1, 0, 5, 172, 2, 6, 1, 7, 8]);
         assert_eq!(PeerResponse::decode(&response.encode()), Ok(response));
     }
 

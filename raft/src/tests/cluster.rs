@@ -28,6 +28,16 @@ pub(crate) struct Node {
     pub(crate) journals: BTreeMap<GroupId, Journal>,
 }
 
+impl Node {
+    /// Its log and states as they are on the disk now.
+    pub(crate) fn snapshot(&self) -> (Memory, BTreeMap<GroupId, Memory>) {
+        let states = self.states.iter();
+        let states = states.map(|(group, state)| (*group, state.snapshot()));
+        let states = states.collect();
+        (self.log.snapshot(), states)
+    }
+}
+
 pub(crate) struct Cluster {
     pub(crate) network: Network,
     pub(crate) nodes: BTreeMap<NodeId, Node>,
@@ -95,6 +105,7 @@ impl Cluster {
         )
         .await
         .unwrap();
+        raft.allow_stamps();
         if self.hibernates {
             raft.allow_hibernation();
         }

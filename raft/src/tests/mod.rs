@@ -10,4 +10,5 @@ mod leave;
 pub(crate) mod machine;
 mod members;
 mod memory;
+mod rollback;
 mod snapshot;

@@ -35,20 +35,6 @@ pub struct GroupMembers {
     pub joint: bool,
 }
 
-/// How far a group's leader has been told that another node's log reaches. What was acknowledged may
-/// rest on that, so that a node whose log ends before it must not take part.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Promised {
-    /// Which group.
-    pub group: GroupId,
-    /// The leader's term. A node that has voted in a later one has promised something else since.
-    pub term: u64,
-    /// The leader. A term can have two, of which the one with the greater number is the later.
-    pub leader: NodeId,
-    /// The last entry that the node has said to have, synced.
-    pub index: u64,
-}
-
 /// Why leadership was not handed on.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum TransferError {

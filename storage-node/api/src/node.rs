@@ -16,7 +16,7 @@ use crate::content::{Receipt, Session};
 use crate::dump::{DumpOrder, DumpPart};
 use crate::health::HealthReport;
 use crate::map::{ClusterMap, MACHINE_VERSION};
-use crate::members::{MembersReport, Promised, TransferError};
+use crate::members::{MembersReport, TransferError};
 use crate::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
 use crate::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
 use crate::rebuild::{
@@ -106,12 +106,6 @@ pub trait Node: Debug + Send + Sync {
     /// copy. A node that is the only one has nothing to report.
     async fn members(&self) -> Result<MembersReport, NodeError> {
         Ok(MembersReport::default())
-    }
-
-    /// What another node has promised to keep, as far as this node leads and knows. Asked by that node when
-    /// it starts. A release from before this question does not answer it.
-    async fn promised(&self, _by: NodeId) -> Result<Vec<Promised>, NodeError> {
-        Ok(Vec::new())
     }
 
     /// How fast the node is, for its peers and for `cluster status`. A release from before this

@@ -20,7 +20,7 @@ use storage_node_api::{ClusterId, GroupId, MapEpoch, NodeId, RequestId};
 use storage_node_machine::encode_request;
 use tokio::sync::watch;
 
-use crate::directory::{Distrusted, DistrustedError, NodeRecord, RecordError};
+use crate::directory::{Distrusted, DistrustedError, NodeRecord, RecordError, RefusedForever};
 use crate::replica::{Machines, States, local_map};
 use crate::start::{Stores, facts};
 
@@ -39,7 +39,7 @@ pub struct Recovered {
     pub missing: Vec<GroupId>,
 }
 
-/// Why nothing was recovered. The stores are as they were.
+/// Why nothing was recovered. The stores are as they were, unless it says otherwise.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoverError {
     /// The record could not be read.
@@ -79,6 +79,9 @@ pub enum RecoverError {
     /// The log could not be read or written.
     #[error(transparent)]
     Log(#[from] raft::rescue::RescueError),
+    /// The groups were recovered, and the node would not start yet.
+    #[error("recover: lift the cluster's refusal of this node; give the order again")]
+    Refusal(#[source] std::io::Error),
     /// The entry is too large, which an entry of one number is not.
     #[error("recover: the entry cannot be encoded")]
     Entry,
@@ -150,6 +153,7 @@ pub fn accept_loss(stores: &Stores, runtime: &Runtime) -> Result<Recovered, Reco
     };
     let node = raft::NodeId(id.0);
     raft::rescue::rescue(&*stores.log, node, &own.control, &rescues, &fence)?;
+    readmit(stores, &own)?;
     let missing = groups.iter().filter(|found| found.last.is_none());
     Ok(Recovered {
         cluster: map.cluster,
@@ -158,6 +162,16 @@ pub fn accept_loss(stores: &Stores, runtime: &Runtime) -> Result<Recovered, Reco
         missing: missing.map(|found| GroupId(found.group.0)).collect(),
         groups,
     })
+}
+
+/// Lets the survivor start although it was refused: a disk that was put back may be all there is, and it
+/// owes nothing to those who are given up.
+fn readmit(stores: &Stores, own: &Node) -> Result<(), RecoverError> {
+    let files = &*stores.files;
+    let mut record = NodeRecord::load(files)?.ok_or(RecoverError::NoNode)?;
+    record.incarnation = record.incarnation.max(own.incarnation);
+    record.save(files)?;
+    RefusedForever::lift(files).map_err(RecoverError::Refusal)
 }
 
 fn all_groups(map: &ClusterMap) -> impl Iterator<Item = GroupId> {

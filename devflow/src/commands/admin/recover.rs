@@ -46,6 +46,9 @@ pub(super) async fn recover(arguments: &RecoverArguments) -> anyhow::Result<()> 
     }
     let data = config.data.display();
     eprintln!("start it:  devflow storage-node --data {data}");
+    eprintln!(
+        "then start all frontends again: they remember what is lost, and end when they hear of this"
+    );
     eprintln!("what is missing, again:  devflow admin lost --data {data}");
     eprintln!("new nodes join as always; a success survives nothing until there are enough");
     Ok(())

@@ -66,16 +66,19 @@ impl Peers for SimulatedPeers {
     }
 }
 
-/// Whether a request of version 1 is one append with entries: version, sender,
+/// Whether a request is one append with entries: version, sender,
 /// receiver, one message, its group, its kind.
 fn is_append(bytes: &[u8], request: &PeerRequest) -> bool {
-    // A heartbeat is far shorter than any entry of the workload.
-    request.len() == 1 && bytes.len() > 60 && bytes.get(5) == Some(&0)
+    // A heartbeat with its stamp is shorter than any entry of the workload.
+    request.len() == 1 && bytes.len() > 85 && bytes.get(5) == Some(&0)
 }
 
 /// The response that says of one append that all is stored.
 fn stored() -> PeerResponse {
-    PeerResponse::decode(&[1, 1, 0]).expect("version 1, one answer, of the first kind")
+    // The stamp of a run that began with more syncs than any has, and has made none: it is let in and not noted.
+    const MANY: [u8; 4] = [0xff, 0xff, 0xff, 0x7f];
+    let bytes = [&[2, 1, 0][..], &MANY, &[0], &MANY, &[0]].concat();
+    PeerResponse::decode(&bytes).expect("version 2, one answer, of the first kind")
 }
 
 /// Turns one name of the workload's refs into another of the same length.

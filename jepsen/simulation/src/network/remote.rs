@@ -5,7 +5,7 @@ use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
-use storage_node_api::members::{MembersReport, Promised};
+use storage_node_api::members::MembersReport;
 use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
 use storage_node_api::node::{Node, NodeError, NodeFailure, NodeStatus, Presence};
 use storage_node_api::order::{
@@ -222,16 +222,6 @@ impl Node for Remote {
             .network
             .call(self.from, self.to, what, move |node| async move {
                 node.members().await
-            });
-        call.await.map_err(|lost| self.error(lost))?
-    }
-
-    async fn promised(&self, by: NodeId) -> Result<Vec<Promised>, NodeError> {
-        let what = format!("ask what node {by} has promised");
-        let call = self
-            .network
-            .call(self.from, self.to, what, move |node| async move {
-                node.promised(by).await
             });
         call.await.map_err(|lost| self.error(lost))?
     }

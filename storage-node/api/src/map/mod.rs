@@ -29,7 +29,7 @@ pub use seats::{Replicas, Seats, Step};
 
 /// The version of the replicated machine that this code knows. An entry kind is
 /// proposed only when the map's version says that every replica knows it.
-pub const MACHINE_VERSION: u32 = 11;
+pub const MACHINE_VERSION: u32 = 12;
 
 /// The machine version from which a map has policies by region and nodes that
 /// are drained. A map of an earlier version is written as it was then.
@@ -81,6 +81,10 @@ pub const RECENT_READS_VERSION: u32 = 10;
 
 /// The machine version from which a group remembers of a push of many refs only which of them moved.
 pub const SHORT_ANSWERS_VERSION: u32 = 11;
+
+/// The machine version from which nodes are witnesses of how far each other's logs have come. What is
+/// replicated is as before.
+pub const WITNESS_VERSION: u32 = 12;
 
 /// The group that holds the cluster map.
 pub const CLUSTER_GROUP: GroupId = GroupId(1);

@@ -65,7 +65,6 @@ impl NodeService {
                 Outcome::Dump(part.map_err(Into::into))
             }
             Call::MachineVersion => Outcome::MachineVersion(node.machine_version().await),
-            Call::Promised(by) => Outcome::Promised(node.promised(by).await),
             Call::Health => Outcome::Health(node.health().await),
             Call::Rebuild(order) => {
                 let report = node.rebuild(order).await;

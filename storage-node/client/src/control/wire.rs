@@ -8,7 +8,7 @@ use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
-use storage_node_api::members::{MembersReport, Promised, TransferError};
+use storage_node_api::members::{MembersReport, TransferError};
 use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
 use storage_node_api::node::{NodeError, NodeFailure, NodeStatus};
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
@@ -54,7 +54,8 @@ pub(crate) enum Call {
     Health,
     Rebuild(RebuildOrder),
     Replica(ReplicaOrder),
-    Promised(NodeId),
+    // Releases of machine versions 10 and 11 send one more kind when they start, and go on without an
+    // answer. The next one must not have its place.
 }
 
 impl Call {
@@ -82,7 +83,6 @@ pub(crate) enum Outcome {
     Health(Result<HealthReport, NodeError>),
     Rebuild(Result<RebuildReport, Failure<RebuildError>>),
     Replica(Result<ReplicaPart, Failure<ReplicaError>>),
-    Promised(Result<Vec<Promised>, NodeError>),
 }
 
 /// A [`NodeFailure`] as it travels.
@@ -193,7 +193,7 @@ mod tests {
         assert_eq!(encode(&rebuild).unwrap()[..], [1, 13, 1, 16]);
         let replica = Call::Replica(ReplicaOrder::Open(GroupId(16)));
         assert_eq!(encode(&replica).unwrap()[..], [1, 14, 0, 16]);
-        assert_eq!(encode(&Call::Promised(NodeId(3))).unwrap()[..], [1, 15, 3]);
+        assert!(decode::<Call>(&[1, 15, 3]).is_err(), "a retired kind");
         let start = Call::Scrub(ScrubOrder::Start { fast: true });
         assert_eq!(encode(&start).unwrap()[..], [1, 6, 1, 1]);
         let hurry = Call::Collect(CollectOrder::Hurry);

@@ -6,7 +6,7 @@ use storage_node_api::content::{Receipt, Session};
 use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
-use storage_node_api::members::{MembersReport, Promised, TransferError};
+use storage_node_api::members::{MembersReport, TransferError};
 use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
 use storage_node_api::node::{Node, NodeError, NodeFailure, NodeStatus, Presence};
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
@@ -173,13 +173,6 @@ impl Node for RemoteNode {
     async fn members(&self) -> Result<MembersReport, NodeError> {
         match self.call(Call::Members).await? {
             Outcome::Members(report) => report,
-            _ => Err(self.silent()),
-        }
-    }
-
-    async fn promised(&self, by: NodeId) -> Result<Vec<Promised>, NodeError> {
-        match self.call(Call::Promised(by)).await? {
-            Outcome::Promised(promised) => promised,
             _ => Err(self.silent()),
         }
     }

@@ -1,6 +1,8 @@
 use std::io;
 
+use raft::RolledBack;
 use runtime::Files;
+use storage_node_api::{Incarnation, NodeId};
 
 const FILE: &str = "refused";
 const ASIDE: &str = "refused.new";
@@ -9,12 +11,46 @@ const CLAIMED: &str = "claimed";
 const MAX_BYTES: usize = 4096;
 
 /// Why the cluster does not take this node any more, so that no later start tries again: a node
-/// whose disk was rolled back would only have to start often enough to pass for itself. Removed by
-/// nobody: a node that was refused joins anew, with an empty directory.
+/// whose disk was rolled back would only have to start often enough to pass for itself. A node that was
+/// refused joins anew, with an empty directory, unless a cluster is recovered from it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RefusedForever(pub String);
 
 impl RefusedForever {
+    /// The map does not have the node any more.
+    pub(crate) fn removed(node: NodeId) -> Self {
+        Self(format!(
+            "node {node} was removed from the cluster; to use this machine again, join with an empty directory"
+        ))
+    }
+
+    /// The node claims an earlier start than the cluster knows of.
+    pub(crate) fn lost_starts(node: NodeId, known: Incarnation, claimed: Incarnation) -> Self {
+        let what =
+            format!("has started {known} times and its disk says {claimed}: it was rolled back");
+        Self::forgetful(node, &what)
+    }
+
+    /// Its log is not as far as another node has heard it to be.
+    pub(crate) fn lost_syncs(node: NodeId, proof: RolledBack) -> Self {
+        let (witness, told, found) = (proof.witness.0, proof.told, proof.found);
+        let what = format!(
+            "has told node {witness} of {told} syncs of its log and its disk has {found}: it was rolled back, or does not keep what it syncs"
+        );
+        Self::forgetful(node, &what)
+    }
+
+    /// Its log is gone.
+    pub(crate) fn lost_log(node: NodeId) -> Self {
+        Self::forgetful(node, "has lost its raft log, and with it the votes it gave")
+    }
+
+    fn forgetful(node: NodeId, what: &str) -> Self {
+        Self(format!(
+            "node {node} {what}; remove node {node} as dead and join anew with an empty directory"
+        ))
+    }
+
     /// The reason in this directory, if there is one.
     pub fn load(files: &dyn Files) -> io::Result<Option<Self>> {
         let file = match files.open(FILE) {
@@ -33,6 +69,14 @@ impl RefusedForever {
     pub fn save(&self, files: &dyn Files) -> io::Result<()> {
         let length = self.0.len().min(MAX_BYTES);
         write(files, (ASIDE, FILE), &self.0.as_bytes()[..length])
+    }
+
+    /// Lets the node start again, if it was refused. When this returns, it survives a crash.
+    pub(crate) fn lift(files: &dyn Files) -> io::Result<()> {
+        if Self::load(files)?.is_some() {
+            files.remove(FILE)?;
+        }
+        files.sync_dir("")
     }
 }
 

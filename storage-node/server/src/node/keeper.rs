@@ -12,6 +12,7 @@ use std::time::Duration;
 use raft::{Group, Peer};
 use storage_node_api::map::{
     CLUSTER_GROUP, ClusterMap, HIBERNATION_VERSION, METADATA_GROUP, QUORUM_READS_VERSION,
+    WITNESS_VERSION,
 };
 use storage_node_api::node::Node;
 use storage_node_api::order::{Answer, Command, Committed, Query, Refusal, Reply, Request};
@@ -19,7 +20,7 @@ use storage_node_api::{Generation, GroupId, MapEpoch, NodeId, RequestId};
 use storage_node_machine::query;
 
 use super::StorageNode;
-use super::refuse::rolled_back;
+use crate::directory::RefusedForever;
 use crate::start::Addresses;
 
 /// How often the groups are held against the map when nothing calls for it.
@@ -156,6 +157,9 @@ impl StorageNode {
         if map.machine_version >= QUORUM_READS_VERSION {
             self.parts.raft.allow_quorum_reads();
         }
+        if map.machine_version >= WITNESS_VERSION {
+            self.parts.raft.allow_stamps();
+        }
         self.fence(&map);
         self.keep_format(&map);
         self.check_own(&map).await;
@@ -264,7 +268,8 @@ impl StorageNode {
             claimed,
         })) = reply.map(|committed| committed.reply)
         {
-            self.refuse(rolled_back(node, known.0, claimed.0)).await;
+            self.refuse(RefusedForever::lost_starts(node, known, claimed))
+                .await;
         }
     }
 

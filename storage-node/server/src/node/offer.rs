@@ -13,7 +13,7 @@ use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::health::HealthReport;
 use storage_node_api::limits::{CHUNK_BATCH, PUT_BATCH_BYTES};
 use storage_node_api::map::{ClusterMap, FIRST_DATA_GROUP, METADATA_GROUP};
-use storage_node_api::members::{MembersReport, Promised, TransferError};
+use storage_node_api::members::{MembersReport, TransferError};
 use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
 use storage_node_api::node::{GroupStatus, Node, NodeError, NodeFailure, NodeStatus, Presence};
 use storage_node_api::order::{
@@ -245,19 +245,6 @@ impl Node for StorageNode {
 
     async fn members(&self) -> Result<MembersReport, NodeError> {
         Ok(self.members_report())
-    }
-
-    async fn promised(&self, by: NodeId) -> Result<Vec<Promised>, NodeError> {
-        let promised = |(id, group): (GroupId, Group)| {
-            let (term, index) = group.promised(raft::NodeId(by.0))?;
-            Some(Promised {
-                group: id,
-                term,
-                leader: self.id(),
-                index,
-            })
-        };
-        Ok(self.groups().into_iter().filter_map(promised).collect())
     }
 
     async fn health(&self) -> Result<HealthReport, NodeError> {

@@ -1,7 +1,6 @@
 //! A node that cannot go on: the cluster does not take it any more, since it was removed or has a
 //! disk from an earlier time, its store of states is damaged, or nothing can be written any more.
 
-use storage_node_api::NodeId;
 use storage_node_api::map::{ClusterMap, Standing};
 
 use super::StorageNode;
@@ -26,12 +25,13 @@ impl StorageNode {
     }
 
     /// Closes the replicas, remembers why, and tells whoever waits.
-    pub(super) async fn refuse(&self, reason: String) {
+    pub(super) async fn refuse(&self, refusal: RefusedForever) {
         if self.has_ended() {
             return;
         }
+        let reason = &refusal.0;
         tracing::error!(node.id = self.id().0, %reason, "the cluster does not take this node any more");
-        if let Err(error) = RefusedForever(reason.clone()).save(&*self.parts.files) {
+        if let Err(error) = refusal.save(&*self.parts.files) {
             tracing::error!(%error, "cannot remember that the cluster refuses this node");
         }
         self.end(format!(
@@ -72,12 +72,13 @@ impl StorageNode {
         self.ended.borrow().is_some()
     }
 
-    /// Ends this node's part if the map says that it was removed.
+    /// Ends this node's part if the map says that it was removed, or a witness that it was rolled back.
     pub(super) async fn check_own(&self, map: &ClusterMap) {
-        if map.standing(self.id()) == Standing::Gone {
-            let id = self.id();
-            self.refuse(format!("node {id} was removed from the cluster; to use this machine again, join with an empty directory"))
-                .await;
+        let id = self.id();
+        if map.standing(id) == Standing::Gone {
+            self.refuse(RefusedForever::removed(id)).await;
+        } else if let Some(proof) = self.parts.raft.rolled_back() {
+            self.refuse(RefusedForever::lost_syncs(id, proof)).await;
         }
     }
 
@@ -106,11 +107,4 @@ impl StorageNode {
             members: members.collect(),
         });
     }
-}
-
-/// The reason why a node that claims an earlier start is refused.
-pub(super) fn rolled_back(node: NodeId, known: u64, claimed: u64) -> String {
-    format!(
-        "node {node} has started {known} times and its disk says {claimed}: it was rolled back; remove node {node} as dead and join anew with an empty directory"
-    )
 }

@@ -19,7 +19,6 @@ use raft::{Peers, Raft};
 use runtime::{Files, Runtime};
 use storage_node_api::limits::{MAX_DUMPS, MAX_REPLICA_COPIES};
 use storage_node_api::map::{ClusterMap, MACHINE_VERSION, METADATA_GROUP, Members, Node, Policies};
-use storage_node_api::members::Promised;
 use storage_node_api::scrub::ReplicaFault;
 use storage_node_api::{ClusterId, Generation, GroupId, Incarnation, MapEpoch, NodeId, RequestId};
 use storage_node_client::tier::Links;
@@ -228,7 +227,6 @@ struct Admitted {
     map: ClusterMap,
     /// Whether it has yet to make that map the cluster's.
     founds: bool,
-    promised: Vec<Promised>,
 }
 
 /// Finds out who the node is and whether it may take part, and counts the start.
@@ -245,7 +243,7 @@ async fn admit(
     let known = known_map(stores, &membership)?;
     check_version(known.as_ref(), &membership)?;
     let links = &network.links;
-    let promised = standing::check(stores, &record, id, known.as_ref(), links, runtime).await?;
+    standing::check(stores, &record, id, known.as_ref(), links, runtime).await?;
     let founds = known.is_none() && matches!(membership, Membership::Founder { .. });
     if founds && had_log(&*stores.files)? {
         return Err(StartError::StateLost(id));
@@ -260,7 +258,6 @@ async fn admit(
         id,
         map,
         founds,
-        promised,
     })
 }
 
@@ -279,7 +276,6 @@ async fn start_on(
         id,
         map,
         founds,
-        promised,
     } = admitted.await?;
     let metrics = Metrics::register(registry);
     let health = metrics.health(Duration::from_millis(config.slow_sync_millis));
@@ -287,6 +283,7 @@ async fn start_on(
     let (map_sender, newest) = watch::channel(None);
     let peers = Arc::new(Addressed::new(network.peers, newest));
     let raft = start_raft(&stores, config, id, peers, &runtime, metrics.raft).await?;
+    standing::ask_witnesses(&*stores.files, &raft, &map).await?;
     if !founds {
         remember_log(&*stores.files)?;
     }
@@ -297,7 +294,6 @@ async fn start_on(
         facts: facts.clone(),
         map: map_sender.clone(),
     };
-    standing::check_promises(&stores, &machines, id, promised, &runtime).await?;
     let rebuilds = Arc::new(Rebuilds::new(metrics.rebuild));
     open_replicas(&raft, &machines, &map, &distrusted, &rebuilds).await?;
 
