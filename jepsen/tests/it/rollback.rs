@@ -64,6 +64,8 @@ fn a_node_that_was_put_back_to_a_snapshot_costs_no_push_and_can_be_recovered_fro
     let last = push("on two");
     cluster.nodes[whole].kill().unwrap();
     cluster.nodes[old].kill().unwrap();
+    // It would answer from memory.
+    cluster.frontends[0].kill().unwrap();
     fs::remove_dir_all(&data).unwrap();
     fs::rename(&snapshot, &data).unwrap();
 
@@ -71,10 +73,12 @@ fn a_node_that_was_put_back_to_a_snapshot_costs_no_push_and_can_be_recovered_fro
     cluster.nodes[behind].restart().unwrap();
     let log = last_words(&mut cluster.nodes[old]);
     if !log.contains("it was rolled back") {
+        cluster.frontends[0].restart().unwrap();
         is_at(&last);
         panic!("it goes on: {log}");
     }
     cluster.nodes[whole].restart().unwrap();
+    cluster.frontends[0].restart().unwrap();
     is_at(&last);
     push("by the other two");
 
