@@ -30,14 +30,6 @@ const COPIES: usize = 3;
 /// What a raw writer writes at a time.
 const PIECE: usize = 1 << 20;
 
-/// What becomes of the raw writers' files. Deleted ones give their blocks to the next write, which
-/// on a virtual disk can cost less than blocks that were never written, as a store needs them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Raw {
-    Deleted,
-    Kept,
-}
-
 /// Both sides in turns, a cluster for each size up to `largest` MiB.
 pub(super) fn measure(place: &Path, rounds: usize, largest: usize) -> anyhow::Result<Report> {
     let mut report = Report::new("Blobs in three copies, one client", "devflow", "raw");
@@ -49,20 +41,11 @@ pub(super) fn measure(place: &Path, rounds: usize, largest: usize) -> anyhow::Re
             rounds
         };
         let own = tempfile::tempdir_in(place)?;
-        one_size(
-            own.path(),
-            (name, size, count),
-            Raw::Deleted,
-            rounds,
-            &mut report,
-        )?;
+        one_size(own.path(), (name, size, count), rounds, &mut report)?;
     }
-    let (name, size, count) = SIZES[0];
-    let name = format!("{name}, raw files kept");
-    one_size(place, (&name, size, count), Raw::Kept, rounds, &mut report)?;
     report.note(
         "Every content is new and random. Raw writes: three threads write the same bytes to a file each by 1 MiB and \
-         fsync it, at the same time; it is deleted afterwards unless the row says otherwise. Raw reads: a process of its own sends a file out of the page cache by 256 KiB over \
+         fsync it, at the same time. Raw reads: a process of its own sends a file out of the page cache by 256 KiB over \
          one new TLS 1.3 connection (rustls, as ours), the client throws it away; ours reads the manifest, the chunks, and checks \
          each against its BLAKE3."
             .to_owned(),
@@ -73,7 +56,6 @@ pub(super) fn measure(place: &Path, rounds: usize, largest: usize) -> anyhow::Re
 fn one_size(
     place: &Path,
     (name, size, count): (&str, usize, usize),
-    raw: Raw,
     rounds: usize,
     report: &mut Report,
 ) -> anyhow::Result<()> {
@@ -87,9 +69,9 @@ fn one_size(
     let (mut writes, mut reads, mut steps) = (Vec::new(), Vec::new(), [Vec::new(), Vec::new()]);
     for round in 0..=rounds {
         let (mut ours, mut theirs) = ([0.0; 2], [0.0; 2]);
-        for number in 0..count {
+        for _ in 0..count {
             stamp(&mut content, &tier.runtime);
-            theirs[0] += raw_writes(&place.join(format!("copy-{round}-{number}")), &content, raw)?;
+            theirs[0] += raw_writes(place, &content)?;
             let bytes = Bytes::copy_from_slice(&content);
             let expected = bytes.len() as u64;
             clients.block_on(async {
@@ -129,10 +111,10 @@ fn one_size(
 }
 
 /// How long it takes to write and fsync all copies, in seconds.
-fn raw_writes(stem: &Path, content: &[u8], raw: Raw) -> anyhow::Result<f64> {
+fn raw_writes(place: &Path, content: &[u8]) -> anyhow::Result<f64> {
     let began = Instant::now();
     let files: Vec<_> = (0..COPIES)
-        .map(|copy| stem.with_extension(copy.to_string()))
+        .map(|copy| place.join(format!("copy{copy}")))
         .collect();
     thread::scope(|scope| {
         let write = |path| {
@@ -153,8 +135,8 @@ fn raw_writes(stem: &Path, content: &[u8], raw: Raw) -> anyhow::Result<f64> {
         anyhow::Ok(())
     })?;
     let took = began.elapsed().as_secs_f64();
-    if raw == Raw::Deleted {
-        files.iter().try_for_each(std::fs::remove_file)?;
+    for file in files {
+        std::fs::remove_file(file)?;
     }
     Ok(took)
 }
