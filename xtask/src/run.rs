@@ -15,7 +15,7 @@ pub(crate) fn serve(arguments: &[String]) -> Result<(), String> {
 
 /// `./dev test`: everything that CI asks for.
 pub(crate) fn test(arguments: &[String]) -> Result<(), String> {
-    setup::all()?;
+    setup::with_judge()?;
     checks()?;
     if has("rustfmt") {
         cargo(&["fmt", "--all", "--check"])?;
@@ -151,17 +151,15 @@ pub(crate) fn backups(arguments: &[String]) -> Result<(), String> {
 /// `./dev simulate --seed N`.
 pub(crate) fn simulate(arguments: &[String]) -> Result<(), String> {
     setup::all()?;
-    cargo(&["build", "--locked", "--package", "jepsen-simulation"])?;
+    build_programs()?;
     program("jepsen-simulation", arguments)
 }
 
 /// `./dev model SCENARIO DEEPER`.
 pub(crate) fn model(arguments: &[String]) -> Result<(), String> {
     setup::all()?;
-    let mut run = vec!["run", "--locked", "--package", "jepsen-collection-model"];
-    run.extend(["--example", "check", "--"]);
-    run.extend(arguments.iter().map(String::as_str));
-    cargo(&run)
+    build_programs()?;
+    program("examples/check", arguments)
 }
 
 /// `./dev git-suite PATH`.
@@ -198,7 +196,7 @@ fn measure(what: &str, arguments: &[String]) -> Result<(), String> {
 }
 
 fn black_box(name: &str, arguments: &[String]) -> Result<(), String> {
-    setup::all()?;
+    setup::with_judge()?;
     build_programs()?;
     program("jepsen", &[&[name.to_owned()], arguments].concat())
 }
@@ -215,6 +213,27 @@ fn build_programs() -> Result<(), String> {
         "--bins",
         "--examples",
     ])
+}
+
+/// The integration tests of the crate in this directory, built as `./dev test` builds them:
+/// `cargo test --package` would build their dependencies again, with fewer features.
+pub(crate) fn tests_of(directory: &str) -> Result<Command, String> {
+    let built = Command::new("cargo")
+        .args(["test", "--locked", "--workspace", "--test", "it"])
+        .args(["--no-run", "--message-format=json-render-diagnostics"])
+        .stderr(Stdio::inherit())
+        .output()
+        .map_err(|error| format!("run cargo: {error}"))?;
+    let source = format!("/{directory}/tests/it/main.rs\"");
+    let messages = String::from_utf8_lossy(&built.stdout);
+    let program = messages
+        .lines()
+        .filter(|message| message.contains(&source))
+        .find_map(|message| message.split_once("\"executable\":\"")?.1.split('"').next())
+        .ok_or(format!("the tests of {directory} were not built"))?;
+    let mut tests = Command::new(program);
+    tests.current_dir(directory);
+    Ok(tests)
 }
 
 pub(crate) fn cargo(arguments: &[&str]) -> Result<(), String> {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use crate::run::cargo;
+use crate::run::tests_of;
 use crate::setup;
 
 /// What is installed; the tests find it there.
@@ -27,16 +27,8 @@ impl Drop for Running {
 pub(crate) fn s3(_: &[String]) -> Result<(), String> {
     setup::all()?;
     let program = install()?;
-    cargo(&["test", "--locked", "--package", "objects"])?;
-    let cold = [
-        "test",
-        "--locked",
-        "--package",
-        "storage-node-server",
-        "--test",
-        "it",
-    ];
-    cargo(&[&cold[..], &["cold::"]].concat())?;
+    pass(&mut tests_of("objects")?)?;
+    pass(tests_of("storage-node/server")?.arg("cold::"))?;
     let (_running, port) = start(&program)?;
     let endpoint = format!("http://127.0.0.1:{port}");
     let bucket = Command::new("curl")
@@ -55,13 +47,14 @@ pub(crate) fn s3(_: &[String]) -> Result<(), String> {
         "s3://backups endpoint={endpoint} allow_http=true region=us-east-1 access_key_id=test \
          secret_access_key=test"
     );
-    let status = Command::new("cargo")
-        .args(["test", "--locked", "--package", "backup", "--test", "it"])
-        .env("BACKUP_TEST_BUCKET", place)
-        .status();
-    match status {
+    pass(tests_of("backup")?.env("BACKUP_TEST_BUCKET", place))
+}
+
+fn pass(tests: &mut Command) -> Result<(), String> {
+    match tests.status() {
         Ok(status) if status.success() => Ok(()),
-        _ => Err("backups do not work against the server".to_owned()),
+        Ok(_) => Err("not all tests passed".to_owned()),
+        Err(error) => Err(format!("run the tests: {error}")),
     }
 }
 

@@ -13,6 +13,8 @@ const PACKAGES: &[(&str, &str)] = &[
     ("openssh-client", "/usr/bin/ssh"),
     // For the tests of LFS.
     ("git-lfs", "/usr/bin/git-lfs"),
+    // For the tests in network namespaces.
+    ("iproute2", "/bin/ip"),
     ("g++", "/usr/bin/g++"),
     // The bindings of RocksDB are generated from its header.
     ("libclang-dev", "/usr/share/doc/libclang-dev"),
@@ -27,12 +29,20 @@ const MARK: &str = "# Written by `./dev setup`; delete it to have it written aga
 /// Installs packages where apt is, says what to install elsewhere, and writes
 /// cargo's configuration.
 pub(crate) fn all() -> Result<(), String> {
-    packages()?;
+    packages(PACKAGES)?;
     cargo_configuration()
 }
 
-fn packages() -> Result<(), String> {
-    let missing: Vec<&str> = PACKAGES
+/// The same, and Go for porcupine, which judges histories.
+pub(crate) fn with_judge() -> Result<(), String> {
+    if Command::new("go").arg("version").output().is_err() {
+        packages(&[("golang-go", "/usr/bin/go")])?;
+    }
+    all()
+}
+
+fn packages(wanted: &[(&str, &str)]) -> Result<(), String> {
+    let missing: Vec<&str> = wanted
         .iter()
         .filter(|(_, file)| !Path::new(file).exists())
         .map(|(package, _)| *package)

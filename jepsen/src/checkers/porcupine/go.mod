@@ -1,5 +1,5 @@
 module judge
 
-go 1.21
+go 1.19
 
 require github.com/anishathalye/porcupine v1.0.3
