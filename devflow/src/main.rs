@@ -10,6 +10,8 @@ mod output;
 mod cli;
 mod commands;
 mod config;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod memory;
 mod telemetry;
 
 use std::process::ExitCode;
@@ -36,6 +38,8 @@ fn main() -> ExitCode {
         rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
     }
     raise_open_files();
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    memory::release_when_idle();
     let outcome = match cli.command {
         Command::Serve(arguments) => commands::serve::run(&arguments),
         Command::StorageNode(arguments) => commands::storage_node::run(&arguments),

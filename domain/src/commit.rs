@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use runtime::Runtime;
-use storage_node_api::order::{Command, Committed, ProposeError, Refusal, Reply, Request};
-use storage_node_api::{Effect, RequestId, Retry, Slot, Storage};
+use storage_node_api::order::{
+    Command, Committed, ProposeError, ReadError, Refusal, Reply, Request,
+};
+use storage_node_api::{DedupDomain, Effect, RequestId, Retry, Slot, Storage};
 
 use crate::Failure;
 use crate::limits::WRITE_PATIENCE;
@@ -52,6 +54,12 @@ impl Commits {
     /// Proposals to this storage.
     pub fn new(storage: Arc<dyn Storage>, runtime: Runtime) -> Self {
         Self { storage, runtime }
+    }
+
+    /// A slot for something new in a domain, in a group that votes where the domain wants it.
+    pub(crate) async fn slot_for(&self, domain: DedupDomain) -> Result<Slot, ReadError> {
+        let map = self.storage.map().await?;
+        Ok(map.slot_for(domain, &*self.runtime.random))
     }
 
     /// Commits a command under a new id. What may succeed later, and what may

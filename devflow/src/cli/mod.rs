@@ -1,6 +1,7 @@
 //! The words of the command line.
 
 mod admin;
+mod order;
 mod slots;
 
 use std::net::SocketAddr;
@@ -12,6 +13,7 @@ pub(crate) use admin::{
     AdminCommand, BackupCommand, ColdArguments, LostArguments, PruneArguments, RecoverArguments,
     RestoreArguments, StoreArguments, TakeArguments, VerifyBackupArguments,
 };
+pub(crate) use order::OrderCommand;
 pub(crate) use slots::SlotsCommand;
 
 /// A self-hosted forge on a storage tier of its own.
@@ -400,35 +402,6 @@ pub(crate) struct SetNodeArguments {
     /// Its share of the content, relative to the others'
     #[arg(long, value_name = "N")]
     pub(crate) capacity: Option<u64>,
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum OrderCommand {
-    /// So many voters anywhere, or so many in each region named; other nodes follow.
-    ///
-    /// One voter in each of three regions, the leader at home:
-    /// `devflow cluster order set --survive region --region eu=1 --region us=1 --region ap=1 --home eu`
-    Set(SetOrderArguments),
-    /// Every node votes again.
-    Clear(ChangeMap),
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct SetOrderArguments {
-    #[command(flatten)]
-    pub(crate) change: ChangeMap,
-    /// What voters are spread over, so that one of it may be lost
-    #[arg(long, value_enum, default_value = "node")]
-    pub(crate) survive: Survive,
-    /// Voters on the nodes of all regions
-    #[arg(long, value_name = "N", required_unless_present = "region")]
-    pub(crate) voters: Option<u8>,
-    /// Voters in a region; once for each region that is to have any
-    #[arg(long, value_name = "NAME=N", value_parser = share, conflicts_with = "voters")]
-    pub(crate) region: Vec<(String, u8)>,
-    /// The region where leaders should be
-    #[arg(long, value_name = "NAME")]
-    pub(crate) home: Option<String>,
 }
 
 #[derive(Debug, Args)]

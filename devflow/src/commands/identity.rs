@@ -182,3 +182,27 @@ pub(super) fn node_part(data: &Path) -> anyhow::Result<Part> {
         choice: Choice::default(),
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use storage_node_api::{ClusterId, Timestamp};
+    use storage_node_client::identity::{Authority, Role};
+
+    use super::check_certificate;
+
+    #[test]
+    fn a_certificate_that_has_expired_is_refused_with_how_to_renew_it() {
+        let issued = Timestamp(1_700_000_000_000);
+        let authority = Authority::create(ClusterId([1; 16]), issued).unwrap();
+        let identity = authority.issue(Role::Node, "one", issued).unwrap();
+        check_certificate(&identity, issued).unwrap();
+        let much_later = Timestamp(issued.millis() * 3);
+        let told = check_certificate(&identity, much_later)
+            .unwrap_err()
+            .to_string();
+        assert!(
+            told.contains("has expired") && told.contains("join --renew"),
+            "{told}"
+        );
+    }
+}

@@ -2,10 +2,10 @@
 
 use anyhow::{bail, ensure};
 use runtime::Runtime;
-use storage_node_api::map::{ClusterMap, MEMBERS_VERSION, MembersChange, Standing};
+use storage_node_api::map::{ClusterMap, DomainOrder, MEMBERS_VERSION, MembersChange, Standing};
 use storage_node_api::node::NodeFailure;
 use storage_node_api::order::{Command, Reply, Request};
-use storage_node_api::{GroupId, MapEpoch, NodeId, RequestId};
+use storage_node_api::{DedupDomain, GroupId, MapEpoch, NodeId, RequestId};
 use storage_node_client::tier::Links;
 
 use super::policy::{connect, policy_of, propose};
@@ -49,10 +49,23 @@ pub(super) async fn order(command: &OrderCommand) -> anyhow::Result<()> {
     match command {
         OrderCommand::Set(arguments) => {
             let (voters, regions) = (arguments.voters, &arguments.region);
-            let order = policy_of(voters, regions, arguments.survive, arguments.home.clone());
-            make(&arguments.change, MembersChange::Order(Some(order)), None).await
+            let policy = policy_of(voters, regions, arguments.survive, arguments.home.clone());
+            let groups = arguments.groups.iter().copied().map(GroupId).collect();
+            let change = match arguments.domain.map(DedupDomain) {
+                Some(domain) => {
+                    MembersChange::DomainOrder(domain, Some(DomainOrder { groups, policy }))
+                }
+                None => MembersChange::Order(Some(policy)),
+            };
+            make(&arguments.change, change, None).await
         }
-        OrderCommand::Clear(change) => make(change, MembersChange::Order(None), None).await,
+        OrderCommand::Clear(arguments) => {
+            let change = match arguments.domain.map(DedupDomain) {
+                Some(domain) => MembersChange::DomainOrder(domain, None),
+                None => MembersChange::Order(None),
+            };
+            make(&arguments.change, change, None).await
+        }
     }
 }
 
@@ -65,7 +78,7 @@ async fn make(
     let runtime = Runtime::real();
     let links = connect(&arguments.common, &runtime)?;
     let map = newest_map(&*links).await?;
-    check_version(&map, MEMBERS_VERSION)?;
+    check_version(&map, change.machine_version())?;
     if let Some(by) = by {
         let standing = map.standing(by);
         ensure!(

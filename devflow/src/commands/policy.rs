@@ -172,6 +172,15 @@ async fn show(arguments: &ShowPolicyArguments) -> anyhow::Result<()> {
     for assigned in &map.policies.domains {
         println!("domain {}: policy {}", assigned.domain, assigned.policy);
     }
+    match &map.members.order {
+        Some(policy) => println!("order: {}", describe(policy, "voters")),
+        None => println!("order: all nodes vote"),
+    }
+    for (domain, order) in &map.members.domains {
+        let groups: Vec<String> = order.groups.iter().map(ToString::to_string).collect();
+        let (groups, voters) = (groups.join(","), describe(&order.policy, "voters"));
+        println!("order of domain {domain} (groups {groups}): {voters}");
+    }
     for node in &map.nodes {
         let state = if node.draining { ", draining" } else { "" };
         println!(
@@ -182,21 +191,26 @@ async fn show(arguments: &ShowPolicyArguments) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn print(name: &str, policy: &Policy, map: &ClusterMap) {
+/// A policy in words, where it places "copies" or "voters".
+fn describe(policy: &Policy, what: &str) -> String {
     let copies = match &policy.copies {
-        Copies::Anywhere(copies) => format!("{copies} copies anywhere"),
+        Copies::Anywhere(copies) => format!("{copies} {what} anywhere"),
         Copies::Regions(shares) => {
             let shares = shares.iter();
             let texts = shares.map(|share| format!("{} in {}", share.copies, share.region));
-            format!("copies: {}", texts.collect::<Vec<_>>().join(", "))
+            format!("{what}: {}", texts.collect::<Vec<_>>().join(", "))
         }
     };
     let home = match &policy.home {
         Some(home) => format!(", home {home}"),
         None => String::new(),
     };
+    format!("{copies}, survives the loss of a {}{home}", policy.survive)
+}
+
+fn print(name: &str, policy: &Policy, map: &ClusterMap) {
     let survive = policy.survive;
-    println!("policy {name}: {copies}, survives the loss of a {survive}{home}");
+    println!("policy {name}: {}", describe(policy, "copies"));
     let durability = policy.durability(&map.nodes);
     if durability.is_degraded() {
         println!(
@@ -233,7 +247,13 @@ fn to_json(map: &ClusterMap) -> Value {
             })
         })
         .collect();
+    let order = |policy| policy_json("order", policy, map);
+    let orders = map.members.domains.iter().map(|(domain, own)| {
+        json!({"domain": domain.0, "groups": own.groups, "order": order(&own.policy)})
+    });
     json!({
+        "order": map.members.order.as_ref().map(order),
+        "domain_orders": orders.collect::<Vec<_>>(),
         "epoch": map.epoch.0,
         "machine_version": map.machine_version,
         "policies": policies,

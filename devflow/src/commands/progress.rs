@@ -92,9 +92,8 @@ impl Progress {
         let left = match self.report(id) {
             None => "it does not answer".to_owned(),
             Some(report) => match (report.missing_chunks, report.missing_bytes >> 20) {
-                (None, _) => "it has yet to look what it lacks".to_owned(),
                 (Some(0), _) if self.is_whole(id) => "it lacks no chunks".to_owned(),
-                (Some(0), _) => "it still fetches what it lacks".to_owned(),
+                (None | Some(0), _) => "it has yet to count what it lacks".to_owned(),
                 (Some(chunks), mib) => format!("it lacks {chunks} chunks, {mib} MiB"),
             },
         };
@@ -102,11 +101,10 @@ impl Progress {
             format!("{standing}, votes in {voters} groups, follows in {learners}, {left}");
         if standing == Standing::Draining {
             let waits = self.unfinished().map(|(id, report)| match report {
-                Some(report) => format!(
-                    "node {id} ({} chunks, {} MiB)",
-                    report.missing_chunks.unwrap_or(0),
-                    report.missing_bytes >> 20
-                ),
+                Some(report) => match (report.missing_chunks, report.missing_bytes >> 20) {
+                    (None | Some(0), _) => format!("node {id} (counting)"),
+                    (Some(chunks), mib) => format!("node {id} ({chunks} chunks, {mib} MiB)"),
+                },
                 None => format!("node {id} (does not answer)"),
             });
             let waits: Vec<String> = waits.collect();

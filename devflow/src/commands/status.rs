@@ -177,9 +177,8 @@ pub(super) async fn newest_map(links: &dyn Links) -> anyhow::Result<ClusterMap> 
 fn print(address: &str, status: &NodeStatus, is_whole: bool) {
     let missing = match status.missing_chunks {
         Some(0) if is_whole => "lacks none".to_owned(),
-        Some(0) => "still fetches what it lacks".to_owned(),
+        None | Some(0) => "has yet to count what it lacks".to_owned(),
         Some(missing) => format!("lacks {missing}"),
-        None => "has not looked what it lacks".to_owned(),
     };
     println!(
         "node {}  {address}  {} chunks, {} MiB, {missing}, {} corrupt; {} MiB free",

@@ -1,7 +1,7 @@
 use git_id::{HashKind, RefName, RefNameError};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
-use storage_node_api::order::Command;
-use storage_node_api::{RepositoryId, Slot};
+use storage_node_api::order::{Command, ReadError};
+use storage_node_api::{DedupDomain, RepositoryId};
 
 use crate::accounts::Owner;
 use crate::commit::CommitError;
@@ -55,6 +55,9 @@ pub enum CreateRepositoryError {
     /// Its group could not be written. A try again finishes what was begun.
     #[error(transparent)]
     Commit(#[from] CommitError),
+    /// No node told where it belongs.
+    #[error(transparent)]
+    Map(#[from] ReadError),
     /// The facts could not be written.
     #[error(transparent)]
     Facts(#[from] FactsError),
@@ -67,6 +70,7 @@ impl CreateRepositoryError {
             Self::Name(_) | Self::Description | Self::Branch { .. } => Failure::Invalid,
             Self::NameTaken(_) => Failure::Conflict,
             Self::Commit(error) => error.failure(),
+            Self::Map(_) => Failure::Unavailable,
             Self::Facts(error) => error.failure(),
         }
     }
@@ -88,13 +92,14 @@ impl Repositories {
                 name: branch.to_owned(),
                 source,
             })?;
+        let slot = self.commits.slot_for(self.domain_of(&owner)).await?;
         let random = &*self.facts.runtime.random;
         let now = self.facts.now();
         let repository = Repository {
             key: RepositoryKey::random(random),
             owner,
             name: name.to_string(),
-            storage: RepositoryId::in_slot(Slot::random(random), random),
+            storage: RepositoryId::in_slot(slot, random),
             hash: new.hash,
             is_private: new.is_private,
             description: new.description.to_owned(),
@@ -181,14 +186,18 @@ impl Repositories {
         }
     }
 
+    fn domain_of(&self, owner: &Owner) -> DedupDomain {
+        let name = owner.name.to_ascii_lowercase();
+        self.domains.get(&name).copied().unwrap_or_default()
+    }
+
     /// Makes the record in the group. No effect if it is there.
     pub(crate) async fn finish_create(&self, row: &Row) -> Result<(), CommitError> {
-        let owner = row.repository.owner.name.to_ascii_lowercase();
         let command = Command::CreateRepository {
             id: row.repository.storage,
             hash: row.repository.hash,
             head: row.initial_head.clone(),
-            domain: self.domains.get(&owner).copied().unwrap_or_default(),
+            domain: self.domain_of(&row.repository.owner),
         };
         self.commits.commit(row.repository.slot(), command).await?;
         Ok(())

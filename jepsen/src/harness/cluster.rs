@@ -79,8 +79,8 @@ impl Cluster {
         let patience = cluster.layout.patience.unwrap_or(START_PATIENCE);
         let settled = cluster.wait_until_settled(patience)?;
         cluster.ids = settled.nodes.iter().map(|node| node.id).collect();
-        for number in 1..=frontends {
-            cluster.add_frontend(number)?;
+        for _ in 0..frontends {
+            cluster.add_frontend()?;
         }
         Ok(cluster)
     }
@@ -219,7 +219,9 @@ impl Cluster {
         self.directory.join("authority")
     }
 
-    fn add_frontend(&mut self, number: usize) -> anyhow::Result<()> {
+    /// Invites and starts one more frontend.
+    pub fn add_frontend(&mut self) -> anyhow::Result<()> {
+        let number = self.frontends.len() + 1;
         let data = self.directory.join(format!("frontend{number}"));
         let host = self
             .layout

@@ -38,7 +38,7 @@ pub struct NodeStatus {
     pub id: u64,
     /// Whether it answered.
     pub reachable: bool,
-    /// Chunks that placement names and it lacks; nothing before its first look.
+    /// Chunks that placement names and it lacks; nothing until it knows.
     pub missing_chunks: Option<u64>,
     /// Its replicas.
     pub groups: Vec<GroupStatus>,
@@ -60,6 +60,15 @@ pub struct GroupStatus {
 }
 
 impl Status {
+    /// A group as the replica knows it that has come furthest.
+    pub fn group(&self, id: u64) -> anyhow::Result<&GroupStatus> {
+        let all = self.nodes.iter().flat_map(|node| &node.groups);
+        let replicas = all.filter(|group| group.group == id);
+        replicas
+            .max_by_key(|group| group.applied)
+            .context("no node has the group")
+    }
+
     /// Fails, with the reason, unless every node answers and lacks nothing, every
     /// group has a leader, and all its replicas have one state at one index.
     pub fn ensure_settled(&self) -> anyhow::Result<()> {

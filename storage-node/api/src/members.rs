@@ -12,7 +12,7 @@ pub struct MembersReport {
     /// The node has every chunk that a map of this epoch places on it, counted after its replicas
     /// had all adopted that map; nothing if it has not found so since it started.
     pub whole_at: Option<MapEpoch>,
-    /// Chunks that it lacks, as of its last look; nothing before the first.
+    /// See [`NodeStatus::missing_chunks`](crate::node::NodeStatus::missing_chunks).
     pub missing_chunks: Option<u64>,
     /// Their bytes.
     pub missing_bytes: u64,

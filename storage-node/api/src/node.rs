@@ -227,8 +227,8 @@ pub struct NodeStatus {
     pub chunk_bytes: u64,
     /// How many chunks it holds.
     pub chunks: u64,
-    /// Chunks that placement names and it still lacks, as of its last look;
-    /// nothing if it has not looked since it started.
+    /// Chunks that placement names and it still lacks, counted down as they come. After a start or a change of
+    /// placement it is not 0 until the node has caught up and counted again: nothing stands for "not known".
     pub missing_chunks: Option<u64>,
     /// Chunks found corrupt since it started.
     pub corrupt_chunks: u64,

@@ -23,14 +23,13 @@ pub enum Pace {
 }
 
 impl Pace {
-    /// Waits after a step that read or wrote so much and began then; whether there was a pause.
-    pub async fn rest(self, clock: &dyn Clock, bytes: u64, began: Duration) -> bool {
+    /// Waits after a step that read or wrote so much and began then.
+    pub async fn rest(self, clock: &dyn Clock, bytes: u64, began: Duration) {
         let took = clock.monotonic().saturating_sub(began);
         let pause = self.pause(bytes, took);
         if !pause.is_zero() {
             clock.sleep(pause).await;
         }
-        !pause.is_zero()
     }
 
     /// How long to wait after a step that read so much in this time. Pure.

@@ -2,10 +2,10 @@
 
 use runtime::{Random, SeededRandom};
 use storage_node_api::map::{
-    CLUSTER_GROUP, ClusterMap, METADATA_GROUP, MembersChange, Policies, Standing,
+    CLUSTER_GROUP, ClusterMap, DomainOrder, METADATA_GROUP, MembersChange, Policies, Standing,
 };
 use storage_node_api::order::Command;
-use storage_node_api::{GroupId, NodeId};
+use storage_node_api::{DedupDomain, GroupId, NodeId};
 
 use super::{change, join, join_like, policies};
 use crate::places::Spread;
@@ -124,6 +124,12 @@ impl Choice {
                     ..map.policies.clone()
                 },
             },
+            Self::Voters if random.below(2) == 0 => {
+                let groups = map.owners().into_iter().take(1).collect();
+                let order =
+                    policies::voters(spread, random).map(|policy| DomainOrder { groups, policy });
+                change(map, MembersChange::DomainOrder(DedupDomain(1), order))
+            }
             Self::Voters => change(map, MembersChange::Order(policies::voters(spread, random))),
         }
     }

@@ -12,13 +12,20 @@ use serde::ser::{Error as _, SerializeStruct};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{
-    ClusterMap, Copies, FailureDomain, MEMBERS_VERSION, Members, Moves, Node, POLICIES_VERSION,
-    Policies, Policy, SLOTS_VERSION, SlotRange,
+    ClusterMap, Copies, DOMAIN_ORDERS_VERSION, FailureDomain, MEMBERS_VERSION, Members, Moves,
+    Node, POLICIES_VERSION, Policies, Policy, SLOTS_VERSION, SlotRange,
 };
 use crate::{Incarnation, NodeId};
 
 const NAME: &str = "ClusterMap";
-const FIELDS: &[&str] = &["cluster", "epoch", "generation", "machine_version", "rest"];
+const FIELDS: &[&str] = &[
+    "cluster",
+    "epoch",
+    "generation",
+    "machine_version",
+    "rest",
+    "domains",
+];
 
 /// What follows the machine version, since [`POLICIES_VERSION`].
 #[derive(Serialize, Deserialize)]
@@ -174,6 +181,12 @@ impl Serialize for ClusterMap {
                 map.serialize_field("rest", &MovesRest { rest, moves })?;
             }
         }
+        if self.machine_version >= DOMAIN_ORDERS_VERSION {
+            map.serialize_field("domains", &self.members.domains)?;
+        } else if !self.members.domains.is_empty() {
+            let unknown = "a map before machine version 13 gives no domain groups of its own";
+            return Err(S::Error::custom(unknown));
+        }
         map.end()
     }
 }
@@ -221,6 +234,9 @@ impl<'de> Visitor<'de> for Fields {
             members = read;
             rest
         };
+        if machine_version >= DOMAIN_ORDERS_VERSION {
+            members.domains = fields.next_element()?.ok_or_else(short(5))?;
+        }
         Ok(ClusterMap {
             cluster,
             epoch,

@@ -6,18 +6,22 @@
 //! Not here: which replicas a map wants ([`Seats`](super::Seats)), and what moves replicas and
 //! content after a change (`storage-node/server`).
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use super::{ClusterMap, Node, Policy, PolicyError};
+use super::{
+    ClusterMap, DOMAIN_ORDERS_VERSION, DomainOrder, MEMBERS_VERSION, Node, Policy, PolicyError,
+};
 use crate::limits::MAX_NAME_BYTES;
-use crate::{MapEpoch, NodeId};
+use crate::{DedupDomain, GroupId, MapEpoch, NodeId};
 
 /// By how much a recovery raises the epoch and the next node's number: the former members may have
 /// gone further than the survivor has seen.
 const RECOVERY_STEP: u64 = 1_000_000;
 
 /// What a map has of its members besides [`Node`], since
-/// [`MEMBERS_VERSION`](super::MEMBERS_VERSION).
+/// [`MEMBERS_VERSION`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Members {
     /// Where replicas that vote are: as many as the policy has copies. All nodes vote if there is
@@ -32,6 +36,9 @@ pub struct Members {
     pub drained: Vec<NodeId>,
     /// Nodes that are being removed from the groups.
     pub leaving: Vec<NodeId>,
+    /// Domains with an order of their own. Written at the end of a map, since [`DOMAIN_ORDERS_VERSION`].
+    #[serde(skip)]
+    pub domains: BTreeMap<DedupDomain, DomainOrder>,
 }
 
 /// Where a node stands.
@@ -86,6 +93,18 @@ pub enum MembersChange {
     Order(Option<Policy>),
     /// All other nodes are lost. Proposed only by a recovery, into a log that nobody else has.
     Recovered(NodeId),
+    /// A domain has groups of its own, or shares the others' again.
+    DomainOrder(DedupDomain, Option<DomainOrder>),
+}
+
+impl MembersChange {
+    /// The machine version from which every replica knows it.
+    pub fn machine_version(&self) -> u32 {
+        match self {
+            Self::DomainOrder(..) => DOMAIN_ORDERS_VERSION,
+            _ => MEMBERS_VERSION,
+        }
+    }
 }
 
 /// Why a change of the members is refused. Persisted in replies: variants are only ever added at
@@ -118,6 +137,19 @@ pub enum MembersError {
     /// A name or number that no node can have.
     #[error("a zone and a region have 1 to {MAX_NAME_BYTES} bytes, a capacity is at least 1")]
     BadValue,
+    /// Only a group that is shared can be given to a domain.
+    #[error(
+        "group {0} is another domain's, or has no slots: see `devflow cluster policy show` and `slots show`"
+    )]
+    NotShared(GroupId),
+    /// Every domain needs a place for what is new.
+    #[error(
+        "a domain takes at least one group and leaves one to the others: `devflow cluster slots divide` makes more"
+    )]
+    GroupCount,
+    /// They would go from one order to another unasked.
+    #[error("slots are moving between groups: wait until they have arrived")]
+    SlotsMoving,
 }
 
 impl ClusterMap {
@@ -175,6 +207,9 @@ impl ClusterMap {
                         .map_err(MembersError::Policy)?;
                 }
                 map.members.order = order.clone();
+            }
+            MembersChange::DomainOrder(domain, order) => {
+                map.set_domain_order(*domain, order.as_ref())?
             }
             MembersChange::Recovered(survivor) => {
                 if map.node(*survivor).is_none() {
@@ -241,11 +276,9 @@ impl ClusterMap {
             made.voters.retain(|(id, _)| *id == survivor);
         }
         *self.members = Members {
-            order: None,
             next_node: self.members.next_node.saturating_add(RECOVERY_STEP),
             recoveries: self.members.recoveries.saturating_add(1),
-            drained: Vec::new(),
-            leaving: Vec::new(),
+            ..Members::default()
         };
     }
 
@@ -259,7 +292,10 @@ impl ClusterMap {
     }
 
     fn check_policies(&self, before: &Self) -> Result<(), MembersError> {
-        let order = self.members.order.iter().map(|policy| ("order", policy));
+        let own = self.members.domains.values().map(|order| &order.policy);
+        let order = own
+            .chain(&self.members.order)
+            .map(|policy| ("order", policy));
         for (name, policy) in self.policies.all().chain(order) {
             let was_kept = policy.check_nodes(name, &before.nodes).is_ok();
             if was_kept && let Err(error) = policy.check_nodes(name, &self.nodes) {

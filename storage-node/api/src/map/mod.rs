@@ -13,6 +13,7 @@ mod durability;
 mod layout;
 mod members;
 mod moves;
+mod orders;
 mod policy;
 mod seats;
 
@@ -24,12 +25,13 @@ pub use check::PolicyError;
 pub use durability::{Durability, FailureUnit};
 pub use members::{Members, MembersChange, MembersError, Standing};
 pub use moves::{MOVE_SLOTS, Made, Moves, Moving, Phase, SlotsChange, SlotsError};
+pub use orders::DomainOrder;
 pub use policy::{Assigned, Copies, FailureDomain, NamedPolicy, Policies, Policy, RegionShare};
 pub use seats::{Replicas, Seats, Step};
 
 /// The version of the replicated machine that this code knows. An entry kind is
 /// proposed only when the map's version says that every replica knows it.
-pub const MACHINE_VERSION: u32 = 12;
+pub const MACHINE_VERSION: u32 = 13;
 
 /// The machine version from which a map has policies by region and nodes that
 /// are drained. A map of an earlier version is written as it was then.
@@ -85,6 +87,9 @@ pub const SHORT_ANSWERS_VERSION: u32 = 11;
 /// The machine version from which nodes are witnesses of how far each other's logs have come. What is
 /// replicated is as before.
 pub const WITNESS_VERSION: u32 = 12;
+
+/// The machine version from which a domain can have groups of its own: [`DomainOrder`].
+pub const DOMAIN_ORDERS_VERSION: u32 = 13;
 
 /// The group that holds the cluster map.
 pub const CLUSTER_GROUP: GroupId = GroupId(1);

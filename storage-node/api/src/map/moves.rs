@@ -138,6 +138,9 @@ pub enum SlotsError {
     /// It is done already, or not due: the map says where the move is.
     #[error("the move is not at this step")]
     Past,
+    /// The slots of a domain's own groups are not divided.
+    #[error("too few slots are no domain's own to give each group one: ask for fewer groups")]
+    TooFewShared,
 }
 
 impl ClusterMap {
@@ -252,7 +255,19 @@ impl ClusterMap {
             self.moves.made.push(Made { group, voters, up });
             groups.push(group);
         }
-        self.set_wanted(&even(&owners(&self.groups), &groups));
+        // The groups of a domain keep their slots, and get no others.
+        let is_shared = |group: &GroupId| self.domain_of(*group).is_none();
+        groups.retain(is_shared);
+        let mut wanted = owners(&self.groups);
+        let shared: Vec<GroupId> = wanted.iter().copied().filter(is_shared).collect();
+        if !(1..=shared.len()).contains(&groups.len()) {
+            return Err(SlotsError::TooFewShared);
+        }
+        let places = wanted.iter_mut().filter(|group| is_shared(group));
+        for (place, group) in places.zip(even(&shared, &groups)) {
+            *place = group;
+        }
+        self.set_wanted(&wanted);
         Ok(())
     }
 

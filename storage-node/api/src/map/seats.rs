@@ -88,7 +88,7 @@ impl ClusterMap {
         let stay: BTreeSet<NodeId> = stay.map(|node| node.id).collect();
         let all: BTreeSet<NodeId> = active.iter().map(|node| node.id).collect();
         let (mut voters, mut home) = (all.clone(), None);
-        if let Some(order) = &self.members.order {
+        if let Some(order) = self.order_of(group) {
             home = order.home.as_deref();
             let among = Self {
                 policies: Policies {
@@ -138,6 +138,20 @@ impl Seats {
             return Some(Step::Promote(*id));
         }
         self.retire(now).or_else(|| self.lead(now))
+    }
+
+    /// Who leads this group where leaders are spread evenly, over the voters at home or else over all; nothing if
+    /// that is its leader, or is not fit to take over now.
+    pub fn fair_leader(&self, group: GroupId, now: &Replicas) -> Option<NodeId> {
+        let among = if self.home.is_empty() {
+            &self.voters
+        } else {
+            &self.home
+        };
+        let turn = group.0.checked_rem(among.len() as u64)?;
+        let id = *among.iter().nth(turn as usize)?;
+        let is_fit = now.near.contains(&id) && !now.slow.contains(&id);
+        (id != now.leader && now.voters == self.voters && is_fit).then_some(id)
     }
 
     /// The next voter to go: one that does not answer before one that does, the leader last.

@@ -16,9 +16,8 @@ use crate::backup::Restore;
 use crate::blob::StoredBlob;
 use crate::content::Run;
 use crate::map::{
-    ARTEFACTS_VERSION, BACKUP_VERSION, COLLECTION_VERSION, ClusterMap, MEMBERS_VERSION,
-    MembersChange, Node, POLICIES_VERSION, Policies, REPLACEMENT_VERSION, SLOTS_VERSION,
-    SlotsChange,
+    ARTEFACTS_VERSION, BACKUP_VERSION, COLLECTION_VERSION, ClusterMap, MembersChange, Node,
+    POLICIES_VERSION, Policies, REPLACEMENT_VERSION, SLOTS_VERSION, SlotsChange,
 };
 use crate::refs::RefCommand;
 use crate::repository::{Push, Pushed, Replacement};
@@ -236,7 +235,7 @@ impl Command {
         match self {
             Self::SetPolicies { .. } => POLICIES_VERSION,
             Self::Advance { .. } | Self::BarrierPassed { .. } => COLLECTION_VERSION,
-            Self::ChangeMembers { .. } => MEMBERS_VERSION,
+            Self::ChangeMembers { change, .. } => change.machine_version(),
             Self::Hold { .. } | Self::Release(_) | Self::Restore(_) => BACKUP_VERSION,
             Self::ChangeSlots { .. } | Self::Import(_) | Self::ForgetSlots => SLOTS_VERSION,
             Self::CheckedPush { .. } | Self::ReplacePacks(_) => REPLACEMENT_VERSION,

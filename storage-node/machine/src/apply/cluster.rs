@@ -126,9 +126,10 @@ pub(super) fn change_members(
 ) -> Result<Reply, Stop> {
     only_in_cluster_group(txn)?;
     let map = current_map(txn)?;
-    if map.machine_version < MEMBERS_VERSION {
+    let needed = change.machine_version();
+    if map.machine_version < needed {
         return Err(Refusal::TooEarly {
-            needed: MEMBERS_VERSION,
+            needed,
             actual: map.machine_version,
         }
         .into());

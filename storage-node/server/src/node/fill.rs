@@ -2,27 +2,26 @@
 //! change of the map, and from time to time.
 //!
 //! What is live comes from the manifests of the local replicas, so a look needs
-//! no peer; only missing chunks cross the network, and each is verified before
-//! it is stored.
+//! no peer; only missing chunks cross the network. Where much may be missing it is
+//! counted first, so that people see how much is left ([`Lack`]).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::ops::ControlFlow;
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, PoisonError, Weak};
 use std::time::Duration;
 
-use chunking::{Chunk, ChunkId, ChunkRef};
+use chunking::{ChunkId, ChunkRef};
 use futures_util::{StreamExt, stream};
 use runtime::run_blocking;
-use storage_node_api::content::Session;
-use storage_node_api::limits::{CHUNK_BATCH, LIVE_PAGE_CHUNKS, PUT_BATCH_BYTES};
-use storage_node_api::map::{ClusterMap, Node as MapNode};
-use storage_node_api::node::Node;
+use storage_node_api::limits::LIVE_PAGE_CHUNKS;
+use storage_node_api::map::ClusterMap;
 use storage_node_api::placement::Placement;
 use storage_node_api::{DedupDomain, GroupId, NodeId};
 use storage_node_machine::live_chunks;
 
 use super::StorageNode;
+use super::copy::{Copier, batches};
+use super::lack::{Lack, Missing, places_alike};
 use crate::pace::Pace;
 
 /// Copies of what has no place.
@@ -30,45 +29,36 @@ const PLACELESS_COPIES: usize = 3;
 
 /// How long after a look that found all chunks the next one follows.
 const LOOK: Duration = Duration::from_secs(20);
-/// The same after one that left some missing, unless that one took longer.
+/// The same after one that left some missing, unless that one was in vain and took longer.
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 /// As long at most while looks find nothing of what is missing: each takes twice the pause of the one before.
 const LOOK_IN_VAIN: Duration = Duration::from_secs(5);
 /// How many chunks are looked for in the index at a time.
 const STEP_CHUNKS: usize = 256;
-/// Parts of what is missing that are fetched and stored at a time.
-const FETCHES: usize = 3;
 /// Of a look that is not expected to find anything: not all of the time.
 const TRANQUIL: Pace = Pace::Tranquil {
     bytes_per_second: u64::MAX,
 };
 
 pub(super) async fn run(node: Weak<StorageNode>) {
-    // The last map by which nothing was missing.
-    let mut whole: Option<Arc<ClusterMap>> = None;
     let mut again = LOOK_AGAIN;
     loop {
         let Some(strong) = node.upgrade() else { return };
         let clock = Arc::clone(&strong.parts.runtime.clock);
         let began = clock.monotonic();
         let before = strong.missing_chunks();
-        let mut is_whole = false;
-        if let Some(map) = strong.current_map() {
-            let pace = match &whole {
-                Some(whole) if places_alike(whole, &map) => TRANQUIL,
-                _ => Pace::Fast,
-            };
-            is_whole = strong.look_and_tell(&map, pace).await;
-            if is_whole {
-                whole = Some(map);
-            }
-        }
+        // Before the look, so that a change during it is followed by another.
         let mut map = strong.parts.map.subscribe();
+        let filled = strong.fill().await;
         let missing = strong.missing_chunks();
         drop(strong);
         again = next_pause(again, before, missing);
         let took = clock.monotonic().saturating_sub(began);
-        let pause = if is_whole { LOOK } else { took.max(again) };
+        let pause = match filled {
+            Some(Filled::Wholly) => LOOK,
+            Some(Filled::Further) => LOOK_AGAIN,
+            Some(Filled::NoFurther) | None => took.max(again),
+        };
         tokio::select! {
             _ = map.changed() => again = LOOK_AGAIN,
             () = clock.sleep(pause) => {}
@@ -100,52 +90,65 @@ fn is_kept_for_want_of_a_place(
         .any(|id| id == own)
 }
 
-/// Whether chunks are where they were: maps differ with each cycle of the collector.
-fn places_alike(one: &ClusterMap, other: &ClusterMap) -> bool {
-    (&one.nodes, &one.policies) == (&other.nodes, &other.policies)
-}
+/// Live chunks that this node should hold, in the order of their blobs.
+type Page = BTreeMap<DedupDomain, Vec<ChunkRef>>;
 
-/// Live chunks of one domain that this node should hold.
-type Page = Vec<(DedupDomain, ChunkRef)>;
-
-/// What a look did not find and could not fetch.
-#[derive(Clone, Copy, Debug, Default)]
-struct Missing {
-    chunks: u64,
-    bytes: u64,
-}
-
-impl std::ops::AddAssign for Missing {
-    fn add_assign(&mut self, other: Self) {
-        self.chunks += other.chunks;
-        self.bytes += other.bytes;
-    }
+/// What a round has come to.
+#[derive(Clone, Copy, Debug)]
+enum Filled {
+    /// Nothing is missing by its map.
+    Wholly,
+    /// All came that was counted, but replicas were still catching up.
+    Further,
+    NoFurther,
 }
 
 impl StorageNode {
-    /// Goes through all live chunks once and keeps what was found for those who ask; whether
-    /// nothing is missing by the newest map.
-    async fn look_and_tell(self: &Arc<Self>, map: &Arc<ClusterMap>, pace: Pace) -> bool {
+    /// Fetches what is missing. Nothing if that could not be found out.
+    async fn fill(self: &Arc<Self>) -> Option<Filled> {
+        let map = &self.current_map()?;
         // Asked before the look: what was committed before a replica adopted its map is in the
-        // listing.
-        let adopted = self.adopted(map);
-        let Some(missing) = self.look(map, pace).await else {
-            return false;
+        // listing. A map from before this start says nothing of what was written while the node was away.
+        let started = map.node(self.id()).map(|own| own.incarnation);
+        let adopted = self
+            .adopted(map)
+            .filter(|_| started == Some(self.parts.incarnation));
+        let copier = Copier::new(self, map);
+        self.note_lack(|lack| lack.begin(map));
+        let mut counted = Missing::default();
+        let missing = if self.lack().was_whole(map) {
+            self.look(map, TRANQUIL, Some(&copier)).await?
+        } else {
+            counted = self.look(map, Pace::Fast, None).await?;
+            self.note_lack(|lack| lack.missing = counted);
+            match counted.chunks {
+                0 => counted,
+                _ => self.look(map, Pace::Fast, Some(&copier)).await?,
+            }
         };
-        self.missing_bytes.store(missing.bytes, Ordering::Relaxed);
-        self.missing.store(missing.chunks, Ordering::Relaxed);
-        if let Some(adopted) = adopted.filter(|_| missing.chunks == 0) {
-            self.whole_at.fetch_max(adopted.0, Ordering::Relaxed);
-        }
-        let whole_at = self.whole_at.load(Ordering::Relaxed);
-        let metrics = &self.parts.members;
-        metrics.looked(missing.chunks, missing.bytes, map.epoch, whole_at);
-        missing.chunks == 0 && whole_at >= map.epoch.0
+        self.note_lack(|lack| lack.looked(map, adopted, missing));
+        Some(match missing.chunks {
+            0 if self.lack().whole_at >= Some(map.epoch) => Filled::Wholly,
+            0 if counted.chunks > 0 => Filled::Further,
+            _ => Filled::NoFurther,
+        })
     }
 
-    /// Goes through all live chunks once; returns what is still missing, or nothing if that could
-    /// not be found out.
-    async fn look(self: &Arc<Self>, map: &Arc<ClusterMap>, pace: Pace) -> Option<Missing> {
+    /// Keeps news for those who ask, and for the metrics.
+    fn note_lack(&self, news: impl FnOnce(&mut Lack)) {
+        let mut lack = self.lack.lock().unwrap_or_else(PoisonError::into_inner);
+        news(&mut lack);
+        self.parts.members.lacks(&lack);
+    }
+
+    /// Goes through all live chunks once, and only counts unless it has a copier. Returns what is still
+    /// missing, or nothing if that could not be found out.
+    async fn look(
+        self: &Arc<Self>,
+        map: &Arc<ClusterMap>,
+        pace: Pace,
+        copier: Option<&Copier<'_>>,
+    ) -> Option<Missing> {
         let clock = &self.parts.runtime.clock;
         let mut missing = Missing::default();
         for group in map.owners() {
@@ -154,19 +157,23 @@ impl StorageNode {
                 let began = clock.monotonic();
                 let (page, last) = self.page(group, from, map).await?;
                 self.rest(pace, began, map).await?;
-                missing += self.fill_page(page, map, pace).await?;
+                for (domain, chunks) in page {
+                    let mut lacking = self.lacking(domain, &chunks, map, pace).await?;
+                    if let Some(copier) = copier {
+                        lacking = self.copy(copier, domain, &lacking).await;
+                    }
+                    missing.add(&lacking);
+                }
                 after = last;
             }
         }
         Some(missing)
     }
 
-    /// Leaves the node to others after a step of a look. Nothing if content may have to come here soon.
+    /// Leaves the node to others after a step of a look. Nothing if placement has changed meanwhile.
     async fn rest(&self, pace: Pace, began: Duration, map: &ClusterMap) -> Option<()> {
-        if pace.rest(&*self.parts.runtime.clock, 0, began).await {
-            self.current_map().filter(|now| places_alike(now, map))?;
-        }
-        Some(())
+        pace.rest(&*self.parts.runtime.clock, 0, began).await;
+        places_alike(&*self.current_map()?, map).then_some(())
     }
 
     /// The next live chunks after a key, and the key to go on from, if there
@@ -180,7 +187,7 @@ impl StorageNode {
         let (node, map) = (Arc::clone(self), Arc::clone(map));
         let read = move || {
             let view = node.view(group).ok()?;
-            let mut page = Vec::new();
+            let mut page = Page::new();
             let mut seen = 0;
             let last = live_chunks(&view, &after, &mut |domain, chunks| {
                 seen += chunks.len();
@@ -189,7 +196,7 @@ impl StorageNode {
                     0 => is_kept_for_want_of_a_place(&placement, &chunk.id, &map, node.id()),
                     _ => placement.is_placed(&chunk.id, node.id()),
                 });
-                page.extend(ours.map(|chunk| (domain, *chunk)));
+                page.entry(domain).or_default().extend(ours);
                 if seen >= LIVE_PAGE_CHUNKS {
                     ControlFlow::Break(())
                 } else {
@@ -204,138 +211,49 @@ impl StorageNode {
             .ok()?
     }
 
-    async fn fill_page(&self, page: Page, map: &ClusterMap, pace: Pace) -> Option<Missing> {
-        let mut by_domain: BTreeMap<DedupDomain, Vec<ChunkRef>> = BTreeMap::new();
-        for (domain, chunk) in page {
-            by_domain.entry(domain).or_default().push(chunk);
-        }
-        let mut missing = Missing::default();
-        for (domain, chunks) in by_domain {
-            for batch in chunks.chunks(STEP_CHUNKS) {
-                let began = self.parts.runtime.clock.monotonic();
-                let ids: Vec<ChunkId> = batch.iter().map(|chunk| chunk.id).collect();
-                // A look that pins nothing: what is here and dead must stay collectable.
-                let held = self.parts.chunks.held(domain, &ids).await.ok()?;
-                let mut lacking: Vec<ChunkRef> = batch
-                    .iter()
-                    .zip(held)
-                    .filter(|(_, held)| !held)
-                    .map(|(c, _)| *c)
-                    .collect();
-                lacking.sort_unstable_by_key(|chunk| chunk.id);
-                lacking.dedup_by_key(|chunk| chunk.id);
-                if lacking.is_empty() {
-                    self.rest(pace, began, map).await?;
-                } else {
-                    // Without a rest: it would be long after a peer that did not answer, and copies are missing.
-                    missing += self.fetch_from_peers(domain, lacking, map).await;
-                }
-            }
-        }
-        Some(missing)
-    }
-
-    /// Fetches and stores chunks, one part while another is on its way; returns what no peer had.
-    async fn fetch_from_peers(
+    /// Those of these chunks that are not here, each once.
+    async fn lacking(
         &self,
         domain: DedupDomain,
-        lacking: Vec<ChunkRef>,
+        chunks: &[ChunkRef],
         map: &ClusterMap,
-    ) -> Missing {
-        let peers = self.nearest_peers(map);
-        let mut parts = Vec::new();
-        let mut rest = lacking.as_slice();
-        while !rest.is_empty() {
-            let (part, others) = rest.split_at(batch_length(rest));
-            rest = others;
-            parts.push(part.to_vec());
-        }
-        let fetches = parts.into_iter().map(async |mut wanted| {
-            for peer in &peers {
-                if wanted.is_empty() {
-                    break;
+        pace: Pace,
+    ) -> Option<Vec<ChunkRef>> {
+        let (mut lacking, mut seen) = (Vec::new(), HashSet::new());
+        for step in chunks.chunks(STEP_CHUNKS) {
+            let began = self.parts.runtime.clock.monotonic();
+            let ids: Vec<ChunkId> = step.iter().map(|chunk| chunk.id).collect();
+            // A look that pins nothing: what is here and dead must stay collectable.
+            let held = self.parts.chunks.held(domain, &ids).await.ok()?;
+            for (chunk, is_held) in step.iter().zip(held) {
+                if !is_held && seen.insert(chunk.id) {
+                    lacking.push(*chunk);
                 }
-                wanted = self.fetch_from(peer, domain, wanted, map).await;
             }
-            Missing {
-                chunks: wanted.len() as u64,
-                bytes: wanted.iter().map(|chunk| u64::from(chunk.length)).sum(),
-            }
-        });
-        let mut fetched = stream::iter(fetches).buffer_unordered(FETCHES);
-        let mut missing = Missing::default();
-        while let Some(still) = fetched.next().await {
-            missing += still;
+            self.rest(pace, began, map).await?;
         }
-        missing
+        Some(lacking)
     }
 
-    /// The other nodes: those of the same zone first, then those of the region.
-    fn nearest_peers<'a>(&self, map: &'a ClusterMap) -> Vec<&'a MapNode> {
-        let nodes = map.nodes.iter();
-        let mut peers: Vec<&MapNode> = nodes
-            .filter(|node| super::keeper::is_peer(self.id(), node))
-            .collect();
-        if let Some(own) = map.node(self.id()) {
-            peers.sort_by_key(|node| (node.region != own.region, node.zone != own.zone));
-        }
-        peers
-    }
-
-    /// Asks one peer; returns what is still wanted.
-    async fn fetch_from(
+    /// Copies one batch while another is on its way; returns what is left. Without rests: they would be long
+    /// after a peer that did not answer, and copies are missing.
+    async fn copy(
         &self,
-        peer: &MapNode,
+        copier: &Copier<'_>,
         domain: DedupDomain,
-        wanted: Vec<ChunkRef>,
-        map: &ClusterMap,
+        lacking: &[ChunkRef],
     ) -> Vec<ChunkRef> {
-        let link = self.parts.peers.node(peer);
-        let Ok(answers) = link.fetch(domain, &wanted).await else {
-            return wanted;
+        let copy = |batch| async move {
+            let left = copier.copy(domain, batch).await.chunks;
+            self.note_lack(|lack| lack.missing.copied(batch, &left));
+            left
         };
-        let mut chunks = Vec::new();
-        let mut still = Vec::new();
-        for (reference, bytes) in wanted.into_iter().zip(answers) {
-            // What came over the network is believed only under its own hash.
-            match bytes.filter(|bytes| ChunkId::of(bytes) == reference.id) {
-                Some(bytes) => chunks.push((reference, bytes)),
-                None => still.push(reference),
-            }
-        }
-        let session = Session {
-            generation: map.generation,
-            epoch: map.epoch,
-            domain,
-        };
-        let put = chunks
-            .iter()
-            .map(|(r, bytes)| Chunk {
-                id: r.id,
-                bytes: bytes.clone(),
-            })
-            .collect();
-        if let Err(error) = self.store(&session, put).await {
-            tracing::warn!(%error, "cannot store chunks that were fetched from a peer");
-            still.extend(chunks.into_iter().map(|(reference, _)| reference));
-        }
-        still
+        let copies: Vec<_> = batches(lacking).into_iter().map(copy).collect();
+        stream::iter(copies)
+            .buffer_unordered(self.parts.fill_requests.get().into())
+            .concat()
+            .await
     }
-}
-
-/// How many of these chunks fit one request.
-pub(super) fn batch_length(chunks: &[ChunkRef]) -> usize {
-    let mut bytes = 0;
-    let fits = |chunk: &&ChunkRef| {
-        bytes += chunk.length as usize;
-        bytes <= PUT_BATCH_BYTES
-    };
-    chunks
-        .iter()
-        .take(CHUNK_BATCH)
-        .take_while(fits)
-        .count()
-        .max(1)
 }
 
 #[cfg(test)]

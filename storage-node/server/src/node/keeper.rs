@@ -160,6 +160,7 @@ impl StorageNode {
         if map.machine_version >= WITNESS_VERSION {
             self.parts.raft.allow_stamps();
         }
+        self.parts.members.knows(&map);
         self.fence(&map);
         self.keep_format(&map);
         self.check_own(&map).await;
@@ -188,9 +189,7 @@ impl StorageNode {
                 stepped |= self.keep_data_group(*id, group, &map).await == Kept::More;
             }
         }
-        for (id, group) in &led {
-            stepped |= self.keep_replicas(*id, group, &map).await;
-        }
+        stepped |= self.keep_replicas(&led, &map).await;
         if led.iter().any(|(id, _)| *id == CLUSTER_GROUP) {
             self.keep_version(&map).await;
             self.drive_moves(&map).await;

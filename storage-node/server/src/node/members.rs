@@ -7,8 +7,6 @@
 //! or after, is where the new placement wants it, and writes need reach a quorum of the new
 //! placement only.
 
-use std::sync::atomic::Ordering;
-
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -24,6 +22,7 @@ use storage_node_api::{GroupId, MapEpoch, NodeId};
 use storage_node_machine::query;
 
 use super::StorageNode;
+use super::lack::Lack;
 
 /// What changes of members come to. Clones share the counts.
 #[derive(Clone, Debug, Default)]
@@ -33,6 +32,7 @@ pub(crate) struct Metrics {
     missing_bytes: Gauge,
     epoch: Gauge,
     whole_at: Gauge,
+    slots_to_move: Gauge,
 }
 
 /// A kind of step.
@@ -49,7 +49,7 @@ impl Metrics {
         let gauges = [
             (
                 "missing_chunks",
-                "Chunks that placement names and are not here",
+                "Chunks that placement names and are not here; 0 means none once whole_at is map_epoch",
                 &self.missing_chunks,
             ),
             (
@@ -66,6 +66,11 @@ impl Metrics {
                 "whole_at",
                 "Last epoch at which nothing was missing",
                 &self.whole_at,
+            ),
+            (
+                "slots_to_move",
+                "Slots that are not yet with the group that is to have them",
+                &self.slots_to_move,
             ),
         ];
         for (name, help, gauge) in gauges {
@@ -85,14 +90,21 @@ impl Metrics {
         self.steps.get_or_create(&StepLabel { step }).inc();
     }
 
-    /// What a look at all chunks has found.
-    pub(super) fn looked(&self, chunks: u64, bytes: u64, epoch: MapEpoch, whole_at: u64) {
-        let number = |n: u64| i64::try_from(n).unwrap_or(i64::MAX);
-        self.missing_chunks.set(number(chunks));
-        self.missing_bytes.set(number(bytes));
-        self.epoch.set(number(epoch.0));
-        self.whole_at.set(number(whole_at));
+    pub(super) fn knows(&self, map: &ClusterMap) {
+        self.epoch.set(number(map.epoch.0));
+        self.slots_to_move.set(number(map.slots_to_move() as u64));
     }
+
+    pub(super) fn lacks(&self, lack: &Lack) {
+        self.missing_chunks.set(number(lack.missing.chunks));
+        self.missing_bytes.set(number(lack.missing.bytes));
+        self.whole_at
+            .set(lack.whole_at.map_or(0, |at| number(at.0)));
+    }
+}
+
+fn number(count: u64) -> i64 {
+    i64::try_from(count).unwrap_or(i64::MAX)
 }
 
 impl StorageNode {
@@ -129,7 +141,7 @@ impl StorageNode {
         }
         for node in map.nodes.iter().filter(|node| !node.draining) {
             let whole_at = if node.id == self.id() {
-                self.whole_at()
+                self.lack().whole_at
             } else {
                 let report = self.parts.peers.node(node).members().await;
                 report.ok().and_then(|report| report.whole_at)
@@ -176,11 +188,6 @@ impl StorageNode {
         Some(least)
     }
 
-    fn whole_at(&self) -> Option<MapEpoch> {
-        let whole_at = self.whole_at.load(Ordering::Relaxed);
-        (whole_at > 0).then_some(MapEpoch(whole_at))
-    }
-
     pub(super) fn members_report(&self) -> MembersReport {
         let map = self.current_map();
         let ids = map.iter().flat_map(|map| group_ids(map));
@@ -197,12 +204,13 @@ impl StorageNode {
                 joint: status.joint,
             })
         });
+        let lack = self.lack();
         MembersReport {
             groups: groups.collect(),
             epoch: map.as_ref().map_or(MapEpoch(0), |map| map.epoch),
-            whole_at: self.whole_at(),
-            missing_chunks: self.missing_chunks(),
-            missing_bytes: self.missing_bytes.load(Ordering::Relaxed),
+            whole_at: lack.whole_at,
+            missing_chunks: map.as_ref().and_then(|map| lack.chunks(map)),
+            missing_bytes: lack.missing.bytes,
         }
     }
 

@@ -12,11 +12,13 @@
 
 mod cold;
 pub(crate) mod collect;
+mod copy;
 mod dumps;
 mod facts_hash;
 mod fill;
 pub(crate) mod health;
 mod keeper;
+mod lack;
 mod members;
 mod offer;
 mod readings;
@@ -33,7 +35,7 @@ mod upgrade;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::num::NonZeroU8;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::future::BoxFuture;
@@ -49,6 +51,7 @@ use crate::replica::{Machines, StateView};
 use crate::start::Addresses;
 use crate::volumes::ChunkStore;
 use facts_hash::FactsHash;
+use lack::Lack;
 use recent::Confirmed;
 
 pub(crate) use dumps::Dumps;
@@ -82,18 +85,13 @@ pub(crate) struct Parts {
     pub(crate) files: Arc<dyn Files>,
     pub(crate) members: MembersMetrics,
     pub(crate) health: health::Health,
+    pub(crate) fill_requests: NonZeroU8,
 }
 
 /// One storage node of a cluster, or the only one.
 pub struct StorageNode {
     parts: Parts,
-    /// Chunks that placement names and are not here, as of the last look; the
-    /// maximum before the first.
-    missing: AtomicU64,
-    /// Their bytes.
-    missing_bytes: AtomicU64,
-    /// The epoch at which the node was last found to lack nothing; 0 if it never was.
-    whole_at: AtomicU64,
+    lack: Mutex<Lack>,
     /// The groups led here that were in line with the map when last looked at.
     in_line: Mutex<BTreeMap<GroupId, keeper::Seen>>,
     /// Why the node cannot go on, once it cannot.
@@ -107,9 +105,7 @@ impl StorageNode {
     pub(crate) fn new(parts: Parts) -> Arc<Self> {
         Arc::new(Self {
             parts,
-            missing: AtomicU64::new(u64::MAX),
-            missing_bytes: AtomicU64::new(0),
-            whole_at: AtomicU64::new(0),
+            lack: Mutex::default(),
             ended: watch::channel(None).0,
             in_line: Mutex::default(),
             background: Mutex::new(Vec::new()),
@@ -233,8 +229,13 @@ impl StorageNode {
         self.parts.machines.states.view(raft::GroupId(group.0))
     }
 
+    fn lack(&self) -> Lack {
+        let lack = self.lack.lock().unwrap_or_else(PoisonError::into_inner);
+        lack.clone()
+    }
+
     fn missing_chunks(&self) -> Option<u64> {
-        Some(self.missing.load(Ordering::Relaxed)).filter(|missing| *missing != u64::MAX)
+        self.lack().chunks(&*self.current_map()?)
     }
 }
 

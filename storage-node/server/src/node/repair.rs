@@ -12,19 +12,15 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use bytes::Bytes;
-use chunking::{Chunk, ChunkId, ChunkRef};
+use chunking::ChunkRef;
 use runtime::run_blocking;
 use storage_node_api::DedupDomain;
-use storage_node_api::content::Session;
-use storage_node_api::map::{ClusterMap, Node as Peer};
-use storage_node_api::node::Node;
+use storage_node_api::map::ClusterMap;
 use storage_node_api::scrub::ScrubOrder;
 use storage_node_machine::live_chunks;
 
 use super::StorageNode;
-use super::fill::batch_length;
-use super::keeper::is_peer;
+use super::copy::{Copier, batches};
 use crate::volumes::{Quarantined, StoreError};
 
 /// How long to wait before what nobody had, or could be asked for, is tried
@@ -165,91 +161,25 @@ impl StorageNode {
                 .or_default()
                 .push(chunk.chunk());
         }
-        let own = map.node(self.id()).map(|node| node.region.clone());
-        let mut peers: Vec<&Peer> = map
-            .nodes
-            .iter()
-            .filter(|node| is_peer(self.id(), node))
-            .collect();
-        // The nearest first.
-        peers.sort_by_key(|peer| Some(&peer.region) != own.as_ref());
+        let copier = Copier::new(self, map);
         let mut left = Left::default();
         for (domain, chunks) in by_domain {
-            let mut rest = chunks.as_slice();
-            while !rest.is_empty() {
-                let (batch, others) = rest.split_at(batch_length(rest));
-                rest = others;
-                self.replace_batch(domain, batch.to_vec(), &peers, map, &mut left)
-                    .await;
+            for batch in batches(&chunks) {
+                let not_copied = copier.copy(domain, batch).await;
+                let count = (batch.len() - not_copied.chunks.len()) as u64;
+                if count > 0 {
+                    tracing::info!(chunks = count, "corrupt chunks were replaced from a peer");
+                    self.parts.scrubbing.repaired(count);
+                }
+                let corrupt = not_copied.chunks.iter();
+                let corrupt = corrupt.map(|chunk| Quarantined::of(domain, chunk));
+                if not_copied.are_nowhere {
+                    left.nowhere.extend(corrupt.clone());
+                }
+                left.quarantined.extend(corrupt);
             }
         }
         left
-    }
-
-    async fn replace_batch(
-        &self,
-        domain: DedupDomain,
-        mut wanted: Vec<ChunkRef>,
-        peers: &[&Peer],
-        map: &ClusterMap,
-        left: &mut Left,
-    ) {
-        let mut all_answered = true;
-        for peer in peers {
-            if wanted.is_empty() {
-                return;
-            }
-            let link = self.parts.peers.node(peer);
-            let Ok(answers) = link.fetch(domain, &wanted).await else {
-                all_answered = false;
-                continue;
-            };
-            let (intact, lacking) = sort_out(wanted, answers);
-            wanted = lacking;
-            let refs: Vec<ChunkRef> = intact.iter().map(|(chunk, _)| *chunk).collect();
-            if !self.keep_replaced(domain, intact, map).await {
-                all_answered = false;
-                wanted.extend(refs);
-            }
-        }
-        let wanted = wanted.iter().map(|chunk| Quarantined::of(domain, chunk));
-        if all_answered {
-            left.nowhere.extend(wanted.clone());
-        }
-        left.quarantined.extend(wanted);
-    }
-
-    /// Stores chunks that were fetched; says whether it could.
-    async fn keep_replaced(
-        &self,
-        domain: DedupDomain,
-        chunks: Vec<(ChunkRef, Bytes)>,
-        map: &ClusterMap,
-    ) -> bool {
-        let count = chunks.len() as u64;
-        if count == 0 {
-            return true;
-        }
-        let session = Session {
-            generation: map.generation,
-            epoch: map.epoch,
-            domain,
-        };
-        let chunks = chunks.into_iter().map(|(chunk, bytes)| Chunk {
-            id: chunk.id,
-            bytes,
-        });
-        match self.store(&session, chunks.collect()).await {
-            Ok(_) => {
-                tracing::info!(chunks = count, "corrupt chunks were replaced from a peer");
-                self.parts.scrubbing.repaired(count);
-                true
-            }
-            Err(error) => {
-                tracing::warn!(%error, "cannot store what was fetched for corrupt chunks");
-                false
-            }
-        }
     }
 
     /// Those of these chunks that a blob needs, as far as the replicas here know;
@@ -275,25 +205,6 @@ impl StorageNode {
         let found = run_blocking(&*self.parts.runtime.tasks, "look who needs a chunk", find).await;
         found.ok().flatten().unwrap_or(chunks)
     }
-}
-
-/// What came intact, and what is still wanted. What came over a network is
-/// believed only under its own hash.
-fn sort_out(
-    wanted: Vec<ChunkRef>,
-    answers: Vec<Option<Bytes>>,
-) -> (Vec<(ChunkRef, Bytes)>, Vec<ChunkRef>) {
-    let mut intact = Vec::new();
-    let mut lacking = Vec::new();
-    let mut answers = answers.into_iter();
-    for chunk in wanted {
-        let bytes = answers.next().flatten();
-        match bytes.filter(|bytes| ChunkId::of(bytes) == chunk.id) {
-            Some(bytes) => intact.push((chunk, bytes)),
-            None => lacking.push(chunk),
-        }
-    }
-    (intact, lacking)
 }
 
 #[cfg(test)]

@@ -13,6 +13,10 @@ use storage_node_api::{GroupId, NodeId};
 
 use super::StorageNode;
 
+/// So many groups may a node lead that are others' by an even spread. A few stay where an operator has put them, and
+/// a cluster of few groups is left alone.
+const SURPLUS_LEADS: usize = 8;
+
 /// Why a step was not taken.
 #[derive(Debug, thiserror::Error)]
 enum StepError {
@@ -23,11 +27,24 @@ enum StepError {
 }
 
 impl StorageNode {
-    /// Takes the next step for a group that this node leads; whether one was taken.
-    pub(super) async fn keep_replicas(&self, id: GroupId, group: &Group, map: &ClusterMap) -> bool {
-        let Some(step) = map.seats(id).next_step(&self.replicas_of(group)) else {
-            return false;
-        };
+    /// Takes the next step for each group that this node leads; whether any was taken.
+    pub(super) async fn keep_replicas(&self, led: &[(GroupId, Group)], map: &ClusterMap) -> bool {
+        let (mut stepped, mut surplus) = (false, 0);
+        for (id, group) in led {
+            let (seats, now) = (map.seats(*id), self.replicas_of(group));
+            let step = seats.next_step(&now).or_else(|| {
+                let heir = seats.fair_leader(*id, &now)?;
+                surplus += 1;
+                (surplus > SURPLUS_LEADS).then_some(Step::Lead(heir))
+            });
+            if let Some(step) = step {
+                stepped |= self.try_step(step, *id, group, map).await;
+            }
+        }
+        stepped
+    }
+
+    async fn try_step(&self, step: Step, id: GroupId, group: &Group, map: &ClusterMap) -> bool {
         let shrinks = matches!(step, Step::Demote(_) | Step::Remove(_) | Step::Lead(_));
         if shrinks && map.machine_version < MEMBERS_VERSION {
             // A release that may still be running does not know the messages.

@@ -1,3 +1,5 @@
+use std::num::NonZeroU8;
+
 use serde::{Deserialize, Serialize};
 
 use crate::volumes::{self, cold};
@@ -26,6 +28,8 @@ pub struct Config {
     /// How fast the collector goes over manifests, and writes again what is live
     /// in volumes that are to go.
     pub collect_bytes_per_second: u64,
+    /// Requests for missing chunks, of a MiB each, that are under way at a time.
+    pub fill_requests: NonZeroU8,
     /// Bytes at which a volume is sealed. Only what is dropped from sealed volumes
     /// is given back to the disk.
     pub volume_bytes: u64,
@@ -78,6 +82,7 @@ impl Default for Config {
             scrub_bytes_per_second: 20 << 20,
             collect_interval_seconds: 6 * 3600,
             collect_bytes_per_second: 20 << 20,
+            fill_requests: NonZeroU8::new(3).expect("not 0"),
             volume_bytes: volumes::Config::default().volume_bytes,
             slow_sync_millis: 100,
             cold: cold::Config::default(),

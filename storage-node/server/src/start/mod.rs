@@ -322,6 +322,7 @@ async fn start_on(
         files: stores.files,
         members: metrics.members,
         health,
+        fill_requests: config.fill_requests,
     });
     node.learn(&map);
     if founds {

@@ -17,6 +17,7 @@ use storage_node_server::start::StartError;
 use tokio::task::JoinHandle;
 
 use crate::crashes::{Outcome, Pusher};
+use crate::repair::{Stored, eventually};
 use crate::world::{Place, World};
 
 /// Somebody who pushes all the time.
@@ -146,6 +147,37 @@ async fn a_dead_node_is_replaced_and_its_copies_come_back() {
         panic!("{back:?}");
     };
     assert!(reason.contains("was removed"), "{reason}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_successor_tells_how_much_it_lacks_and_none_only_when_it_has_all() {
+    let mut world = World::of(3).await;
+    let all = Stored::begin(&world).await.refs().len() as u64;
+    let (dead, new) = (NodeId(2), NodeId(4));
+    world.crash(dead, Survives::Nothing).await;
+    for other in ids([1, 3]) {
+        world.part(new, other);
+    }
+    assert_eq!(world.join().await, new);
+    let stall = world.stall_volume_syncs();
+    let successor = world.links.running().pop().unwrap();
+    let missing = async || successor.members().await.unwrap().missing_chunks;
+    assert_eq!(world.change(leave(dead, true)).await, Reply::Done);
+    // Its replicas are empty, and name no chunks.
+    for _ in 0..10 {
+        assert_eq!(missing().await, None);
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    world.heal();
+    eventually(&world, "it tells before anything is stored", async || {
+        let missing = missing().await;
+        assert_ne!(missing, Some(0));
+        missing.is_some()
+    })
+    .await;
+    drop(stall);
+    eventually(&world, "it lacks none", async || missing().await == Some(0)).await;
+    assert_eq!(successor.status().await.unwrap().chunks, all);
 }
 
 #[tokio::test(flavor = "multi_thread")]

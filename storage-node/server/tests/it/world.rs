@@ -101,12 +101,12 @@ impl Disks {
         }
     }
 
-    fn stores(&self, lie: &Arc<AtomicBool>) -> Stores {
+    fn stores(&self, syncs: &Arc<VolumeSyncs>) -> Stores {
         Stores {
             files: Arc::new(self.files.clone()),
             volumes: Arc::new(HookedFiles::new(
                 Arc::new(self.volumes.clone()),
-                Arc::new(Lie(Arc::clone(lie))),
+                Arc::clone(syncs) as Arc<dyn FileHooks>,
             )),
             log: Arc::new(SlowLog {
                 log: self.log.clone(),
@@ -140,7 +140,7 @@ pub(crate) struct World {
     network: Arc<RaftNetwork>,
     pub(crate) disks: BTreeMap<NodeId, Disks>,
     first: Option<ClusterMap>,
-    volumes_lie: Arc<AtomicBool>,
+    volume_syncs: Arc<VolumeSyncs>,
     place: fn(NodeId) -> Place,
     bucket: Option<Arc<dyn Objects>>,
     snapshot_entries: u64,
@@ -161,13 +161,19 @@ fn together(_: NodeId) -> Place {
     }
 }
 
-/// Syncs that may be told to do nothing: the fault that a test must see.
-#[derive(Debug)]
-struct Lie(Arc<AtomicBool>);
+/// Syncs that may be told to wait, or to do nothing: the fault that a test must see.
+#[derive(Debug, Default)]
+struct VolumeSyncs {
+    lie: AtomicBool,
+    stalls: Arc<()>,
+}
 
-impl FileHooks for Lie {
+impl FileHooks for VolumeSyncs {
     fn sync_data(&self, file: &dyn File) -> io::Result<()> {
-        if self.0.load(Ordering::SeqCst) {
+        while Arc::strong_count(&self.stalls) > 1 {
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        if self.lie.load(Ordering::SeqCst) {
             return Ok(());
         }
         file.sync_data()
@@ -267,7 +273,7 @@ impl World {
             network: Arc::new(RaftNetwork::new(1)),
             disks: BTreeMap::new(),
             first: None,
-            volumes_lie: Arc::default(),
+            volume_syncs: Arc::default(),
             place,
             bucket,
             snapshot_entries,
@@ -296,7 +302,12 @@ impl World {
 
     /// From now on the volumes' syncs do nothing.
     pub(crate) fn forget_volume_syncs(&self) {
-        self.volumes_lie.store(true, Ordering::SeqCst);
+        self.volume_syncs.lie.store(true, Ordering::SeqCst);
+    }
+
+    /// Syncs of volumes wait for as long as what is returned is kept.
+    pub(crate) fn stall_volume_syncs(&self) -> impl Sized + use<> {
+        Arc::clone(&self.volume_syncs.stalls)
     }
 
     /// From now on each sync of a node's log takes so much longer.
@@ -340,7 +351,7 @@ impl World {
 
     /// The stores on the disks of a node that does not run.
     pub(crate) fn stores(&self, id: NodeId) -> Stores {
-        self.disks[&id].stores(&self.volumes_lie)
+        self.disks[&id].stores(&self.volume_syncs)
     }
 
     /// The same, unless it does not start.
@@ -361,7 +372,7 @@ impl World {
             links: Arc::clone(&self.links) as Arc<dyn Links>,
         };
         let node = start(
-            self.disks[&id].stores(&self.volumes_lie),
+            self.disks[&id].stores(&self.volume_syncs),
             membership,
             network,
             addresses(id),

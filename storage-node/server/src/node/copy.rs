@@ -1,0 +1,135 @@
+//! Copies chunks from other nodes to this one, for [`fill`](super::fill) and
+//! [`repair`](super::repair).
+//!
+//! The store holds every chunk against its id, so what came over the network is hashed there and nowhere else.
+
+use std::collections::HashSet;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use chunking::{Chunk, ChunkId, ChunkRef};
+use storage_node_api::DedupDomain;
+use storage_node_api::content::Session;
+use storage_node_api::limits::CHUNK_BATCH;
+use storage_node_api::map::{ClusterMap, Node as Peer};
+use storage_node_api::node::{Node, NodeError};
+
+use super::StorageNode;
+use super::keeper::is_peer;
+
+/// The most bytes of a request. Larger ones are no faster, and commits wait behind their syncs.
+const BATCH_BYTES: usize = 1 << 20;
+
+/// One round of copying, from the nodes of one map.
+pub(super) struct Copier<'a> {
+    node: &'a StorageNode,
+    /// In the order in which they are asked.
+    peers: Mutex<Vec<&'a Peer>>,
+}
+
+/// What could not be copied.
+#[derive(Debug)]
+pub(super) struct NotCopied {
+    pub(super) chunks: Vec<ChunkRef>,
+    /// Every peer has said that it lacks them, and nothing failed.
+    pub(super) are_nowhere: bool,
+}
+
+impl<'a> Copier<'a> {
+    /// Asks the node's region first, and in it those that stay before those that leave, which may be dead.
+    pub(super) fn new(node: &'a StorageNode, map: &'a ClusterMap) -> Self {
+        let nodes = map.nodes.iter();
+        let mut peers: Vec<&Peer> = nodes.filter(|peer| is_peer(node.id(), peer)).collect();
+        if let Some(own) = map.node(node.id()) {
+            peers.sort_by_key(|peer| {
+                (
+                    peer.region != own.region,
+                    peer.draining,
+                    peer.zone != own.zone,
+                )
+            });
+        }
+        let peers = Mutex::new(peers);
+        Self { node, peers }
+    }
+
+    /// Asks one peer after the other for one of [`batches`], and stores what they have: durably, when it returns.
+    pub(super) async fn copy(&self, domain: DedupDomain, batch: &[ChunkRef]) -> NotCopied {
+        let mut left = NotCopied {
+            chunks: batch.to_vec(),
+            are_nowhere: true,
+        };
+        let peers = self.peers().clone();
+        for peer in peers {
+            if left.chunks.is_empty() {
+                break;
+            }
+            match self.copy_from(peer, domain, &left.chunks).await {
+                Some(stored) => left.chunks.retain(|chunk| !stored.contains(&chunk.id)),
+                None => left.are_nowhere = false,
+            }
+        }
+        left
+    }
+
+    /// What was stored; nothing if the peer or the disk failed.
+    async fn copy_from(
+        &self,
+        peer: &Peer,
+        domain: DedupDomain,
+        wanted: &[ChunkRef],
+    ) -> Option<HashSet<ChunkId>> {
+        let link = self.node.parts.peers.node(peer);
+        let Ok(answers) = link.fetch(domain, wanted).await else {
+            // Last from now on, or every batch would wait for it to time out.
+            self.peers().sort_by_key(|other| other.id == peer.id);
+            return None;
+        };
+        let mut chunks: Vec<Chunk> = wanted
+            .iter()
+            .zip(answers)
+            .filter_map(|(&ChunkRef { id, .. }, bytes)| Some(Chunk { id, bytes: bytes? }))
+            .collect();
+        // The newest: a round may outlast a generation of the collector, whose sessions are then refused.
+        let map = self.node.current_map()?;
+        let session = Session {
+            generation: map.generation,
+            epoch: map.epoch,
+            domain,
+        };
+        while !chunks.is_empty() {
+            match self.node.store(&session, chunks.clone()).await {
+                Ok(_) => break,
+                Err(NodeError::Mismatch { chunk: wrong }) => {
+                    tracing::warn!(node.id = peer.id.0, chunk.id = %wrong, "a node sent other bytes than the chunk's");
+                    chunks.retain(|chunk| chunk.id != wrong);
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "cannot store chunks that were fetched from a peer");
+                    return None;
+                }
+            }
+        }
+        Some(chunks.iter().map(|chunk| chunk.id).collect())
+    }
+
+    fn peers(&self) -> MutexGuard<'_, Vec<&'a Peer>> {
+        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Divides chunks into requests, in their order: neighbours in a blob are neighbours in a volume, there and here.
+pub(super) fn batches(mut chunks: &[ChunkRef]) -> Vec<&[ChunkRef]> {
+    let mut batches = Vec::new();
+    while !chunks.is_empty() {
+        let mut bytes = 0;
+        let fits = |chunk: &&ChunkRef| {
+            bytes += chunk.length as usize;
+            bytes <= BATCH_BYTES
+        };
+        let count = chunks.iter().take(CHUNK_BATCH).take_while(fits).count();
+        let (batch, rest) = chunks.split_at(count.max(1));
+        batches.push(batch);
+        chunks = rest;
+    }
+    batches
+}
