@@ -44,7 +44,7 @@ pub(super) fn measure(place: &Path, rounds: usize, largest: usize) -> anyhow::Re
         one_size(own.path(), (name, size, count), rounds, &mut report)?;
     }
     report.note(
-        "Every content is new and random. Raw writes: three threads write the same bytes to a file each by 1 MiB and \
+        "Every content is new and random; a write is acknowledged when two nodes have synced it. Raw writes: three threads write the same bytes to a file each by 1 MiB and \
          fsync it, at the same time. Raw reads: a process of its own sends a file out of the page cache by 256 KiB over \
          one new TLS 1.3 connection (rustls, as ours), the client throws it away; ours reads the manifest, the chunks, and checks \
          each against its BLAKE3."
@@ -67,8 +67,9 @@ fn one_size(
     std::fs::write(&file, &content)?;
     let sender = Sender::start(&file)?;
     let (mut writes, mut reads, mut steps) = (Vec::new(), Vec::new(), [Vec::new(), Vec::new()]);
+    let mut wholes = Vec::new();
     for round in 0..=rounds {
-        let (mut ours, mut theirs) = ([0.0; 2], [0.0; 2]);
+        let (mut ours, mut theirs) = ([0.0; 3], [0.0; 2]);
         for _ in 0..count {
             stamp(&mut content, &tier.runtime);
             theirs[0] += raw_writes(place, &content)?;
@@ -80,6 +81,8 @@ fn one_size(
                 let stored = began.elapsed();
                 let written = tier.name(blob, parts).await?;
                 let named = began.elapsed();
+                tier.wait_for_all_copies().await?;
+                ours[2] += began.elapsed().as_secs_f64();
                 ours[0] += named.as_secs_f64();
                 steps[0].push(millis(stored));
                 steps[1].push(millis(named - stored));
@@ -98,10 +101,13 @@ fn one_size(
         let speed = |seconds: f64| (size * count) as f64 / seconds / 1e6;
         if round > 0 {
             writes.push((speed(ours[0]), speed(theirs[0])));
+            wholes.push((speed(ours[2]), speed(theirs[0])));
             reads.push((speed(ours[1]), speed(theirs[1])));
         }
     }
     report.pairs(&format!("write {name}"), "MB/s", &writes, Goal::Least(0.6));
+    let row = format!("write {name}, until all three say that they have it");
+    report.pairs(&row, "MB/s", &wholes, Goal::Least(0.6));
     for (step, times) in ["durable", "named"].into_iter().zip(&steps) {
         let row = format!("write {name}: until it is {step}, p50");
         report.alone(&row, "ms", median(times), Goal::None);

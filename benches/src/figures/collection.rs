@@ -3,8 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
@@ -32,8 +31,6 @@ const CHUNK_BYTES: usize = 64;
 const UPLOADS: usize = 4;
 /// Commits at a time, for each put.
 const COMMITS: usize = 16;
-/// How long the foreground is watched while nothing is collected.
-const QUIET: Duration = Duration::from_secs(15);
 
 /// Live blobs that are read afterwards; `devflow cluster verify` looks for the chunks of all.
 const READ: usize = 50_000;
@@ -54,16 +51,17 @@ pub(super) fn measure(place: &Path, chunks: usize) -> anyhow::Result<Report> {
     let dead = live.split_off(live.len() / 2);
     clients.block_on(remove(&tier, dead))?;
     let before = kept(&data)?;
-    let quiet = Instant::now();
-    thread::sleep(QUIET);
-    let quiet = at(&foreground.between(quiet, Instant::now()), 95);
+    let quiet = foreground.quiet_p95()?;
     let began = Instant::now();
     devflow_cluster(&data, &["collect"])?;
     let ended = Instant::now();
     let during = at(&foreground.between(began, ended), 95);
     let after = kept(&data)?;
-    ensure!(after >= live.len() as u64, "live chunks are gone");
-    ensure!(after < before, "nothing was collected");
+    ensure!(
+        after == live.len() as u64,
+        "a node has {after} chunks, and {} are live",
+        live.len()
+    );
     foreground.stop(&clients)?;
     let step = live.len().div_ceil(READ).max(1);
     let read: Vec<Written> = live.iter().step_by(step).copied().collect();
@@ -148,12 +146,12 @@ async fn check(tier: &Tier, live: &[Written]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The chunks of the node that has fewest.
+/// The chunks of the node that has most.
 fn kept(data: &Path) -> anyhow::Result<u64> {
     let status: Value = serde_json::from_str(&devflow_cluster(data, &["status", "--json"])?)?;
     let nodes = status["nodes"].as_array().context("no nodes")?;
     let chunks = nodes.iter().filter_map(|node| node["chunks"].as_u64());
-    chunks.min().context("no node says how many chunks it has")
+    chunks.max().context("no node says how many chunks it has")
 }
 
 fn devflow_cluster(data: &Path, arguments: &[&str]) -> anyhow::Result<String> {

@@ -1,10 +1,12 @@
 //! One writer of small pushes that never rests, and how long each took.
 
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use storage_node_api::Slot;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
@@ -17,6 +19,9 @@ const MAX_WRITES: usize = 1_000_000;
 /// What a writer waits between two writes, so that it is a foreground and not
 /// a load.
 const PAUSE: Duration = Duration::from_millis(5);
+
+/// How long what went before is given to end, and how long the writer is then watched alone.
+const QUIET: Duration = Duration::from_secs(15);
 
 /// The writer.
 #[derive(Debug)]
@@ -41,9 +46,8 @@ impl Foreground {
                 let took = millis(began.elapsed());
                 {
                     let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
-                    if kept.len() < MAX_WRITES {
-                        kept.push((began, took));
-                    }
+                    ensure!(kept.len() < MAX_WRITES, "too many writes to remember");
+                    kept.push((began, took));
                 }
                 tokio::time::sleep(PAUSE).await;
             }
@@ -56,9 +60,13 @@ impl Foreground {
         })
     }
 
-    /// Milliseconds of the writes that began in a span.
+    /// Milliseconds of the writes that began in a span. Waits for the last of them, which may be the longest.
     pub(crate) fn between(&self, from: Instant, to: Instant) -> Vec<f64> {
-        let writes = self.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        let writes = || self.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        while !self.task.is_finished() && writes().last().is_none_or(|(began, _)| *began < to) {
+            thread::sleep(PAUSE);
+        }
+        let writes = writes();
         let within = writes
             .iter()
             .filter(|(began, _)| (from..to).contains(began));
@@ -68,6 +76,15 @@ impl Foreground {
     /// The longest of them.
     pub(crate) fn longest(&self, from: Instant, to: Instant) -> f64 {
         at(&self.between(from, to), 100)
+    }
+
+    /// The p95 while nothing else happens, in milliseconds.
+    pub(crate) fn quiet_p95(&self) -> anyhow::Result<f64> {
+        ensure!(Command::new("sync").status()?.success(), "sync");
+        thread::sleep(QUIET);
+        let began = Instant::now();
+        thread::sleep(QUIET);
+        Ok(at(&self.between(began, Instant::now()), 95))
     }
 
     /// Ends it; fails if a write failed.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use jepsen::harness::{Cluster, Layout};
 
-use super::report::{Goal, Report, median};
+use super::report::{Goal, Report, at, median};
 use crate::processes::{processor_time, resident_mib};
 
 /// The groups of the cluster that others are compared with.
@@ -37,18 +37,16 @@ pub(super) fn measure(place: &Path, rounds: usize, many: u16) -> anyhow::Result<
         let cluster = Cluster::start_as(&own, NODES, 0, layout)?;
         let started = began.elapsed();
         thread::sleep(QUIET);
-        let (mut cores, mut memory) = (Vec::new(), Vec::new());
-        for _ in 0..rounds {
-            let before = cluster_time(&cluster)?;
-            let began = Instant::now();
-            thread::sleep(ROUND);
-            let elapsed = began.elapsed().as_secs_f64();
-            let after = cluster_time(&cluster)?;
-            let spent = after.iter().zip(&before);
-            cores.extend(spent.map(|(after, before)| (*after - *before).as_secs_f64() / elapsed));
-        }
+        let before = cluster_time(&cluster)?;
+        let began = Instant::now();
+        thread::sleep(ROUND * u32::try_from(rounds)?);
+        let elapsed = began.elapsed().as_secs_f64();
+        let spent = cluster_time(&cluster)?.into_iter().zip(before);
+        let cores = spent.map(|(after, before)| (after - before).as_secs_f64() / elapsed);
+        let (cores, mut memory): (Vec<f64>, _) = (cores.collect(), Vec::new());
         for node in &cluster.nodes {
-            memory.push(resident_mib(node.id().context("the node runs")?)? as f64);
+            let bytes = resident_mib(node.id().context("the node runs")?)? << 20;
+            memory.push(bytes as f64 / 1e6);
         }
         let goals = match groups {
             1000 => [Goal::Most(0.25), Goal::Most(250.0)],
@@ -56,11 +54,22 @@ pub(super) fn measure(place: &Path, rounds: usize, many: u16) -> anyhow::Result<
         };
         let rows = [
             ("processor", "cores", cores),
-            ("memory", "MiB resident", memory),
+            ("memory", "MB resident", memory),
         ];
         for ((what, unit, figures), goal) in rows.into_iter().zip(goals) {
             let row = format!("{groups} groups: {what}");
-            report.alone(&row, unit, median(&figures), goal);
+            report.alone(
+                &format!("{row}, the node with most"),
+                unit,
+                at(&figures, 100),
+                goal,
+            );
+            report.alone(
+                &format!("{row}, the median node"),
+                unit,
+                median(&figures),
+                Goal::None,
+            );
         }
         report.note(format!(
             "{groups} groups: until all nodes voted in all of them, {} s.",
@@ -68,7 +77,7 @@ pub(super) fn measure(place: &Path, rounds: usize, many: u16) -> anyhow::Result<
         ));
     }
     report.note(format!(
-        "Three nodes, {QUIET:?} after they settled, medians of {rounds} times {ROUND:?} and of the nodes."
+        "Three nodes, {QUIET:?} after they settled, over {rounds} times {ROUND:?}."
     ));
     Ok(report)
 }

@@ -22,8 +22,6 @@ use super::tier::Tier;
 const BLOBS: (usize, usize) = (16, 64 << 20);
 /// The most rounds: each is a whole cluster's content.
 const MAX_ROUNDS: usize = 3;
-/// How long the foreground is watched while nothing is rebuilt.
-const QUIET: Duration = Duration::from_secs(10);
 
 /// The last of three nodes is killed, wiped and replaced, beside a copy of the same files.
 pub(super) fn measure(place: &Path, rounds: usize) -> anyhow::Result<Report> {
@@ -36,15 +34,14 @@ pub(super) fn measure(place: &Path, rounds: usize) -> anyhow::Result<Report> {
         stamp(&mut content, &tier.runtime);
         clients.block_on(tier.write(content.clone().into()))?;
     }
+    cluster.wait_until_verified(Duration::from_secs(120))?;
     let foreground = Foreground::start(&clients, &tier, Slot(0))?;
     let (mut speeds, mut latencies) = (Vec::new(), Vec::new());
     for _ in 0..rounds.min(MAX_ROUNDS) {
         let volumes = cluster.data(0).join("volumes");
         let bytes = usage(&volumes)? as f64 / 1e6;
         let raw = copy(&volumes, &place.join("copy"))?;
-        let quiet = Instant::now();
-        thread::sleep(QUIET);
-        let quiet = at(&foreground.between(quiet, Instant::now()), 95);
+        let quiet = foreground.quiet_p95()?;
         cluster.nodes[2].kill()?;
         fs::remove_dir_all(cluster.data(2))?;
         // Until its leaders are others.
@@ -52,6 +49,11 @@ pub(super) fn measure(place: &Path, rounds: usize) -> anyhow::Result<Report> {
         let began = Instant::now();
         cluster.replace(2)?;
         let ended = Instant::now();
+        let rebuilt = usage(&cluster.data(2).join("volumes"))?;
+        ensure!(
+            rebuilt >= (BLOBS.0 * BLOBS.1) as u64,
+            "the successor says that it lacks nothing, and has only {rebuilt} bytes"
+        );
         latencies.push((at(&foreground.between(began, ended), 95), quiet));
         let took = (ended - began).as_secs_f64();
         speeds.push((bytes / took, bytes / raw.as_secs_f64()));

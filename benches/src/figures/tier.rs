@@ -2,8 +2,10 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use futures_util::future::try_join_all;
 use git_id::{HashKind, ObjectId, RefName};
 use runtime::Runtime;
 use serde_json::Value;
@@ -14,7 +16,7 @@ use storage_node_api::{DedupDomain, ReadPoint, RepositoryId, RequestId, Slot};
 use storage_node_client::bulk::{self, Choice, QuicTransport, Route, TcpTransport};
 use storage_node_client::identity::Identity;
 use storage_node_client::remote::RemoteLinks;
-use storage_node_client::tier::{Client, Config, NoPeers};
+use storage_node_client::tier::{Client, Config, Links, NoPeers};
 
 /// Where chunks are shared.
 pub(crate) const DOMAIN: DedupDomain = DedupDomain(0);
@@ -26,6 +28,7 @@ pub(crate) struct Tier {
     pub(crate) storage: Arc<Client>,
     /// Its clock and its randomness.
     pub(crate) runtime: Runtime,
+    links: Arc<RemoteLinks>,
 }
 
 /// A branch that one writer moves.
@@ -70,14 +73,29 @@ impl Tier {
             region,
             ..Config::default()
         };
+        let links = Arc::new(links);
         Ok(Self {
-            storage: Arc::new(Client::new(
-                Arc::new(links),
-                runtime.clone(),
-                config.validate()?,
-            )),
+            links: Arc::clone(&links),
+            storage: Arc::new(Client::new(links, runtime.clone(), config.validate()?)),
             runtime,
         })
+    }
+
+    /// Waits until all nodes hold as many chunks, synced: a write is acknowledged before its last copy is there.
+    pub(crate) async fn wait_for_all_copies(&self) -> anyhow::Result<()> {
+        let (map, began) = (self.storage.map().await?, Instant::now());
+        let nodes: Vec<_> = map.nodes.iter().map(|node| self.links.node(node)).collect();
+        loop {
+            let told = try_join_all(nodes.iter().map(|node| node.status())).await?;
+            if told.iter().all(|node| node.chunks == told[0].chunks) {
+                return Ok(());
+            }
+            ensure!(
+                began.elapsed() < Duration::from_secs(120),
+                "copies stay missing"
+            );
+            tokio::time::sleep(began.elapsed() / 10).await;
+        }
     }
 
     /// Commits one command, or says why it was refused.

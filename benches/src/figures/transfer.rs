@@ -75,16 +75,6 @@ pub(super) fn measure(place: &Path, rounds: usize) -> anyhow::Result<Report> {
     Ok(report)
 }
 
-/// The leader by the word of most who say one.
 fn leader_of(status: &Status, group: u64) -> anyhow::Result<u64> {
-    let groups = status.nodes.iter().flat_map(|node| &node.groups);
-    let mut leaders: Vec<u64> = groups
-        .filter(|found| found.group == group)
-        .filter_map(|found| found.leader)
-        .collect();
-    leaders.sort_unstable();
-    leaders
-        .get(leaders.len() / 2)
-        .copied()
-        .context("nobody leads")
+    status.group(group)?.leader.context("nobody leads")
 }

@@ -80,13 +80,14 @@ fn measure(options: &Options) -> anyhow::Result<()> {
     let mut probe = Probe::new(door, format!("{ADMINISTRATOR}/refs-failover"), commits);
     let mut random = StdRng::seed_from_u64(options.seed);
     let mut figures = Vec::new();
+    let group = group_of(&mut probe, &field)?;
     for time in 1..=options.times {
-        let before = applied(&field)?;
         let mut quiet = Vec::new();
         for _ in 0..WARM {
             quiet.push(probe.write_until_acknowledged(LIVELOCK)?);
         }
-        let leader = leader_of_busiest(&field, &before)?;
+        let before = applied(&field)?;
+        let leader = leader_of(&field, group)?;
         if options.asleep {
             thread::sleep(LEFT_ALONE);
         }
@@ -177,17 +178,23 @@ fn applied(field: &Field) -> anyhow::Result<Vec<(u64, u64)>> {
         .collect())
 }
 
-/// The node that leads the group which went on most since `before`: that of the
-/// repository which the probe writes.
-fn leader_of_busiest(field: &Field, before: &[(u64, u64)]) -> anyhow::Result<usize> {
-    let status = field.cluster.status()?;
-    let groups = &status.nodes.first().context("no nodes")?.groups;
-    let went = |group: &&crate::harness::GroupStatus| {
-        let then = before.iter().find(|(id, _)| *id == group.group);
-        group.applied - then.map_or(0, |(_, applied)| *applied).min(group.applied)
-    };
-    let busiest = groups.iter().max_by_key(went).context("no groups")?;
-    let leader = busiest.leader.context("nobody leads the group")?;
-    let position = field.cluster.position_of(leader);
+/// The group of the repository that the probe writes to: the one that goes on most meanwhile.
+fn group_of(probe: &mut Probe, field: &Field) -> anyhow::Result<u64> {
+    let before = applied(field)?;
+    for _ in 0..WARM {
+        probe.write_until_acknowledged(LIVELOCK)?;
+    }
+    let both = applied(field)?.into_iter().zip(before);
+    let busiest = both.max_by_key(|((_, now), (_, then))| now - then);
+    let ((group, _), _) = busiest.context("no groups")?;
+    Ok(group)
+}
+
+/// The place of the node that leads a group, by the word of the replica that has come furthest.
+fn leader_of(field: &Field, group: u64) -> anyhow::Result<usize> {
+    let leader = field.cluster.status()?.group(group)?.leader;
+    let position = field
+        .cluster
+        .position_of(leader.context("nobody leads the group")?);
     position.context("the leader is not in the map")
 }

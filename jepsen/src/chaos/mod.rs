@@ -15,7 +15,8 @@
 //! | `pushes` | every acknowledged push is whole in a clone through every frontend, and none is there in part |
 //! | `clones` | every clone that ended while things broke is whole, with what was acknowledged before it began |
 //! | `churn` | repositories whose content others share that are purged, while collectors run, are whole |
-//! | `progress` | writes went on while a region was lost |
+//! | `progress`, `survivors` | writes went on while a region was lost, and every call through a frontend elsewhere was answered |
+//! | `liveness` | in the end every register is read, and new ones are written, through every frontend |
 //! | `replicas` | all replicas of a group have one state hash at one index, and no node lacks a chunk |
 //! | `content` | every node that placement names holds every chunk, intact |
 //! | `faults` | every fault could be mended, and no process ended by itself |

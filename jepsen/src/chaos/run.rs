@@ -14,7 +14,7 @@ use super::schedule::{self, Hand};
 use super::trial::Trial;
 use super::workload::{Door, Stale};
 use super::{Bug, Options, Report, page};
-use crate::checkers::{Verdict, check_progress};
+use crate::checkers::{Verdict, check_progress, check_survivors};
 use crate::harness::{ADMINISTRATOR, Cluster, PASSWORD};
 
 /// How many frontends a local cluster has.
@@ -108,6 +108,8 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     if loses_regions {
         let progress = check_progress(&report.events, REGION, LONGEST_STOP);
         report.verdicts.push(Verdict::of("progress", progress));
+        let survivors = check_survivors(&report.events, REGION, LONGEST_STOP);
+        report.verdicts.push(Verdict::of("survivors", survivors));
     }
     let patience = match report.is_kept() && options.bug.is_none() {
         true => PATIENCE,

@@ -26,7 +26,8 @@ pub(super) enum Hand<'a> {
 }
 
 /// Breaks and mends, one fault after the other, for so long. Every chosen fault
-/// has its turn before one has a second. All is mended in the end, also after an error.
+/// has its turn, even if that takes longer, and before one has a second.
+/// All is mended in the end, also after an error.
 pub(super) fn run(
     hand: &mut Hand<'_>,
     recorder: &Recorder,
@@ -36,7 +37,9 @@ pub(super) fn run(
     let mut random = StdRng::seed_from_u64(seed);
     let began = Instant::now();
     let mut turns: Vec<usize> = Vec::new();
-    while began.elapsed() < length {
+    let mut inflicted = 0;
+    while began.elapsed() < length || inflicted < hand.count() {
+        inflicted += 1;
         if turns.is_empty() {
             turns = (0..hand.count()).collect();
             turns.shuffle(&mut random);

@@ -7,7 +7,9 @@ use anyhow::Context;
 
 use super::workload::{self, Clones, Door, Kept, Names, Refs, Shared, Workload};
 use super::{Bug, Options, Phase, Report, whole};
-use crate::checkers::{Porcupine, Verdict, check_atomicity, check_linearizability, registers};
+use crate::checkers::{
+    Porcupine, Verdict, check_atomicity, check_linearizability, check_liveness, registers,
+};
 use crate::history::{Event, Recorder};
 use crate::network::Host;
 
@@ -67,9 +69,9 @@ impl Trial {
         })
     }
 
-    /// The last reads, and what the history and the clones say.
+    /// The last calls, and what the history and the clones say.
     pub(super) fn finish(mut self) -> anyhow::Result<Report> {
-        workload::read_all(&self.shared)?;
+        workload::final_calls(&self.shared)?;
         self.report.events = self.shared.recorder.events();
         let (doors, clones) = (&self.shared.doors, self.place.join("clones"));
         let logs = self.shared.logs();
@@ -137,5 +139,6 @@ fn judge_history(events: &[Event]) -> anyhow::Result<Vec<Verdict>> {
         judge("groups", groups),
         judge("names", "name-"),
         Verdict::of("atomicity", atomicity),
+        Verdict::of("liveness", check_liveness(events)),
     ])
 }

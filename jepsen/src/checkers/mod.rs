@@ -7,6 +7,7 @@
 
 mod atomicity;
 mod linearizability;
+mod liveness;
 mod porcupine;
 mod progress;
 pub mod register;
@@ -14,8 +15,9 @@ mod registers;
 
 pub use atomicity::{check_atomicity, join_values};
 pub use linearizability::check_linearizability;
+pub use liveness::{FINAL, check_liveness};
 pub use porcupine::Porcupine;
-pub use progress::{check_progress, longest_gap_us};
+pub use progress::{check_progress, check_survivors, longest_gap_us};
 pub use registers::{Registers, registers};
 
 /// What a checker says in the end.

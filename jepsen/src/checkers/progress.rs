@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -43,5 +44,44 @@ pub fn check_progress(events: &[Event], fault: &str, limit: Duration) -> anyhow:
     }
     Ok(format!(
         "{faults} times {fault}: at most {longest:.1?} without an acknowledged write"
+    ))
+}
+
+/// Whether nothing stopped behind the frontends that survived each fault of this name, which lasts longer than
+/// `limit`: every call through them that began within `limit` of it was answered within `limit`.
+/// [`check_progress`] alone is content with one group that goes on.
+pub fn check_survivors(events: &[Event], fault: &str, limit: Duration) -> anyhow::Result<String> {
+    let limit_us = u64::try_from(limit.as_micros())?;
+    let mut longest = Duration::ZERO;
+    let faults = events.iter().filter(|event| event.action == Action::Fault);
+    for fault in faults.filter(|event| event.key == fault) {
+        let (from_us, to_us) = (fault.invoked_us, fault.invoked_us + limit_us);
+        let calls = events
+            .iter()
+            .filter(|call| (from_us..to_us).contains(&call.invoked_us));
+        // Not at its very beginning: a fault takes a moment to come about.
+        let served = calls.clone().filter(|call| {
+            call.outcome == Outcome::Ok
+                && call.invoked_us > from_us + limit_us / 10
+                && call.completed_us < to_us
+        });
+        let survivors: BTreeSet<&str> = served.map(|call| &*call.through).collect();
+        for call in calls.filter(|call| survivors.contains(&*call.through)) {
+            let took = Duration::from_micros(call.completed_us - call.invoked_us);
+            ensure!(
+                call.answered && took <= limit,
+                "{}: {:?} of {} through {} ended as {:?} after {took:.1?}: {}",
+                fault.said,
+                call.action,
+                call.key,
+                call.through,
+                call.outcome,
+                call.said
+            );
+            longest = longest.max(took);
+        }
+    }
+    Ok(format!(
+        "every call through a frontend elsewhere was answered, within {longest:.1?}"
     ))
 }

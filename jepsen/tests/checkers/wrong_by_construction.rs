@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use jepsen::checkers::{
-    Porcupine, check_atomicity, check_linearizability, check_progress, join_values, registers,
+    FINAL, Porcupine, check_atomicity, check_linearizability, check_liveness, check_progress,
+    check_survivors, join_values, registers,
 };
 use jepsen::history::{Action, Event, Outcome};
 
@@ -180,5 +181,45 @@ fn a_fault_during_which_writes_stood_still_is_seen() {
     for (name, right, events) in cases {
         let checked = check_progress(&events, "region", Duration::from_micros(50));
         assert_eq!(checked.is_ok(), right, "{name}: {checked:?}");
+    }
+}
+
+#[test]
+fn one_call_that_stops_behind_a_surviving_frontend_is_seen() {
+    let lost = |mut event: Event| {
+        event.through = "frontend2".to_owned();
+        event
+    };
+    let unanswered = Event {
+        answered: false,
+        ..unknown(swap((110, 115), "", "b"))
+    };
+    for (right, call) in [
+        (true, swap((110, 150), "", "b")),
+        (false, swap((110, 190), "", "b")),
+        (false, unanswered.clone()),
+        (true, lost(unanswered)),
+    ] {
+        let fault = Event::fault("region".to_owned(), String::new(), 100, 200);
+        let events = [swap((120, 130), "", "a"), call, fault];
+        let checked = check_survivors(&events, "region", Duration::from_micros(50));
+        assert_eq!(checked.is_ok(), right, "{events:?}");
+    }
+}
+
+#[test]
+fn a_cluster_that_fails_in_the_end_or_never_took_a_push_is_seen() {
+    let last = Event {
+        process: FINAL.to_owned(),
+        ..read((7, 8), "a")
+    };
+    let push = event(Action::Push, (5, 6), "", "b");
+    for (right, push, last) in [
+        (true, push.clone(), last.clone()),
+        (false, push.clone(), unknown(last.clone())),
+        (false, failed(push), last),
+    ] {
+        let events = [swap((1, 2), "", "a"), read((3, 4), "a"), push, last];
+        assert_eq!(check_liveness(&events).is_ok(), right, "{events:?}");
     }
 }

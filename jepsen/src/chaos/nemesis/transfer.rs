@@ -1,4 +1,4 @@
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
@@ -15,6 +15,7 @@ pub(super) fn transfer(operator: &Operator, random: &mut StdRng) -> anyhow::Resu
         // One that has just lost or got a leader may refuse.
         moved += usize::from(operator.transfer(group.group, *to).is_ok());
     }
+    ensure!(moved > 0, "every group refused");
     Ok(format!(
         "{moved} of {} groups have a new leader",
         groups.len()

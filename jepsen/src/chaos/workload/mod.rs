@@ -106,12 +106,12 @@ impl Workload {
     }
 }
 
-/// Reads every register once more through every frontend, when all is well.
-pub(crate) fn read_all(shared: &Shared) -> anyhow::Result<()> {
+/// Reads every register once more and writes new ones, through every frontend, when all is well.
+pub(crate) fn final_calls(shared: &Shared) -> anyhow::Result<()> {
     for door in &shared.doors {
-        shared.refs.read_all(shared, door)?;
-        shared.groups.read_all(shared, door)?;
-        shared.names.read_all(shared, door)?;
+        shared.refs.final_calls(shared, door)?;
+        shared.groups.final_calls(shared, door)?;
+        shared.names.final_calls(shared, door)?;
     }
     Ok(())
 }

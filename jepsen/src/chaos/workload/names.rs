@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::Shared;
 use super::door::{Answer, Door, Request};
+use crate::checkers::FINAL;
 use crate::history::{Action, Event, Outcome};
 
 /// After so many calls another name is used.
@@ -52,13 +53,22 @@ impl Names {
         Ok(())
     }
 
-    /// Reads every name that was ever used.
-    pub(super) fn read_all(&self, shared: &Shared, door: &Door) -> anyhow::Result<()> {
-        for name in 0..=self.calls.load(Ordering::Relaxed) / CALLS {
-            let process = format!("final-{}", door.name);
-            call_once(shared, process, Action::Read, &self.key(name), None, door)?;
+    /// Reads every name that was ever used, and takes a new one.
+    pub(super) fn final_calls(&self, shared: &Shared, door: &Door) -> anyhow::Result<()> {
+        let process = format!("{FINAL}-{}", door.name);
+        let last = self.calls.fetch_add(CALLS, Ordering::Relaxed) / CALLS;
+        for name in 0..=last {
+            call_once(
+                shared,
+                process.clone(),
+                Action::Read,
+                &self.key(name),
+                None,
+                door,
+            )?;
         }
-        Ok(())
+        let (new, value) = (self.key(last + 1), Some(FINAL.to_owned()));
+        call_once(shared, process, Action::Swap, &new, value, door)
     }
 
     fn key(&self, number: usize) -> String {

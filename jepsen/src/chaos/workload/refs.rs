@@ -7,7 +7,7 @@ use rand::Rng;
 
 use super::door::{Answer, Door};
 use super::{Shared, wire};
-use crate::checkers::join_values;
+use crate::checkers::{FINAL, join_values};
 use crate::history::{Action, Event, Outcome};
 
 /// How many registers are used at once.
@@ -82,20 +82,22 @@ impl Refs {
         Ok(())
     }
 
-    /// Reads every register that was ever used.
-    pub(super) fn read_all(&self, shared: &Shared, door: &Door) -> anyhow::Result<()> {
+    /// Reads every register that was ever used, and writes a new one.
+    pub(super) fn final_calls(&self, shared: &Shared, door: &Door) -> anyhow::Result<()> {
         let slots = self
             .slots
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
+        let process = format!("{FINAL}-{}", door.name);
         for (number, slot) in slots.iter().enumerate() {
             for generation in 0..=slot.generation {
                 let key = self.key(number, generation);
-                self.read(shared, format!("final-{}", door.name), &key, door)?;
+                self.read(shared, process.clone(), &key, door)?;
             }
         }
-        Ok(())
+        let new = self.key(SLOTS, self.next.load(Ordering::Relaxed));
+        self.swap(shared, process, &new, None, door).map(drop)
     }
 
     fn key(&self, slot: usize, generation: usize) -> String {
