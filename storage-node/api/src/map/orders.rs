@@ -58,7 +58,7 @@ impl ClusterMap {
     ) -> Result<(), MembersError> {
         self.members.domains.remove(&domain);
         let Some(order) = order else { return Ok(()) };
-        if self.slots_to_move() > 0 {
+        if self.slots_to_move() > 0 || self.moves.moving.is_some() {
             return Err(MembersError::SlotsMoving);
         }
         let mut shared = self.owners();

@@ -150,7 +150,7 @@ impl Seats {
         };
         let turn = group.0.checked_rem(among.len() as u64)?;
         let id = *among.iter().nth(turn as usize)?;
-        let is_fit = now.near.contains(&id) && !now.slow.contains(&id);
+        let is_fit = now.near.contains(&id) && now.sound.contains(&id);
         (id != now.leader && now.voters == self.voters && is_fit).then_some(id)
     }
 

@@ -113,6 +113,7 @@ impl StorageNode {
         let adopted = self
             .adopted(map)
             .filter(|_| started == Some(self.parts.incarnation));
+        self.parts.members.knows(map);
         let copier = Copier::new(self, map);
         self.note_lack(|lack| lack.begin(map));
         let mut counted = Missing::default();

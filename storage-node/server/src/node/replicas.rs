@@ -16,6 +16,8 @@ use super::StorageNode;
 /// So many groups may a node lead that are others' by an even spread. A few stay where an operator has put them, and
 /// a cluster of few groups is left alone.
 const SURPLUS_LEADS: usize = 8;
+/// So many are handed on in one look: all else that the keeper does waits for them.
+const HANDED_AT_ONCE: usize = 4;
 
 /// Why a step was not taken.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +37,8 @@ impl StorageNode {
             let step = seats.next_step(&now).or_else(|| {
                 let heir = seats.fair_leader(*id, &now)?;
                 surplus += 1;
-                (surplus > SURPLUS_LEADS).then_some(Step::Lead(heir))
+                let handed = SURPLUS_LEADS + 1..=SURPLUS_LEADS + HANDED_AT_ONCE;
+                handed.contains(&surplus).then_some(Step::Lead(heir))
             });
             if let Some(step) = step {
                 stepped |= self.try_step(step, *id, group, map).await;
