@@ -56,8 +56,8 @@ pub(super) async fn run(node: Weak<StorageNode>) {
         let took = clock.monotonic().saturating_sub(began);
         let pause = match filled {
             Some(Filled::Wholly) => LOOK,
-            Some(Filled::Further) => LOOK_AGAIN,
-            Some(Filled::NoFurther) | None => took.max(again),
+            Some(Filled::SoFar) => LOOK_AGAIN,
+            Some(Filled::Waiting) | None => took.max(again),
         };
         tokio::select! {
             _ = map.changed() => again = LOOK_AGAIN,
@@ -99,8 +99,9 @@ enum Filled {
     /// Nothing is missing by its map.
     Wholly,
     /// All came that was counted, but replicas were still catching up.
-    Further,
-    NoFurther,
+    SoFar,
+    /// Chunks are still missing, or replicas are behind and name none that are.
+    Waiting,
 }
 
 impl StorageNode {
@@ -113,7 +114,7 @@ impl StorageNode {
         let adopted = self
             .adopted(map)
             .filter(|_| started == Some(self.parts.incarnation));
-        self.parts.members.knows(map);
+        self.parts.members.set_map(map);
         let copier = Copier::new(self, map);
         self.note_lack(|lack| lack.begin(map));
         let mut counted = Missing::default();
@@ -130,8 +131,8 @@ impl StorageNode {
         self.note_lack(|lack| lack.looked(map, adopted, missing));
         Some(match missing.chunks {
             0 if self.lack().whole_at >= Some(map.epoch) => Filled::Wholly,
-            0 if counted.chunks > 0 => Filled::Further,
-            _ => Filled::NoFurther,
+            0 if counted.chunks > 0 => Filled::SoFar,
+            _ => Filled::Waiting,
         })
     }
 
@@ -139,7 +140,7 @@ impl StorageNode {
     fn note_lack(&self, news: impl FnOnce(&mut Lack)) {
         let mut lack = self.lack.lock().unwrap_or_else(PoisonError::into_inner);
         news(&mut lack);
-        self.parts.members.lacks(&lack);
+        self.parts.members.set_lack(&lack);
     }
 
     /// Goes through all live chunks once, and only counts unless it has a copier. Returns what is still

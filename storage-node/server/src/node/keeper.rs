@@ -160,7 +160,7 @@ impl StorageNode {
         if map.machine_version >= WITNESS_VERSION {
             self.parts.raft.allow_stamps();
         }
-        self.parts.members.knows(&map);
+        self.parts.members.set_map(&map);
         self.fence(&map);
         self.keep_format(&map);
         self.check_own(&map).await;

@@ -90,12 +90,12 @@ impl Metrics {
         self.steps.get_or_create(&StepLabel { step }).inc();
     }
 
-    pub(super) fn knows(&self, map: &ClusterMap) {
+    pub(super) fn set_map(&self, map: &ClusterMap) {
         self.epoch.set(number(map.epoch.0));
         self.slots_to_move.set(number(map.slots_to_move() as u64));
     }
 
-    pub(super) fn lacks(&self, lack: &Lack) {
+    pub(super) fn set_lack(&self, lack: &Lack) {
         self.missing_chunks.set(number(lack.missing.chunks));
         self.missing_bytes.set(number(lack.missing.bytes));
         self.whole_at
