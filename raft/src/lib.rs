@@ -38,6 +38,9 @@
 //! openraft's types appear in no public signature; the bytes on disk and between nodes are this
 //! crate's own (`format`), not openraft's serialisation; and openraft's storage suite runs
 //! against the real store and its twin. Moving to another version is a change inside this crate.
+//!
+//! 0.10.2 will make `xtask/src/backport.rs` and `raft/statistics` needless. Mind there that `tick(false)` no longer
+//! stops elections, which sleep counts on, and that a ballot of a transfer bears the old leader's vote.
 
 pub mod grpc;
 pub mod limits;

@@ -37,7 +37,7 @@ pub(crate) fn check() -> Result<(), String> {
     let tree = Command::new("cargo")
         .args([
             "tree",
-            "--locked",
+            "--frozen",
             "--workspace",
             "--edges",
             "normal,build",

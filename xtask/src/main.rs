@@ -5,6 +5,7 @@
 #![expect(clippy::print_stdout, reason = "chores speak to a person")]
 #![expect(clippy::disallowed_methods, reason = "chores read the environment")]
 
+mod backport;
 mod earlier;
 mod edges;
 mod fuzz;

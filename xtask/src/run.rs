@@ -9,7 +9,7 @@ use crate::{earlier, licences, setup, tidy};
 /// `./dev serve`: builds and becomes `devflow serve`.
 pub(crate) fn serve(arguments: &[String]) -> Result<(), String> {
     setup::all()?;
-    cargo(&["build", "--locked", "--package", "devflow"])?;
+    cargo(&["build", "--frozen", "--package", "devflow"])?;
     program("devflow", &[&["serve".to_owned()], arguments].concat())
 }
 
@@ -23,7 +23,7 @@ pub(crate) fn test(arguments: &[String]) -> Result<(), String> {
     if has("clippy-driver") {
         let workspace = [
             "clippy",
-            "--locked",
+            "--frozen",
             "--workspace",
             "--all-targets",
             "--quiet",
@@ -34,7 +34,7 @@ pub(crate) fn test(arguments: &[String]) -> Result<(), String> {
     build_programs()?;
     let mut test = vec![
         "test",
-        "--locked",
+        "--frozen",
         "--workspace",
         "--lib",
         "--bins",
@@ -83,6 +83,7 @@ fn count_tests(arguments: &[&str]) -> Result<(u64, u64), String> {
 /// `./dev tidy`: what needs no build.
 pub(crate) fn checks() -> Result<(), String> {
     tidy::check()?;
+    setup::crates()?;
     licences::check()
 }
 
@@ -180,7 +181,7 @@ pub(crate) fn figures(arguments: &[String]) -> Result<(), String> {
 /// With the release profile, since processor time is compared with others'.
 fn measure(what: &str, arguments: &[String]) -> Result<(), String> {
     setup::all()?;
-    let build = ["build", "--locked", "--release"];
+    let build = ["build", "--frozen", "--release"];
     cargo(
         &[
             &build[..],
@@ -208,7 +209,7 @@ fn build_programs() -> Result<(), String> {
         "build",
         "--profile",
         "test",
-        "--locked",
+        "--frozen",
         "--workspace",
         "--bins",
         "--examples",
@@ -219,7 +220,7 @@ fn build_programs() -> Result<(), String> {
 /// `cargo test --package` would build their dependencies again, with fewer features.
 pub(crate) fn tests_of(directory: &str) -> Result<Command, String> {
     let built = Command::new("cargo")
-        .args(["test", "--locked", "--workspace", "--test", "it"])
+        .args(["test", "--frozen", "--workspace", "--test", "it"])
         .args(["--no-run", "--message-format=json-render-diagnostics"])
         .stderr(Stdio::inherit())
         .output()

@@ -5,6 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::backport;
+use crate::run::cargo;
+
 /// Debian packages and the file by which each is known to be there.
 const PACKAGES: &[(&str, &str)] = &[
     ("git", "/usr/bin/git"),
@@ -30,7 +33,13 @@ const MARK: &str = "# Written by `./dev setup`; delete it to have it written aga
 /// cargo's configuration.
 pub(crate) fn all() -> Result<(), String> {
     packages(PACKAGES)?;
+    crates()?;
     cargo_configuration()
+}
+
+/// Downloads those that are missing. What follows is `--frozen`: with the backport, cargo would ask the registry each time.
+pub(crate) fn crates() -> Result<(), String> {
+    cargo(&["fetch", "--locked"])
 }
 
 /// The same, and Go for porcupine, which judges histories.
@@ -96,12 +105,19 @@ fn apt(arguments: &[&str]) -> Result<(), String> {
 fn cargo_configuration() -> Result<(), String> {
     let path = Path::new(".cargo/config.toml");
     let present = fs::read_to_string(path).unwrap_or_default();
+    let openraft = format!("paths = [{:?}]", backport::openraft()?);
     if !present.is_empty() && !present.starts_with(MARK) {
+        if !present.contains(&openraft) {
+            eprintln!(
+                "dev: {} is yours: begin it with `{openraft}`",
+                path.display()
+            );
+        }
         return Ok(());
     }
     let target = std::env::var("CARGO_TARGET_DIR")
         .map_err(|_| "CARGO_TARGET_DIR is not set: run this through ./dev".to_owned())?;
-    let mut wanted = format!("{MARK}\n[build]\ntarget-dir = {target:?}\n");
+    let mut wanted = format!("{MARK}\n{openraft}\n\n[build]\ntarget-dir = {target:?}\n");
     if let Some(directory) = system_rocksdb() {
         wanted += &format!("\n[env]\nROCKSDB_LIB_DIR = {:?}\n", directory.display());
     } else {

@@ -7,11 +7,7 @@ use super::cluster::{Cluster, members};
 use super::machine::Journal;
 use crate::{Config, GroupId, NodeId};
 
-/// Pieces of so many bytes are not counted: openraft allots its queues in advance, some 1.5 MB for each
-/// group. They take address space, and memory only as far as they were used.
-const QUEUE_BYTES: usize = 64 << 10;
-
-/// An idle group's small pieces together have fewer bytes than this.
+/// An idle group has fewer bytes than this. What is allotted and not yet used counts too: it will be.
 const MOST_BYTES: isize = 56 << 10;
 
 /// The system's allocator, which counts for each thread.
@@ -26,11 +22,9 @@ thread_local! {
 }
 
 fn count(size: usize, sign: isize) {
-    if size < QUEUE_BYTES {
-        let bytes = size.cast_signed() * sign;
-        // A thread that ends frees what its own variables held.
-        let _ = HELD.try_with(|held| held.set(held.get() + bytes));
-    }
+    let bytes = size.cast_signed() * sign;
+    // A thread that ends frees what its own variables held.
+    let _ = HELD.try_with(|held| held.set(held.get() + bytes));
 }
 
 #[expect(
@@ -80,6 +74,6 @@ async fn an_idle_group_takes_little_memory() {
     let each = (HELD.get() - before) / GROUPS;
     assert!(
         (1..MOST_BYTES).contains(&each),
-        "{each} bytes for each group"
+        "{each} bytes for each group; more than a million without `./dev setup` (xtask/src/backport.rs)"
     );
 }
