@@ -18,6 +18,12 @@ impl Group {
     /// Answers one message. What it asks for is on disk before the answer.
     pub(crate) async fn answer(&self, message: Message) -> Answer {
         let replica = &*self.replica;
+        if let Message::Transfer { vote, .. } = message
+            && replica.core.metrics().borrow_watched().vote > vote.into()
+        {
+            // Of a leader that has not heard of its successor: nobody wakes for that.
+            return Answer::TransferTaken;
+        }
         if !matches!(
             message,
             Message::Vote(_)

@@ -8,14 +8,15 @@ mod progress;
 mod propose;
 mod quorum;
 mod read;
+mod resign;
 mod sleep;
 mod status;
 mod transfer;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex};
 
 use openraft::errors::RaftError;
 use runtime::Runtime;
@@ -53,6 +54,7 @@ struct Replica {
     sleep: Sleep,
     /// The last term in which this node led and handed its leadership on.
     handed_on: AtomicU64,
+    lapse: Mutex<resign::Lapse>,
     config: Checked,
     runtime: Runtime,
     metrics: Metrics,
@@ -96,6 +98,7 @@ impl Group {
                 nodes: parts.nodes,
                 sleep: Sleep::new(parts.metrics.clone()),
                 handed_on: AtomicU64::new(0),
+                lapse: Mutex::default(),
                 config: parts.config,
                 runtime: parts.runtime,
                 metrics: parts.metrics,

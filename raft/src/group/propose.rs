@@ -4,7 +4,7 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use futures_util::future::{Either, select};
-use openraft::errors::{ClientWriteError, RaftError};
+use openraft::errors::{ClientWriteError, ForwardReason, RaftError};
 use tokio::sync::TryAcquireError;
 
 use super::{Group, Replica};
@@ -64,6 +64,7 @@ impl Replica {
         match error {
             // openraft refuses before it appends: no effect.
             RaftError::APIError(ClientWriteError::ForwardToLeader(forward)) => {
+                self.lapse().has_refused |= forward.reason == ForwardReason::LeaseExpired;
                 ProposeError::NotLeader {
                     group,
                     leader: self.leader(forward),

@@ -3,7 +3,8 @@
 //! A leader that has begun to hand on never leads again in its term: openraft then takes no proposals
 //! and sends no heartbeats, so that the others elect a leader if the heir does not take over. A member
 //! that sleeps would not miss the heartbeats, since it hangs on the leader's node, which lives. So such a
-//! leader lets nobody sleep, and says again that it is going until another leads.
+//! leader lets nobody sleep, and says again that it is going until another leads. It names each voter in turn then:
+//! entries that it still sends may keep all of them from standing by themselves.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use crate::hibernate::Wake;
 use crate::limits::CAUGHT_UP_ENTRIES;
 use crate::net::Lane;
 use crate::net::message::Message;
+use crate::types::Fatal;
 use crate::{Leader, NodeId};
 
 impl Group {
@@ -51,14 +53,19 @@ impl Group {
             return Err(TransferError::Behind { group, to, behind });
         }
         replica.rouse(Wake::Change).await;
-        replica.handed_on.store(status.term, Ordering::SeqCst);
-        self.see_off(to);
-        let trigger = replica.core.trigger().transfer_leader(to).await;
+        let trigger = self.hand_on(status.term, to).await;
         trigger.map_err(|fatal| TransferError::Stopped {
             group,
             reason: replica.reason(&fatal),
         })?;
         replica.led_by(to).await
+    }
+
+    /// Leads no more in this term, and tells the others who is to.
+    pub(super) async fn hand_on(&self, term: u64, to: NodeId) -> Result<(), Fatal> {
+        self.replica.handed_on.store(term, Ordering::SeqCst);
+        self.see_off(to);
+        self.replica.core.trigger().transfer_leader(to).await
     }
 
     /// For as long as nobody has taken over, wakes the others from time to time.
@@ -70,12 +77,12 @@ impl Group {
         );
         let clock = Arc::clone(&runtime.clock);
         let telling = async move {
-            loop {
+            for turn in 0.. {
                 clock.sleep(patience).await;
                 let Some(replica) = replica.upgrade() else {
                     return;
                 };
-                let Some(told) = (Self { replica }).say_again(to) else {
+                let Some(told) = (Self { replica }).say_again(to, turn) else {
                     return;
                 };
                 told.await;
@@ -84,9 +91,18 @@ impl Group {
         runtime.tasks.spawn("raft-handover", Box::pin(telling));
     }
 
-    /// Says to all other members that the leadership goes to this one; nothing if it has gone.
-    fn say_again(&self, to: NodeId) -> Option<impl Future<Output = ()> + Send + use<>> {
+    /// Says to all other members that the leadership goes to the voter so many turns after the first heir; nothing if
+    /// it has gone.
+    fn say_again(
+        &self,
+        first: NodeId,
+        turn: usize,
+    ) -> Option<impl Future<Output = ()> + Send + use<>> {
         let replica = &*self.replica;
+        let mut heirs = vec![first];
+        let voters = self.status().voters.into_keys();
+        heirs.extend(voters.filter(|node| ![first, replica.node].contains(node)));
+        let to = heirs[turn % heirs.len()];
         let message = {
             let metrics = replica.core.metrics();
             let metrics = metrics.borrow_watched();

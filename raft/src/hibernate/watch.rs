@@ -145,6 +145,12 @@ fn look(
 ) -> Option<Duration> {
     let (mut next, mut dozing) = (None::<Duration>, Vec::new());
     for group in groups {
+        if raft.may_beat()
+            && let Some(heir) = group.due_to_resign(now)
+        {
+            under_way.push(Box::pin(async move { group.resign(heir).await }));
+            continue;
+        }
         match group.due(now, may_sleep) {
             Due::Quiet if dozing.len() < DOZING_GROUPS => {
                 dozing.extend(group.doze(now).map(|quiet| (group, quiet)));

@@ -163,3 +163,27 @@ async fn a_fault_of_the_machine_stops_the_replica_and_says_why() {
         "{opened:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_is_heard_and_hears_nobody_makes_way_though_its_heir_is_dead() {
+    let mut config = Config::for_testing();
+    config.hibernate_after = Duration::ZERO;
+    let mut cluster = Cluster::configured(5, config).await;
+    let deaf = cluster.propose("before").await;
+    let mut others: Vec<NodeId> = cluster.nodes.keys().copied().collect();
+    others.retain(|node| *node != deaf);
+    let beats = cluster.nodes[&deaf].raft.nodes();
+    eventually("beat", || beats.answered_ago(others[0], Duration::ZERO)).await;
+    cluster.converged().await;
+    cluster.stop(others.remove(0)).await;
+    for other in &others {
+        cluster.network.cut(*other, deaf);
+    }
+    let group = cluster.group(deaf, GROUP);
+    let sent_again_and_again = group.propose(Bytes::from("unanswered")).await;
+    assert!(sent_again_and_again.is_err());
+    cluster.propose_among(&others, "without it").await;
+    cluster.network.heal();
+    cluster.converged().await;
+    assert!(cluster.journal(deaf).has("without it"));
+}
