@@ -216,7 +216,7 @@ pub(crate) struct ScrubArguments {
     /// Only the node of this number
     #[arg(long, value_name = "N")]
     pub(crate) node: Option<u64>,
-    /// Without pauses, rather than at node.scrub_bytes_per_second
+    /// Without pauses, rather than at node.scrub_bytes_per_second; missing chunks then come without pauses too
     #[arg(long)]
     pub(crate) fast: bool,
 }

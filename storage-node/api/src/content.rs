@@ -9,6 +9,7 @@ use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
 use serde::{Deserialize, Serialize};
 
+use crate::limits::CHUNK_BATCH;
 use crate::{DedupDomain, Effect, Generation, Incarnation, MapEpoch, NodeId, Retry};
 
 /// Where chunks are put and got.
@@ -156,6 +157,20 @@ pub(crate) fn take_runs(runs: &mut Peekable<impl Iterator<Item = Run>>, chunks: 
     taken
 }
 
+/// Divides chunks into requests of at most `most_bytes`, unless one chunk is longer, and of [`CHUNK_BATCH`] chunks.
+/// They keep their order: neighbours in a blob are neighbours in a volume.
+pub fn batches(mut chunks: &[ChunkRef], most_bytes: usize) -> impl Iterator<Item = &[ChunkRef]> {
+    std::iter::from_fn(move || {
+        let mut bytes = 0;
+        let fits = |chunk: &&ChunkRef| {
+            bytes += chunk.length as usize;
+            bytes <= most_bytes
+        };
+        let count = chunks.iter().take(CHUNK_BATCH).take_while(fits).count();
+        chunks.split_off(..count.max(1))
+    })
+}
+
 /// Why an upload session did not begin.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BeginError {
@@ -216,7 +231,7 @@ pub enum GetError {
         chunk: ChunkId,
     },
     /// More than a batch.
-    #[error("read chunks: at most {} at a time", crate::limits::CHUNK_BATCH)]
+    #[error("read chunks: at most {CHUNK_BATCH} at a time")]
     TooMany,
     /// No storage node answered.
     #[error("read chunks: no storage node answered; try again")]

@@ -9,7 +9,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use chunking::{Chunk, ChunkId, ChunkRef};
 use storage_node_api::DedupDomain;
 use storage_node_api::content::Session;
-use storage_node_api::limits::CHUNK_BATCH;
 use storage_node_api::map::{ClusterMap, Node as Peer};
 use storage_node_api::node::{Node, NodeError};
 
@@ -17,7 +16,7 @@ use super::StorageNode;
 use super::keeper::is_peer;
 
 /// The most bytes of a request. Larger ones are no faster, and commits wait behind their syncs.
-const BATCH_BYTES: usize = 1 << 20;
+pub(super) const BATCH_BYTES: usize = 1 << 20;
 
 /// One round of copying, from the nodes of one map.
 pub(super) struct Copier<'a> {
@@ -52,7 +51,7 @@ impl<'a> Copier<'a> {
         Self { node, peers }
     }
 
-    /// Asks one peer after the other for one of [`batches`], and stores what they have: durably, when it returns.
+    /// Asks one peer after the other for a batch of [`BATCH_BYTES`], and stores what they have: durably, when it returns.
     pub(super) async fn copy(&self, domain: DedupDomain, batch: &[ChunkRef]) -> NotCopied {
         let mut left = NotCopied {
             chunks: batch.to_vec(),
@@ -115,21 +114,4 @@ impl<'a> Copier<'a> {
     fn peers(&self) -> MutexGuard<'_, Vec<&'a Peer>> {
         self.peers.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Divides chunks into requests, in their order: neighbours in a blob are neighbours in a volume, there and here.
-pub(super) fn batches(mut chunks: &[ChunkRef]) -> Vec<&[ChunkRef]> {
-    let mut batches = Vec::new();
-    while !chunks.is_empty() {
-        let mut bytes = 0;
-        let fits = |chunk: &&ChunkRef| {
-            bytes += chunk.length as usize;
-            bytes <= BATCH_BYTES
-        };
-        let count = chunks.iter().take(CHUNK_BATCH).take_while(fits).count();
-        let (batch, rest) = chunks.split_at(count.max(1));
-        batches.push(batch);
-        chunks = rest;
-    }
-    batches
 }

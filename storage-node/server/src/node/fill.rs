@@ -4,6 +4,8 @@
 //! What is live comes from the manifests of the local replicas, so a look needs
 //! no peer; only missing chunks cross the network. Where much may be missing it is
 //! counted first, so that people see how much is left ([`Lack`]).
+//!
+//! Chunks come at a set rate, unless somebody waits for them: for a node to leave, or for a fast scrub.
 
 use std::collections::{BTreeMap, HashSet};
 use std::ops::ControlFlow;
@@ -13,6 +15,7 @@ use std::time::Duration;
 use chunking::{ChunkId, ChunkRef};
 use futures_util::{StreamExt, stream};
 use runtime::run_blocking;
+use storage_node_api::content::batches;
 use storage_node_api::limits::LIVE_PAGE_CHUNKS;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::placement::Placement;
@@ -20,8 +23,8 @@ use storage_node_api::{DedupDomain, GroupId, NodeId};
 use storage_node_machine::live_chunks;
 
 use super::StorageNode;
-use super::copy::{Copier, batches};
-use super::lack::{Lack, Missing, places_alike};
+use super::copy::{BATCH_BYTES, Copier};
+use super::lack::{Lack, Missing, bytes_of, places_alike};
 use crate::pace::Pace;
 
 /// Copies of what has no place.
@@ -57,7 +60,7 @@ pub(super) async fn run(node: Weak<StorageNode>) {
         let pause = match filled {
             Some(Filled::Wholly) => LOOK,
             Some(Filled::SoFar) => LOOK_AGAIN,
-            Some(Filled::Waiting) | None => took.max(again),
+            Some(Filled::Waiting) | None => took.clamp(again, LOOK),
         };
         tokio::select! {
             _ = map.changed() => again = LOOK_AGAIN,
@@ -237,24 +240,44 @@ impl StorageNode {
         Some(lacking)
     }
 
-    /// Copies one batch while another is on its way; returns what is left. Without rests: they would be long
-    /// after a peer that did not answer, and copies are missing.
+    /// Copies one batch while another is on its way; returns what is left.
     async fn copy(
         &self,
         copier: &Copier<'_>,
         domain: DedupDomain,
         lacking: &[ChunkRef],
     ) -> Vec<ChunkRef> {
+        let turn = &tokio::sync::Mutex::new(());
         let copy = |batch| async move {
             let left = copier.copy(domain, batch).await.chunks;
             self.note_lack(|lack| lack.missing.copied(batch, &left));
+            // One pause after the other, so that they add up to the rate.
+            let _turn = turn.lock().await;
+            self.pay_for(bytes_of(batch) - bytes_of(&left)).await;
             left
         };
-        let copies: Vec<_> = batches(lacking).into_iter().map(copy).collect();
+        let copies: Vec<_> = batches(lacking, BATCH_BYTES).map(copy).collect();
         stream::iter(copies)
             .buffer_unordered(self.parts.fill_requests.get().into())
             .concat()
             .await
+    }
+
+    /// Waits for as long as so many bytes take at the set rate. Not for a share of the time, as the scrub does: that would
+    /// be long after a peer that did not answer.
+    async fn pay_for(&self, bytes: u64) {
+        let one_leaves = |map: Arc<ClusterMap>| map.nodes.iter().any(|node| node.draining);
+        if self.lack().is_hurried || self.current_map().is_some_and(one_leaves) {
+            return;
+        }
+        let bytes_per_second = self.parts.fill_bytes_per_second.get();
+        let pause = Pace::Tranquil { bytes_per_second }.pause(bytes, Duration::ZERO);
+        self.parts.runtime.clock.sleep(pause).await;
+    }
+
+    /// What is missing comes without pauses, until nothing is.
+    pub(super) fn hurry_fill(&self) {
+        self.note_lack(|lack| lack.is_hurried = true);
     }
 }
 

@@ -31,7 +31,7 @@ impl Missing {
     }
 }
 
-fn bytes_of(chunks: &[ChunkRef]) -> u64 {
+pub(super) fn bytes_of(chunks: &[ChunkRef]) -> u64 {
     chunks.iter().map(|chunk| u64::from(chunk.length)).sum()
 }
 
@@ -44,6 +44,8 @@ pub(super) struct Lack {
     pub(super) whole_at: Option<MapEpoch>,
     /// The map of such a look, until placement changes.
     whole_by: Option<Arc<ClusterMap>>,
+    /// An operator waits for the next such look.
+    pub(super) is_hurried: bool,
 }
 
 impl Lack {
@@ -75,6 +77,7 @@ impl Lack {
             self.whole_at = self.whole_at.max(adopted);
             if adopted >= Some(map.epoch) {
                 self.whole_by = Some(Arc::clone(map));
+                self.is_hurried = false;
             }
         }
     }

@@ -35,7 +35,7 @@ mod upgrade;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::num::NonZeroU8;
+use std::num::{NonZeroU8, NonZeroU64};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::future::BoxFuture;
@@ -86,6 +86,7 @@ pub(crate) struct Parts {
     pub(crate) members: MembersMetrics,
     pub(crate) health: health::Health,
     pub(crate) fill_requests: NonZeroU8,
+    pub(crate) fill_bytes_per_second: NonZeroU64,
 }
 
 /// One storage node of a cluster, or the only one.

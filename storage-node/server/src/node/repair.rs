@@ -15,12 +15,13 @@ use std::time::Duration;
 use chunking::ChunkRef;
 use runtime::run_blocking;
 use storage_node_api::DedupDomain;
+use storage_node_api::content::batches;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::scrub::ScrubOrder;
 use storage_node_machine::live_chunks;
 
 use super::StorageNode;
-use super::copy::{Copier, batches};
+use super::copy::{BATCH_BYTES, Copier};
 use crate::volumes::{Quarantined, StoreError};
 
 /// How long to wait before what nobody had, or could be asked for, is tried
@@ -164,7 +165,7 @@ impl StorageNode {
         let copier = Copier::new(self, map);
         let mut left = Left::default();
         for (domain, chunks) in by_domain {
-            for batch in batches(&chunks) {
+            for batch in batches(&chunks, BATCH_BYTES) {
                 let not_copied = copier.copy(domain, batch).await;
                 let count = (batch.len() - not_copied.chunks.len()) as u64;
                 if count > 0 {

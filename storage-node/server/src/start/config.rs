@@ -1,4 +1,4 @@
-use std::num::NonZeroU8;
+use std::num::{NonZeroU8, NonZeroU64};
 
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +28,8 @@ pub struct Config {
     /// How fast the collector goes over manifests, and writes again what is live
     /// in volumes that are to go.
     pub collect_bytes_per_second: u64,
+    /// How fast missing chunks are fetched, unless a node is leaving or a fast scrub was ordered.
+    pub fill_bytes_per_second: NonZeroU64,
     /// Requests for missing chunks, of a MiB each, that are under way at a time.
     pub fill_requests: NonZeroU8,
     /// Bytes at which a volume is sealed. Only what is dropped from sealed volumes
@@ -46,7 +48,7 @@ pub struct Config {
 #[derive(Clone, Debug)]
 pub struct Checked {
     config: Config,
-    pub(super) raft: raft::Checked,
+    pub(crate) raft: raft::Checked,
     pub(super) volumes: volumes::Checked,
     pub(super) cold: cold::Checked,
 }
@@ -82,6 +84,7 @@ impl Default for Config {
             scrub_bytes_per_second: 20 << 20,
             collect_interval_seconds: 6 * 3600,
             collect_bytes_per_second: 20 << 20,
+            fill_bytes_per_second: NonZeroU64::new(20 << 20).expect("not 0"),
             fill_requests: NonZeroU8::new(3).expect("not 0"),
             volume_bytes: volumes::Config::default().volume_bytes,
             slow_sync_millis: 100,

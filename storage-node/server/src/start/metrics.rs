@@ -1,7 +1,6 @@
-use std::time::Duration;
-
 use prometheus_client::registry::Registry;
 
+use super::Checked;
 use crate::node::health::{self, Health};
 use crate::node::{MembersMetrics, collect, rebuild, scrub};
 use crate::volumes;
@@ -20,12 +19,11 @@ pub(super) struct Metrics {
 }
 
 impl Metrics {
-    /// What finds out from the times of syncs whether the node is slow; see
-    /// [`Health::new`] for the floor.
-    pub(super) fn health(&self, floor: Duration) -> Health {
+    /// What finds out from the times of syncs whether the node is slow.
+    pub(super) fn health(&self, config: &Checked) -> Health {
         let log = self.raft.recent_syncs.clone();
         let volumes = self.chunks.recent_commits.clone();
-        Health::new(log, volumes, floor, self.health.clone())
+        Health::new(log, volumes, config, self.health.clone())
     }
 
     pub(super) fn register(registry: &mut Registry) -> Self {

@@ -12,7 +12,6 @@ mod stores;
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
 use prometheus_client::registry::Registry;
 use raft::{Peers, Raft};
@@ -278,7 +277,7 @@ async fn start_on(
         founds,
     } = admitted.await?;
     let metrics = Metrics::register(registry);
-    let health = metrics.health(Duration::from_millis(config.slow_sync_millis));
+    let health = metrics.health(config);
     let chunks = open_chunks(&stores, &record, id, config, &runtime, &metrics).await?;
     let (map_sender, newest) = watch::channel(None);
     let peers = Arc::new(Addressed::new(network.peers, newest));
@@ -323,6 +322,7 @@ async fn start_on(
         members: metrics.members,
         health,
         fill_requests: config.fill_requests,
+        fill_bytes_per_second: config.fill_bytes_per_second,
     });
     node.learn(&map);
     if founds {

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use chunking::{ChunkId, ChunkRef};
 use futures_util::StreamExt;
 use futures_util::stream::iter;
-use storage_node_api::limits::CHUNK_BATCH;
+use storage_node_api::content::batches;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::node::NodeError;
 use storage_node_api::placement::Placement;
@@ -129,23 +129,9 @@ fn plan(tracks: &mut Vec<Track>, down: &BTreeSet<NodeId>) -> Vec<(NodeId, Arc<[C
         node.is_some()
     });
     let requests = |(node, chunks): (NodeId, Vec<ChunkRef>)| {
-        split(&chunks)
-            .map(move |request| (node, request))
+        batches(&chunks, FETCH_BYTES)
+            .map(move |request| (node, Arc::from(request)))
             .collect::<Vec<_>>()
     };
     by_node.into_iter().flat_map(requests).collect()
-}
-
-fn split(mut chunks: &[ChunkRef]) -> impl Iterator<Item = Arc<[ChunkRef]>> {
-    std::iter::from_fn(move || {
-        let mut bytes = 0;
-        let fits = |chunk: &&ChunkRef| {
-            bytes += chunk.length as usize;
-            bytes <= FETCH_BYTES
-        };
-        let count = chunks.iter().take(CHUNK_BATCH).take_while(fits).count();
-        let (request, rest) = chunks.split_at(count.max(1).min(chunks.len()));
-        chunks = rest;
-        (!request.is_empty()).then(|| Arc::from(request))
-    })
 }

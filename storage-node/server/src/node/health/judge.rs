@@ -17,8 +17,6 @@ const FORGIVEN: Duration = Duration::from_secs(30 * 60);
 /// A synced write of volumes has many bytes to write: it may take so many times as long as a sync
 /// of the log.
 const VOLUMES_PER_LOG: u32 = 5;
-/// An answer from peers may come from across an ocean.
-const PEERS_FLOOR: Duration = Duration::from_millis(400);
 
 /// A change of what is held of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +32,8 @@ pub(super) enum Change {
 pub(super) struct Judge {
     /// Below it a sync of the log is never slow.
     floor: Duration,
+    /// Below it answers of peers are never slow: a leader waits for them as long.
+    heartbeat: Duration,
     slow: Option<Slow>,
     /// Since when the next change is due, if it is.
     since: Option<Duration>,
@@ -43,9 +43,10 @@ pub(super) struct Judge {
 
 impl Judge {
     /// For a node that has just started. Nothing is ever slow with a floor of zero.
-    pub(super) fn new(floor: Duration) -> Self {
+    pub(super) fn new(floor: Duration, heartbeat: Duration) -> Self {
         Self {
             floor,
+            heartbeat,
             slow: None,
             since: None,
             recovery: RECOVERY,
@@ -129,7 +130,7 @@ impl Judge {
         match of {
             Slow::Log => self.floor,
             Slow::Volumes => self.floor * VOLUMES_PER_LOG,
-            Slow::Peers => PEERS_FLOOR,
+            Slow::Peers => self.heartbeat,
             // That is no question of time.
             Slow::Full => Duration::MAX,
         }
@@ -169,6 +170,7 @@ fn is_over(
 mod tests {
     use super::*;
 
+    const HEARTBEAT: Duration = Duration::from_millis(400);
     const FLOOR: Duration = Duration::from_millis(100);
 
     fn ms(millis: u64) -> Duration {
@@ -220,7 +222,7 @@ mod tests {
                 report
             };
             let peers: Vec<_> = peers.iter().map(|took| report(*took)).collect();
-            let mut judge = Judge::new(FLOOR);
+            let mut judge = Judge::new(FLOOR, HEARTBEAT);
             for second in 0..10 {
                 judge.look(ms(second * 1000), &report(own), &peers);
             }
@@ -230,7 +232,7 @@ mod tests {
 
     /// The seconds at which a node that is as slow as the tape says changes.
     fn changes(tape: impl Fn(u64) -> Option<u64>, seconds: u64) -> Vec<(u64, Change)> {
-        let mut judge = Judge::new(FLOOR);
+        let mut judge = Judge::new(FLOOR, HEARTBEAT);
         let peers = [log(Some(5)), log(Some(5))];
         let look = |second| {
             let own = log(tape(second));
@@ -270,7 +272,7 @@ mod tests {
 
     #[test]
     fn a_floor_of_zero_turns_it_off() {
-        let mut judge = Judge::new(Duration::ZERO);
+        let mut judge = Judge::new(Duration::ZERO, HEARTBEAT);
         for second in 0..20 {
             assert_eq!(
                 judge.look(ms(second * 1000), &log(Some(9000)), &[log(Some(1))]),
@@ -281,7 +283,7 @@ mod tests {
 
     #[test]
     fn who_is_about_to_be_slow_takes_nothing_over() {
-        let judge = Judge::new(FLOOR);
+        let judge = Judge::new(FLOOR, HEARTBEAT);
         assert!(judge.is_sound(&log(Some(50))) && judge.is_sound(&log(None)));
         assert!(!judge.is_sound(&log(Some(100))));
         let told = HealthReport {

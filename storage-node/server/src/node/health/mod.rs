@@ -25,6 +25,7 @@ use storage_node_api::map::ClusterMap;
 
 use super::StorageNode;
 use super::keeper::is_peer;
+use crate::start::Checked;
 use judge::{Change, Judge};
 pub(crate) use metrics::Metrics;
 
@@ -45,15 +46,15 @@ pub(crate) struct Health {
 }
 
 impl Health {
-    /// Of a node whose log and volumes record their times here. With a floor of zero nothing is
-    /// ever slow.
-    pub(crate) fn new(log: Recent, volumes: Recent, floor: Duration, metrics: Metrics) -> Self {
+    /// Of a node whose log and volumes record their times here.
+    pub(crate) fn new(log: Recent, volumes: Recent, config: &Checked, metrics: Metrics) -> Self {
+        let floor = Duration::from_millis(config.slow_sync_millis);
         Self {
             log,
             volumes,
             answers: Recent::default(),
             metrics,
-            judge: Mutex::new(Judge::new(floor)),
+            judge: Mutex::new(Judge::new(floor, config.raft.timing().heartbeat)),
             peers: Mutex::default(),
         }
     }

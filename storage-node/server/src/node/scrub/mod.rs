@@ -166,6 +166,9 @@ impl StorageNode {
         if let ScrubOrder::Start { fast } = order {
             tracing::info!(fast, "a pass of the scrub is ordered");
             scrubbing.order(fast);
+            if fast {
+                self.hurry_fill();
+            }
         }
         let chunks = &self.parts.chunks;
         let corrupt = chunks.stats().ok().map(|stats| stats.corrupt);
