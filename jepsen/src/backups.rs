@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 
-use crate::clients::made_history;
+use crate::clients::{made_history, noise};
 use crate::harness::{ADMINISTRATOR, Cluster, Git, devflow, run as devflow_does, serve};
 
 /// Slow enough to be killed in the middle, in bytes per second: between the second and the third of
@@ -27,7 +27,7 @@ pub fn run() -> anyhow::Result<()> {
     let place = tempfile::tempdir()?;
     let cluster = Cluster::start(place.path(), 3, 1)?;
     let source = made_history(&place.path().join("source"), 10)?;
-    source.commit("large.txt", &noise())?;
+    source.commit("large.txt", &noise(NOISE_BYTES))?;
     let url = Git::url(&cluster.base(0)?, &format!("{ADMINISTRATOR}/kept.git"));
     source.run(&["push", "--quiet", &url, "main", "--tags"])?;
     let (store, data) = (place.path().join("backups"), place.path().join("frontend1"));
@@ -66,19 +66,6 @@ pub fn run() -> anyhow::Result<()> {
     );
     println!("a clone of what was restored has every object");
     Ok(())
-}
-
-/// Text of which nothing repeats.
-fn noise() -> String {
-    let mut word = 1_u64;
-    let letter = |_| {
-        word ^= word << 13;
-        word ^= word >> 7;
-        word ^= word << 17;
-        // Six bits: from a space to an underscore.
-        char::from(b' ' + u8::try_from(word >> 58).unwrap_or(0))
-    };
-    (0..NOISE_BYTES).map(letter).collect()
 }
 
 fn text(path: &Path) -> anyhow::Result<&str> {

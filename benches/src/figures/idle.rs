@@ -27,11 +27,9 @@ pub(super) fn measure(place: &Path, rounds: usize, many: u16) -> anyhow::Result<
     for groups in [FEW, many] {
         let own = place.join(groups.to_string());
         std::fs::create_dir(&own)?;
-        let variable = ("DEVFLOW_NODE__GROUPS".to_owned(), groups.to_string());
         let layout = Layout {
-            variables: vec![vec![variable]; NODES],
             patience: Some(PATIENCE),
-            ..Layout::default()
+            ..Layout::all_with("DEVFLOW_NODE__GROUPS", &groups.to_string())
         };
         let began = Instant::now();
         let cluster = Cluster::start_as(&own, NODES, 0, layout)?;

@@ -25,6 +25,8 @@ pub enum Mutation {
     RetryWithNewId,
     /// One replica changes an entry before it applies it.
     ReplicaDiffers,
+    /// One node's store holds a key in each state that no entry wrote, and so no hash has.
+    StrayKey,
     /// Receipts of any generation are taken for recent ones: uploads from before
     /// a barrier are committed after it.
     OldSessionsCommit,

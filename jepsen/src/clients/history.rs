@@ -45,3 +45,16 @@ pub fn made_history(directory: &Path, commits: usize) -> anyhow::Result<Git> {
     )?;
     Ok(git)
 }
+
+/// So many bytes of text that does not repeat, and packs to three quarters.
+pub fn noise(bytes: usize) -> String {
+    let mut word = 1_u64;
+    let letter = |_| {
+        word ^= word << 13;
+        word ^= word >> 7;
+        word ^= word << 17;
+        // Six bits: from a space to an underscore.
+        char::from(b' ' + u8::try_from(word >> 58).unwrap_or(0))
+    };
+    (0..bytes).map(letter).collect()
+}

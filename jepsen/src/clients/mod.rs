@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 
-pub use history::made_history;
+pub use history::{made_history, noise};
 pub use scenario::everyday;
 
 use crate::clients::over_ssh::SshUser;

@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use super::operator::{path, run};
 use super::process::{Process, free_address};
 use super::{Http, Operator, Status};
-use crate::network::Host;
+use crate::network::{Host, MAX_HOSTS};
 
 /// How long a new cluster may take to settle.
 const START_PATIENCE: Duration = Duration::from_secs(60);
@@ -43,6 +43,14 @@ pub struct Cluster {
 }
 
 impl Layout {
+    /// On loopback, with one variable for every process.
+    pub fn all_with(name: &str, value: &str) -> Self {
+        Self {
+            variables: vec![vec![(name.to_owned(), value.to_owned())]; MAX_HOSTS],
+            ..Self::default()
+        }
+    }
+
     fn variables_of(&self, process: usize) -> Vec<(&str, &str)> {
         let variables = self.variables.get(process).into_iter().flatten();
         variables
@@ -73,8 +81,8 @@ impl Cluster {
             addresses: Vec::new(),
             frontends: Vec::new(),
         };
-        for number in 1..=nodes {
-            cluster.add_node(number)?;
+        for _ in 0..nodes {
+            cluster.add_node()?;
         }
         let patience = cluster.layout.patience.unwrap_or(START_PATIENCE);
         let settled = cluster.wait_until_settled(patience)?;
@@ -154,7 +162,9 @@ impl Cluster {
         })
     }
 
-    fn add_node(&mut self, number: usize) -> anyhow::Result<()> {
+    /// Starts one more node: the first founds the cluster, the others are invited.
+    pub fn add_node(&mut self) -> anyhow::Result<()> {
+        let number = self.nodes.len() + 1;
         let data = self.directory.join(format!("node{number}"));
         let host = self.layout.hosts.get(number - 1).cloned();
         let (listen, bulk) = match &host {

@@ -1,26 +1,21 @@
 //! Who votes and who leads, as operators order it and as the cluster sees to it.
 
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
 use anyhow::ensure;
 use jepsen::clients::made_history;
 use jepsen::harness::{ADMINISTRATOR, Cluster, Git, Layout};
+use jepsen::network::{self, Link, Network};
 
 const PATIENCE: Duration = Duration::from_secs(90);
-
-fn all_with(name: &str, value: &str) -> Layout {
-    Layout {
-        variables: vec![vec![(name.to_owned(), value.to_owned())]; 5],
-        ..Layout::default()
-    }
-}
 
 #[test]
 fn a_namespace_has_its_repositories_in_groups_that_vote_and_lead_in_its_region() {
     const REPOSITORIES: u64 = 8;
     let place = tempfile::tempdir().unwrap();
-    let layout = all_with(&format!("DEVFLOW_FRONTEND__DOMAINS__{ADMINISTRATOR}"), "7");
+    let layout = Layout::all_with(&format!("DEVFLOW_FRONTEND__DOMAINS__{ADMINISTRATOR}"), "7");
     let mut cluster = Cluster::start_as(place.path(), 4, 0, layout).unwrap();
     let operator = cluster.operator();
     let order = |words: &str| operator.cluster(&words.split(' ').collect::<Vec<_>>());
@@ -70,7 +65,7 @@ fn a_namespace_has_its_repositories_in_groups_that_vote_and_lead_in_its_region()
 #[test]
 fn the_founder_of_many_groups_does_not_lead_them_all() {
     let place = tempfile::tempdir().unwrap();
-    let layout = all_with("DEVFLOW_NODE__GROUPS", "30");
+    let layout = Layout::all_with("DEVFLOW_NODE__GROUPS", "30");
     let cluster = Cluster::start_as(place.path(), 3, 0, layout).unwrap();
     let spread = cluster.operator().wait_until(PATIENCE, |status| {
         for node in &status.nodes {
@@ -104,4 +99,41 @@ fn of_two_operators_who_change_the_members_at_once_one_is_told_so() {
         refused[0].to_string().contains("nothing was changed"),
         "{refused:?}"
     );
+}
+
+/// Its heartbeats still come, so that no election would; the answers come too late for it to take a write.
+#[test]
+fn a_leader_behind_a_slow_link_makes_way() {
+    if !network::is_possible() {
+        return println!("NOT TESTED: a network needs root and /dev/net/tun");
+    }
+    let place = tempfile::tempdir().unwrap();
+    let network = Network::start(5).unwrap();
+    network.host(4).unwrap().enter().unwrap();
+    let layout = Layout {
+        hosts: (0..4)
+            .map(|host| Arc::clone(network.host(host).unwrap()))
+            .collect(),
+        ..Layout::all_with("DEVFLOW_NODE__GROUPS", "1")
+    };
+    let cluster = Cluster::start_as(place.path(), 3, 1, layout).unwrap();
+    let source = made_history(&place.path().join("source"), 1).unwrap();
+    let url = Git::url(
+        &cluster.base(0).unwrap(),
+        &format!("{ADMINISTRATOR}/slow.git"),
+    );
+    source.run(&["push", "--quiet", &url, "main"]).unwrap();
+    let settled = cluster.wait_until_settled(PATIENCE).unwrap();
+    let leader = settled.group(16).unwrap().leader.unwrap();
+    let late = Link {
+        delay: Duration::from_millis(250),
+        ..Link::default()
+    };
+    for other in 0..3 {
+        network.set(other, cluster.position_of(leader).unwrap(), late);
+    }
+    // Until its lease has run out.
+    thread::sleep(Duration::from_secs(3));
+    source.commit("later", "behind a slow link").unwrap();
+    source.run(&["push", "--quiet", &url, "main"]).unwrap();
 }

@@ -14,6 +14,7 @@ mod collect;
 mod crowd;
 mod leaders;
 mod rebuild;
+mod regions;
 mod repair;
 mod restore;
 mod rollback;

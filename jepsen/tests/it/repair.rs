@@ -1,12 +1,14 @@
-//! Bytes that change on a node's disk.
+//! Bytes that change on a node's disk, and those that it has missed.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::thread;
 use std::time::Duration;
 
-use jepsen::clients::made_history;
-use jepsen::harness::{ADMINISTRATOR, Cluster, Git};
+use anyhow::ensure;
+use jepsen::clients::{made_history, noise};
+use jepsen::harness::{ADMINISTRATOR, Cluster, Git, Layout, Status};
 
 /// Of a volume's first block, and of a record's header.
 const FIRST_BLOCK: u64 = 4096;
@@ -65,4 +67,33 @@ fn bytes_overwritten_on_two_disks_are_found_and_repaired_from_the_third() {
         .unwrap();
     let cloned = Git::at(place.path().join("clone")).summary().unwrap();
     assert_eq!(cloned.objects, source.summary().unwrap().objects);
+}
+
+#[test]
+fn what_a_node_has_missed_comes_at_the_set_rate_until_it_is_hurried() {
+    let place = tempfile::tempdir().unwrap();
+    let layout = Layout::all_with("DEVFLOW_NODE__FILL_BYTES_PER_SECOND", "150000");
+    let mut cluster = Cluster::start_as(place.path(), 2, 1, layout).unwrap();
+    let source = Git::init(place.path().join("source"), false).unwrap();
+    // Two minutes' worth.
+    source.commit("noise", &noise(24 << 20)).unwrap();
+    let url = Git::url(
+        &cluster.base(0).unwrap(),
+        &format!("{ADMINISTRATOR}/missed.git"),
+    );
+    source.run(&["push", "--quiet", &url, "main"]).unwrap();
+    cluster.add_node().unwrap();
+    let patience = Duration::from_secs(60);
+    let lacks_some = |status: &Status| {
+        let missing = status.nodes.get(2).and_then(|new| new.missing_chunks);
+        ensure!(missing > Some(0), "the new node lacks {missing:?}");
+        Ok(())
+    };
+    cluster.operator().wait_until(patience, lacks_some).unwrap();
+    thread::sleep(Duration::from_secs(3));
+    cluster.operator().wait_until(patience, lacks_some).unwrap();
+
+    cluster.scrub().unwrap();
+    cluster.wait_until_settled(patience).unwrap();
+    cluster.verify().unwrap();
 }

@@ -5,7 +5,7 @@ use kv::{
     Batch, Direction, Durability, Family, KeyValue, KvError, Memory, Operation, Range, View, Visit,
 };
 use storage_node_api::{GroupId, NodeId};
-use storage_node_server::replica::REPLICAS;
+use storage_node_server::replica::{REPLICAS, STATE};
 use storage_node_server::volumes::INDEX_FAMILY;
 
 use crate::mutation::Mutation;
@@ -44,6 +44,8 @@ impl View for StateStore {
     }
 }
 
+/// Group and copy, before the machine's own key.
+const PREFIX: usize = 12;
 /// Of a chunk's value in the index, and of the touch at its end.
 const ENTRY_BYTES: usize = 30;
 const TOUCH_BYTES: usize = 8;
@@ -73,8 +75,6 @@ impl View for Lossy {
         direction: Direction,
         visit: &mut Visit<'_>,
     ) -> Result<(), KvError> {
-        /// Group and copy, before the machine's own key.
-        const PREFIX: usize = 12;
         /// The tag of the parts of manifests.
         const MANIFESTS: u8 = 0x21;
         /// Tag, slot and domain, before a blob's id.
@@ -128,6 +128,7 @@ impl KeyValue for StateStore {
         let applied: Vec<GroupId> = batch.operations().iter().filter_map(applied).collect();
         let batch = match self.broken {
             Some(Mutation::TouchesAreLost) => self.without_touches(&batch)?,
+            Some(Mutation::StrayKey) if self.node == NodeId(2) => with_stray_key(batch),
             _ => batch,
         };
         self.store.write(batch, durability)?;
@@ -159,4 +160,21 @@ fn applied(operation: &Operation) -> Option<GroupId> {
         }
         _ => None,
     }
+}
+
+/// A batch that writes one more key to the state that it changes.
+fn with_stray_key(mut batch: Batch) -> Batch {
+    let stray = batch
+        .operations()
+        .iter()
+        .find_map(|operation| match operation {
+            Operation::Put { family, key, .. } if *family == STATE => {
+                Some([&key[..PREFIX], b"stray"].concat())
+            }
+            _ => None,
+        });
+    if let Some(key) = stray {
+        batch.put(STATE, key, Bytes::new());
+    }
+    batch
 }

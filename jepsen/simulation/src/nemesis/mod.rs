@@ -160,6 +160,7 @@ impl Nemesis {
             delay: self.pause(10, 400),
             lost_permille: self.random.below(150),
             doubled_permille: self.random.below(150),
+            garbled_permille: self.random.below(300),
         };
         world.observer.trace().event(format_args!("{weather:?}"));
         world.network.weather(weather);

@@ -1,6 +1,7 @@
 use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
+use runtime::Random;
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::health::HealthReport;
@@ -43,6 +44,19 @@ impl Remote {
         self.network.broken() == Some(mutation)
     }
 
+    /// Flips a bit of a chunk, as often as the weather has it.
+    fn garble(&self, chunk: &mut Bytes) {
+        let (network, from) = (&self.network, self.from.endpoint);
+        if network.random.below(1000) < network.state().weather.garbled_permille
+            && let Some((first, rest)) = chunk.split_first()
+        {
+            network
+                .trace
+                .event(format_args!("{from} gets a garbled chunk"));
+            *chunk = [&[first ^ 1], rest].concat().into();
+        }
+    }
+
     fn fresh_id(&self) -> RequestId {
         RequestId::random(&*self.network.random)
     }
@@ -83,11 +97,14 @@ impl Node for Remote {
             let chunks = chunks.clone();
             async move { node.fetch(domain, &chunks).await }
         });
-        let copies = call.await.map_err(|lost| self.error(lost))?;
+        let mut copies = call.await.map_err(|lost| self.error(lost))??;
+        for copy in copies.iter_mut().flatten() {
+            self.garble(copy);
+        }
         let is_node = matches!(self.from.endpoint, Endpoint::Node(_));
         match is_node && self.breaks(Mutation::CopiesAreNotMade) {
-            true => copies.map(|copies| vec![None; copies.len()]),
-            false => copies,
+            true => Ok(vec![None; copies.len()]),
+            false => Ok(copies),
         }
     }
 

@@ -36,6 +36,8 @@ pub struct Weather {
     pub lost_permille: u64,
     /// Of a thousand requests, how many arrive twice.
     pub doubled_permille: u64,
+    /// Of a thousand chunks that are fetched, how many arrive with a flipped bit.
+    pub garbled_permille: u64,
 }
 
 impl Default for Weather {
@@ -44,6 +46,7 @@ impl Default for Weather {
             delay: Duration::from_millis(3),
             lost_permille: 0,
             doubled_permille: 0,
+            garbled_permille: 0,
         }
     }
 }

@@ -171,6 +171,7 @@ fn a_retry_that_applies_twice_is_seen() {
 #[test]
 fn a_replica_that_differs_is_seen() {
     is_seen("replica-differs", "state-machine safety");
+    is_seen("stray-key", "replica state hashes");
 }
 
 #[test]
