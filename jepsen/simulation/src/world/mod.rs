@@ -41,6 +41,8 @@ pub struct Machine {
     pub clock: SimulatedClock,
     /// How slow it is.
     pub slowness: Slowness,
+    /// Its removal had been ordered when it lost power. If all did, nobody can be asked that when it starts.
+    was_let_go: bool,
 }
 
 /// A cluster.
@@ -196,6 +198,7 @@ impl World {
 
     /// Ends a node as a power failure does.
     pub fn crash(&mut self, id: NodeId, survives: Survives) {
+        let standing = self.standing(id);
         let Some(node) = self.network.disconnect(id) else {
             return;
         };
@@ -204,6 +207,7 @@ impl World {
             .event(format_args!("node {id} loses power, {survives:?} survives"));
         if let Some(machine) = self.machines.get_mut(&id) {
             machine.disks = machine.disks.crashed(survives);
+            machine.was_let_go = matches!(standing, Some(Standing::Leaving | Standing::Gone));
         }
         // What is left of the process can reach neither disks nor network.
         tokio::spawn(async move { node.shutdown().await });
@@ -218,7 +222,9 @@ impl World {
         let machine = self.machines.get(&id).context("no such node")?;
         let started = self.start(id, machine).await?;
         match started {
-            Err(StartError::Refused { .. }) if self.standing(id) == Some(Standing::Gone) => {
+            Err(StartError::Refused { .. })
+                if machine.was_let_go || self.standing(id) == Some(Standing::Gone) =>
+            {
                 self.retire(id, Survives::Everything);
                 Ok(())
             }
@@ -302,6 +308,7 @@ impl Machine {
             disks: Disks::new(),
             clock: SimulatedClock::right(),
             slowness: Slowness::default(),
+            was_let_go: false,
         }
     }
 }
