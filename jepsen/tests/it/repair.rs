@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use jepsen::clients::{made_history, noise};
@@ -96,4 +96,11 @@ fn what_a_node_has_missed_comes_at_the_set_rate_until_it_is_hurried() {
     cluster.scrub().unwrap();
     cluster.wait_until_settled(patience).unwrap();
     cluster.verify().unwrap();
+
+    // The loss of a node hurries it too.
+    cluster.nodes[0].kill().unwrap();
+    fs::remove_dir_all(cluster.data(0)).unwrap();
+    let began = Instant::now();
+    cluster.replace(0).unwrap();
+    assert!(began.elapsed() < patience, "the successor was not hurried");
 }

@@ -5,7 +5,7 @@
 //! no peer; only missing chunks cross the network. Where much may be missing it is
 //! counted first, so that people see how much is left ([`Lack`]).
 //!
-//! Chunks come at a set rate, unless somebody waits for them: for a node to leave, or for a fast scrub.
+//! Chunks come at a set rate, unless a node has gone or a fast scrub was ordered since all were here.
 
 use std::collections::{BTreeMap, HashSet};
 use std::ops::ControlFlow;
@@ -140,7 +140,7 @@ impl StorageNode {
     }
 
     /// Keeps news for those who ask, and for the metrics.
-    fn note_lack(&self, news: impl FnOnce(&mut Lack)) {
+    pub(super) fn note_lack(&self, news: impl FnOnce(&mut Lack)) {
         let mut lack = self.lack.lock().unwrap_or_else(PoisonError::into_inner);
         news(&mut lack);
         self.parts.members.set_lack(&lack);
@@ -266,18 +266,12 @@ impl StorageNode {
     /// Waits for as long as so many bytes take at the set rate. Not for a share of the time, as the scrub does: that would
     /// be long after a peer that did not answer.
     async fn pay_for(&self, bytes: u64) {
-        let one_leaves = |map: Arc<ClusterMap>| map.nodes.iter().any(|node| node.draining);
-        if self.lack().is_hurried || self.current_map().is_some_and(one_leaves) {
+        if self.lack().is_hurried() {
             return;
         }
         let bytes_per_second = self.parts.fill_bytes_per_second.get();
         let pause = Pace::Tranquil { bytes_per_second }.pause(bytes, Duration::ZERO);
         self.parts.runtime.clock.sleep(pause).await;
-    }
-
-    /// What is missing comes without pauses, until nothing is.
-    pub(super) fn hurry_fill(&self) {
-        self.note_lack(|lack| lack.is_hurried = true);
     }
 }
 

@@ -161,6 +161,7 @@ impl StorageNode {
             self.parts.raft.allow_stamps();
         }
         self.parts.members.set_map(&map);
+        self.note_lack(|lack| lack.see(&map));
         self.fence(&map);
         self.keep_format(&map);
         self.check_own(&map).await;

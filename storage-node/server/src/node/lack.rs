@@ -3,11 +3,12 @@
 //! People take the next node away when this one says "none". So it says that only of the placement in force, and only
 //! after a look at replicas that had caught up: those of a new node name no chunks at all.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use chunking::ChunkRef;
 use storage_node_api::map::{ClusterMap, Node};
-use storage_node_api::{Incarnation, MapEpoch};
+use storage_node_api::{Incarnation, MapEpoch, NodeId};
 
 /// An amount of chunks that are not here.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,8 +45,10 @@ pub(super) struct Lack {
     pub(super) whole_at: Option<MapEpoch>,
     /// The map of such a look, until placement changes.
     whole_by: Option<Arc<ClusterMap>>,
-    /// An operator waits for the next such look.
-    pub(super) is_hurried: bool,
+    /// Somebody waits for the next such look by a map of this epoch, or a later one.
+    hurried_at: Option<MapEpoch>,
+    /// Those of the last map that was seen.
+    nodes: BTreeSet<NodeId>,
 }
 
 impl Lack {
@@ -58,6 +61,25 @@ impl Lack {
     pub(super) fn was_whole(&self, map: &ClusterMap) -> bool {
         let whole_by = self.whole_by.as_ref();
         whole_by.is_some_and(|whole| places_alike(whole, map))
+    }
+
+    /// Whether what is missing is to come without pauses.
+    pub(super) fn is_hurried(&self) -> bool {
+        self.hurried_at.is_some()
+    }
+
+    /// It is, until nothing is missing by this map.
+    pub(super) fn hurry(&mut self, map: &ClusterMap) {
+        self.hurried_at = self.hurried_at.max(Some(map.epoch));
+    }
+
+    /// Hurries if a node is leaving, or has left: one that is lost is out of the map long before its copies are made anew.
+    pub(super) fn see(&mut self, map: &ClusterMap) {
+        let nodes = map.nodes.iter().map(|node| node.id).collect();
+        if map.nodes.iter().any(|node| node.draining) || !self.nodes.is_subset(&nodes) {
+            self.hurry(map);
+        }
+        self.nodes = nodes;
     }
 
     /// A look by this map begins.
@@ -77,7 +99,7 @@ impl Lack {
             self.whole_at = self.whole_at.max(adopted);
             if adopted >= Some(map.epoch) {
                 self.whole_by = Some(Arc::clone(map));
-                self.is_hurried = false;
+                self.hurried_at.take_if(|epoch| *epoch <= map.epoch);
             }
         }
     }

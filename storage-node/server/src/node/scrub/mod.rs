@@ -166,8 +166,8 @@ impl StorageNode {
         if let ScrubOrder::Start { fast } = order {
             tracing::info!(fast, "a pass of the scrub is ordered");
             scrubbing.order(fast);
-            if fast {
-                self.hurry_fill();
+            if fast && let Some(map) = self.current_map() {
+                self.note_lack(|lack| lack.hurry(&map));
             }
         }
         let chunks = &self.parts.chunks;
