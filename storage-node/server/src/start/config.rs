@@ -28,7 +28,7 @@ pub struct Config {
     /// How fast the collector goes over manifests, and writes again what is live
     /// in volumes that are to go.
     pub collect_bytes_per_second: u64,
-    /// How fast missing chunks are fetched, unless a node is leaving or a fast scrub was ordered.
+    /// How fast missing chunks are fetched, unless a node is leaving or was lost, or a fast scrub was ordered.
     pub fill_bytes_per_second: NonZeroU64,
     /// Requests for missing chunks, of a MiB each, that are under way at a time.
     pub fill_requests: NonZeroU8,
