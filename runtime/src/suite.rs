@@ -15,6 +15,7 @@ pub fn files(make: &mut dyn FnMut() -> Arc<dyn Files>) {
     names(&*make());
     directories(&*make());
     bytes(&*make());
+    long_writes(&*make());
     bad_paths(&*make());
     concurrent_writes(&*make());
 }
@@ -133,6 +134,26 @@ fn bytes(files: &dyn Files) {
     let parts: Vec<IoSlice<'_>> = many.iter().map(|part| IoSlice::new(part)).collect();
     check(file.write_vectored_at(&parts, 0), "write many parts");
     assert_eq!(read_all(&*file), many.concat());
+}
+
+/// Those that may pass the system's cache by: with and without whole pages at either end, over bytes that were read.
+fn long_writes(files: &dyn Files) {
+    let file = check(files.create("f"), "create");
+    let mut expected = Vec::new();
+    for (round, (offset, length)) in (1..).zip([
+        (0, 1 << 20),
+        (1 << 20, (9 << 20) + 77),
+        (11 << 20, 300_000),
+        (4095, 1 << 20),
+        (64 << 10, 5 << 20),
+    ]) {
+        let bytes: Vec<u8> = (round..=251).cycle().take(length).collect();
+        let parts: Vec<IoSlice<'_>> = bytes.chunks(70_001).map(IoSlice::new).collect();
+        check(file.write_vectored_at(&parts, offset as u64), "write much");
+        expected.resize(expected.len().max(offset + length), 0);
+        expected[offset..offset + length].copy_from_slice(&bytes);
+        assert!(read_all(&*file) == expected, "{length} bytes at {offset}");
+    }
 }
 
 fn bad_paths(files: &dyn Files) {

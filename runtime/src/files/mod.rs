@@ -1,5 +1,6 @@
 //! Files under one directory, on disk or in memory.
 
+mod direct;
 mod hooked;
 mod memory;
 mod path;
@@ -58,7 +59,8 @@ pub trait File: Send + Sync + fmt::Debug {
     /// After an error any part of them may have been written.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
 
-    /// Writes all of `parts`, one after the other, at `offset`.
+    /// Writes all of `parts`, one after the other, at `offset`. For what is synced next: if it is long and begins
+    /// with a page, it may pass the system's cache by, so that the first read of it waits for the disk.
     fn write_vectored_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()>;
 
     /// Makes all earlier writes and lengths durable. After an error it is unknown which are, and

@@ -4,8 +4,9 @@ use std::fs;
 use std::io::{self, IoSlice};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use super::direct::{self, Direct};
 use super::{File, Files, check_path};
 
 /// Most slices that one system call is given; Linux takes 1024.
@@ -49,7 +50,7 @@ impl Files for RealFiles {
             .write(true)
             .create_new(true)
             .open(self.resolve(path)?)?;
-        Ok(Arc::new(RealFile(file)))
+        Ok(Arc::new(RealFile::new(file)))
     }
 
     fn open(&self, path: &str) -> io::Result<Arc<dyn File>> {
@@ -57,7 +58,7 @@ impl Files for RealFiles {
             .read(true)
             .write(true)
             .open(self.resolve(path)?)?;
-        Ok(Arc::new(RealFile(file)))
+        Ok(Arc::new(RealFile::new(file)))
     }
 
     fn list(&self, dir: &str) -> io::Result<Vec<String>> {
@@ -108,13 +109,33 @@ impl Files for RealFiles {
 
 /// One open file of the operating system.
 #[derive(Debug)]
-struct RealFile(fs::File);
+struct RealFile {
+    file: fs::File,
+    /// Opened by the first long write.
+    direct: OnceLock<Option<Mutex<Direct>>>,
+}
+
+impl RealFile {
+    fn new(file: fs::File) -> Self {
+        let direct = OnceLock::new();
+        Self { file, direct }
+    }
+
+    /// The way past the cache, if there is one and these parts are worth it.
+    fn direct_for(&self, parts: &[IoSlice<'_>]) -> Option<&Mutex<Direct>> {
+        if parts.iter().map(|part| part.len()).sum::<usize>() < direct::MIN_BYTES {
+            return None;
+        }
+        let open = || Direct::open(&self.file).map(Mutex::new);
+        self.direct.get_or_init(open).as_ref()
+    }
+}
 
 impl File for RealFile {
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize> {
         let mut done = 0;
         while done < buf.len() {
-            match self.0.read_at(&mut buf[done..], offset + done as u64) {
+            match self.file.read_at(&mut buf[done..], offset + done as u64) {
                 Ok(0) => break,
                 Ok(n) => done += n,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -125,16 +146,20 @@ impl File for RealFile {
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.0.write_all_at(bytes, offset)
+        self.file.write_all_at(bytes, offset)
     }
 
     fn write_vectored_at(&self, parts: &[IoSlice<'_>], mut offset: u64) -> io::Result<()> {
         let mut parts: Vec<IoSlice<'_>> = parts.to_vec();
         let mut rest = &mut parts[..];
         IoSlice::advance_slices(&mut rest, 0);
+        if let Some(direct) = self.direct_for(rest) {
+            let mut direct = direct.lock().unwrap_or_else(PoisonError::into_inner);
+            offset += direct.write(&mut rest, offset)?;
+        }
         while !rest.is_empty() {
             let now = rest.len().min(MAX_SLICES);
-            match rustix::io::pwritev(&self.0, &rest[..now], offset) {
+            match rustix::io::pwritev(&self.file, &rest[..now], offset) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
                 Ok(n) => {
                     offset += n as u64;
@@ -148,15 +173,15 @@ impl File for RealFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.0.sync_data()
+        self.file.sync_data()
     }
 
     fn len(&self) -> io::Result<u64> {
-        Ok(self.0.metadata()?.len())
+        Ok(self.file.metadata()?.len())
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.0.set_len(len)
+        self.file.set_len(len)
     }
 }
 
@@ -172,6 +197,32 @@ mod tests {
             let files = RealFiles::open(dir.path().join("new/root")).unwrap();
             dirs.push(dir);
             Arc::new(files)
+        });
+    }
+
+    /// The reader keeps pages in the cache up to the end of the file, which the writer passes by.
+    #[test]
+    fn who_reads_the_end_meanwhile_hides_nothing_of_a_long_write() {
+        let dir = tempfile::tempdir().unwrap();
+        let files = RealFiles::open(dir.path()).unwrap();
+        let (writer, reader) = (files.create("f").unwrap(), files.open("f").unwrap());
+        std::thread::scope(|scope| {
+            let writing = scope.spawn(|| {
+                for round in 1..=100 {
+                    let bytes = vec![round; direct::MIN_BYTES + usize::from(round % 2) * 1000];
+                    let at = writer.len().unwrap().next_multiple_of(4096);
+                    writer
+                        .write_vectored_at(&[IoSlice::new(&bytes)], at)
+                        .unwrap();
+                    let mut read = vec![0; bytes.len()];
+                    reader.read_at(&mut read, at).unwrap();
+                    assert!(read == bytes, "round {round}");
+                }
+            });
+            while !writing.is_finished() {
+                let at = reader.len().unwrap().saturating_sub(100);
+                reader.read_at(&mut [0; 8192], at).unwrap();
+            }
         });
     }
 

@@ -104,7 +104,7 @@ impl Appender {
             headers.push(header.encode(at));
             at += size;
         }
-        let mut parts = Vec::with_capacity(headers.len() * 3);
+        let mut parts = Vec::with_capacity(headers.len() * 3 + 1);
         for (header, record) in headers.iter().zip(records) {
             let length = HEADER_BYTES + record.payload.len();
             let fill = align(length as u64, ALIGN) - length as u64;
@@ -112,6 +112,8 @@ impl Appender {
             parts.push(IoSlice::new(&record.payload));
             parts.push(IoSlice::new(zeros(fill)));
         }
+        // Up to the next group, since only whole blocks can pass the system's cache by.
+        parts.push(IoSlice::new(zeros(align(at, BLOCK) - at)));
         current.write(&parts, start)?;
         let synced = current.file.sync_data();
         synced.map_err(failed("sync", current.volume))?;
@@ -201,7 +203,7 @@ fn seal(full: &Current) -> Result<(), AppendError> {
 }
 
 fn zeros(length: u64) -> &'static [u8] {
-    const ZEROS: [u8; ALIGN as usize] = [0; ALIGN as usize];
+    static ZEROS: [u8; BLOCK as usize] = [0; BLOCK as usize];
     let length = usize::try_from(length).unwrap_or(ZEROS.len());
     &ZEROS[..length.min(ZEROS.len())]
 }
