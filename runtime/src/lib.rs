@@ -10,6 +10,7 @@
 
 pub mod suite;
 
+mod background;
 mod clock;
 mod faults;
 mod files;
@@ -19,6 +20,7 @@ mod recent;
 mod simulated;
 mod tasks;
 
+pub use background::is_background;
 pub use clock::{BoxFuture, Clock, Timestamp};
 pub use faults::{Faults, Survives};
 pub use files::{

@@ -53,6 +53,7 @@ impl Alone {
             Network {
                 peers: Arc::new(NoRaftPeers),
                 links: Arc::new(NoPeers),
+                background: runtime.clone(),
             },
             Addresses::default(),
             &node_config,

@@ -260,9 +260,11 @@ impl World {
         let place = self.region_of(Some(id));
         self.network.place(Endpoint::Node(id), place);
         let links = SimulatedLinks::new(self.network.clone(), from, newest.as_deref());
+        let runtime = simulated(self.random.u64(), &machine.clock, &machine.slowness);
         let network = start::Network {
             peers: Arc::new(SimulatedPeers::new(self.network.clone(), from)),
             links: Arc::new(links),
+            background: runtime.clone(),
         };
         let mut registry = Registry::default();
         let starting = start(
@@ -271,7 +273,7 @@ impl World {
             network,
             addresses(id),
             &self.config,
-            simulated(self.random.u64(), &machine.clock, &machine.slowness),
+            runtime,
             &mut registry,
         );
         Ok(Box::pin(starting).await)

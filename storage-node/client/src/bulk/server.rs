@@ -17,14 +17,18 @@ use super::metrics::Metrics;
 use super::transport::{Listener, Stream};
 use super::wire::{self, Answer, Ask};
 use super::{FRAME_DEADLINE, IDLE, MAX_PIPELINED, MAX_SERVED, REDIAL_PAUSE};
+use crate::identity::Role;
 
 /// Answers for a node, whose id is `id`, whoever connects to a listener, until it
 /// is told to stop. Requests that are then under way are finished.
+///
+/// Other nodes are answered on `background`: they make copies, for which no client waits.
 pub async fn serve(
     mut listener: Box<dyn Listener>,
     id: NodeId,
     node: Arc<dyn Node>,
     runtime: Runtime,
+    background: Runtime,
     metrics: Metrics,
     stop: CancellationToken,
 ) {
@@ -41,6 +45,10 @@ pub async fn serve(
         };
         match accepted {
             Ok((stream, place)) => {
+                let runtime = match stream.peer.role {
+                    Role::Node => &background,
+                    Role::Frontend => &runtime,
+                };
                 let connection = Connection {
                     id,
                     node: Arc::clone(&node),

@@ -78,6 +78,7 @@ impl Served {
             NODE,
             Arc::clone(&node) as Arc<dyn Node>,
             runtime.clone(),
+            runtime.clone(),
             metrics.clone(),
             stop.clone(),
         ));

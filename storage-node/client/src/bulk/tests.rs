@@ -1,13 +1,18 @@
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use runtime::Runtime;
-use storage_node_api::ClusterId;
+use runtime::{BoxFuture, Runtime, TaskHandle, Tasks};
+use storage_node_api::{ClusterId, NodeId};
+use tokio_util::sync::CancellationToken;
 
 use super::suite::{
     Ends, a_way_that_loses_packets_brings_everything, peers_are_known, transport, world,
 };
-use super::{Falling, MemoryNetwork, QuicTransport, TcpTransport, Transport, lossy};
+use super::{
+    Falling, MemoryNetwork, Metrics, Pool, QuicTransport, TcpTransport, Transport, lossy, serve,
+};
 use crate::identity::{Authority, Peer, Role};
+use crate::remote::fake::{FakeNode, SESSION};
 
 fn tcp(runtime: &Runtime) -> Ends {
     let now = runtime.clock.now();
@@ -143,4 +148,42 @@ async fn a_party_of_another_cluster_never_appears() {
     let (ours, accepted) = tokio::join!(foreign, listener.accept());
     assert_eq!(accepted.unwrap().peer.to_string(), "frontend web");
     drop(ours);
+}
+
+/// Real tasks, and how many were started.
+#[derive(Debug, Default)]
+struct Counted(AtomicUsize);
+
+impl Tasks for Counted {
+    fn spawn(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Runtime::real().tasks.spawn(name, task)
+    }
+
+    fn blocking(&self, name: &'static str, call: Box<dyn FnOnce() + Send>) -> TaskHandle {
+        Runtime::real().tasks.blocking(name, call)
+    }
+}
+
+#[tokio::test]
+async fn nodes_are_answered_in_the_background_and_frontends_are_not() {
+    for (role, is_background) in [(Role::Node, true), (Role::Frontend, false)] {
+        let counts = [(); 2].map(|()| Arc::new(Counted::default()));
+        let [runtime, background] = counts.clone().map(|tasks| Runtime {
+            tasks,
+            ..Runtime::real()
+        });
+        let name = "one".to_owned();
+        let transport = Arc::new(MemoryNetwork::new().transport(Peer { role, name }));
+        let listener = transport.listen("here").await.unwrap();
+        let (id, metrics, stop) = (NodeId(1), Metrics::default(), CancellationToken::new());
+        let node = Arc::new(FakeNode::new(id));
+        tokio::spawn(serve(
+            listener, id, node, runtime, background, metrics, stop,
+        ));
+        let pool = Pool::new(id, "here", transport, Runtime::real(), Metrics::default());
+        pool.presence(&SESSION, &[]).await.unwrap();
+        let were_used = counts.map(|tasks| tasks.0.load(Ordering::Relaxed) > 0);
+        assert_eq!(were_used, [!is_background, is_background], "{role:?}");
+    }
 }

@@ -27,6 +27,8 @@ pub struct RemoteLinks {
     seeds: Vec<Arc<dyn Node>>,
     nodes: Mutex<HashMap<NodeId, Known>>,
     runtime: Runtime,
+    /// Where chunks are sent and received.
+    bulk_runtime: Runtime,
     metrics: Metrics,
 }
 
@@ -55,6 +57,7 @@ impl RemoteLinks {
             local,
             seeds: Vec::new(),
             nodes: Mutex::default(),
+            bulk_runtime: runtime.clone(),
             runtime,
             metrics,
         };
@@ -64,6 +67,13 @@ impl RemoteLinks {
         };
         links.seeds = seeds.iter().map(seed).collect();
         Ok(links)
+    }
+
+    /// The same with chunks sent and received on another runtime than everything else.
+    #[must_use]
+    pub fn with_bulk_on(mut self, runtime: Runtime) -> Self {
+        self.bulk_runtime = runtime;
+        self
     }
 
     fn caller(&self, node: NodeId, address: &str) -> Option<Caller> {
@@ -81,7 +91,7 @@ impl RemoteLinks {
             node.id,
             node.bulk.clone(),
             self.bulk.to(&node.region),
-            self.runtime.clone(),
+            self.bulk_runtime.clone(),
             self.metrics.clone(),
         );
         let caller = self.caller(node.id, &node.control);

@@ -50,6 +50,7 @@ impl Cluster {
             NodeId(id),
             served,
             self.runtime.clone(),
+            self.runtime.clone(),
             Metrics::default(),
             CancellationToken::new(),
         ));

@@ -1,5 +1,7 @@
 //! A node as a member of a cluster: it joins once, and serves its peers and the
 //! frontends under mutual TLS.
+//!
+//! Chunks between nodes are copies that were missing. They travel on threads that make way for clients and commits.
 
 mod dial;
 mod join;
@@ -68,6 +70,9 @@ pub enum MemberError {
         #[source]
         source: std::io::Error,
     },
+    /// The system gave it no more threads.
+    #[error("start the threads that copy chunks between nodes")]
+    Threads(#[source] std::io::Error),
     /// The cluster did not take it.
     #[error(transparent)]
     Join(#[from] JoinError),
@@ -88,16 +93,13 @@ pub async fn run(
         let address = address.to_owned();
         move |source| MemberError::Listen { address, source }
     };
-    let control = TcpListener::bind(&part.listen)
-        .await
-        .map_err(listen(&part.listen))?;
+    let control = TcpListener::bind(&part.listen).await;
+    let control = control.map_err(listen(&part.listen))?;
     let tcp = Arc::new(TcpTransport::new(&part.identity, runtime.clone())?);
     let quic = Arc::new(QuicTransport::new(&part.identity, runtime.clone())?);
     let falling = Arc::new(Falling::new(quic, tcp.clone(), runtime.clone()));
-    let bulk = falling
-        .listen(&part.bulk)
-        .await
-        .map_err(listen(&part.bulk))?;
+    let bulk = falling.listen(&part.bulk).await;
+    let bulk = bulk.map_err(listen(&part.bulk))?;
     let addresses = Addresses {
         control: control
             .local_addr()
@@ -111,31 +113,24 @@ pub async fn run(
     falling.register(registry.sub_registry_with_prefix("devflow_bulk"));
     let region = Some(config.region.clone());
     let route = Route::new(tcp, falling, part.choice, region);
-    let links: Arc<dyn Links> = Arc::new(RemoteLinks::new(
+    let background = runtime.in_background().map_err(MemberError::Threads)?;
+    let links = RemoteLinks::new(
         &part.identity,
         route,
         &part.seeds,
         Arc::new(NoPeers),
         runtime.clone(),
         metrics.clone(),
-    )?);
-    let cluster = part.identity.cluster();
-    // A founder that has lost its state is a node like any other: it must not found again.
-    let is_known = NodeRecord::load(&*stores.files)
-        .map_err(StartError::from)?
-        .is_some_and(|record| record.node.is_some());
-    let asks = is_known && !part.seeds.is_empty();
-    let membership = if part.founder && !asks {
-        Membership::Founder {
-            cluster: Some(cluster),
-        }
-    } else {
-        let map = join::join(&stores, cluster, &links, &addresses, config, &runtime).await?;
-        Membership::Joined { map: Box::new(map) }
-    };
+    )?;
+    let links: Arc<dyn Links> = Arc::new(links.with_bulk_on(background.clone()));
+    let membership = membership(part, &stores, &links, &addresses, config, &runtime).await?;
     let dial = dial::TlsDial::new(&part.identity, runtime.clone())?;
     let peers = Arc::new(GrpcPeers::new(Arc::new(dial), runtime.clone()));
-    let network = Network { peers, links };
+    let network = Network {
+        peers,
+        links,
+        background: background.clone(),
+    };
     let node = start(
         stores,
         membership,
@@ -146,10 +141,41 @@ pub async fn run(
         registry,
     )
     .await?;
-    let service = Service::start(&node, &part.identity, control, bulk, metrics, &runtime)?;
+    let service = Service::start(
+        &node,
+        &part.identity,
+        control,
+        bulk,
+        metrics,
+        &runtime,
+        background,
+    )?;
     Ok(Member {
         node,
         service,
         addresses,
     })
+}
+
+/// Founds the cluster, or asks it.
+async fn membership(
+    part: &Part,
+    stores: &Stores,
+    links: &Arc<dyn Links>,
+    addresses: &Addresses,
+    config: &Checked,
+    runtime: &Runtime,
+) -> Result<Membership, MemberError> {
+    let cluster = part.identity.cluster();
+    // A founder that has lost its state is a node like any other: it must not found again.
+    let is_known = NodeRecord::load(&*stores.files)
+        .map_err(StartError::from)?
+        .is_some_and(|record| record.node.is_some());
+    let asks = is_known && !part.seeds.is_empty();
+    if part.founder && !asks {
+        let cluster = Some(cluster);
+        return Ok(Membership::Founder { cluster });
+    }
+    let map = join::join(stores, cluster, links, addresses, config, runtime).await?;
+    Ok(Membership::Joined { map: Box::new(map) })
 }

@@ -30,6 +30,7 @@ impl Service {
         bulk: Box<dyn Listener>,
         metrics: Metrics,
         runtime: &Runtime,
+        background: Runtime,
     ) -> Result<Self, IdentityError> {
         let stop = CancellationToken::new();
         let acceptor = identity.acceptor(Protocol::Control, Arc::clone(&runtime.clock))?;
@@ -57,6 +58,7 @@ impl Service {
             node.id(),
             offered,
             runtime.clone(),
+            background,
             metrics,
             stop.clone(),
         );

@@ -10,13 +10,13 @@ use chunking::{Chunk, ChunkId, ChunkRef};
 use storage_node_api::DedupDomain;
 use storage_node_api::content::Session;
 use storage_node_api::map::{ClusterMap, Node as Peer};
-use storage_node_api::node::{Node, NodeError};
+use storage_node_api::node::NodeError;
 
 use super::StorageNode;
 use super::keeper::is_peer;
 
-/// The most bytes of a request. Larger ones are no faster, and commits wait behind their syncs.
-pub(super) const BATCH_BYTES: usize = 1 << 20;
+/// The most bytes of a request, unless one chunk is longer. Commits wait behind the syncs of larger ones.
+pub(super) const BATCH_BYTES: usize = 512 << 10;
 
 /// One round of copying, from the nodes of one map.
 pub(super) struct Copier<'a> {
@@ -95,8 +95,9 @@ impl<'a> Copier<'a> {
             epoch: map.epoch,
             domain,
         };
+        let tasks = &*self.node.parts.background.tasks;
         while !chunks.is_empty() {
-            match self.node.store(&session, chunks.clone()).await {
+            match self.node.store_on(tasks, &session, chunks.clone()).await {
                 Ok(_) => break,
                 Err(NodeError::Mismatch { chunk: wrong }) => {
                     tracing::warn!(node.id = peer.id.0, chunk.id = %wrong, "a node sent other bytes than the chunk's");

@@ -65,6 +65,8 @@ pub(crate) struct Parts {
     pub(crate) incarnation: Incarnation,
     pub(crate) addresses: Addresses,
     pub(crate) runtime: Runtime,
+    /// Where chunks from other nodes are hashed.
+    pub(crate) background: Runtime,
     pub(crate) raft: Arc<Raft>,
     pub(crate) state: Arc<dyn KeyValue>,
     pub(crate) machines: Machines,

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
 use raft::Group;
-use runtime::run_blocking;
+use runtime::{Tasks, run_blocking};
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::dump::{DumpOrder, DumpPart};
@@ -52,20 +52,8 @@ impl Node for StorageNode {
     }
 
     async fn store(&self, session: &Session, chunks: Vec<Chunk>) -> Result<Receipt, NodeError> {
-        self.check_session(session)?;
-        let bytes: usize = chunks.iter().map(|chunk| chunk.bytes.len()).sum();
-        if bytes > PUT_BATCH_BYTES && chunks.len() > 1 {
-            return Err(NodeError::Malformed { node: self.id() });
-        }
-        if self.parts.space.is_full() {
-            return Err(NodeError::Full { node: self.id() });
-        }
-        self.parts
-            .chunks
-            .put(session.generation, session.domain, chunks)
+        self.store_on(&*self.parts.runtime.tasks, session, chunks)
             .await
-            .map_err(|error| self.store_error(&error))?;
-        Ok(self.receipt(session))
     }
 
     async fn fetch(
@@ -271,6 +259,29 @@ impl Node for StorageNode {
 struct NotReached;
 
 impl StorageNode {
+    /// [`Node::store`], with the chunks hashed on `tasks`.
+    pub(super) async fn store_on(
+        &self,
+        tasks: &dyn Tasks,
+        session: &Session,
+        chunks: Vec<Chunk>,
+    ) -> Result<Receipt, NodeError> {
+        self.check_session(session)?;
+        let bytes: usize = chunks.iter().map(|chunk| chunk.bytes.len()).sum();
+        if bytes > PUT_BATCH_BYTES && chunks.len() > 1 {
+            return Err(NodeError::Malformed { node: self.id() });
+        }
+        if self.parts.space.is_full() {
+            return Err(NodeError::Full { node: self.id() });
+        }
+        self.parts
+            .chunks
+            .put_on(tasks, session.generation, session.domain, chunks)
+            .await
+            .map_err(|error| self.store_error(&error))?;
+        Ok(self.receipt(session))
+    }
+
     /// A session of another time is told so before it sends anything.
     fn check_session(&self, session: &Session) -> Result<(), NodeError> {
         let map = self

@@ -30,7 +30,7 @@ pub struct Config {
     pub collect_bytes_per_second: u64,
     /// How fast missing chunks are fetched, unless a node is leaving or was lost, or a fast scrub was ordered.
     pub fill_bytes_per_second: NonZeroU64,
-    /// Requests for missing chunks, of a MiB each, that are under way at a time.
+    /// Requests for missing chunks, of half a MiB each, that are under way at a time.
     pub fill_requests: NonZeroU8,
     /// Bytes at which a volume is sealed. Only what is dropped from sealed volumes
     /// is given back to the disk.
@@ -85,7 +85,7 @@ impl Default for Config {
             collect_interval_seconds: 6 * 3600,
             collect_bytes_per_second: 20 << 20,
             fill_bytes_per_second: NonZeroU64::new(20 << 20).expect("not 0"),
-            fill_requests: NonZeroU8::new(3).expect("not 0"),
+            fill_requests: NonZeroU8::new(4).expect("not 0"),
             volume_bytes: volumes::Config::default().volume_bytes,
             slow_sync_millis: 100,
             cold: cold::Config::default(),

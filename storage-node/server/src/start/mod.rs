@@ -75,6 +75,8 @@ pub struct Network {
     pub peers: Arc<dyn Peers>,
     /// For chunks.
     pub links: Arc<dyn Links>,
+    /// Where the chunks that they send are hashed: see [`Runtime::in_background`]. May be the node's own.
+    pub background: Runtime,
 }
 
 /// A cluster that has risen beyond this release is none that it can be in: it would apply
@@ -306,6 +308,7 @@ async fn start_on(
         addresses,
         space: Space::new(Arc::clone(&stores.files), clock, config.reserve_bytes),
         runtime,
+        background: network.background,
         raft,
         state: stores.state,
         machines,

@@ -22,7 +22,7 @@ pub struct Config {
     pub queue_bytes: usize,
     /// Bytes after which a group of writes is synced without taking more in.
     pub group_bytes: usize,
-    /// Reads that run at a time.
+    /// Reads that run at a time, and as many in the background.
     pub readers: usize,
     /// When a read also checks the BLAKE3, beyond the CRC that it always checks.
     pub verify: Verify,

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::{Bytes, BytesMut};
 use chunking::{ChunkId, ChunkRef};
 use futures_util::{StreamExt, stream};
-use runtime::{Runtime, TaskFailed, run_blocking};
+use runtime::{Runtime, TaskFailed, is_background, run_blocking};
 use storage_node_api::DedupDomain;
 use tokio::sync::Semaphore;
 
@@ -33,6 +33,8 @@ pub(super) struct Reader {
     handles: Arc<Handles>,
     verified: Arc<Verified>,
     turns: Arc<Semaphore>,
+    /// For those who read in the background.
+    background_turns: Arc<Semaphore>,
     cold: Option<Arc<Cold>>,
     /// For runs of volumes that are away: they take none of the others' turns.
     cold_turns: Arc<Semaphore>,
@@ -98,6 +100,7 @@ impl Reader {
             handles: Arc::new(handles),
             verified: Arc::default(),
             turns: Arc::new(Semaphore::new(config.readers)),
+            background_turns: Arc::new(Semaphore::new(config.readers)),
             cold,
             cold_turns: Arc::new(Semaphore::new(cold_turns)),
             runtime,
@@ -117,7 +120,11 @@ impl Reader {
         chunks: &[ChunkRef],
     ) -> Result<Got, StoreError> {
         let (reader, asked) = (self.clone(), chunks.to_vec());
-        let first = self.blocking(&self.turns, move || {
+        let local_turns = match is_background() {
+            true => &self.background_turns,
+            false => &self.turns,
+        };
+        let first = self.blocking(local_turns, move || {
             let mut runs = reader.plan(domain, &asked)?;
             let first = runs.pop_if(|run| !reader.is_away(run));
             let first = first.map(|run| reader.read(domain, &run));
@@ -129,7 +136,7 @@ impl Reader {
             let turns = if self.is_away(&run) {
                 &self.cold_turns
             } else {
-                &self.turns
+                local_turns
             };
             self.blocking(turns, move || reader.read(domain, &run))
         });

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef, MAX_CHUNK_BYTES};
 use kv::KeyValue;
-use runtime::{Clock, Files, Runtime, run_blocking};
+use runtime::{Clock, Files, Runtime, Tasks, run_blocking};
 use storage_node_api::{DedupDomain, Generation};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
@@ -173,6 +173,18 @@ impl ChunkStore {
         domain: DedupDomain,
         chunks: Vec<Chunk>,
     ) -> Result<(), StoreError> {
+        let tasks = &*self.inner.runtime.tasks;
+        self.put_on(tasks, generation, domain, chunks).await
+    }
+
+    /// The same, with the chunks compared with their ids on `tasks`.
+    pub async fn put_on(
+        &self,
+        tasks: &dyn Tasks,
+        generation: Generation,
+        domain: DedupDomain,
+        chunks: Vec<Chunk>,
+    ) -> Result<(), StoreError> {
         if self.inner.condition.is_failing() {
             return Err(StoreError::Failing);
         }
@@ -182,10 +194,10 @@ impl ChunkStore {
         let permit = Arc::clone(&self.inner.queue).acquire_many_owned(permits);
         let permit = permit.await.map_err(|_| StoreError::ShuttingDown)?;
         let inner = Arc::clone(&self.inner);
-        let checked = self.blocking("check chunks", move || {
+        let checked = run_blocking(tasks, "check chunks", move || {
             inner.lacking(generation, domain, chunks)
         });
-        let lacking = checked.await??;
+        let lacking = checked.await.map_err(|_| StoreError::ShuttingDown)??;
         if lacking.is_empty() {
             return Ok(());
         }

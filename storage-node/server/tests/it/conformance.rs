@@ -60,6 +60,7 @@ async fn one_node_on_disk_conforms_and_keeps_everything_over_a_restart() {
             Network {
                 peers: Arc::new(Alone),
                 links: Arc::new(NoPeers),
+                background: runtime.clone(),
             },
             Addresses::default(),
             &config,

@@ -143,7 +143,7 @@ pub(crate) struct World {
     volume_syncs: Arc<VolumeSyncs>,
     place: fn(NodeId) -> Place,
     bucket: Option<Arc<dyn Objects>>,
-    snapshot_entries: u64,
+    change: fn(&mut Config),
 }
 
 /// Where a node is.
@@ -180,8 +180,8 @@ impl FileHooks for VolumeSyncs {
     }
 }
 
-fn config(place: Place, snapshot_entries: u64) -> Config {
-    Config {
+fn config(place: Place, change: fn(&mut Config)) -> Config {
+    let mut config = Config {
         zone: place.zone,
         region: place.region,
         groups: 2,
@@ -197,11 +197,13 @@ fn config(place: Place, snapshot_entries: u64) -> Config {
             ..cold::Config::default()
         },
         raft: raft::Config {
-            snapshot_entries,
+            snapshot_entries: WHOLE_LOG,
             ..raft::Config::for_testing()
         },
         ..Config::default()
-    }
+    };
+    change(&mut config);
+    config
 }
 
 fn addresses(id: NodeId) -> Addresses {
@@ -219,26 +221,31 @@ impl World {
 
     /// As many nodes that put every sealed volume into this bucket at once.
     pub(crate) async fn cold(count: u64, bucket: Arc<dyn Objects>) -> Self {
-        Self::begin(count, together, WHOLE_LOG, Some(bucket)).await
+        Self::begin(count, together, |_| {}, Some(bucket)).await
     }
 
     /// As many nodes, each at a place of its own.
     pub(crate) async fn spread(count: u64, place: fn(NodeId) -> Place) -> Self {
-        Self::begin(count, place, WHOLE_LOG, None).await
+        Self::begin(count, place, |_| {}, None).await
     }
 
     /// As many nodes that cut their logs soon: what one of them loses is not in its log any more.
     pub(crate) async fn with_short_logs(count: u64) -> Self {
-        Self::begin(count, together, 50, None).await
+        Self::configured(count, |config| config.raft.snapshot_entries = 50).await
+    }
+
+    /// As many nodes with a changed configuration.
+    pub(crate) async fn configured(count: u64, change: fn(&mut Config)) -> Self {
+        Self::begin(count, together, change, None).await
     }
 
     async fn begin(
         count: u64,
         place: fn(NodeId) -> Place,
-        snapshot_entries: u64,
+        change: fn(&mut Config),
         bucket: Option<Arc<dyn Objects>>,
     ) -> Self {
-        let mut world = Self::empty(place, snapshot_entries, bucket);
+        let mut world = Self::empty(place, change, bucket);
         world.launch(NodeId(1)).await;
         for _ in 1..count {
             world.join().await;
@@ -252,7 +259,7 @@ impl World {
     /// A first node whose log fails for good after so many calls, and what a power failure then leaves.
     /// It runs if that was never reached.
     pub(crate) async fn interrupted(calls: u64, survives: Survives) -> Self {
-        let mut world = Self::empty(together, WHOLE_LOG, None);
+        let mut world = Self::empty(together, |_| {}, None);
         let disks = world.disks[&NodeId(1)].clone();
         disks.log.faults().fail_all_after(calls);
         if world.try_launch(NodeId(1)).await.is_err() {
@@ -264,7 +271,7 @@ impl World {
     /// The disks of a first node, and nobody yet.
     fn empty(
         place: fn(NodeId) -> Place,
-        snapshot_entries: u64,
+        change: fn(&mut Config),
         bucket: Option<Arc<dyn Objects>>,
     ) -> Self {
         let mut world = Self {
@@ -276,7 +283,7 @@ impl World {
             volume_syncs: Arc::default(),
             place,
             bucket,
-            snapshot_entries,
+            change,
         };
         let disks = world.new_disks();
         world.disks.insert(NodeId(1), disks);
@@ -370,15 +377,14 @@ impl World {
         let network = Network {
             peers: self.network.peers(raft::NodeId(id.0)),
             links: Arc::clone(&self.links) as Arc<dyn Links>,
+            background: self.runtime.clone(),
         };
         let node = start(
             self.disks[&id].stores(&self.volume_syncs),
             membership,
             network,
             addresses(id),
-            &config((self.place)(id), self.snapshot_entries)
-                .validate()
-                .unwrap(),
+            &config((self.place)(id), self.change).validate().unwrap(),
             self.runtime.clone(),
             &mut Registry::default(),
         )

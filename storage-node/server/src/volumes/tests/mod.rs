@@ -1,6 +1,7 @@
 //! What must hold whatever fails: the store over files and an index that forget
 //! what was not synced, fail on request, or lie.
 
+mod background;
 mod basics;
 mod cold;
 mod collect;
