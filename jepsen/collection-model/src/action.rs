@@ -16,17 +16,15 @@ pub enum Action {
     Fork { from: usize, to: usize },
     /// A repository's manifests are removed.
     Empty { repository: usize },
-    /// A deletion's first step, in the group.
-    Seal { repository: usize },
-    /// A deletion's second step, in SQL.
+    /// A repository is deleted, in SQL alone.
     Delete { repository: usize },
-    /// An undeletion's first step, in SQL.
+    /// It is undeleted, likewise.
     Undelete { repository: usize },
-    /// An undeletion's second step, in the group.
-    Unseal { repository: usize },
     /// A purge's first step, in SQL.
     Purge { repository: usize },
     /// A purge's second step, in the group.
+    Seal { repository: usize },
+    /// A purge's last step, in the group.
     Remove { repository: usize },
     /// The cluster group's generation grows.
     Advance,

@@ -68,11 +68,10 @@ impl Collection {
             Action::Abort { session } => self.abort(state, session),
             Action::Fork { from, to } => self.fork(state, from, to),
             Action::Empty { repository } => self.empty(state, repository),
-            Action::Seal { repository } => self.seal(state, repository),
             Action::Delete { repository } => self.delete(state, repository),
             Action::Undelete { repository } => self.undelete(state, repository),
-            Action::Unseal { repository } => self.unseal(state, repository),
             Action::Purge { repository } => self.purge(state, repository),
+            Action::Seal { repository } => self.seal(state, repository),
             Action::Remove { repository } => self.remove(state, repository),
             Action::Advance => self.advance(state),
             Action::Barrier { group } => self.barrier(state, group),
@@ -119,11 +118,10 @@ impl Collection {
             }
             if self.bounds.deletions {
                 actions.extend([
-                    Action::Seal { repository },
                     Action::Delete { repository },
                     Action::Undelete { repository },
-                    Action::Unseal { repository },
                     Action::Purge { repository },
+                    Action::Seal { repository },
                     Action::Remove { repository },
                 ]);
             }

@@ -90,7 +90,7 @@ pub enum Order {
     Absent,
     /// It takes commits.
     Open,
-    /// It refuses commits.
+    /// It refuses commits, for good.
     Sealed,
     /// It was removed; its id is not used again.
     Removed,

@@ -30,21 +30,11 @@ impl Collection {
         Some(())
     }
 
-    pub(crate) fn seal(&self, state: &mut State, repository: usize) -> Option<()> {
-        let repository = &mut state.repositories[repository];
-        if (repository.facts, repository.order) != (Facts::Active, Order::Open) {
-            return None;
-        }
-        repository.order = Order::Sealed;
-        Some(())
-    }
-
+    /// Its group is left alone: commits and forks that were let in before still land.
     pub(crate) fn delete(&self, state: &mut State, repository: usize) -> Option<()> {
-        let repository = &mut state.repositories[repository];
-        if (repository.facts, repository.order) != (Facts::Active, Order::Sealed) {
-            return None;
-        }
-        repository.facts = Facts::Deleted;
+        let facts = &mut state.repositories[repository].facts;
+        (*facts == Facts::Active).then_some(())?;
+        *facts = Facts::Deleted;
         Some(())
     }
 
@@ -52,15 +42,6 @@ impl Collection {
         let facts = &mut state.repositories[repository].facts;
         (*facts == Facts::Deleted).then_some(())?;
         *facts = Facts::Active;
-        Some(())
-    }
-
-    pub(crate) fn unseal(&self, state: &mut State, repository: usize) -> Option<()> {
-        let repository = &mut state.repositories[repository];
-        if (repository.facts, repository.order) != (Facts::Active, Order::Sealed) {
-            return None;
-        }
-        repository.order = Order::Open;
         Some(())
     }
 
@@ -75,14 +56,21 @@ impl Collection {
         Some(())
     }
 
-    pub(crate) fn remove(&self, state: &mut State, repository: usize) -> Option<()> {
+    pub(crate) fn seal(&self, state: &mut State, repository: usize) -> Option<()> {
         let repository = &mut state.repositories[repository];
         let purging = repository.facts == Facts::Purging || repository.purge_decided;
-        if !purging || repository.order != Order::Sealed {
+        if !purging || repository.order != Order::Open {
             return None;
         }
-        repository.order = Order::Removed;
+        repository.order = Order::Sealed;
         repository.purge_decided = false;
+        Some(())
+    }
+
+    pub(crate) fn remove(&self, state: &mut State, repository: usize) -> Option<()> {
+        let repository = &mut state.repositories[repository];
+        (repository.order == Order::Sealed).then_some(())?;
+        repository.order = Order::Removed;
         self.end_manifests(repository);
         state.forget_uncounted();
         Some(())

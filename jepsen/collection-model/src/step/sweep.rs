@@ -2,7 +2,7 @@
 
 use crate::model::Collection;
 use crate::rule::Rule;
-use crate::state::{Chunks, Group, Node, Order, State};
+use crate::state::{Chunks, Group, Node, State};
 
 impl Collection {
     /// A new map or generation makes what was listed void.
@@ -118,11 +118,4 @@ impl Collection {
 fn add_page(node: &mut Node, live: Chunks) {
     node.listing.pages += 1;
     node.listing.live = node.listing.live.and(live);
-}
-
-impl Order {
-    /// Whether a repository is there.
-    pub(crate) fn is_there(self) -> bool {
-        matches!(self, Self::Open | Self::Sealed)
-    }
 }
