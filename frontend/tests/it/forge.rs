@@ -51,15 +51,10 @@ impl TestForge {
 
     /// Starts a frontend whose time passes as the test says; all else is real.
     pub(crate) async fn start_in_slow_motion() -> (Self, ManualClock) {
-        Self::start_slowly_over(Arc::new(MemoryStorage::new(Runtime::real()))).await
+        Self::start_slowly_with(Arc::new(MemoryStorage::new(Runtime::real())), |_| {}).await
     }
 
-    /// The same over a storage of the test's own.
-    pub(crate) async fn start_slowly_over(storage: Arc<dyn Storage>) -> (Self, ManualClock) {
-        Self::start_slowly_with(storage, |_| {}).await
-    }
-
-    /// The same with a changed configuration.
+    /// The same over a storage of the test's own, with a changed configuration.
     pub(crate) async fn start_slowly_with(
         storage: Arc<dyn Storage>,
         change: impl FnOnce(&mut Config),

@@ -109,6 +109,11 @@ impl Gate {
     }
 }
 
+/// Whether a read may leave the region. One that may be somewhat old finds a replica that is new enough.
+fn is_far(point: ReadPoint) -> bool {
+    !matches!(point, ReadPoint::Stale | ReadPoint::Recent(_))
+}
+
 #[async_trait]
 impl Content for Gate {
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {
@@ -134,7 +139,7 @@ impl Order for Gate {
     }
 
     async fn read(&self, slot: Slot, point: ReadPoint, query: Query) -> Result<Answer, ReadError> {
-        if point != ReadPoint::Stale {
+        if is_far(point) {
             self.pass(match query {
                 Query::Refs { .. } => "refs",
                 Query::Packs { .. } => "packs",
@@ -153,7 +158,7 @@ impl Order for Gate {
 #[async_trait]
 impl Metadata for Gate {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
-        if point != ReadPoint::Stale {
+        if is_far(point) {
             self.pass("facts").await;
         } else if self.behind.load(Ordering::SeqCst) {
             return Ok(Rows {
@@ -191,8 +196,12 @@ struct Far {
 
 impl Far {
     async fn start() -> Self {
+        Self::start_with(|_| {}).await
+    }
+
+    async fn start_with(change: impl FnOnce(&mut frontend::Config)) -> Self {
         let gate = Gate::new();
-        let (forge, clock) = TestForge::start_slowly_over(Arc::clone(&gate) as _).await;
+        let (forge, clock) = TestForge::start_slowly_with(Arc::clone(&gate) as _, change).await;
         gate.swept.notified().await;
         let alice = forge.user("alice").await;
         create(&forge, &alice, "project", false).await;
@@ -285,6 +294,30 @@ async fn a_listing_waits_once_for_each_of_gits_requests() {
     let list = async || git(far.forge.scratch.path(), &["ls-remote", &url]).await;
     let again = far.gate.rounds(list(), &rounds).await;
     assert_eq!(again, listed);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_listing_that_may_be_behind_waits_only_for_what_the_nearest_replica_does_not_grant() {
+    let far = Far::start_with(|config| config.fetch_staleness_seconds = 5).await;
+    let url = far.forge.anonymous_url("alice/project.git");
+    let list = async || git(far.forge.scratch.path(), &["ls-remote", &url]).await;
+    let listed = far.gate.rounds(list(), &[]).await;
+    assert!(listed.contains("refs/heads/main"), "{listed}");
+    // Pushes are shown the newest all the same.
+    far.change().await;
+    let rounds = [WHO_WHAT_AND_REFS, ALL_OF_A_PUSH, &["propose"]];
+    far.gate.rounds(far.push(), &rounds).await;
+
+    let alice = far.forge.forge.accounts.by_name("alice").await.unwrap();
+    create(&far.forge, &alice.unwrap(), "secret", true).await;
+    let secret = far
+        .forge
+        .get("/alice/secret.git/info/refs?service=git-upload-pack");
+    assert_eq!(far.gate.rounds(secret, &[&["facts"]]).await.status, 401);
+
+    far.gate.behind.store(true, Ordering::SeqCst);
+    let rounds: [&[&str]; 2] = [&["facts"], &["facts", "refs"]];
+    assert_ne!(far.gate.rounds(list(), &rounds).await, listed);
 }
 
 #[tokio::test(flavor = "multi_thread")]

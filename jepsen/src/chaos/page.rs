@@ -172,3 +172,42 @@ fn escape(text: &str) -> String {
         .replace('>', "&gt;")
         .replace('"', "&quot;")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::render;
+    use crate::chaos::{Phase, Report};
+    use crate::checkers::Verdict;
+    use crate::history::{Action, Event};
+
+    #[test]
+    fn the_page_has_the_verdict_a_dot_for_each_call_and_the_faults_marked() {
+        let fault = Event::fault("kill".to_owned(), "<node1>".to_owned(), 2_000, 5_000);
+        let call = Event {
+            action: Action::Read,
+            ..fault.clone()
+        };
+        let page = render(&Report {
+            seed: 7,
+            phases: vec![Phase {
+                name: "during",
+                from_us: 0,
+                to_us: 10_000,
+            }],
+            verdicts: vec![Verdict::of(
+                "refs",
+                Err(anyhow::anyhow!("a write was lost")),
+            )],
+            events: vec![call.clone(), fault, call],
+        });
+        for part in [
+            "Chaos: BROKEN, seed 7",
+            "a write was lost",
+            "<title>kill: &lt;node1&gt;",
+        ] {
+            assert!(page.contains(part), "{part}: {page}");
+        }
+        let counts = ["<rect", "<circle"].map(|shape| page.matches(shape).count());
+        assert_eq!(counts, [1, 2]);
+    }
+}

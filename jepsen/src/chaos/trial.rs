@@ -5,7 +5,9 @@ use std::thread;
 
 use anyhow::Context;
 
-use super::workload::{self, Clones, Door, Kept, Names, Refs, Shared, Workload};
+use super::workload::{
+    self, BLOB_PREFIX, Blobs, Clones, Door, Kept, Names, Refs, Shared, Workload,
+};
 use super::{Bug, Options, Phase, Report, whole};
 use crate::checkers::{
     Porcupine, Verdict, check_atomicity, check_linearizability, check_liveness, registers,
@@ -117,6 +119,7 @@ fn share(
         groups: Refs::new("groups", 3, groups, commits, split),
         logs: Shared::empty_logs(&owner, &run),
         clones: Mutex::new(Clones::default()),
+        blobs: Blobs::new(format!("{owner}/blobs-{run}"))?,
         names: Names::of_run(run),
         recorder: Recorder::create(&options.history)?,
         stop: AtomicBool::new(false),
@@ -138,6 +141,7 @@ fn judge_history(events: &[Event]) -> anyhow::Result<Vec<Verdict>> {
         judge("refs", "refs/heads/refs-"),
         judge("groups", groups),
         judge("names", "name-"),
+        judge("blobs", BLOB_PREFIX),
         Verdict::of("atomicity", atomicity),
         Verdict::of("liveness", check_liveness(events)),
     ])

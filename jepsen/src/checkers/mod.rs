@@ -1,6 +1,6 @@
 //! Judges of a history.
 //!
-//! Refs, groups of refs that are only ever pushed together, and names are
+//! Refs, groups of refs that are only ever pushed together, names and blobs are
 //! registers; each is judged by itself, which linearizability allows. Two
 //! judges look at each: [`register`], ours, and porcupine, which is not. They
 //! must agree.

@@ -229,17 +229,23 @@ impl Cluster {
         self.directory.join("authority")
     }
 
+    /// Makes a data directory of this name with a frontend's identity in it, and starts nothing.
+    pub fn invite_frontend(&self, name: &str) -> anyhow::Result<PathBuf> {
+        let data = self.directory.join(name);
+        self.join(&data, "frontend", None, None)?;
+        Ok(data)
+    }
+
     /// Invites and starts one more frontend.
     pub fn add_frontend(&mut self) -> anyhow::Result<()> {
         let number = self.frontends.len() + 1;
-        let data = self.directory.join(format!("frontend{number}"));
+        let name = format!("frontend{number}");
+        let data = self.invite_frontend(&name)?;
         let host = self
             .layout
             .hosts
             .get(self.nodes.len() + number - 1)
             .cloned();
-        self.join(&data, "frontend", None, None)?;
-        let name = format!("frontend{number}");
         let address = match &host {
             Some(host) => address(host, 3000),
             None => free_address()?,

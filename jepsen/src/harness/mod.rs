@@ -10,8 +10,7 @@ mod replace;
 pub use cluster::{Cluster, Layout, serve};
 pub use git::{Git, Summary};
 pub use http::{Answer, Http};
-pub(crate) use operator::run;
-pub use operator::{GroupStatus, NodeStatus, Operator, Status};
+pub use operator::{GroupStatus, NodeStatus, Operator, Status, run};
 pub use process::{Process, devflow, free_address};
 
 /// The administrator that every test cluster starts with.

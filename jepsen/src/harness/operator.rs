@@ -241,7 +241,7 @@ fn output(program: Option<&Path>, arguments: &[&str]) -> anyhow::Result<Output> 
 }
 
 /// Runs this binary, or that under test.
-pub(crate) fn run(program: Option<&Path>, arguments: &[&str]) -> anyhow::Result<String> {
+pub fn run(program: Option<&Path>, arguments: &[&str]) -> anyhow::Result<String> {
     let output = output(program, arguments)?;
     ensure!(
         output.status.success(),

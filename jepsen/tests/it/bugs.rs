@@ -29,7 +29,7 @@ fn pushes_that_move_refs_one_by_one_are_seen() {
 #[test]
 fn writes_without_a_quorum_of_all_nodes_are_seen() {
     let report = judge(&[], LENGTH, Some(Bug::SplitBrain));
-    for checker in ["refs", "groups", "names", "pushes"] {
+    for checker in ["refs", "groups", "names", "blobs", "pushes"] {
         let verdict = report.verdict(checker).unwrap();
         assert_eq!(verdict.kept, Some(false), "{checker}: {}", verdict.said);
     }

@@ -136,4 +136,13 @@ fn a_leader_behind_a_slow_link_makes_way() {
     thread::sleep(Duration::from_secs(3));
     source.commit("later", "behind a slow link").unwrap();
     source.run(&["push", "--quiet", &url, "main"]).unwrap();
+    let operator = cluster.operator();
+    let knows_it = operator.wait_until(PATIENCE, |status| {
+        let said = operator.cluster(&["status"])?;
+        ensure!(said.contains("SLOW at answers from its peers"), "{said}");
+        let mut groups = status.nodes.iter().flat_map(|node| &node.groups);
+        ensure!(groups.all(|group| group.leader != Some(leader)), "{said}");
+        Ok(())
+    });
+    knows_it.unwrap();
 }

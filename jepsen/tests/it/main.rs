@@ -13,6 +13,7 @@ mod cluster;
 mod collect;
 mod crowd;
 mod leaders;
+mod operate;
 mod rebuild;
 mod regions;
 mod repair;

@@ -185,9 +185,5 @@ fn a_survivor_says_by_name_what_is_lost() {
 }
 
 pub(crate) fn devflow(arguments: &[&str]) -> String {
-    let mut command = std::process::Command::new(jepsen::harness::devflow().unwrap());
-    let output = command.args(arguments).output().unwrap();
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{error}");
-    String::from_utf8(output.stdout).unwrap()
+    jepsen::harness::run(None, arguments).unwrap()
 }

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 
+use crate::history::{Action, Event, Outcome};
+
 /// How long curl tries to connect, in seconds.
 const CONNECT: &str = "3";
 /// How long it waits for all of an answer, in seconds.
@@ -60,6 +62,23 @@ impl Answer {
     /// Its body as text.
     pub(crate) fn text(&self) -> String {
         String::from_utf8_lossy(&self.body).into_owned()
+    }
+
+    /// Notes in the event of a call how that ended, by the status alone.
+    pub(super) fn judge(&self, event: &mut Event) {
+        event.outcome = match self.status {
+            200..300 => Outcome::Ok,
+            404 if event.action == Action::Read => Outcome::Ok,
+            400..500 => Outcome::Fail,
+            _ if !self.sent => Outcome::Fail,
+            _ => Outcome::Unknown,
+        };
+        event.answered = self.sent && event.outcome != Outcome::Unknown;
+        event.said = match (event.outcome, self.status) {
+            (Outcome::Ok, _) => String::new(),
+            (_, 0) => format!("no whole answer, {} bytes of one", self.body.len()),
+            _ => format!("{} {}", self.status, self.text()),
+        };
     }
 }
 

@@ -1,5 +1,6 @@
 //! What clients do while things break, and how they record it.
 
+mod blobs;
 mod churn;
 mod clones;
 mod door;
@@ -18,6 +19,7 @@ use std::thread::{self, JoinHandle};
 use crate::history::{Action, Event, Outcome, Recorder};
 use crate::network::Host;
 
+pub(crate) use blobs::{Blobs, PREFIX as BLOB_PREFIX};
 pub(crate) use churn::Kept;
 pub(crate) use door::{Door, Stale};
 pub(crate) use names::Names;
@@ -26,8 +28,8 @@ pub(crate) use probe::Probe;
 pub(crate) use refs::Refs;
 pub(crate) use setup::prepare;
 
-/// The clients of refs, of groups of refs, and of names.
-const CLIENTS: [usize; 3] = [3, 2, 2];
+/// The clients of refs, of groups of refs, of names, and of blobs.
+const CLIENTS: [usize; 4] = [3, 2, 2, 2];
 /// Those that push packs by real git.
 const PUSHERS: usize = 2;
 
@@ -42,6 +44,7 @@ pub(crate) struct Shared {
     pub(crate) refs: Refs,
     pub(crate) groups: Refs,
     pub(crate) names: Names,
+    pub(crate) blobs: Blobs,
     /// What each pusher did, so far.
     pub(crate) logs: Vec<Mutex<Log>>,
     /// What clones came to while things broke.
@@ -82,6 +85,11 @@ impl Workload {
                 shared.names.work(shared, number)
             }));
         }
+        for number in 0..CLIENTS[3] {
+            clients.push(client(shared, move |shared| {
+                shared.blobs.work(shared, number)
+            }));
+        }
         for number in 0..PUSHERS {
             let directory = directory.join(format!("pusher{number}"));
             clients.push(client(shared, move |shared| {
@@ -112,6 +120,7 @@ pub(crate) fn final_calls(shared: &Shared) -> anyhow::Result<()> {
         shared.refs.final_calls(shared, door)?;
         shared.groups.final_calls(shared, door)?;
         shared.names.final_calls(shared, door)?;
+        shared.blobs.final_calls(shared, door)?;
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::Shared;
 use super::door::{Answer, Door, Request};
 use crate::checkers::FINAL;
-use crate::history::{Action, Event, Outcome};
+use crate::history::{Action, Outcome};
 
 /// After so many calls another name is used.
 const CALLS: usize = 40;
@@ -107,29 +107,18 @@ fn call_once(
     if action != Action::Read {
         event.value = value;
     }
-    judge(&mut event, &answer);
+    answer.judge(&mut event);
+    if action == Action::Read && answer.status == 200 {
+        event.value = description(&answer);
+        if event.value.is_none() {
+            event.outcome = Outcome::Unknown;
+            event.said = answer.text();
+        }
+    }
     shared.end(event)
 }
 
-fn judge(event: &mut Event, answer: &Answer) {
-    event.outcome = match answer.status {
-        200..300 => Outcome::Ok,
-        404 if event.action == Action::Read => Outcome::Ok,
-        400..500 => Outcome::Fail,
-        _ if !answer.sent => Outcome::Fail,
-        _ => Outcome::Unknown,
-    };
-    event.answered = answer.sent && event.outcome != Outcome::Unknown;
-    if event.action == Action::Read && answer.status == 200 {
-        let description = serde_json::from_slice::<Value>(&answer.body)
-            .ok()
-            .and_then(|body| body["description"].as_str().map(str::to_owned));
-        match description {
-            Some(description) => event.value = Some(description),
-            None => event.outcome = Outcome::Unknown,
-        }
-    }
-    if event.outcome != Outcome::Ok {
-        event.said = format!("{} {}", answer.status, answer.text());
-    }
+fn description(answer: &Answer) -> Option<String> {
+    let body: Value = serde_json::from_slice(&answer.body).ok()?;
+    body["description"].as_str().map(str::to_owned)
 }

@@ -23,6 +23,7 @@ pub(crate) fn prepare(
     for name in &refs {
         create(door, name)?;
     }
+    create(door, &format!("blobs-{run}"))?;
     for number in 0..PUSHERS {
         let repository = packs::repository(owner, run, number);
         create(door, repository.rsplit('/').next().unwrap_or_default())?;

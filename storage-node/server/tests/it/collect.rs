@@ -277,6 +277,37 @@ impl World {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn cycles_begin_without_an_order() {
+    let world = World::configured(1, |config| config.collect_interval_seconds = 3).await;
+    let client = Client::new(&world);
+    let live = content(1, 1 << 20);
+    let kept = client.put(&live, owner(1)).await;
+    let gone = client.put(&content(2, 1 << 20), owner(1)).await;
+    client.remove(gone, owner(1)).await;
+    world
+        .wait_for_chunks(NodeId(1), client.count(kept).await)
+        .await;
+    assert_eq!(client.read(kept).await.as_deref(), Some(&live[..]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cycle_that_is_not_hurried_keeps_to_its_rate() {
+    let world = World::configured(1, |config| config.collect_bytes_per_second = 1 << 20).await;
+    let (client, clock) = (Client::new(&world), &world.runtime.clock);
+    // Half of the first volume lives, and is written again.
+    client.put(&content(1, 4 << 20), owner(1)).await;
+    let gone = client.put(&content(2, 8 << 20), owner(1)).await;
+    client.remove(gone, owner(1)).await;
+    let began = clock.monotonic();
+    let generation = world.advance().await;
+    while world.collector(NodeId(1)).await.swept < Some(generation) {
+        assert!(clock.monotonic() - began < PATIENCE);
+        clock.sleep(Duration::from_millis(20)).await;
+    }
+    assert!(clock.monotonic() - began >= Duration::from_secs(4));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_lost_its_last_owner_goes_and_its_bytes_are_given_back() {
     let world = World::of(3).await;
     let client = Client::new(&world);

@@ -1,4 +1,4 @@
-//! A disk that becomes slow: who leads hands over, stays away for as long as it is slow, and
+//! A disk that becomes slow, fills up or fails: who leads hands over, stays away for as long as it lasts, and
 //! pushes go on all the while.
 
 use std::sync::Arc;
@@ -57,6 +57,10 @@ impl KeyValue for SlowLog {
         self.log.sync()
     }
 
+    fn is_poisoned(&self) -> bool {
+        self.log.is_poisoned()
+    }
+
     fn view(&self) -> Box<dyn View> {
         self.log.view()
     }
@@ -74,6 +78,14 @@ fn led_by(world: &World, leader: NodeId) -> usize {
     led.max().unwrap_or(0)
 }
 
+/// The founder led every group at first; where elections went otherwise, whoever leads most.
+fn chief_leader(world: &World) -> NodeId {
+    let nodes = world.disks.keys().copied();
+    let chief = nodes.max_by_key(|id| led_by(world, *id)).unwrap();
+    assert!(led_by(world, chief) > 0);
+    chief
+}
+
 /// Pushes until it holds.
 async fn push_until(world: &World, pusher: &mut Pusher, holds: impl Fn(&World) -> bool) {
     let began = world.runtime.clock.monotonic();
@@ -88,12 +100,7 @@ async fn push_until(world: &World, pusher: &mut Pusher, holds: impl Fn(&World) -
 async fn a_leader_with_a_slow_disk_hands_over_and_leads_nothing_while_it_is_slow() {
     let world = World::of(3).await;
     let mut pusher = Pusher::begin(world.storage(), world.runtime.clone()).await;
-    // The founder led every group at first; where elections went otherwise, whoever leads most.
-    let slow = [NodeId(1), NodeId(2), NodeId(3)]
-        .into_iter()
-        .max_by_key(|id| led_by(&world, *id))
-        .unwrap();
-    assert!(led_by(&world, slow) > 0);
+    let slow = chief_leader(&world);
     world.slow_log(slow, Duration::from_millis(400));
     push_until(&world, &mut pusher, |world| led_by(world, slow) == 0).await;
     // It says so itself, and nobody else does.
@@ -141,5 +148,30 @@ async fn nobody_moves_where_all_disks_are_as_slow() {
         }
         assert!(waited < 3 * crate::world::PATIENCE, "not all are slow");
     }
+    assert_eq!(pusher.faults().await, [] as [String; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_with_a_full_disk_hands_over() {
+    let world = World::configured(3, |config| config.reserve_bytes = 1 << 20).await;
+    let mut pusher = Pusher::begin(world.storage(), world.runtime.clone()).await;
+    let full = chief_leader(&world);
+    world.disks[&full].files.set_capacity(1 << 19);
+    let leads_nothing = |world: &World| led_by(world, full) == 0;
+    world.wait_until("it has handed over", leads_nothing).await;
+    pusher.push().await;
+    assert_eq!(pusher.faults().await, [] as [String; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_whose_log_fails_ends_and_says_what_to_do() {
+    let world = World::of(3).await;
+    let mut pusher = Pusher::begin(world.storage(), world.runtime.clone()).await;
+    let failing = &world.links.running()[0];
+    world.disks[&failing.id()].log.faults().fail_all_after(0);
+    pusher.push().await;
+    let ended = tokio::time::timeout(crate::world::PATIENCE, failing.ended());
+    let reason = ended.await.unwrap();
+    assert!(reason.contains("start the node again"), "{reason}");
     assert_eq!(pusher.faults().await, [] as [String; 0]);
 }
