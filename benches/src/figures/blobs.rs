@@ -10,11 +10,11 @@ use bytes::Bytes;
 use chunking::Profile;
 use jepsen::harness::Cluster;
 
-use super::clients;
 use super::content::{random, stamp};
-use super::report::{Goal, Report, median, millis};
+use super::report::{Goal, Report};
 use super::tier::Tier;
 use super::tls::Sender;
+use super::{arithmetic, clients};
 
 /// Sizes, and how often each is written in a round.
 const SIZES: [(&str, usize, usize); 4] = [
@@ -26,7 +26,7 @@ const SIZES: [(&str, usize, usize); 4] = [
 /// Rounds of the largest sizes, which fill the disk.
 const LARGE_ROUNDS: usize = 3;
 /// Files that the same bytes are written to.
-const COPIES: usize = 3;
+pub(super) const COPIES: usize = 3;
 /// What a raw writer writes at a time.
 const PIECE: usize = 1 << 20;
 
@@ -53,6 +53,22 @@ pub(super) fn measure(place: &Path, rounds: usize, largest: usize) -> anyhow::Re
     Ok(report)
 }
 
+/// Seconds that the contents of one round took, together.
+#[derive(Debug, Default)]
+struct Round {
+    raw_writes: f64,
+    arithmetic: f64,
+    /// Until two copies are synced.
+    durable: f64,
+    /// Until the manifest is committed, too.
+    named: f64,
+    /// Until the third copy is synced, too.
+    whole: f64,
+    raw_read: f64,
+    first_read: f64,
+    read: f64,
+}
+
 fn one_size(
     place: &Path,
     (name, size, count): (&str, usize, usize),
@@ -61,59 +77,78 @@ fn one_size(
 ) -> anyhow::Result<()> {
     let clients = clients()?;
     let cluster = Cluster::start(place, 3, 0)?;
-    let tier = clients.block_on(async { Tier::enter(&cluster.data(0)) })?;
+    let tier = clients.block_on(async { Tier::enter(&cluster) })?;
     let mut content = random(size, &tier.runtime);
     let file = place.join("raw");
     std::fs::write(&file, &content)?;
     let sender = Sender::start(&file)?;
-    let (mut writes, mut reads, mut steps) = (Vec::new(), Vec::new(), [Vec::new(), Vec::new()]);
-    let mut wholes = Vec::new();
-    for round in 0..=rounds {
-        let (mut ours, mut theirs) = ([0.0; 3], [0.0; 2]);
+    let mut all = Vec::new();
+    for _ in 0..=rounds {
+        let mut round = Round::default();
         for _ in 0..count {
             stamp(&mut content, &tier.runtime);
-            theirs[0] += raw_writes(place, &content)?;
+            round.raw_writes += raw_writes(place, &content)?;
             let bytes = Bytes::copy_from_slice(&content);
-            let expected = bytes.len() as u64;
-            clients.block_on(async {
-                let began = Instant::now();
-                let (blob, parts) = tier.store(bytes, Profile::GenericV1).await?;
-                let stored = began.elapsed();
-                let written = tier.name(blob, parts).await?;
-                let named = began.elapsed();
-                tier.wait_for_all_copies().await?;
-                ours[2] += began.elapsed().as_secs_f64();
-                ours[0] += named.as_secs_f64();
-                steps[0].push(millis(stored));
-                steps[1].push(millis(named - stored));
-                // Once more than is measured, so that a replica that still
-                // fetched what it lacked is not what is measured.
-                tier.read(&written, expected).await?;
-                let began = Instant::now();
-                sender.read(expected).await?;
-                theirs[1] += began.elapsed().as_secs_f64();
-                let began = Instant::now();
-                tier.read(&written, expected).await?;
-                ours[1] += began.elapsed().as_secs_f64();
-                anyhow::Ok(())
-            })?;
+            clients.block_on(round.write_and_read(&tier, &sender, bytes.clone()))?;
+            round.arithmetic += arithmetic::seconds(bytes)?;
         }
+        all.push(round);
+    }
+    // The first warms up.
+    let all = &all[1..];
+    let mut row = |what: String, goal, seconds: fn(&Round) -> [f64; 2]| {
         let speed = |seconds: f64| (size * count) as f64 / seconds / 1e6;
-        if round > 0 {
-            writes.push((speed(ours[0]), speed(theirs[0])));
-            wholes.push((speed(ours[2]), speed(theirs[0])));
-            reads.push((speed(ours[1]), speed(theirs[1])));
-        }
-    }
-    report.pairs(&format!("write {name}"), "MB/s", &writes, Goal::Least(0.6));
-    let row = format!("write {name}, until all three say that they have it");
-    report.pairs(&row, "MB/s", &wholes, Goal::Least(0.6));
-    for (step, times) in ["durable", "named"].into_iter().zip(&steps) {
-        let row = format!("write {name}: until it is {step}, p50");
-        report.alone(&row, "ms", median(times), Goal::None);
-    }
-    report.pairs(&format!("read {name}"), "MB/s", &reads, Goal::Least(0.8));
+        let pairs: Vec<_> = all
+            .iter()
+            .map(|round| seconds(round).map(speed).into())
+            .collect();
+        report.pairs(&what, "MB/s", &pairs, goal);
+    };
+    let (write, read) = (Goal::Least(0.6), Goal::Least(0.8));
+    row(format!("write {name}"), write, |r| [r.named, r.raw_writes]);
+    let what = format!("write {name}, until all three say that they have it");
+    row(what, write, |r| [r.whole, r.raw_writes]);
+    let what = format!("write {name}, without the commit of its manifest");
+    row(what, Goal::None, |r| [r.durable, r.raw_writes]);
+    let what = format!("write {name}: its arithmetic alone, on all processors");
+    row(what, Goal::None, |r| [r.arithmetic, r.raw_writes]);
+    row(format!("read {name}"), read, |r| [r.read, r.raw_read]);
+    let what = format!("read {name} for the first time, ours from the disk");
+    row(what, Goal::None, |r| [r.first_read, r.raw_read]);
     Ok(())
+}
+
+impl Round {
+    async fn write_and_read(
+        &mut self,
+        tier: &Tier,
+        sender: &Sender,
+        bytes: Bytes,
+    ) -> anyhow::Result<()> {
+        let expected = bytes.len() as u64;
+        let began = Instant::now();
+        let (blob, parts) = tier.store(bytes, Profile::GenericV1).await?;
+        self.durable += began.elapsed().as_secs_f64();
+        let written = tier.name(blob, parts).await?;
+        self.named += began.elapsed().as_secs_f64();
+        tier.wait_for_all_copies().await?;
+        self.whole += began.elapsed().as_secs_f64();
+
+        self.first_read += timed(tier.read(&written, expected)).await?;
+        // Whichever node the next read asks, and the raw file too.
+        tier.read_all_copies(&written).await?;
+        sender.read(expected).await?;
+        self.raw_read += timed(sender.read(expected)).await?;
+        self.read += timed(tier.read(&written, expected)).await?;
+        Ok(())
+    }
+}
+
+/// How long it takes, in seconds.
+async fn timed(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<f64> {
+    let began = Instant::now();
+    work.await?;
+    Ok(began.elapsed().as_secs_f64())
 }
 
 /// How long it takes to write and fsync all copies, in seconds.

@@ -39,7 +39,7 @@ const READ: usize = 50_000;
 pub(super) fn measure(place: &Path, chunks: usize) -> anyhow::Result<Report> {
     let clients = clients()?;
     let cluster = Cluster::start(place, 3, 0)?;
-    let tier = clients.block_on(async { Tier::enter(&cluster.data(0)) })?;
+    let tier = clients.block_on(async { Tier::enter(&cluster) })?;
     let tier = Arc::new(tier);
     let began = Instant::now();
     let mut live = clients.block_on(fill(&tier, chunks))?;
@@ -47,7 +47,7 @@ pub(super) fn measure(place: &Path, chunks: usize) -> anyhow::Result<Report> {
     // A node that has started lately drops nothing in its first cycle.
     let data = cluster.data(0);
     devflow_cluster(&data, &["collect", "--fast"])?;
-    let foreground = Foreground::start(&clients, &tier, Slot(0))?;
+    let foreground = Foreground::start(&clients, &tier, Slot(0), 0)?;
     let dead = live.split_off(live.len() / 2);
     clients.block_on(remove(&tier, dead))?;
     let before = kept(&data)?;

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use anyhow::{bail, ensure};
 use bytes::Bytes;
-use chunking::{BlobId, DigestSet, Profile};
+use chunking::{BlobId, DigestSet, Manifest, Profile};
 use runtime::Runtime;
 use storage_node_api::blob::{Download, StoredBlob, Upload};
+use storage_node_api::content::batches;
 use storage_node_api::order::{Answer, Command, Order, Query};
 use storage_node_api::{BlobOwner, Content, OwnerId, ReadPoint, Slot, UploadId};
 
@@ -114,8 +115,7 @@ impl Tier {
         Ok(written)
     }
 
-    /// Reads a whole blob into the bin.
-    pub(crate) async fn read(&self, written: &Written, expected: u64) -> anyhow::Result<()> {
+    async fn manifest(&self, written: &Written) -> anyhow::Result<Manifest> {
         let (slot, blob) = (written.slot, written.blob);
         let query = Query::Manifest {
             slot,
@@ -126,9 +126,27 @@ impl Tier {
             .storage
             .read(slot, ReadPoint::Linearizable, query)
             .await?;
-        let Answer::Manifest(Some(manifest)) = read else {
-            bail!("an acknowledged blob is not there");
-        };
+        match read {
+            Answer::Manifest(Some(manifest)) => Ok(manifest),
+            _ => bail!("an acknowledged blob is not there"),
+        }
+    }
+
+    /// Has every node read a blob, which is then in its page cache.
+    pub(crate) async fn read_all_copies(&self, written: &Written) -> anyhow::Result<()> {
+        let manifest = self.manifest(written).await?;
+        for node in self.nodes().await? {
+            for batch in batches(&manifest.chunks, PIECE) {
+                let fetched = node.fetch(DOMAIN, batch).await?;
+                ensure!(fetched.iter().all(Option::is_some), "a copy is missing");
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a whole blob into the bin.
+    pub(crate) async fn read(&self, written: &Written, expected: u64) -> anyhow::Result<()> {
+        let manifest = self.manifest(written).await?;
         let tier = Arc::clone(&self.storage) as Arc<dyn Content>;
         let (runtime, whole) = (self.runtime.clone(), 0..manifest.length);
         let mut download = Download::new(tier, runtime, DOMAIN, &manifest, whole);

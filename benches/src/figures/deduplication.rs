@@ -118,7 +118,7 @@ fn profile(files: &[PathBuf]) -> anyhow::Result<Profile> {
 fn store_files(place: &Path, files: &[PathBuf], profile: Profile) -> anyhow::Result<u64> {
     let cluster = Cluster::start(place, 3, 0)?;
     clients()?.block_on(async {
-        let tier = Tier::enter(&cluster.data(0))?;
+        let tier = Tier::enter(&cluster)?;
         for file in files {
             tier.write_as(fs::read(file)?.into(), profile).await?;
         }

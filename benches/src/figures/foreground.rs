@@ -7,10 +7,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
+use chunking::Profile;
 use storage_node_api::Slot;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
+use super::content::random;
 use super::report::{at, millis};
 use super::tier::{Branch, Tier};
 
@@ -32,8 +34,13 @@ pub(crate) struct Foreground {
 }
 
 impl Foreground {
-    /// Begins to write to a branch in a slot.
-    pub(crate) fn start(clients: &Runtime, tier: &Arc<Tier>, slot: Slot) -> anyhow::Result<Self> {
+    /// Begins to write to a branch in a slot. Each write first stores so many new bytes, if any, as a push does its pack.
+    pub(crate) fn start(
+        clients: &Runtime,
+        tier: &Arc<Tier>,
+        slot: Slot,
+        pack_bytes: usize,
+    ) -> anyhow::Result<Self> {
         let repository = clients.block_on(tier.repository(slot))?;
         let mut branch = Branch::new(repository, "main")?;
         let writes = Arc::new(Mutex::new(Vec::new()));
@@ -41,7 +48,11 @@ impl Foreground {
         let (kept, end, tier) = (Arc::clone(&writes), Arc::clone(&stopped), Arc::clone(tier));
         let task = clients.spawn(async move {
             while !end.load(Ordering::Relaxed) {
+                let pack = random(pack_bytes, &tier.runtime);
                 let began = Instant::now();
+                if !pack.is_empty() {
+                    tier.store(pack.into(), Profile::GitPackV1).await?;
+                }
                 branch.push(&tier).await?;
                 let took = millis(began.elapsed());
                 {

@@ -5,6 +5,7 @@
 //! intervals, and then the median of the rounds. Where a goal is a number of
 //! milliseconds or megabytes it is measured alone.
 
+mod arithmetic;
 mod blobs;
 mod collection;
 mod content;
@@ -56,6 +57,9 @@ pub(crate) struct Options {
     /// For blobs: the largest, in MiB.
     #[arg(long, default_value_t = 1024)]
     largest: usize,
+    /// For rebuild: how much each node holds, in GiB.
+    #[arg(long, default_value_t = 4)]
+    held: usize,
     /// For deduplication: directories whose files, in the order of their names,
     /// are versions of one thing. `benches/samples` makes real ones.
     #[arg(long, value_name = "DIR", num_args = 1..)]
@@ -127,7 +131,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
             Figure::Deduplication => {
                 deduplication::measure(place.path(), &options.versions, options.forks.as_deref())?
             }
-            Figure::Rebuild => rebuild::measure(place.path(), options.rounds)?,
+            Figure::Rebuild => rebuild::measure(place.path(), options.rounds, options.held)?,
             Figure::Collection => collection::measure(place.path(), options.chunks)?,
             Figure::Transfer => transfer::measure(place.path(), options.rounds)?,
             Figure::Settings => {

@@ -18,29 +18,33 @@ use super::foreground::Foreground;
 use super::report::{Goal, Report, at};
 use super::tier::Tier;
 
-/// Blobs and the size of each.
-const BLOBS: (usize, usize) = (16, 64 << 20);
+/// The size of each blob.
+const BLOB_BYTES: usize = 64 << 20;
+/// What each push stores meanwhile.
+const PACK_BYTES: usize = 4096;
 /// The most rounds: each is a whole cluster's content.
 const MAX_ROUNDS: usize = 3;
-/// How long a node may take to have its share.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// How long an added node is watched while it is filled, at most.
+const WATCHED: Duration = Duration::from_secs(30);
 
-/// The last of three nodes is killed, wiped and replaced, beside a copy of the same files.
-pub(super) fn measure(place: &Path, rounds: usize) -> anyhow::Result<Report> {
+/// The last of three nodes is killed, wiped and replaced, beside a copy of the same files, which hold so many GiB.
+pub(super) fn measure(place: &Path, rounds: usize, gib: usize) -> anyhow::Result<Report> {
     let clients = clients()?;
     let mut cluster = Cluster::start(place, 3, 0)?;
-    let tier = clients.block_on(async { Tier::enter(&cluster.data(0)) })?;
+    let tier = clients.block_on(async { Tier::enter(&cluster) })?;
     let tier = Arc::new(tier);
-    let mut content = random(BLOBS.1, &tier.runtime);
-    for _ in 0..BLOBS.0 {
+    let mut content = random(BLOB_BYTES, &tier.runtime);
+    for _ in 0..(gib << 30) / BLOB_BYTES {
         stamp(&mut content, &tier.runtime);
         clients.block_on(tier.write(content.clone().into()))?;
     }
-    cluster.wait_until_verified(PATIENCE)?;
-    let foreground = Foreground::start(&clients, &tier, Slot(0))?;
+    clients.block_on(tier.wait_for_all_copies())?;
+    let foreground = Foreground::start(&clients, &tier, Slot(0), PACK_BYTES)?;
     let (mut speeds, mut latencies, mut beside_cp) = (Vec::new(), Vec::new(), Vec::new());
+    let volumes = cluster.data(0).join("volumes");
+    // Or the first `cp` would read from the disk what the rebuild then finds in the cache.
+    copy(&volumes, &place.join("copy"))?;
     for _ in 0..rounds.min(MAX_ROUNDS) {
-        let volumes = cluster.data(0).join("volumes");
         let bytes = usage(&volumes)? as f64 / 1e6;
         let began = Instant::now();
         let raw = copy(&volumes, &place.join("copy"))?;
@@ -55,7 +59,7 @@ pub(super) fn measure(place: &Path, rounds: usize) -> anyhow::Result<Report> {
         let ended = Instant::now();
         let rebuilt = usage(&cluster.data(2).join("volumes"))?;
         ensure!(
-            rebuilt >= (BLOBS.0 * BLOBS.1) as u64,
+            rebuilt >= (gib << 30) as u64,
             "the successor says that it lacks nothing, and has only {rebuilt} bytes"
         );
         latencies.push((at(&foreground.between(began, ended), 95), quiet));
@@ -79,30 +83,34 @@ pub(super) fn measure(place: &Path, rounds: usize) -> anyhow::Result<Report> {
         Goal::None,
     );
     report.pairs(
-        "the same while an added node is filled at the default rate, beside after",
+        "the same while an added node is filled at the default rate",
         "ms",
         &[tranquil],
         Goal::Most(2.0),
     );
     report.note(format!(
-        "{} MiB of content in three copies; from when the successor is invited until the map is without the lost node and the \
-         successor votes in every group and lacks no chunk.",
-        (BLOBS.0 * BLOBS.1) >> 20
+        "{gib} GiB of content in three copies; each push stores {PACK_BYTES} bytes and then moves a branch; from when the successor is invited until the map is without the lost node and the \
+         successor votes in every group and lacks no chunk."
     ));
     Ok(report)
 }
 
-/// The p95 while a new node fetches its share and nobody waits for it, and once it has it.
+/// The p95 while a new node fetches its share and nobody waits for it, and before it came.
 fn add_node(cluster: &mut Cluster, foreground: &Foreground) -> anyhow::Result<(f64, f64)> {
+    let quiet = foreground.quiet_p95()?;
     cluster.add_node()?;
     let began = Instant::now();
     let is_whole = |node: &NodeStatus| node.missing_chunks == Some(0);
-    while !cluster.status()?.nodes.last().is_some_and(is_whole) {
-        ensure!(began.elapsed() < PATIENCE, "the added node lacks chunks");
+    while began.elapsed() < WATCHED && !cluster.status()?.nodes.last().is_some_and(is_whole) {
         thread::sleep(Duration::from_secs(2));
     }
     let meanwhile = at(&foreground.between(began, Instant::now()), 95);
-    Ok((meanwhile, foreground.quiet_p95()?))
+    let came = usage(&cluster.data(cluster.nodes.len() - 1).join("volumes"))?;
+    ensure!(
+        came >= BLOB_BYTES as u64,
+        "the added node has only {came} bytes"
+    );
+    Ok((meanwhile, quiet))
 }
 
 fn copy(from: &Path, to: &Path) -> anyhow::Result<Duration> {

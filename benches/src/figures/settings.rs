@@ -99,7 +99,7 @@ async fn one(sides: &mut [Side]) -> anyhow::Result<Vec<f64>> {
 
 impl Side {
     async fn new(cluster: Cluster) -> anyhow::Result<Self> {
-        let tier = Arc::new(Tier::enter(&cluster.data(0))?);
+        let tier = Arc::new(Tier::enter(&cluster)?);
         let mut branches = Vec::new();
         for number in 0..WRITERS {
             let slot = Slot(u16::try_from(number * 1024 / WRITERS)?);

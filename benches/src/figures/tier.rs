@@ -7,8 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use futures_util::future::try_join_all;
 use git_id::{HashKind, ObjectId, RefName};
+use jepsen::harness::Cluster;
 use runtime::Runtime;
 use serde_json::Value;
+use storage_node_api::node::Node;
 use storage_node_api::order::{Answer, Command, Order, Query, Reply, Request};
 use storage_node_api::refs::{RefCommand, RefOutcome, Target};
 use storage_node_api::repository::{Actor, Commands, Push};
@@ -40,13 +42,12 @@ pub(crate) struct Branch {
 }
 
 impl Tier {
-    /// A client with the identity of a data directory. To be called in a tokio
-    /// runtime.
-    pub(crate) fn enter(data: &Path) -> anyhow::Result<Self> {
-        Self::enter_from(data, None, Choice::Auto)
+    /// A client with the identity of a new frontend. To be called in a tokio runtime.
+    pub(crate) fn enter(cluster: &Cluster) -> anyhow::Result<Self> {
+        Self::enter_from(&cluster.invite_frontend("client")?, None, Choice::Auto)
     }
 
-    /// The same from a region, with a choice of how chunks travel.
+    /// The same with that of a data directory, from a region, with a choice of how chunks travel.
     pub(crate) fn enter_from(
         data: &Path,
         region: Option<&str>,
@@ -81,10 +82,15 @@ impl Tier {
         })
     }
 
+    /// All nodes of the map.
+    pub(crate) async fn nodes(&self) -> anyhow::Result<Vec<Arc<dyn Node>>> {
+        let map = self.storage.map().await?;
+        Ok(map.nodes.iter().map(|node| self.links.node(node)).collect())
+    }
+
     /// Waits until all nodes hold as many chunks, synced: a write is acknowledged before its last copy is there.
     pub(crate) async fn wait_for_all_copies(&self) -> anyhow::Result<()> {
-        let (map, began) = (self.storage.map().await?, Instant::now());
-        let nodes: Vec<_> = map.nodes.iter().map(|node| self.links.node(node)).collect();
+        let (nodes, began) = (self.nodes().await?, Instant::now());
         loop {
             let told = try_join_all(nodes.iter().map(|node| node.status())).await?;
             if told.iter().all(|node| node.chunks == told[0].chunks) {

@@ -25,11 +25,11 @@ const WATCHED: Duration = Duration::from_secs(1);
 pub(super) fn measure(place: &Path, rounds: usize) -> anyhow::Result<Report> {
     let clients = clients()?;
     let cluster = Cluster::start(place, 3, 0)?;
-    let tier = clients.block_on(async { Tier::enter(&cluster.data(0)) })?;
+    let tier = clients.block_on(async { Tier::enter(&cluster) })?;
     let tier = Arc::new(tier);
     let slot = Slot(0);
     let group = clients.block_on(tier.storage.map())?.group_of(slot).0;
-    let foreground = Foreground::start(&clients, &tier, slot)?;
+    let foreground = Foreground::start(&clients, &tier, slot, 0)?;
     thread::sleep(2 * WATCHED);
     let (mut during, mut quiet) = (Vec::new(), Vec::new());
     for _ in 0..rounds * TRANSFERS {
