@@ -27,7 +27,7 @@ impl Drop for Running {
 pub(crate) fn s3(_: &[String]) -> Result<(), String> {
     setup::all()?;
     let program = install()?;
-    pass(&mut tests_of("objects")?)?;
+    pass(&mut tests_of("base/objects")?)?;
     pass(tests_of("storage-node/server")?.arg("cold::"))?;
     let (_running, port) = start(&program)?;
     let endpoint = format!("http://127.0.0.1:{port}");
@@ -47,7 +47,7 @@ pub(crate) fn s3(_: &[String]) -> Result<(), String> {
         "s3://backups endpoint={endpoint} allow_http=true region=us-east-1 access_key_id=test \
          secret_access_key=test"
     );
-    pass(tests_of("backup")?.env("BACKUP_TEST_BUCKET", place))
+    pass(tests_of("storage-node/backup")?.env("BACKUP_TEST_BUCKET", place))
 }
 
 fn pass(tests: &mut Command) -> Result<(), String> {

@@ -63,13 +63,20 @@ pub(crate) fn members() -> Result<Vec<Member>, String> {
         .collect()
 }
 
-/// Crates that have the place of outside ones, and so their names.
-const STAND_INS: &[(&str, &str)] = &[("raft/statistics", "base2histogram")];
+/// Crates whose name is not their path: the short names of the foundations, and a replacement for an outside crate.
+const OTHER_NAMES: &[(&str, &str)] = &[
+    ("base/kv", "kv"),
+    ("base/objects", "objects"),
+    ("base/rpc", "rpc"),
+    ("base/runtime", "runtime"),
+    ("raft/statistics", "base2histogram"),
+    ("storage-node/backup", "backup"),
+];
 
 fn check_name(member: &Member, faults: &mut Vec<String>) {
     let path = member.path.to_string_lossy();
     let from_path = path.replace('/', "-");
-    if from_path != member.name && !STAND_INS.contains(&(&*path, member.name.as_str())) {
+    if from_path != member.name && !OTHER_NAMES.contains(&(&*path, member.name.as_str())) {
         faults.push(format!(
             "crate {} lives in {}: names follow paths",
             member.name,
