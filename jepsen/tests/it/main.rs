@@ -16,6 +16,7 @@ mod leaders;
 mod operate;
 mod rebuild;
 mod regions;
+mod released;
 mod repair;
 mod restore;
 mod rollback;
