@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures_util::future::join_all;
@@ -9,7 +10,7 @@ use runtime::Runtime;
 use serde_json::{Value, json};
 use storage_node_api::collect::{Amount, CollectOrder, CollectReport};
 use storage_node_api::health::HealthReport;
-use storage_node_api::map::{ClusterMap, Node};
+use storage_node_api::map::{ClusterMap, METADATA_GROUP, Node};
 use storage_node_api::node::{GroupStatus, NodeStatus};
 use storage_node_api::rebuild::{RebuildOrder, RebuildReport};
 use storage_node_api::scrub::{Faults, ScrubOrder, ScrubReport};
@@ -25,6 +26,9 @@ use super::rebuild;
 use super::scrub::{faults, progress};
 use super::slots;
 
+/// How long `--json` waits for the hashes of the SQL state. One that takes longer is `null`.
+const SQL_HASH_WAIT: Duration = Duration::from_secs(2);
+
 /// Asks every node of the map how it is.
 pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
     let runtime = Runtime::real();
@@ -34,9 +38,15 @@ pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
     let now = runtime.clock.now();
     let holds = Holds::ask(&*links, &map, now).await;
     let asked = map.nodes.iter().map(|node| Told::ask(&*links, node));
-    let nodes = join_all(asked).await;
+    let mut nodes = join_all(asked).await;
     let stuck = without_quorum(&nodes);
     if as_json {
+        join_all(
+            nodes
+                .iter_mut()
+                .map(|node| node.add_sql_hash(&*links, &runtime)),
+        )
+        .await;
         let nodes: Vec<Value> = nodes.iter().map(|told| told.json(&members)).collect();
         println!(
             "{}",
@@ -98,6 +108,8 @@ fn without_quorum(nodes: &[Told<'_>]) -> Vec<(GroupId, usize, usize)> {
 struct Told<'a> {
     node: &'a Node,
     status: Option<NodeStatus>,
+    /// Whether `status` holds the hash of the SQL state.
+    has_sql_hash: bool,
     scrub: Option<ScrubReport>,
     collected: Option<CollectReport>,
     health: Option<HealthReport>,
@@ -117,6 +129,7 @@ impl<'a> Told<'a> {
         Self {
             node,
             status: status.ok(),
+            has_sql_hash: false,
             scrub: scrub.ok(),
             collected: collected.ok(),
             health: health.ok(),
@@ -124,11 +137,24 @@ impl<'a> Told<'a> {
         }
     }
 
+    async fn add_sql_hash(&mut self, links: &dyn Links, runtime: &Runtime) {
+        if self.status.is_none() {
+            return;
+        }
+        let link = links.node(self.node);
+        tokio::select! {
+            Ok(status) = link.status_with_sql_hash() => {
+                (self.status, self.has_sql_hash) = (Some(status), true);
+            }
+            () = runtime.clock.sleep(SQL_HASH_WAIT) => {}
+        }
+    }
+
     fn json(&self, members: &Progress) -> Value {
         fn or_null<T>(told: Option<&T>, json: impl FnOnce(&T) -> Value) -> Value {
             told.map_or(Value::Null, json)
         }
-        let mut json = to_json(self.node.id.0, self.status.as_ref());
+        let mut json = to_json(self.node.id.0, self.status.as_ref(), self.has_sql_hash);
         json["health"] = or_null(self.health.as_ref(), health::to_json);
         json["rebuild"] = or_null(self.rebuild.as_ref(), rebuild::to_json);
         json["members"] = members.json(self.node.id);
@@ -265,7 +291,7 @@ fn scrub_to_json(scrub: &ScrubReport) -> Value {
     })
 }
 
-fn to_json(id: u64, status: Option<&NodeStatus>) -> Value {
+fn to_json(id: u64, status: Option<&NodeStatus>, has_sql_hash: bool) -> Value {
     let Some(status) = status else {
         return json!({"id": id, "reachable": false, "missing_chunks": null, "groups": []});
     };
@@ -285,7 +311,7 @@ fn to_json(id: u64, status: Option<&NodeStatus>) -> Value {
                 "applied": group.applied,
                 "committed": group.committed,
                 "voters": group.voters.iter().map(|voter| voter.0).collect::<Vec<_>>(),
-                "state_hash": hash,
+                "state_hash": (has_sql_hash || group.group != METADATA_GROUP).then_some(hash),
             })
         })
         .collect();

@@ -55,8 +55,8 @@ pub struct GroupStatus {
     pub applied: u64,
     /// How many voters it has.
     pub voters: Vec<u64>,
-    /// The hash of the state at `applied`, in hexadecimal.
-    pub state_hash: String,
+    /// The hash of the state at `applied`, in hexadecimal; `None` while it is being computed.
+    pub state_hash: Option<String>,
 }
 
 impl Status {
@@ -111,6 +111,10 @@ fn agree(
         "group {id} is at {} on node {node} and at {} on node {first}",
         group.applied,
         reference.applied
+    );
+    ensure!(
+        group.state_hash.is_some(),
+        "group {id} has no hash yet on node {node}"
     );
     ensure!(
         group.state_hash == reference.state_hash,

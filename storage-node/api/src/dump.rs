@@ -8,13 +8,16 @@
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
-use crate::metadata::{QueryError, Value};
+use crate::metadata::{ModuleMigration, QueryError, Value};
 
 /// Reads a dump from its beginning to its end.
 #[async_trait]
 pub trait Dump: Send {
     /// The migrations that the schema had come to, from the first.
     fn migrations(&self) -> &[AppliedMigration];
+
+    /// The migrations of all modules, with their text, in the order in which they were applied.
+    fn module_migrations(&self) -> &[ModuleMigration];
 
     /// The next rows, at least one; tables in the order in which they were made,
     /// each in one run of pages. `None` after the last.
@@ -44,12 +47,16 @@ pub struct TableRows {
 /// What is asked of a node about dumps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DumpOrder {
-    /// A new dump, at least as new as everything acknowledged before.
+    /// A new dump, at least as new as everything acknowledged before. Refused once a
+    /// module has migrations: its tables could not be restored without them.
     Open,
     /// The next page of a dump.
     Next(u64),
     /// The dump is not needed any more.
     Close(u64),
+    /// Like `Open`, with the migrations of modules. Since
+    /// [`MODULES_VERSION`](crate::map::MODULES_VERSION).
+    OpenWithModules,
 }
 
 /// What a node answers about dumps.
@@ -66,4 +73,13 @@ pub enum DumpPart {
     Rows(TableRows),
     /// There is no next page, or the dump is closed.
     End,
+    /// To [`DumpOrder::OpenWithModules`].
+    OpenedWithModules {
+        /// The dump's number.
+        dump: u64,
+        /// The migrations of the base schema.
+        migrations: Vec<AppliedMigration>,
+        /// The migrations of modules.
+        modules: Vec<ModuleMigration>,
+    },
 }

@@ -88,6 +88,25 @@ pub const CHUNK_BATCH: usize = 1024;
 /// The most statements in one metadata batch.
 pub const MAX_STATEMENTS: usize = 256;
 
+/// The most bytes of one encoded metadata batch. Before
+/// [`MODULES_VERSION`](crate::map::MODULES_VERSION) the limit is [`MAX_COMMAND_BYTES`].
+pub const MAX_BATCH_BYTES: usize = 1 << 20;
+
+/// The most topics that one metadata batch names.
+pub const MAX_TOPICS: usize = 64;
+
+/// The most bytes of a topic.
+pub const MAX_TOPIC_BYTES: usize = 128;
+
+/// The most bytes of a module's name.
+pub const MAX_MODULE_BYTES: usize = 63;
+
+/// The longest that a node holds one watch request. A longer watch takes several.
+pub const MAX_WATCH_WAIT: std::time::Duration = std::time::Duration::from_secs(5);
+
+/// The most watch requests that a node holds at a time.
+pub const MAX_WATCHERS: usize = 4096;
+
 /// The most rows that one metadata read returns.
 pub const MAX_ROWS: usize = 10_000;
 

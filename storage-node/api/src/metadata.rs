@@ -12,6 +12,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use crate::dump::Dump;
+use crate::limits::{MAX_MODULE_BYTES, MAX_TOPIC_BYTES, MAX_TOPICS};
 use crate::{Effect, ReadPoint, RequestId, Retry, Token, migrations};
 
 /// The facts.
@@ -33,11 +34,36 @@ pub trait Metadata: Debug + Send + Sync {
 
     /// Brings the schema to the last of these migrations. Numbered from 1
     /// without holes; those applied before are checked to be the same text.
-    /// Several programs may call it at once.
+    /// Applied migrations beyond the list are tolerated, so that an older
+    /// program still starts. Several programs may call it at once.
     async fn migrate(&self, migrations: &[Migration]) -> Result<(), MigrateError> {
-        migrations::bring_up_to_date(self, migrations).await
+        migrations::bring_up_to_date(self, None, migrations).await
+    }
+
+    /// Like [`migrate`](Self::migrate), for the separately numbered migrations of one module.
+    /// Fails with [`MigrateError::UpgradePending`] until every storage node supports modules.
+    async fn migrate_module(
+        &self,
+        module: &str,
+        migrations: &[Migration],
+    ) -> Result<(), MigrateError> {
+        migrations::bring_up_to_date(self, Some(module), migrations).await
+    }
+
+    /// Waits until a batch that names `topic` has committed after the cursor, or for `timeout`.
+    /// Returns the cursor for the next call, which is `after` on a timeout.
+    ///
+    /// This is a hint: wake-ups may be spurious or missed, so the caller reads after every
+    /// return. A backend that cannot watch waits for the timeout.
+    async fn watch(&self, _topic: &str, after: WatchCursor, timeout: Duration) -> WatchCursor {
+        tokio::time::sleep(timeout).await;
+        after
     }
 }
+
+/// A position among committed batches, valid on every replica. The default is before all of them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct WatchCursor(pub u64);
 
 /// A value of a column or parameter. There are no floating-point numbers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -83,6 +109,10 @@ pub struct Batch {
     /// Made by [`Migration::into_batch`]; idempotent by its number, so that the
     /// id is not remembered.
     pub migration: Option<Migration>,
+    /// The module that `migration` belongs to; `None` for the base schema.
+    pub module: Option<String>,
+    /// The topics whose watchers wake when the batch commits. See [`Metadata::watch`].
+    pub topics: Vec<String>,
 }
 
 /// What a statement returned.
@@ -113,6 +143,15 @@ pub struct Migration {
     pub name: String,
     /// Statements separated by semicolons. Never edited after release.
     pub sql: String,
+}
+
+/// One step of a module's schema.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ModuleMigration {
+    /// The module's name.
+    pub module: String,
+    /// The step, numbered within the module.
+    pub migration: Migration,
 }
 
 /// Why a query failed.
@@ -178,6 +217,9 @@ pub enum ExecuteError {
     /// The disk is nearly full: only reads are served.
     #[error("commit metadata: the storage is full; free space or add nodes")]
     Full,
+    /// The batch is a module's migration, and some storage node may not support those yet.
+    #[error("commit metadata: module migrations need every storage node to be upgraded first")]
+    UpgradePending,
 }
 
 impl ExecuteError {
@@ -239,14 +281,10 @@ pub enum MigrateError {
         /// Which.
         number: u32,
     },
-    /// The schema is newer than this program.
-    #[error("the schema is at migration {found}, this program knows {known}: use a newer release")]
-    Newer {
-        /// Of the data.
-        found: u32,
-        /// Of the program.
-        known: u32,
-    },
+    /// The cluster's machine version is too low for module migrations. It rises by itself once
+    /// every storage node is upgraded; retry until then.
+    #[error("module migrations need every storage node to be upgraded first")]
+    UpgradePending,
     /// A step failed.
     #[error("migration {number}")]
     Failed {
@@ -268,7 +306,48 @@ impl Batch {
             id,
             statements,
             migration: None,
+            module: None,
+            topics: Vec::new(),
         }
+    }
+
+    /// Adds topics, skipping duplicates. A batch may have [`MAX_TOPICS`].
+    #[must_use]
+    pub fn with_topics(mut self, topics: impl IntoIterator<Item: Into<String>>) -> Self {
+        self.topics.extend(topics.into_iter().map(Into::into));
+        self.topics.sort_unstable();
+        self.topics.dedup();
+        self
+    }
+
+    /// Checks the topics and the module name, and that a migration comes without statements.
+    pub fn validate(&self) -> Result<(), ExecuteError> {
+        let is_name = |name: &str| {
+            let allowed =
+                |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-' | b'.' | b'/');
+            (1..=MAX_MODULE_BYTES).contains(&name.len()) && name.bytes().all(allowed)
+        };
+        let message = if self.migration.is_some() && !self.statements.is_empty() {
+            "a migration is a batch of its own".to_owned()
+        } else if self.module.is_some() && self.migration.is_none() {
+            "only a migration belongs to a module".to_owned()
+        } else if self.module.as_deref().is_some_and(|name| !is_name(name)) {
+            format!("a module name has 1 to {MAX_MODULE_BYTES} characters of a-z, 0-9 and _-./")
+        } else if self.topics.len() > MAX_TOPICS {
+            format!("a batch names at most {MAX_TOPICS} topics")
+        } else if self
+            .topics
+            .iter()
+            .any(|topic| topic.len() > MAX_TOPIC_BYTES)
+        {
+            format!("a topic has at most {MAX_TOPIC_BYTES} bytes")
+        } else {
+            return Ok(());
+        };
+        Err(ExecuteError::BadStatement {
+            statement: 0,
+            message,
+        })
     }
 }
 

@@ -7,17 +7,26 @@
 //! nothing for one that it has applied with the same text. That makes a
 //! migration idempotent by its number: several programs may bring the same
 //! schema up to date at once.
+//!
+//! The base schema and each module are numbered separately. A program checks and applies the
+//! migrations that it knows and ignores all others, so migrations must be additive.
 
 use std::collections::BTreeMap;
 
 use crate::metadata::{
-    Batch, ExecuteError, Metadata, MigrateError, Migration, QueryError, Statement, Value,
+    Batch, ExecuteError, Metadata, MigrateError, Migration, ModuleMigration, QueryError, Statement,
+    Value,
 };
 use crate::{ReadPoint, RequestId};
 
 /// The query that every backend answers: the number and
 /// [`text_hash`](Migration::text_hash) of each applied migration, in order.
 pub const APPLIED: &str = "SELECT number, text_hash FROM _devflow_migrations ORDER BY number";
+
+/// Like [`APPLIED`], for the module `$1`. A backend recognises this exact text; one without
+/// modules refuses it as a bad statement.
+pub const APPLIED_IN_MODULE: &str =
+    "SELECT number, text_hash FROM _devflow_module_migrations WHERE module = $1 ORDER BY number";
 
 impl Migration {
     /// The BLAKE3 hash of the SQL text, by which an edit is found out.
@@ -31,19 +40,32 @@ impl Migration {
         let mut id = [0; 16];
         id.copy_from_slice(&self.text_hash()[..16]);
         Batch {
-            id: RequestId(id),
-            statements: Vec::new(),
             migration: Some(self),
+            ..Batch::new(RequestId(id), Vec::new())
         }
     }
 }
 
-/// Applies those of `migrations` that are missing, in order. What
-/// [`Metadata::migrate`] does.
+impl ModuleMigration {
+    /// The batch that applies it.
+    pub fn into_batch(self) -> Batch {
+        Batch {
+            module: Some(self.module),
+            ..self.migration.into_batch()
+        }
+    }
+}
+
+/// Applies those of `migrations` that are missing, in order. Implements
+/// [`Metadata::migrate`] and, with a module, [`Metadata::migrate_module`].
 pub async fn bring_up_to_date<M: Metadata + ?Sized>(
     metadata: &M,
+    module: Option<&str>,
     migrations: &[Migration],
 ) -> Result<(), MigrateError> {
+    if migrations.is_empty() {
+        return Ok(());
+    }
     for (migration, number) in migrations.iter().zip(1..) {
         if migration.number != number {
             return Err(MigrateError::Failed {
@@ -55,16 +77,10 @@ pub async fn bring_up_to_date<M: Metadata + ?Sized>(
             });
         }
     }
-    let known = u32::try_from(migrations.len()).unwrap_or(u32::MAX);
-    let applied = applied(metadata).await?;
-    if let Some((&found, _)) = applied.last_key_value()
-        && found > known
-    {
-        return Err(MigrateError::Newer { found, known });
-    }
+    let applied = applied(metadata, module).await?;
     for migration in migrations {
         if !is_applied(&applied, migration)? {
-            apply(metadata, migration).await?;
+            apply(metadata, module, migration).await?;
         }
     }
     Ok(())
@@ -72,13 +88,20 @@ pub async fn bring_up_to_date<M: Metadata + ?Sized>(
 
 async fn apply<M: Metadata + ?Sized>(
     metadata: &M,
+    module: Option<&str>,
     migration: &Migration,
 ) -> Result<(), MigrateError> {
-    let Err(source) = metadata.execute(migration.clone().into_batch()).await else {
-        return Ok(());
+    let batch = Batch {
+        module: module.map(str::to_owned),
+        ..migration.clone().into_batch()
+    };
+    let source = match metadata.execute(batch).await {
+        Ok(_) => return Ok(()),
+        Err(ExecuteError::UpgradePending) => return Err(MigrateError::UpgradePending),
+        Err(source) => source,
     };
     // Another program may have been faster.
-    if is_applied(&applied(metadata).await?, migration)? {
+    if is_applied(&applied(metadata, module).await?, migration)? {
         return Ok(());
     }
     Err(MigrateError::Failed {
@@ -89,10 +112,18 @@ async fn apply<M: Metadata + ?Sized>(
 
 async fn applied<M: Metadata + ?Sized>(
     metadata: &M,
+    module: Option<&str>,
 ) -> Result<BTreeMap<u32, Vec<u8>>, MigrateError> {
-    let rows = metadata
-        .query(ReadPoint::Linearizable, Statement::new(APPLIED, []))
-        .await?;
+    let statement = match module {
+        None => Statement::new(APPLIED, []),
+        Some(module) => Statement::new(APPLIED_IN_MODULE, [module.into()]),
+    };
+    let rows = match metadata.query(ReadPoint::Linearizable, statement).await {
+        Err(QueryError::BadStatement { .. }) if module.is_some() => {
+            return Err(MigrateError::UpgradePending);
+        }
+        rows => rows?,
+    };
     let mut applied = BTreeMap::new();
     for row in rows.rows {
         let [Value::Integer(number), Value::Blob(hash)] = row.as_slice() else {

@@ -5,6 +5,7 @@
 //! same suite.
 
 use std::fmt::Debug;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -17,7 +18,7 @@ use crate::dump::{DumpOrder, DumpPart};
 use crate::health::HealthReport;
 use crate::map::{ClusterMap, MACHINE_VERSION};
 use crate::members::{MembersReport, TransferError};
-use crate::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
+use crate::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor};
 use crate::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
 use crate::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
@@ -72,11 +73,27 @@ pub trait Node: Debug + Send + Sync {
     /// metadata group.
     async fn execute(&self, batch: Batch) -> Result<Executed, NodeFailure<ExecuteError>>;
 
+    /// Serves [`Metadata::watch`](crate::Metadata::watch) from this node's replica, waiting for at
+    /// most [`MAX_WATCH_WAIT`](crate::limits::MAX_WATCH_WAIT).
+    async fn watch(
+        &self,
+        _topic: &str,
+        _after: WatchCursor,
+        _timeout: Duration,
+    ) -> Result<WatchCursor, NodeFailure<QueryError>> {
+        Err(NodeFailure::Failed(QueryError::Unavailable))
+    }
+
     /// The newest cluster map that this node knows.
     async fn map(&self) -> Result<ClusterMap, NodeError>;
 
-    /// How the node and its replicas are, for `cluster status`.
+    /// How the node and its replicas are, for `cluster status`. Never scans the SQL database, so
+    /// the metadata group's [`state_hash`](GroupStatus::state_hash) means nothing.
     async fn status(&self) -> Result<NodeStatus, NodeError>;
+
+    /// The status with the metadata group's state hash, for comparing replicas. May scan the whole
+    /// SQL database; where that is slow, the hash and `applied` may be of an earlier scan.
+    async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError>;
 
     /// Orders a pass of the node's scrub, or only asks how it is. A node that
     /// keeps nothing on a disk has nothing to report.
@@ -253,6 +270,7 @@ pub struct GroupStatus {
     pub committed: u64,
     /// The voters.
     pub voters: Vec<NodeId>,
-    /// The hash of the logical state at `applied`.
+    /// The hash of the logical state at `applied`. For the metadata group, only
+    /// [`Node::status_with_sql_hash`] fills it in.
     pub state_hash: [u8; 32],
 }

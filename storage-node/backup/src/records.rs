@@ -4,7 +4,7 @@
 //! each record stands where it may stand, each pack and owner names a blob that
 //! came before it, each manifest is whole, and everything adds up to the totals.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chunking::BlobId;
@@ -31,6 +31,8 @@ pub(crate) struct Records {
     blobs: BTreeSet<(DedupDomain, BlobId)>,
     open: Option<Open>,
     feed_last: u64,
+    /// The number of the last migration of each module.
+    modules: BTreeMap<String, u32>,
 }
 
 /// The repository whose parts are expected.
@@ -71,6 +73,7 @@ impl Records {
             blobs: BTreeSet::new(),
             open: None,
             feed_last: 0,
+            modules: BTreeMap::new(),
         }
     }
 
@@ -87,6 +90,13 @@ impl Records {
     /// The next record of the facts.
     pub(crate) async fn next_of_facts(&mut self) -> Result<Option<FactsRecord>, ObjectError> {
         let record = self.facts.next(&self.packs).await?;
+        if let Some(FactsRecord::ModuleMigration(step)) = &record {
+            let last = self.modules.entry(step.module.clone()).or_default();
+            *last += 1;
+            if *last != step.migration.number || !self.found.tables.is_empty() {
+                return Err(self.wrong("a module's migration is out of order"));
+            }
+        }
         if let Some(FactsRecord::Rows(page)) = &record {
             let fits = page.rows.iter().all(|row| row.len() == page.columns.len());
             if !fits || page.rows.is_empty() {

@@ -1,8 +1,11 @@
+use std::time::Duration;
+
 use async_trait::async_trait;
 use storage_node_api::ReadPoint;
 use storage_node_api::dump::Dump;
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, Metadata, MigrateError, Migration, QueryError, Rows, Statement,
+    WatchCursor,
 };
 
 use crate::MemoryStorage;
@@ -23,5 +26,17 @@ impl Metadata for MemoryStorage {
 
     async fn migrate(&self, migrations: &[Migration]) -> Result<(), MigrateError> {
         self.metadata.migrate(migrations).await
+    }
+
+    async fn migrate_module(
+        &self,
+        module: &str,
+        migrations: &[Migration],
+    ) -> Result<(), MigrateError> {
+        self.metadata.migrate_module(module, migrations).await
+    }
+
+    async fn watch(&self, topic: &str, after: WatchCursor, timeout: Duration) -> WatchCursor {
+        self.metadata.watch(topic, after, timeout).await
     }
 }

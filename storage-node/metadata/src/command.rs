@@ -1,8 +1,12 @@
 use bytes::Bytes;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage_node_api::RequestId;
-use storage_node_api::limits::{MAX_COMMAND_BYTES, MAX_STATEMENTS};
-use storage_node_api::metadata::{Batch, ExecuteError, Migration, Statement};
+use storage_node_api::limits::MAX_STATEMENTS;
+use storage_node_api::map::{MACHINE_VERSION, MODULES_VERSION};
+use storage_node_api::metadata::{Batch, ExecuteError, Migration, ModuleMigration, Statement};
+
+use crate::rules::Rules;
 
 /// What a log entry of the metadata group asks for.
 ///
@@ -19,6 +23,8 @@ pub enum Command {
     },
     /// Applies one step of the schema, unless its number was applied.
     Migrate(Migration),
+    /// Applies one step of a module's schema, unless its number was applied.
+    MigrateModule(ModuleMigration),
 }
 
 /// An entry that cannot be read.
@@ -33,56 +39,111 @@ pub enum CommandError {
         /// The entry's.
         found: u8,
     },
+    /// It is to be judged by rules that this program does not have.
+    #[error(
+        "the metadata command has machine version {found}, this program knows {MACHINE_VERSION}"
+    )]
+    MachineVersion {
+        /// The entry's.
+        found: u32,
+    },
     /// Its bytes are not a command.
     #[error("the bytes are not a metadata command")]
     Malformed,
 }
 
-impl Command {
-    /// The first byte of the encoding.
-    pub const VERSION: u8 = 1;
+/// A decoded log entry.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Entry {
+    /// The rules of the machine version under which it was proposed.
+    pub(crate) rules: &'static Rules,
+    pub(crate) topics: Vec<String>,
+    pub(crate) command: Command,
+}
 
-    /// The bytes to propose for a batch. Refuses what is over the limits of an
-    /// entry, and a migration together with statements.
+impl Command {
+    /// The first byte of an entry since machine version 14. The machine version, the topics and
+    /// the command follow.
+    pub const VERSION: u8 = 2;
+
+    /// The first byte of an entry up to machine version 13. Only the command follows.
+    const VERSION_1: u8 = 1;
+
+    /// Encodes a batch for a cluster at this release's machine version.
     pub fn encode(batch: Batch) -> Result<Bytes, ExecuteError> {
-        let command = match batch.migration {
-            Some(_) if !batch.statements.is_empty() => {
-                return Err(ExecuteError::BadStatement {
-                    statement: 0,
-                    message: "a migration is a batch of its own".to_owned(),
-                });
+        Self::encode_at(batch, MACHINE_VERSION)
+    }
+
+    /// Encodes a batch for a cluster at `machine_version`. Refuses what is invalid or over that
+    /// version's limits, and drops the topics if the version has none.
+    pub fn encode_at(batch: Batch, machine_version: u32) -> Result<Bytes, ExecuteError> {
+        batch.validate()?;
+        let rules = Rules::of(machine_version).ok_or(ExecuteError::UpgradePending)?;
+        let has_modules = machine_version >= MODULES_VERSION;
+        let command = match (batch.migration, batch.module) {
+            (Some(_), Some(_)) if !has_modules => return Err(ExecuteError::UpgradePending),
+            (Some(migration), Some(module)) => {
+                Self::MigrateModule(ModuleMigration { module, migration })
             }
-            Some(migration) => Self::Migrate(migration),
-            None if batch.statements.len() > MAX_STATEMENTS => return Err(ExecuteError::TooLarge),
-            None => Self::Execute {
+            (Some(migration), None) => Self::Migrate(migration),
+            _ if batch.statements.len() > MAX_STATEMENTS => return Err(ExecuteError::TooLarge),
+            _ => Self::Execute {
                 id: batch.id,
                 statements: batch.statements,
             },
         };
-        let bytes = postcard::to_extend(&command, vec![Self::VERSION])
-            .expect("a command has no type that postcard cannot write");
-        if bytes.len() > MAX_COMMAND_BYTES {
+        let bytes = if has_modules {
+            postcard::to_extend(
+                &(machine_version, batch.topics, command),
+                vec![Self::VERSION],
+            )
+        } else {
+            postcard::to_extend(&command, vec![Self::VERSION_1])
+        };
+        let bytes = bytes.expect("a command has no type that postcard cannot write");
+        if bytes.len() > rules.entry_bytes {
             return Err(ExecuteError::TooLarge);
         }
         Ok(bytes.into())
     }
+}
 
-    /// Reads what [`encode`](Self::encode) wrote.
-    pub fn decode(bytes: &[u8]) -> Result<Self, CommandError> {
-        match bytes.split_first() {
-            Some((&Self::VERSION, body)) => match postcard::take_from_bytes(body) {
-                Ok((command, [])) => Ok(command),
-                _ => Err(CommandError::Malformed),
+impl Entry {
+    /// Decodes the result of [`Command::encode_at`].
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, CommandError> {
+        let (rules, topics, command) = match bytes.split_first() {
+            Some((&Command::VERSION_1, body)) => match decode_all(body)? {
+                Command::MigrateModule(_) => return Err(CommandError::Malformed),
+                command => (&Rules::V13, Vec::new(), command),
             },
-            Some((&found, _)) => Err(CommandError::Version { found }),
-            None => Err(CommandError::Malformed),
-        }
+            Some((&Command::VERSION, body)) => {
+                let (found, rest) =
+                    postcard::take_from_bytes(body).map_err(|_| CommandError::Malformed)?;
+                let rules = Rules::of(found).ok_or(CommandError::MachineVersion { found })?;
+                let (topics, command) = decode_all(rest)?;
+                (rules, topics, command)
+            }
+            Some((&found, _)) => return Err(CommandError::Version { found }),
+            None => return Err(CommandError::Malformed),
+        };
+        Ok(Self {
+            rules,
+            topics,
+            command,
+        })
+    }
+}
+
+fn decode_all<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CommandError> {
+    match postcard::take_from_bytes(bytes) {
+        Ok((value, [])) => Ok(value),
+        _ => Err(CommandError::Malformed),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Command, CommandError};
+    use super::{Command, CommandError, Entry, ModuleMigration, Rules};
     use storage_node_api::RequestId;
     use storage_node_api::metadata::{Batch, ExecuteError, Guard, Migration, Statement, Value};
 
@@ -102,33 +163,55 @@ mod tests {
         let mut golden = vec![1, 0];
         golden.extend([9; 16]);
         golden.extend(b"\x01\x01S\x04\x00\x01\x03\x02\x01t\x03\x01\x07\x01\x01\x03");
-        assert_eq!(Command::encode(batch()).unwrap(), golden);
+        assert_eq!(Command::encode_at(batch(), 13).unwrap(), golden);
+        let with_topic = batch().with_topics(["q"]);
+        assert_eq!(Command::encode_at(with_topic.clone(), 13).unwrap(), golden);
+        assert_eq!(Entry::decode(&golden).unwrap().rules, &Rules::V13);
+        golden.splice(..1, *b"\x02\x0e\x01\x01q");
+        assert_eq!(Command::encode_at(with_topic, 14).unwrap(), golden);
+        let entry = Entry::decode(&golden).unwrap();
+        assert_eq!(
+            (Some(entry.rules), entry.topics),
+            (Rules::of(14), vec!["q".to_owned()])
+        );
         let migration = Migration {
             number: 2,
             name: "n".to_owned(),
             sql: "M".to_owned(),
         };
-        let bytes = Command::encode(migration.into_batch()).unwrap();
+        let bytes = Command::encode_at(migration.clone().into_batch(), 13).unwrap();
         assert_eq!(bytes.as_ref(), b"\x01\x01\x02\x01n\x01M");
+        let module = "m".to_owned();
+        let batch = ModuleMigration { module, migration }.into_batch();
+        let bytes = Command::encode_at(batch.clone(), 14).unwrap();
+        assert_eq!(bytes.as_ref(), b"\x02\x0e\x00\x02\x01m\x02\x01n\x01M");
+        assert_eq!(
+            Command::encode_at(batch, 13),
+            Err(ExecuteError::UpgradePending)
+        );
     }
 
     #[test]
     fn commands_read_back_and_other_bytes_are_errors() {
         let bytes = Command::encode(batch()).unwrap();
-        let Command::Execute { id, statements } = Command::decode(&bytes).unwrap() else {
+        let Command::Execute { id, statements } = Entry::decode(&bytes).unwrap().command else {
             panic!("another command");
         };
         assert_eq!(Batch::new(id, statements), batch());
         for end in 1..bytes.len() {
-            assert_eq!(Command::decode(&bytes[..end]), Err(CommandError::Malformed));
+            assert_eq!(Entry::decode(&bytes[..end]), Err(CommandError::Malformed));
         }
         let longer = [&bytes[..], b"x"].concat();
-        assert_eq!(Command::decode(&longer), Err(CommandError::Malformed));
+        assert_eq!(Entry::decode(&longer), Err(CommandError::Malformed));
         assert_eq!(
-            Command::decode(b"\x02"),
-            Err(CommandError::Version { found: 2 })
+            Entry::decode(b"\x03"),
+            Err(CommandError::Version { found: 3 })
         );
-        assert_eq!(Command::decode(b""), Err(CommandError::Malformed));
+        assert_eq!(
+            Entry::decode(b"\x02\x7f"),
+            Err(CommandError::MachineVersion { found: 127 })
+        );
+        assert_eq!(Entry::decode(b""), Err(CommandError::Malformed));
     }
 
     #[test]
@@ -137,7 +220,13 @@ mod tests {
         let large = vec![Statement::new("S", [vec![0_u8; 1 << 16].into()])];
         for statements in [many, large] {
             let batch = Batch::new(RequestId([0; 16]), statements);
-            assert_eq!(Command::encode(batch), Err(ExecuteError::TooLarge));
+            assert_eq!(Command::encode_at(batch, 13), Err(ExecuteError::TooLarge));
         }
+        let of = |bytes| {
+            let statement = Statement::new("S", [vec![0_u8; bytes].into()]);
+            Command::encode_at(Batch::new(RequestId([0; 16]), vec![statement]), 14)
+        };
+        assert_eq!(of((1 << 20) - 29).unwrap().len(), 1 << 20);
+        assert_eq!(of((1 << 20) - 28), Err(ExecuteError::TooLarge));
     }
 }

@@ -6,7 +6,7 @@ use rusqlite::Connection;
 use rusqlite::backup::Backup;
 use rusqlite::types::ValueRef;
 use storage_node_api::dump::{AppliedMigration, TableRows};
-use storage_node_api::metadata::Value;
+use storage_node_api::metadata::{ModuleMigration, Value};
 
 use crate::Fault;
 use crate::limits::{MAX_DUMP_PAGE_BYTES, MAX_DUMP_PAGE_ROWS, VALUE_BYTES};
@@ -59,6 +59,11 @@ impl FactsDump {
                 .collect::<Result<_, rusqlite::Error>>()
         };
         read().map_err(Fault::sqlite(DOING))
+    }
+
+    /// The migrations of all modules, in the order in which they were applied.
+    pub fn module_migrations(&self) -> Result<Vec<ModuleMigration>, Fault> {
+        crate::modules::all(&self.connection).map_err(Fault::sqlite(DOING))
     }
 
     /// The next rows; `None` after the last of the last table.

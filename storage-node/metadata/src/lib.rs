@@ -12,6 +12,8 @@
 //! * the state after an entry depends on the entries before it and on nothing
 //!   else: no clock, randomness, floating point, physical layout, or leftover
 //!   of a connection reaches a statement (modules `sql` and `machine`);
+//! * an entry names its machine version and is judged by that version's rules, on every
+//!   release and on replay (module `rules`);
 //! * an entry is applied wholly or not at all, and once, however often it is
 //!   retried;
 //! * a result is success or a refusal; every local error is a [`Fault`] that
@@ -28,12 +30,15 @@ mod fault;
 pub mod limits;
 mod machine;
 mod memory;
+mod modules;
 mod reader;
 mod reply;
+mod rules;
 mod snapshot;
 mod sql;
 mod store;
 pub mod suite;
+mod topics;
 
 pub use command::{Command, CommandError};
 pub use dump::FactsDump;

@@ -1,7 +1,8 @@
 //! The bounds of replicated SQL, each with a name.
 //!
 //! Those that decide whether a batch is refused are part of the machine
-//! version: replicas with other values would compute other states.
+//! version: replicas with other values would compute other states. A test in
+//! `rules` pins them; a new value belongs in the rules of a new machine version.
 
 /// The most virtual-machine instructions that one batch may run, over all its
 /// statements. Some seconds.
@@ -35,6 +36,10 @@ pub(crate) const VALUE_BYTES: usize = 16;
 
 /// The most bytes of one value, and of one stored row.
 pub const MAX_VALUE_BYTES: u32 = 4 << 20;
+
+/// The most bytes of a value or row that a batch or migration writes, since machine version 14.
+/// It leaves room for an `INSERT` within one batch, so that every row can be restored.
+pub const MAX_ROW_BYTES: u32 = 1008 << 10;
 
 /// The most bytes of one SQL text.
 pub const MAX_SQL_BYTES: u32 = 64 << 10;

@@ -1,11 +1,13 @@
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use runtime::{Runtime, run_blocking};
 use storage_node_api::dump::{AppliedMigration, Dump, TableRows};
-use storage_node_api::map::METADATA_GROUP;
+use storage_node_api::map::{MACHINE_VERSION, METADATA_GROUP};
 use storage_node_api::metadata::{
-    Batch, ExecuteError, Executed, Metadata, QueryError, Rows, Statement,
+    Batch, ExecuteError, Executed, Metadata, ModuleMigration, QueryError, Rows, Statement,
+    WatchCursor,
 };
 use storage_node_api::{ReadPoint, Token};
 
@@ -21,6 +23,7 @@ pub struct MemoryMetadata {
     runtime: Runtime,
     /// The index of the last entry, as a log would count.
     last: Arc<Mutex<u64>>,
+    machine_version: u32,
 }
 
 impl MemoryMetadata {
@@ -40,6 +43,16 @@ impl MemoryMetadata {
             reader,
             runtime,
             last: Arc::new(Mutex::new(last)),
+            machine_version: MACHINE_VERSION,
+        }
+    }
+
+    /// Returns a handle to the same data that behaves like a cluster at this machine version.
+    #[must_use]
+    pub fn at_machine_version(&self, machine_version: u32) -> Self {
+        Self {
+            machine_version,
+            ..self.clone()
         }
     }
 
@@ -89,7 +102,12 @@ impl Metadata for MemoryMetadata {
         let open = move || {
             let dump = reader.dump()?;
             let migrations = dump.migrations()?;
-            Ok::<_, Fault>(MemoryDump { dump, migrations })
+            let modules = dump.module_migrations()?;
+            Ok::<_, Fault>(MemoryDump {
+                dump,
+                migrations,
+                modules,
+            })
         };
         match run_blocking(&*self.runtime.tasks, "metadata dump", open).await {
             Ok(Ok(dump)) => Ok(Box::new(dump)),
@@ -97,8 +115,14 @@ impl Metadata for MemoryMetadata {
         }
     }
 
+    async fn watch(&self, topic: &str, after: WatchCursor, timeout: Duration) -> WatchCursor {
+        self.reader
+            .watch(topic, after, timeout, &*self.runtime.clock)
+            .await
+    }
+
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
-        let command = Command::encode(batch)?;
+        let command = Command::encode_at(batch, self.machine_version)?;
         let this = self.clone();
         let apply = move || this.apply(command);
         match run_blocking(&*self.runtime.tasks, "metadata batch", apply).await {
@@ -115,12 +139,17 @@ impl Metadata for MemoryMetadata {
 struct MemoryDump {
     dump: FactsDump,
     migrations: Vec<AppliedMigration>,
+    modules: Vec<ModuleMigration>,
 }
 
 #[async_trait]
 impl Dump for MemoryDump {
     fn migrations(&self) -> &[AppliedMigration] {
         &self.migrations
+    }
+
+    fn module_migrations(&self) -> &[ModuleMigration] {
+        &self.modules
     }
 
     async fn next(&mut self) -> Result<Option<TableRows>, QueryError> {

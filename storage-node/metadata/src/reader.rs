@@ -1,14 +1,19 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
-use storage_node_api::metadata::{QueryError, Rows, Statement};
+use futures_util::future::{Either, select};
+use runtime::Clock;
+use storage_node_api::metadata::{QueryError, Rows, Statement, Value, WatchCursor};
+use storage_node_api::migrations::APPLIED_IN_MODULE;
 
 use crate::limits::{MAX_QUERY_OPS, MAX_QUERY_RESULT_BYTES};
 use crate::machine::{SqliteMachine, marker, state_hash};
+use crate::rules::Rules;
 use crate::sql::gate::Mode;
 use crate::sql::statement::{Runner, Stop};
 use crate::store::Store;
-use crate::{FactsDump, Fault};
+use crate::{FactsDump, Fault, modules};
 
 /// Queries on one replica, beside its applying. Each reads one point in time:
 /// everything that was applied before it began.
@@ -43,6 +48,12 @@ impl Reader {
             let message = "only statements of a batch have guards".to_owned();
             return Err(QueryError::BadStatement { message }.into());
         }
+        if let (APPLIED_IN_MODULE, [Value::Text(module)]) = (&*statement.sql, &*statement.params) {
+            let rows = self
+                .store
+                .read(|connection, _| modules::applied(connection, module))?;
+            return Ok(rows.map_err(Fault::sqlite("query"))?);
+        }
         let keep_prepared = self.store.directory().is_some();
         let rows = self.store.read(|connection, gate| {
             gate.allow_ops(MAX_QUERY_OPS);
@@ -52,6 +63,7 @@ impl Reader {
                 connection,
                 gate,
                 mode,
+                rules: &Rules::QUERY,
                 keep_prepared,
                 bytes_left,
             }
@@ -71,6 +83,22 @@ impl Reader {
             }
             .into(),
         })
+    }
+
+    /// Waits until this replica has applied a batch after the cursor that names the topic, and
+    /// returns that batch's position, or `after` on a timeout. Holds no connection or thread.
+    pub async fn watch(
+        &self,
+        topic: &str,
+        after: WatchCursor,
+        timeout: Duration,
+        clock: &dyn Clock,
+    ) -> WatchCursor {
+        let named = std::pin::pin!(self.store.topics.wait(topic, after));
+        match select(named, clock.sleep(timeout)).await {
+            Either::Left((position, _)) => position,
+            Either::Right(_) => after,
+        }
     }
 
     /// The replica that this reads, for whoever is to apply to it after its first user has let go

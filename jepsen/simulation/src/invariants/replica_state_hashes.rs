@@ -70,7 +70,7 @@ pub(super) async fn hold(evidence: &Evidence<'_>) -> anyhow::Result<()> {
 async fn ask(nodes: &[Arc<StorageNode>]) -> anyhow::Result<Replicas> {
     let mut replicas = Replicas::new();
     for node in nodes {
-        for group in node.status().await?.groups {
+        for group in node.status_with_sql_hash().await?.groups {
             let state = (group.applied, group.state_hash);
             replicas
                 .entry(group.group)

@@ -203,6 +203,16 @@ impl Node for Remote {
         call.await.map_err(|lost| self.error(lost))?
     }
 
+    async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
+        let what = "request the status with the SQL hash".to_owned();
+        let call = self
+            .network
+            .call(self.from, self.to, what, move |node| async move {
+                node.status_with_sql_hash().await
+            });
+        call.await.map_err(|lost| self.error(lost))?
+    }
+
     async fn replica(&self, order: ReplicaOrder) -> Result<ReplicaPart, NodeFailure<ReplicaError>> {
         let what = format!("copy a replica: {order:?}");
         let call = self

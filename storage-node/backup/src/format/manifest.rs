@@ -1,7 +1,7 @@
 use chunking::ChunkRef;
 use serde::{Deserialize, Serialize};
 use storage_node_api::dump::AppliedMigration;
-use storage_node_api::map::Policies;
+use storage_node_api::map::{MODULES_VERSION, Policies};
 use storage_node_api::{ClusterId, Generation, MapEpoch, Timestamp};
 
 use super::{BackupId, PackId, Sealed};
@@ -70,4 +70,12 @@ impl Totals {
 
 impl Sealed for Manifest {
     const MAGIC: [u8; 4] = *b"DFbm";
+
+    fn version(&self) -> u8 {
+        if self.machine_version < MODULES_VERSION {
+            1
+        } else {
+            2
+        }
+    }
 }

@@ -26,7 +26,9 @@ pub(crate) use manifest::{Manifest, Stream};
 pub(crate) use record::{FactsRecord, GroupsRecord};
 
 const HASH: usize = 32;
-const VERSION: u8 = 1;
+/// The newest version. It has the layout of version 1 and marks a backup whose records may hold
+/// module migrations and large rows, which older releases cannot restore.
+const VERSION: u8 = 2;
 
 /// What is wrong with an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -72,11 +74,16 @@ pub enum Damage {
 pub(crate) trait Sealed: Serialize + DeserializeOwned {
     /// The first bytes of such an object. Stable.
     const MAGIC: [u8; 4];
+
+    /// The version that this object is written with.
+    fn version(&self) -> u8 {
+        1
+    }
 }
 
 pub(crate) fn seal<T: Sealed>(value: &T) -> Vec<u8> {
     let mut bytes = T::MAGIC.to_vec();
-    bytes.push(VERSION);
+    bytes.push(value.version());
     let mut bytes = postcard::to_extend(value, bytes)
         .expect("a sealed object consists of what postcard encodes, into a vector that grows");
     let hash = blake3::hash(&bytes);
@@ -92,7 +99,7 @@ pub(crate) fn unseal<T: Sealed>(bytes: &[u8]) -> Result<T, Damage> {
     }
     let rest = content.strip_prefix(&T::MAGIC).ok_or(Damage::Kind)?;
     match rest.split_first() {
-        Some((&VERSION, rest)) => match postcard::take_from_bytes(rest) {
+        Some((1..=VERSION, rest)) => match postcard::take_from_bytes(rest) {
             Ok((value, [])) => Ok(value),
             _ => Err(Damage::Content),
         },

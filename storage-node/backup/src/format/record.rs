@@ -3,6 +3,7 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::backup::{FeedBounds, HiddenRecord, NumberedPack, OwnedBlob};
 use storage_node_api::dump::TableRows;
 use storage_node_api::event::Event;
+use storage_node_api::metadata::ModuleMigration;
 use storage_node_api::refs::Ref;
 use storage_node_api::repository::Repository;
 use storage_node_api::{DedupDomain, Slot};
@@ -12,6 +13,8 @@ use storage_node_api::{DedupDomain, Slot};
 pub(crate) enum FactsRecord {
     /// Some rows; tables come in the order in which they can be filled.
     Rows(TableRows),
+    /// A module's migration. These come before all rows, in the order in which they were applied.
+    ModuleMigration(ModuleMigration),
 }
 
 /// One record of what groups have. Variants are only ever added at the end.

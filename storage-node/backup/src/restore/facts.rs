@@ -2,7 +2,9 @@ use storage_node_api::ReadPoint;
 use storage_node_api::RequestId;
 use storage_node_api::Retry;
 use storage_node_api::dump::TableRows;
-use storage_node_api::metadata::{Batch, Migration, Statement, Value};
+use storage_node_api::metadata::{
+    Batch, ExecuteError, Migration, ModuleMigration, Statement, Value,
+};
 
 use super::{RestoreError, Restoring};
 use crate::format::{BackupId, FactsRecord, Manifest};
@@ -42,14 +44,24 @@ impl Restoring<'_> {
     ) -> Result<(), RestoreError> {
         self.tier.storage.migrate(migrations).await?;
         let mut place = 0_u64;
-        while let Some(FactsRecord::Rows(page)) = records.next_of_facts().await? {
+        while let Some(record) = records.next_of_facts().await? {
+            let page = match record {
+                FactsRecord::Rows(page) => page,
+                FactsRecord::ModuleMigration(step) => {
+                    self.migrate_module(step).await?;
+                    continue;
+                }
+            };
             for statements in batches(&page) {
                 let hash = blake3::hash(format!("rows {place} of backup {id}").as_bytes());
                 let mut request = [0; 16];
                 request.copy_from_slice(&hash.as_bytes()[..16]);
                 place += 1;
                 let batch = Batch::new(RequestId(request), statements);
-                self.execute(&page.table, batch).await?;
+                self.execute(batch).await.map_err(|source| {
+                    let table = page.table.clone();
+                    RestoreError::Rows { table, source }
+                })?;
             }
         }
         for (table, expected) in &records.manifest.totals.tables {
@@ -58,7 +70,17 @@ impl Restoring<'_> {
         Ok(())
     }
 
-    async fn execute(&self, table: &str, batch: Batch) -> Result<(), RestoreError> {
+    async fn migrate_module(&self, step: ModuleMigration) -> Result<(), RestoreError> {
+        let (module, number) = (step.module.clone(), step.migration.number);
+        let applied = self.execute(step.into_batch()).await;
+        applied.map_err(|source| RestoreError::ModuleMigration {
+            module,
+            number,
+            source,
+        })
+    }
+
+    async fn execute(&self, batch: Batch) -> Result<(), ExecuteError> {
         let clock = &self.tier.runtime.clock;
         let deadline = clock.monotonic() + PATIENCE;
         loop {
@@ -69,10 +91,7 @@ impl Restoring<'_> {
                 Retry::After(delay) if clock.monotonic() + delay <= deadline => {
                     clock.sleep(delay).await;
                 }
-                _ => {
-                    let table = table.to_owned();
-                    return Err(RestoreError::Rows { table, source });
-                }
+                _ => return Err(source),
             }
         }
     }

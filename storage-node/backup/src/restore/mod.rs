@@ -12,7 +12,7 @@ use chunking::BlobId;
 use runtime::Runtime;
 use storage_node_api::backup::{OwnedBlob, SlotSpan};
 use storage_node_api::content::{BeginError, PutError};
-use storage_node_api::map::BACKUP_VERSION;
+use storage_node_api::map::{BACKUP_VERSION, MODULES_VERSION};
 use storage_node_api::metadata::{ExecuteError, MigrateError, Migration, QueryError};
 use storage_node_api::{DedupDomain, OwnerId, RepositoryId, Slot, Storage};
 
@@ -50,6 +50,22 @@ pub enum RestoreError {
         "a restore takes machine version {BACKUP_VERSION}, the cluster is at {0}; upgrade all nodes first"
     )]
     TooEarly(u32),
+    /// The backup may hold module migrations or large rows, which the cluster does not take yet.
+    #[error(
+        "this backup takes machine version {MODULES_VERSION}, the cluster is at {0}; upgrade all nodes first"
+    )]
+    UpgradePending(u32),
+    /// A module's migration could not be applied.
+    #[error("apply migration {number} of module {module}")]
+    ModuleMigration {
+        /// The module.
+        module: String,
+        /// The migration's number.
+        number: u32,
+        /// The cause.
+        #[source]
+        source: ExecuteError,
+    },
     /// The backup has a schema that this release does not know.
     #[error("the backup has migration {found}, this release knows {known}: use a newer one")]
     Schema {
@@ -112,8 +128,8 @@ impl From<ObjectError> for RestoreError {
 /// Brings a backup (the last, if none is named) back into an empty cluster. The
 /// facts come last: until all else is there, nothing has a name.
 ///
-/// `migrations` are the schema that this program knows; the restored facts have
-/// the backup's, which may be older.
+/// `migrations` are the base schema that this program knows; the restored facts have
+/// the backup's, which may be older. The migrations of modules come from the backup.
 pub async fn restore(
     storage: Arc<dyn Storage>,
     runtime: Runtime,
@@ -129,6 +145,9 @@ pub async fn restore(
         return Err(RestoreError::TooEarly(map.machine_version));
     }
     let manifest = find(source, id).await?;
+    if manifest.machine_version >= MODULES_VERSION && map.machine_version < MODULES_VERSION {
+        return Err(RestoreError::UpgradePending(map.machine_version));
+    }
     let (id, totals) = (manifest.id, manifest.totals.clone());
     let migrations = facts::schema(&manifest, migrations)?;
     let ranges = map.groups.iter();

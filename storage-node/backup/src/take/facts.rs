@@ -26,6 +26,10 @@ impl Taking<'_> {
         let mut dump = self.tier.storage.dump().await?;
         let migrations = dump.migrations().to_vec();
         let mut stream = StreamWriter::new();
+        for step in dump.module_migrations().to_vec() {
+            let record = FactsRecord::ModuleMigration(step);
+            stream.add(&record, &mut self.packs).await?;
+        }
         while let Some(page) = dump.next().await? {
             let rows = page.rows.len() as u64;
             match self.totals.tables.last_mut() {

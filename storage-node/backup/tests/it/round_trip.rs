@@ -1,7 +1,8 @@
 use backup::{RestoreError, Silent};
 
 use crate::world::{Place, World};
-use storage_node_api::Slot;
+use storage_node_api::metadata::{Batch, ExecuteError, MigrateError, Migration, Statement, Value};
+use storage_node_api::{RequestId, Slot};
 
 #[tokio::test]
 async fn everything_comes_back_and_goes_on() {
@@ -90,4 +91,65 @@ async fn a_cluster_with_anything_in_it_is_not_restored_to() {
         assert!(error.to_string().contains(what), "{error}");
         assert_eq!(other.everything().await, before);
     }
+}
+
+#[tokio::test]
+async fn modules_and_the_largest_rows_come_back() {
+    let step = |number, sql: &str| Migration {
+        number,
+        name: "step".to_owned(),
+        sql: sql.to_owned(),
+    };
+    let issues = [
+        step(
+            1,
+            "CREATE TABLE issues (id BIGINT NOT NULL PRIMARY KEY, body TEXT)",
+        ),
+        step(2, "ALTER TABLE issues ADD COLUMN file BYTEA"),
+    ];
+    // It needs the other module's second step to have run.
+    let search = [step(1, "CREATE INDEX issues_file ON issues (id, file)")];
+    let (world, place) = (World::empty(), Place::new());
+    let storage = &world.storage;
+    storage.migrate(&crate::world::migrations()).await.unwrap();
+    storage.migrate_module("issues", &issues).await.unwrap();
+    storage.migrate_module("a-search", &search).await.unwrap();
+    let execute = async |sql: &str, value: Value| {
+        let id = RequestId::random(&*world.runtime.random);
+        storage
+            .execute(Batch::new(id, vec![Statement::new(sql, [value])]))
+            .await
+    };
+    let body = "\u{1f980}".repeat(65_536);
+    let insert = "INSERT INTO issues (id, body) VALUES (1, $1), (2, $1)";
+    execute(insert, body.into()).await.unwrap();
+    let update = "UPDATE issues SET file = $1";
+    execute(update, vec![7_u8; (752 << 10) - 64].into())
+        .await
+        .unwrap();
+    let larger = execute(update, vec![7_u8; 752 << 10].into()).await;
+    assert!(
+        matches!(larger, Err(ExecuteError::BadStatement { .. })),
+        "{larger:?}"
+    );
+
+    world.take(&place).await;
+    let verified = backup::verify(&place.open(), world.rate(), None, &Silent).await;
+    assert_eq!(verified.unwrap().totals.tables, [("issues".to_owned(), 2)]);
+    let other = World::empty();
+    other.restore(&place, None).await.unwrap();
+    assert!(other.everything().await == world.everything().await);
+    let (before, after) = (
+        storage.dump().await.unwrap(),
+        other.storage.dump().await.unwrap(),
+    );
+    assert_eq!(after.module_migrations().len(), 3);
+    assert_eq!(after.module_migrations(), before.module_migrations());
+    other
+        .storage
+        .migrate_module("issues", &issues)
+        .await
+        .unwrap();
+    let edited = other.storage.migrate_module("issues", &search).await;
+    assert_eq!(edited, Err(MigrateError::Changed { number: 1 }));
 }

@@ -4,6 +4,7 @@ use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use rpc::{Answering, Conversations};
+use storage_node_api::metadata::Batch;
 use storage_node_api::node::Node;
 use tonic::body::Body;
 use tonic::codegen::{BoxFuture, Service, StdError, http};
@@ -56,6 +57,27 @@ impl NodeService {
                 let executed = node.execute(batch).await;
                 Outcome::Execute(executed.map_err(Into::into))
             }
+            Call::ExecutePlain {
+                id,
+                statements,
+                migration,
+            } => {
+                let batch = Batch {
+                    migration,
+                    ..Batch::new(id, statements)
+                };
+                Outcome::Execute(node.execute(batch).await.map_err(Into::into))
+            }
+            Call::Watch {
+                topic,
+                after,
+                timeout,
+            } => {
+                let cursor = node.watch(&topic, after, timeout).await;
+                Outcome::Watch(cursor.map_err(Into::into))
+            }
+            Call::Retired(never) => match never {},
+            Call::StatusWithSqlHash => Outcome::Status(node.status_with_sql_hash().await),
             Call::Map => Outcome::Map(node.map().await),
             Call::Status => Outcome::Status(node.status().await),
             Call::Scrub(order) => Outcome::Scrub(node.scrub(order).await),

@@ -1,6 +1,8 @@
 //! Calls and outcomes as they travel: a version byte, then postcard. Variants are
 //! only ever added at the end; a message of a later version is refused.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -9,14 +11,16 @@ use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::members::{MembersReport, TransferError};
-use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
+use storage_node_api::metadata::{
+    Batch, ExecuteError, Executed, Migration, QueryError, Rows, Statement, WatchCursor,
+};
 use storage_node_api::node::{NodeError, NodeFailure, NodeStatus};
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
 use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
-use storage_node_api::{GroupId, NodeId, ReadPoint};
+use storage_node_api::{GroupId, NodeId, ReadPoint, RequestId};
 
 const VERSION: u8 = 1;
 
@@ -39,9 +43,15 @@ pub(crate) enum Call {
         point: ReadPoint,
         statement: Statement,
     },
-    Execute(Batch),
+    /// A batch without module and topics, which every release understands.
+    ExecutePlain {
+        id: RequestId,
+        statements: Vec<Statement>,
+        migration: Option<Migration>,
+    },
     Map,
-    Status,
+    /// The only status call up to machine version 13, whose scrub compares the hashes.
+    StatusWithSqlHash,
     Scrub(ScrubOrder),
     MachineVersion,
     Collect(CollectOrder),
@@ -54,14 +64,41 @@ pub(crate) enum Call {
     Health,
     Rebuild(RebuildOrder),
     Replica(ReplicaOrder),
-    // Releases of machine versions 10 and 11 send one more kind when they start, and go on without an
-    // answer. The next one must not have its place.
+    /// Releases of machine versions 10 and 11 send this kind when they start, and go on without an
+    /// answer.
+    Retired(Never),
+    Execute(Batch),
+    Status,
+    Watch {
+        topic: String,
+        after: WatchCursor,
+        timeout: Duration,
+    },
 }
 
+/// The content of a call that is never sent and never decodes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Never {}
+
 impl Call {
+    /// The call for a batch, in the oldest form that can carry it.
+    pub(crate) fn execute(batch: Batch) -> Self {
+        if batch.module.is_some() || !batch.topics.is_empty() {
+            return Self::Execute(batch);
+        }
+        Self::ExecutePlain {
+            id: batch.id,
+            statements: batch.statements,
+            migration: batch.migration,
+        }
+    }
+
     /// Whether it writes, so that its answer is short.
     pub(crate) fn is_write(&self) -> bool {
-        matches!(self, Self::Propose { .. } | Self::Execute(_))
+        matches!(
+            self,
+            Self::Propose { .. } | Self::ExecutePlain { .. } | Self::Execute(_)
+        )
     }
 }
 
@@ -83,6 +120,7 @@ pub(crate) enum Outcome {
     Health(Result<HealthReport, NodeError>),
     Rebuild(Result<RebuildReport, Failure<RebuildError>>),
     Replica(Result<ReplicaPart, Failure<ReplicaError>>),
+    Watch(Result<WatchCursor, Failure<QueryError>>),
 }
 
 /// A [`NodeFailure`] as it travels.
@@ -149,10 +187,11 @@ mod tests {
     use proptest::prelude::{any, prop, prop_assert_eq, proptest};
     use storage_node_api::collect::CollectOrder;
     use storage_node_api::dump::DumpOrder;
+    use storage_node_api::metadata::{Batch, ExecuteError, Migration, Statement, WatchCursor};
     use storage_node_api::order::{ProposeError, Query};
     use storage_node_api::rebuild::{RebuildOrder, ReplicaOrder};
     use storage_node_api::scrub::ScrubOrder;
-    use storage_node_api::{GroupId, NodeId, ReadPoint};
+    use storage_node_api::{GroupId, NodeId, ReadPoint, RequestId};
 
     use super::{Call, Failure, Outcome, WireError, decode, encode};
 
@@ -178,7 +217,7 @@ mod tests {
         let failed = Outcome::Propose(Err(Failure::Failed(ProposeError::NoLeader { group })));
         assert_eq!(encode(&failed).unwrap()[..], [1, 0, 1, 2, 0, 2]);
         assert_eq!(encode(&Call::Map).unwrap()[..], [1, 4]);
-        assert_eq!(encode(&Call::Status).unwrap()[..], [1, 5]);
+        assert_eq!(encode(&Call::StatusWithSqlHash).unwrap()[..], [1, 5]);
         assert_eq!(encode(&Call::MachineVersion).unwrap()[..], [1, 7]);
         assert_eq!(encode(&Call::Members).unwrap()[..], [1, 9]);
         let transfer = Call::Transfer {
@@ -198,6 +237,53 @@ mod tests {
         assert_eq!(encode(&start).unwrap()[..], [1, 6, 1, 1]);
         let hurry = Call::Collect(CollectOrder::Hurry);
         assert_eq!(encode(&hurry).unwrap()[..], [1, 8, 1]);
+    }
+
+    #[test]
+    fn a_batch_keeps_its_released_bytes_unless_it_has_a_module_or_topics() {
+        let bytes = |batch| encode(&Call::execute(batch)).unwrap();
+        let expected = |kind: u8, rest: &[u8]| [&[1, kind][..], &[9; 16], rest].concat();
+        let plain = Batch::new(RequestId([9; 16]), vec![Statement::new("S", [])]);
+        assert_eq!(bytes(plain.clone()), expected(3, b"\x01\x01S\0\0\0"));
+        assert_eq!(
+            bytes(plain.with_topics(["q"])),
+            expected(16, b"\x01\x01S\0\0\0\0\x01\x01q")
+        );
+        let mut step = Batch::new(RequestId([9; 16]), Vec::new());
+        step.migration = Some(Migration {
+            number: 2,
+            name: "n".to_owned(),
+            sql: "M".to_owned(),
+        });
+        assert_eq!(bytes(step.clone()), expected(3, b"\0\x01\x02\x01n\x01M"));
+        step.module = Some("m".to_owned());
+        assert_eq!(
+            bytes(step),
+            expected(16, b"\0\x01\x02\x01n\x01M\x01\x01m\0")
+        );
+    }
+
+    #[test]
+    fn the_messages_of_machine_version_14_do_not_change() {
+        assert_eq!(encode(&Call::Status).unwrap()[..], [1, 17]);
+        let watch = Call::Watch {
+            topic: "q".to_owned(),
+            after: WatchCursor(7),
+            timeout: std::time::Duration::from_secs(5),
+        };
+        assert_eq!(encode(&watch).unwrap()[..], [1, 18, 1, b'q', 7, 5, 0]);
+        assert_eq!(
+            encode(&Outcome::Watch(Ok(WatchCursor(8)))).unwrap()[..],
+            [1, 15, 0, 8]
+        );
+        assert_eq!(
+            encode(&Call::Dump(DumpOrder::OpenWithModules)).unwrap()[..],
+            [1, 11, 3]
+        );
+        for (error, byte) in [(ExecuteError::Full, 6), (ExecuteError::UpgradePending, 7)] {
+            let outcome = Outcome::Execute(Err(Failure::Failed(error)));
+            assert_eq!(encode(&outcome).unwrap()[..], [1, 3, 1, 2, byte]);
+        }
     }
 
     #[test]

@@ -235,6 +235,10 @@ impl Node for FakeNode {
         Ok(map())
     }
 
+    async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
+        self.status().await
+    }
+
     async fn status(&self) -> Result<NodeStatus, NodeError> {
         self.enter().await;
         Ok(NodeStatus {
@@ -273,4 +277,8 @@ pub(crate) async fn answers_alike(a: &dyn Node, b: &dyn Node) {
     assert_eq!(rows, b.query(point, statement).await);
     assert_eq!(a.map().await, b.map().await);
     assert_eq!(a.status().await, b.status().await);
+    assert_eq!(
+        a.status_with_sql_hash().await,
+        b.status_with_sql_hash().await
+    );
 }

@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
@@ -7,7 +9,9 @@ use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::members::{MembersReport, TransferError};
-use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
+use storage_node_api::metadata::{
+    Batch, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor,
+};
 use storage_node_api::node::{Node, NodeError, NodeFailure, NodeStatus, Presence};
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
 use storage_node_api::rebuild::{
@@ -41,6 +45,17 @@ impl RemoteNode {
         match &self.control {
             Some(caller) => caller.call(&call).await,
             None => Err(NodeError::Unreachable { node: self.id }),
+        }
+    }
+
+    async fn call_for_status(&self, call: Call) -> Result<NodeStatus, NodeError> {
+        match self.call(call).await? {
+            // Another node listens there by now.
+            Outcome::Status(Ok(status)) if status.id != self.id => {
+                Err(NodeError::Unreachable { node: self.id })
+            }
+            Outcome::Status(status) => status,
+            _ => Err(self.silent()),
         }
     }
 
@@ -116,7 +131,7 @@ impl Node for RemoteNode {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, NodeFailure<ExecuteError>> {
-        match self.call(Call::Execute(batch)).await {
+        match self.call(Call::execute(batch)).await {
             Ok(Outcome::Execute(executed)) => executed.map_err(Into::into),
             Ok(_) => Err(NodeFailure::Node(self.silent())),
             Err(error) => Err(NodeFailure::Node(error)),
@@ -131,13 +146,35 @@ impl Node for RemoteNode {
     }
 
     async fn status(&self) -> Result<NodeStatus, NodeError> {
-        match self.call(Call::Status).await? {
-            // Another node listens there by now.
-            Outcome::Status(Ok(status)) if status.id != self.id => {
-                Err(NodeError::Unreachable { node: self.id })
-            }
-            Outcome::Status(status) => status,
-            _ => Err(self.silent()),
+        match self.call_for_status(Call::Status).await {
+            // An older release knows only the other call.
+            Err(NodeError::Malformed { .. }) => self.status_with_sql_hash().await,
+            status => status,
+        }
+    }
+
+    async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
+        self.call_for_status(Call::StatusWithSqlHash).await
+    }
+
+    async fn watch(
+        &self,
+        topic: &str,
+        after: WatchCursor,
+        timeout: Duration,
+    ) -> Result<WatchCursor, NodeFailure<QueryError>> {
+        let topic = topic.to_owned();
+        match self
+            .call(Call::Watch {
+                topic,
+                after,
+                timeout,
+            })
+            .await
+        {
+            Ok(Outcome::Watch(cursor)) => cursor.map_err(Into::into),
+            Ok(_) => Err(NodeFailure::Node(self.silent())),
+            Err(error) => Err(NodeFailure::Node(error)),
         }
     }
 

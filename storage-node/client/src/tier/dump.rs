@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use storage_node_api::ReadPoint;
 use storage_node_api::dump::{AppliedMigration, Dump, DumpOrder, DumpPart, TableRows};
 use storage_node_api::map::METADATA_GROUP;
-use storage_node_api::metadata::QueryError;
+use storage_node_api::metadata::{ModuleMigration, QueryError};
 use storage_node_api::node::Node;
 
 use super::client::Client;
@@ -16,25 +16,39 @@ struct NodeDump {
     node: Arc<dyn Node>,
     dump: u64,
     migrations: Vec<AppliedMigration>,
+    modules: Vec<ModuleMigration>,
 }
 
 impl Client {
     pub(super) async fn open_dump(&self) -> Result<Box<dyn Dump>, QueryError> {
+        // The machine version may have risen since the map was cached.
+        self.maps.doubt();
+        let order = match self.has_modules().await.ok_or(QueryError::Unavailable)? {
+            true => DumpOrder::OpenWithModules,
+            false => DumpOrder::Open,
+        };
         let open = |node: Arc<dyn Node>, _| async move {
-            let part = node.dump(DumpOrder::Open).await?;
+            let part = node.dump(order).await?;
             Ok((node, part))
         };
         // It is much to bring, and the leader has enough to do.
         let opened = self.read_nearest(ReadPoint::Stale, |_| METADATA_GROUP, open);
         let (node, part) = opened.await?;
-        match part {
-            DumpPart::Opened { dump, migrations } => Ok(Box::new(NodeDump {
-                node,
+        let (dump, migrations, modules) = match part {
+            DumpPart::Opened { dump, migrations } => (dump, migrations, Vec::new()),
+            DumpPart::OpenedWithModules {
                 dump,
                 migrations,
-            })),
-            DumpPart::Rows(_) | DumpPart::End => Err(QueryError::Unavailable),
-        }
+                modules,
+            } => (dump, migrations, modules),
+            DumpPart::Rows(_) | DumpPart::End => return Err(QueryError::Unavailable),
+        };
+        Ok(Box::new(NodeDump {
+            node,
+            dump,
+            migrations,
+            modules,
+        }))
     }
 }
 
@@ -44,11 +58,17 @@ impl Dump for NodeDump {
         &self.migrations
     }
 
+    fn module_migrations(&self) -> &[ModuleMigration] {
+        &self.modules
+    }
+
     async fn next(&mut self) -> Result<Option<TableRows>, QueryError> {
         match self.node.dump(DumpOrder::Next(self.dump)).await {
             Ok(DumpPart::Rows(rows)) => Ok(Some(rows)),
             Ok(DumpPart::End) => Ok(None),
-            Ok(DumpPart::Opened { .. }) => Err(QueryError::Unavailable),
+            Ok(DumpPart::Opened { .. } | DumpPart::OpenedWithModules { .. }) => {
+                Err(QueryError::Unavailable)
+            }
             Err(error) => {
                 tracing::debug!(%error, "a dump broke off");
                 Err(QueryError::Unavailable)

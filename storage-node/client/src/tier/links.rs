@@ -172,6 +172,10 @@ impl Node for Unreachable {
         Err(self.error())
     }
 
+    async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
+        Err(self.error())
+    }
+
     async fn scrub(&self, _: ScrubOrder) -> Result<ScrubReport, NodeError> {
         Err(self.error())
     }

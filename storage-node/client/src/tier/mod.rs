@@ -36,6 +36,7 @@ mod search;
 #[cfg(test)]
 mod tests;
 mod underway;
+mod watch;
 
 pub use client::Client;
 pub use config::{Checked, Config, ConfigError};

@@ -15,13 +15,15 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use rusqlite::Connection;
 use storage_node_api::limits::MAX_STATEMENTS;
-use storage_node_api::metadata::{Rows, Statement};
+use storage_node_api::metadata::{Rows, Statement, WatchCursor};
 
 use super::{migrate, remember, set_marker};
-use crate::limits::{MAX_BATCH_OPS, MAX_BATCH_RESULT_BYTES};
+use crate::command::Entry;
+use crate::rules::Rules;
 use crate::sql::gate::Mode;
 use crate::sql::statement::{Runner, Stop};
 use crate::store::Active;
+use crate::topics::Topics;
 use crate::{Command, Fault, Refusal, Reply};
 
 /// The entries of a group that are known to run for too long, by their place,
@@ -53,20 +55,42 @@ enum Group {
 
 pub(super) fn apply(
     active: &mut Active,
+    topics: &Topics,
     entries: &[(u64, Option<Bytes>)],
     marker: &[u8],
 ) -> Result<Vec<Bytes>, Fault> {
     if active.stopped {
         return Err(Fault::Stopped);
     }
-    let applied = decode(entries).and_then(|commands| repeat(active, &commands, marker));
+    let applied = decode(entries).and_then(|commands| {
+        let replies = repeat(active, &commands, marker)?;
+        publish(topics, &commands, &replies);
+        Ok(replies)
+    });
     active.stopped = applied.is_err();
     applied
 }
 
-fn decode(entries: &[(u64, Option<Bytes>)]) -> Result<Vec<(u64, Option<Command>)>, Fault> {
+/// Wakes the watchers of the batches that committed.
+fn publish(topics: &Topics, commands: &[(u64, Option<Entry>)], replies: &[Bytes]) {
+    for ((_, entry), reply) in commands.iter().zip(replies) {
+        if let Some(entry) = entry
+            && !entry.topics.is_empty()
+            && let Ok(Reply {
+                index,
+                outcome: Ok(_),
+            }) = Reply::decode(reply)
+        {
+            for topic in &entry.topics {
+                topics.publish(topic, WatchCursor(index));
+            }
+        }
+    }
+}
+
+fn decode(entries: &[(u64, Option<Bytes>)]) -> Result<Vec<(u64, Option<Entry>)>, Fault> {
     let decode = |(index, bytes): &(u64, Option<Bytes>)| {
-        let command = bytes.as_deref().map(Command::decode).transpose();
+        let command = bytes.as_deref().map(Entry::decode).transpose();
         match command {
             Ok(command) => Ok((*index, command)),
             Err(source) => Err(Fault::Entry {
@@ -81,7 +105,7 @@ fn decode(entries: &[(u64, Option<Bytes>)]) -> Result<Vec<(u64, Option<Command>)
 /// Applies the group as often as it has entries that run for too long, and once.
 fn repeat(
     active: &Active,
-    commands: &[(u64, Option<Command>)],
+    commands: &[(u64, Option<Entry>)],
     marker: &[u8],
 ) -> Result<Vec<Bytes>, Fault> {
     let mut exhausted = Exhausted::new();
@@ -102,7 +126,7 @@ fn repeat(
 
 fn group(
     active: &Active,
-    commands: &[(u64, Option<Command>)],
+    commands: &[(u64, Option<Entry>)],
     marker: &[u8],
     exhausted: &Exhausted,
 ) -> Result<Group, Fault> {
@@ -115,19 +139,7 @@ fn group(
         let known = exhausted.get(&entry).copied();
         let reply = match command {
             None => Ok(Bytes::new()),
-            Some(Command::Execute { id, statements }) => {
-                execute(active, *index, &id.0, statements, known)
-            }
-            Some(Command::Migrate(migration)) => {
-                let outcome = savepoint(connection, known, || migrate::run(active, migration));
-                outcome.map(|outcome| {
-                    Reply {
-                        index: *index,
-                        outcome,
-                    }
-                    .encode()
-                })
-            }
+            Some(command) => apply_entry(active, *index, command, known),
         };
         match reply {
             Ok(reply) => replies.push(reply),
@@ -142,10 +154,30 @@ fn group(
     Ok(Group::Committed(replies))
 }
 
+fn apply_entry(
+    active: &Active,
+    index: u64,
+    entry: &Entry,
+    exhausted: Option<u32>,
+) -> Result<Bytes, Halt> {
+    let rules = entry.rules;
+    let (module, migration) = match &entry.command {
+        Command::Execute { id, statements } => {
+            return execute(active, rules, index, &id.0, statements, exhausted);
+        }
+        Command::Migrate(migration) => (None, migration),
+        Command::MigrateModule(step) => (Some(step.module.as_str()), &step.migration),
+    };
+    let run = || migrate::run(active, rules, module, migration);
+    let outcome = savepoint(&active.connection, exhausted, run)?;
+    Ok(Reply { index, outcome }.encode())
+}
+
 /// Runs the statements of a batch, unless its id was seen before, and remembers
 /// what came of it.
 fn execute(
     active: &Active,
+    rules: &'static Rules,
     index: u64,
     id: &[u8; 16],
     statements: &[Statement],
@@ -154,13 +186,19 @@ fn execute(
     if let Some(reply) = remember::recall(&active.connection, id)? {
         return Ok(reply);
     }
-    let outcome = savepoint(&active.connection, exhausted, || run(active, statements))?;
+    let outcome = savepoint(&active.connection, exhausted, || {
+        run(active, rules, statements)
+    })?;
     let reply = Reply { index, outcome }.encode();
     remember::remember(&active.connection, id, &reply)?;
     Ok(reply)
 }
 
-fn run(active: &Active, statements: &[Statement]) -> Result<Vec<Rows>, Failure> {
+fn run(
+    active: &Active,
+    rules: &'static Rules,
+    statements: &[Statement],
+) -> Result<Vec<Rows>, Failure> {
     if statements.len() > MAX_STATEMENTS {
         let message = format!("a batch has at most {MAX_STATEMENTS} statements");
         return Err(Failure::Refused(Refusal::Statement {
@@ -168,13 +206,14 @@ fn run(active: &Active, statements: &[Statement]) -> Result<Vec<Rows>, Failure> 
             message,
         }));
     }
-    active.gate.allow_ops(MAX_BATCH_OPS);
+    active.gate.allow_ops(rules.batch_ops);
     let mut runner = Runner {
         connection: &active.connection,
         gate: &active.gate,
         mode: Mode::Batch,
+        rules,
         keep_prepared: false,
-        bytes_left: MAX_BATCH_RESULT_BYTES,
+        bytes_left: rules.result_bytes,
     };
     let mut results = Vec::with_capacity(statements.len());
     for (statement, position) in statements.iter().zip(0..) {

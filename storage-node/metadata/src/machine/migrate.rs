@@ -4,18 +4,23 @@ use rusqlite::OptionalExtension;
 use storage_node_api::metadata::{Migration, Rows, Statement};
 
 use super::apply::Failure;
-use crate::limits::{MAX_BATCH_RESULT_BYTES, MAX_MIGRATION_OPS};
+use crate::rules::Rules;
 use crate::sql::gate::Mode;
 use crate::sql::statement::Runner;
 use crate::sql::{dialect, schema};
 use crate::store::Active;
-use crate::{Fault, Refusal};
+use crate::{Fault, Refusal, modules};
 
 /// Runs a migration inside the entry's savepoint. One that was applied with the
 /// same text succeeds without running again.
-pub(super) fn run(active: &Active, migration: &Migration) -> Result<Vec<Rows>, Failure> {
+pub(super) fn run(
+    active: &Active,
+    rules: &'static Rules,
+    module: Option<&str>,
+    migration: &Migration,
+) -> Result<Vec<Rows>, Failure> {
     let hash = migration.text_hash();
-    let (last, recorded) = recorded(active, migration.number)
+    let (last, recorded) = recorded(active, module, migration.number)
         .map_err(Fault::sqlite("read which migrations were applied to"))?;
     match recorded {
         Some(recorded) if recorded == hash => return Ok(Vec::new()),
@@ -31,18 +36,32 @@ pub(super) fn run(active: &Active, migration: &Migration) -> Result<Vec<Rows>, F
         let message = format!("migration {} does not follow {last}", migration.number);
         return Err(refused(0, message));
     }
-    statements(active, &migration.sql)?;
-    active
-        .connection
-        .prepare_cached("INSERT INTO _devflow_migrations VALUES (?1, ?2, ?3)")
-        .and_then(|mut insert| insert.execute((migration.number, &migration.name, hash)))
-        .map_err(Fault::sqlite("record a migration in"))?;
+    statements(active, rules, &migration.sql)?;
+    let connection = &active.connection;
+    match module {
+        Some(module) => modules::record(connection, module, migration),
+        None => connection
+            .prepare_cached("INSERT INTO _devflow_migrations VALUES (?1, ?2, ?3)")
+            .and_then(|mut insert| insert.execute((migration.number, &migration.name, hash)))
+            .map(drop),
+    }
+    .map_err(Fault::sqlite("record a migration in"))?;
     Ok(Vec::new())
 }
 
 /// The number of the last migration, 0 if there is none, and the hash of this one.
-fn recorded(active: &Active, number: u32) -> Result<(i64, Option<Vec<u8>>), rusqlite::Error> {
+fn recorded(
+    active: &Active,
+    module: Option<&str>,
+    number: u32,
+) -> Result<(i64, Option<Vec<u8>>), rusqlite::Error> {
     let connection = &active.connection;
+    if let Some(module) = module {
+        let hashes = modules::hashes(connection, module)?;
+        let last = i64::try_from(hashes.len()).unwrap_or(i64::MAX);
+        let found = (1..).zip(hashes).find(|(applied, _)| *applied == number);
+        return Ok((last, found.map(|(_, hash)| hash)));
+    }
     let last = connection
         .prepare_cached("SELECT coalesce(max(number), 0) FROM _devflow_migrations")?
         .query_row([], |row| row.get(0))?;
@@ -54,17 +73,22 @@ fn recorded(active: &Active, number: u32) -> Result<(i64, Option<Vec<u8>>), rusq
 }
 
 /// Runs the text and judges the schema, and the rows if it may have touched any.
-fn statements(active: &Active, sql: &str) -> Result<(), Failure> {
+fn statements(active: &Active, rules: &'static Rules, sql: &str) -> Result<(), Failure> {
     let pieces = dialect::split(sql).map_err(|error| refused(0, error.to_string()))?;
     let connection = &active.connection;
     schema::remove_triggers(connection).map_err(Fault::sqlite("open the tables of"))?;
-    active.gate.allow_ops(MAX_MIGRATION_OPS);
+    let doing = "check the tables of";
+    let before = schema::own_tables(connection).map_err(Fault::sqlite(doing))?;
+    // Discards what a refused migration left behind.
+    active.gate.take_changed();
+    active.gate.allow_ops(rules.migration_ops);
     let mut runner = Runner {
         connection,
         gate: &active.gate,
         mode: Mode::Migration,
+        rules,
         keep_prepared: false,
-        bytes_left: MAX_BATCH_RESULT_BYTES,
+        bytes_left: rules.result_bytes,
     };
     let mut last = 0;
     for (piece, position) in pieces.iter().zip(0..) {
@@ -74,11 +98,16 @@ fn statements(active: &Active, sql: &str) -> Result<(), Failure> {
             .map_err(|stop| Failure::of(stop, position))?;
         last = position;
     }
-    let doing = "check the tables of";
     let mut wrong = schema::check(connection).map_err(Fault::sqlite(doing))?;
     let touches_rows = |piece: &dialect::Piece<'_>| !["create", "drop"].contains(&&*piece.verb);
     if wrong.is_none() && pieces.iter().any(touches_rows) {
-        wrong = schema::mistyped(connection).map_err(Fault::sqlite(doing))?;
+        let mut tables = schema::own_tables(connection).map_err(Fault::sqlite(doing))?;
+        if !rules.scans_all_tables {
+            // A renamed table has a new name, or that of a table that was renamed or dropped.
+            let changed = active.gate.take_changed();
+            tables.retain(|table| changed.contains(table) || !before.contains(table));
+        }
+        wrong = schema::mistyped(connection, tables).map_err(Fault::sqlite(doing))?;
     }
     if let Some(message) = wrong {
         return Err(refused(last, message));

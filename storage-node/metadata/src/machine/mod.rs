@@ -82,7 +82,7 @@ impl SqliteMachine {
         entries: &[(u64, Option<Bytes>)],
         marker: &[u8],
     ) -> Result<Vec<Bytes>, Fault> {
-        apply::apply(&mut self.store.lock(), entries, marker)
+        apply::apply(&mut self.store.lock(), &self.store.topics, entries, marker)
     }
 
     /// Waits until everything applied before the call is on the disk, and answers
@@ -154,3 +154,5 @@ pub(crate) fn set_marker(connection: &Connection, marker: &[u8]) -> Result<(), r
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod version_tests;

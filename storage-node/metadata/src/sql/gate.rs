@@ -1,60 +1,15 @@
 //! SQLite's callbacks: what a statement may do, and for how long.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rusqlite::Connection;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 
 use crate::limits::OPS_PER_TICK;
+use crate::rules::Rules;
 use crate::sql::dialect::{INTERNAL, MIGRATIONS_TABLE};
-
-/// Functions that answer alike everywhere and always, by SQLite's names.
-const FUNCTIONS: &[&str] = &[
-    "abs",
-    "coalesce",
-    "concat",
-    "concat_ws",
-    "count",
-    "dense_rank",
-    "first_value",
-    "lag",
-    "last_value",
-    "lead",
-    "length",
-    "like",
-    "lower",
-    "ltrim",
-    "max",
-    "min",
-    "ntile",
-    "nullif",
-    "octet_length",
-    "rank",
-    "replace",
-    "row_number",
-    "rtrim",
-    "sign",
-    "string_agg",
-    "substr",
-    "substring",
-    "sum",
-    "trim",
-    "upper",
-];
-
-/// What SQLite calls in the statements that it makes itself out of `ALTER TABLE`.
-const ALTER_FUNCTIONS: &[&str] = &[
-    "glob",
-    "printf",
-    "quick_check",
-    "sqlite_drop_column",
-    "sqlite_fail",
-    "sqlite_rename_column",
-    "sqlite_rename_quotefix",
-    "sqlite_rename_table",
-    "sqlite_rename_test",
-];
 
 /// For whom a statement runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,6 +32,10 @@ pub(crate) struct Gate {
     ticks_left: AtomicU64,
     exhausted: AtomicBool,
     denied: Mutex<Option<String>>,
+    /// The rules of the statement that runs; `None` in [`Mode::Internal`].
+    rules: Mutex<Option<&'static Rules>>,
+    /// The tables that migrations wrote to, altered or dropped.
+    changed: Mutex<BTreeSet<String>>,
 }
 
 impl Gate {
@@ -99,8 +58,9 @@ impl Gate {
         self.exhausted.store(false, Ordering::Relaxed);
     }
 
-    /// Runs what follows in `mode`, until the guard is dropped.
-    pub(crate) fn enter(&self, mode: Mode) -> Entered<'_> {
+    /// Runs what follows in `mode` under `rules`, until the guard is dropped.
+    pub(crate) fn enter(&self, mode: Mode, rules: &'static Rules) -> Entered<'_> {
+        *lock(&self.rules) = Some(rules);
         self.mode.store(mode as u8, Ordering::Relaxed);
         Entered(self)
     }
@@ -112,10 +72,23 @@ impl Gate {
 
     /// What was denied last.
     pub(crate) fn take_denied(&self) -> Option<String> {
-        self.denied
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take()
+        lock(&self.denied).take()
+    }
+
+    /// Returns the tables that migrations have changed since the last call, by the names that
+    /// they had then. Includes changes through foreign keys.
+    pub(crate) fn take_changed(&self) -> BTreeSet<String> {
+        std::mem::take(&mut lock(&self.changed))
+    }
+
+    fn note_change(&self, action: &AuthAction<'_>) {
+        if let AuthAction::Insert { table_name }
+        | AuthAction::Update { table_name, .. }
+        | AuthAction::AlterTable { table_name, .. }
+        | AuthAction::DropTable { table_name } = action
+        {
+            lock(&self.changed).insert((*table_name).to_owned());
+        }
     }
 
     fn tick(&self) -> bool {
@@ -139,16 +112,22 @@ impl Gate {
         {
             return Authorization::Allow;
         }
+        let Some(rules) = *lock(&self.rules) else {
+            return Authorization::Allow;
+        };
         let denied = match self.mode.load(Ordering::Relaxed) {
             mode if mode == Mode::Internal as u8 => None,
-            mode if mode == Mode::Batch as u8 => deny_in_batch(&context.action),
-            mode if mode == Mode::Migration as u8 => deny_in_migration(&context.action),
-            _ => deny_in_query(&context.action),
+            mode if mode == Mode::Batch as u8 => deny_in_batch(&context.action, rules),
+            mode if mode == Mode::Migration as u8 => {
+                self.note_change(&context.action);
+                deny_in_migration(&context.action, rules)
+            }
+            _ => deny_in_query(&context.action, rules),
         };
         match denied {
             None => Authorization::Allow,
             Some(what) => {
-                *self.denied.lock().unwrap_or_else(PoisonError::into_inner) = Some(what);
+                *lock(&self.denied) = Some(what);
                 Authorization::Deny
             }
         }
@@ -161,13 +140,18 @@ pub(crate) struct Entered<'a>(&'a Gate);
 impl Drop for Entered<'_> {
     fn drop(&mut self) {
         self.0.mode.store(Mode::Internal as u8, Ordering::Relaxed);
+        *lock(&self.0.rules) = None;
     }
 }
 
-fn deny_in_query(action: &AuthAction<'_>) -> Option<String> {
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn deny_in_query(action: &AuthAction<'_>, rules: &Rules) -> Option<String> {
     match action {
         AuthAction::Select | AuthAction::Recursive => None,
-        AuthAction::Function { function_name } => deny_function(function_name, FUNCTIONS),
+        AuthAction::Function { function_name } => deny_function(function_name, rules.functions),
         AuthAction::Read {
             table_name,
             column_name,
@@ -181,7 +165,7 @@ fn deny_in_query(action: &AuthAction<'_>) -> Option<String> {
     }
 }
 
-fn deny_in_batch(action: &AuthAction<'_>) -> Option<String> {
+fn deny_in_batch(action: &AuthAction<'_>, rules: &Rules) -> Option<String> {
     match action {
         AuthAction::Insert { table_name }
         | AuthAction::Delete { table_name }
@@ -189,12 +173,12 @@ fn deny_in_batch(action: &AuthAction<'_>) -> Option<String> {
         AuthAction::Select
         | AuthAction::Recursive
         | AuthAction::Function { .. }
-        | AuthAction::Read { .. } => deny_in_query(action),
+        | AuthAction::Read { .. } => deny_in_query(action, rules),
         other => Some(format!("{} outside of a migration", name(other))),
     }
 }
 
-fn deny_in_migration(action: &AuthAction<'_>) -> Option<String> {
+fn deny_in_migration(action: &AuthAction<'_>, rules: &Rules) -> Option<String> {
     match action {
         AuthAction::CreateTable { .. }
         | AuthAction::CreateIndex { .. }
@@ -209,8 +193,8 @@ fn deny_in_migration(action: &AuthAction<'_>) -> Option<String> {
             pragma_name: "quick_check" | "integrity_check",
             ..
         } => None,
-        AuthAction::Function { function_name } => deny_function(function_name, FUNCTIONS)
-            .and_then(|_| deny_function(function_name, ALTER_FUNCTIONS)),
+        AuthAction::Function { function_name } => deny_function(function_name, rules.functions)
+            .and_then(|_| deny_function(function_name, rules.alter_functions)),
         AuthAction::Insert { table_name }
         | AuthAction::Delete { table_name }
         | AuthAction::Update { table_name, .. }
@@ -219,7 +203,7 @@ fn deny_in_migration(action: &AuthAction<'_>) -> Option<String> {
         {
             None
         }
-        other => deny_in_batch(other),
+        other => deny_in_batch(other, rules),
     }
 }
 

@@ -101,9 +101,12 @@ pub(crate) fn make_triggers(connection: &Connection) -> Result<(), rusqlite::Err
     Ok(())
 }
 
-/// A table that has a value of another type than its column declares.
-pub(crate) fn mistyped(connection: &Connection) -> Result<Option<String>, rusqlite::Error> {
-    for table in own_tables(connection)? {
+/// Scans these tables for a value of another type than its column declares.
+pub(crate) fn mistyped(
+    connection: &Connection,
+    tables: Vec<String>,
+) -> Result<Option<String>, rusqlite::Error> {
+    for table in tables {
         let mut wrong = String::from("rowid = 9223372036854775807");
         for column in columns(connection, &table)? {
             wrong.push_str(&format!(
@@ -134,7 +137,7 @@ pub(crate) fn tables(connection: &Connection) -> Result<Vec<String>, rusqlite::E
 }
 
 /// The names of the application's tables, in order.
-fn own_tables(connection: &Connection) -> Result<Vec<String>, rusqlite::Error> {
+pub(crate) fn own_tables(connection: &Connection) -> Result<Vec<String>, rusqlite::Error> {
     let mut tables = tables(connection)?;
     tables.retain(|table| !table.starts_with(INTERNAL));
     Ok(tables)

@@ -1,11 +1,13 @@
 //! Running one statement, and telling its own errors from the replica's.
 
+use rusqlite::limits::Limit;
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ErrorCode, ffi};
 use storage_node_api::limits::MAX_ROWS;
 use storage_node_api::metadata::{Constraint, Rows, Statement, Value};
 
-use crate::limits::VALUE_BYTES;
+use crate::limits::{MAX_VALUE_BYTES, VALUE_BYTES};
+use crate::rules::Rules;
 use crate::sql::dialect;
 use crate::sql::gate::{Gate, Mode};
 
@@ -29,6 +31,7 @@ pub(crate) struct Runner<'a> {
     pub(crate) connection: &'a Connection,
     pub(crate) gate: &'a Gate,
     pub(crate) mode: Mode,
+    pub(crate) rules: &'static Rules,
     /// Whether compiled statements are kept: only where nothing counts exactly,
     /// since a kept one goes on counting where it was.
     pub(crate) keep_prepared: bool,
@@ -60,10 +63,19 @@ impl Runner<'_> {
             let message = format!("the statement names {named} parameters and is given {given}");
             return Err(Stop::Bad(message));
         }
-        let entered = self.gate.enter(self.mode);
+        self.limit_length(self.rules.row_bytes)?;
+        let entered = self.gate.enter(self.mode, self.rules);
         let rows = self.execute(piece.text, &statement.params);
         drop(entered);
+        // This crate's own rows, such as remembered replies, may be longer.
+        self.limit_length(MAX_VALUE_BYTES)?;
         rows
+    }
+
+    fn limit_length(&self, bytes: u32) -> Result<(), Stop> {
+        let bytes = i32::try_from(bytes).unwrap_or(i32::MAX);
+        let set = self.connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, bytes);
+        set.map(drop).map_err(Stop::Fault)
     }
 
     fn execute(&mut self, sql: &str, params: &[Value]) -> Result<Rows, Stop> {

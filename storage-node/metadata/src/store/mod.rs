@@ -27,6 +27,7 @@ use readers::Readers;
 
 use crate::Fault;
 use crate::sql::gate::Gate;
+use crate::topics::Topics;
 
 /// One replica's database.
 #[derive(Debug)]
@@ -37,6 +38,7 @@ pub(crate) struct Store {
     number: AtomicU64,
     readers: Readers,
     temporary: AtomicU64,
+    pub(crate) topics: Topics,
 }
 
 #[derive(Debug)]
@@ -88,6 +90,7 @@ impl Store {
             number: AtomicU64::new(number),
             readers: Readers::default(),
             temporary: AtomicU64::new(1),
+            topics: Topics::default(),
         })
     }
 

@@ -23,14 +23,14 @@ where
         runtime: runtime.clone(),
     };
     steps_apply_in_order_and_once(&new().await).await;
-    another_text_or_a_newer_schema_is_refused(&new().await).await;
+    another_text_is_refused_and_a_newer_schema_is_not(&new().await).await;
     a_failing_step_leaves_nothing(&new().await).await;
     what_is_not_portable_is_refused(&new().await).await;
     tables_change_with_their_rows(&new().await).await;
     several_programs_may_migrate_at_once(&new().await).await;
 }
 
-fn step(number: u32, sql: &str) -> Migration {
+pub(super) fn step(number: u32, sql: &str) -> Migration {
     Migration {
         number,
         name: format!("step {number}"),
@@ -68,14 +68,13 @@ async fn steps_apply_in_order_and_once(facts: &Facts) {
     );
 }
 
-async fn another_text_or_a_newer_schema_is_refused(facts: &Facts) {
+async fn another_text_is_refused_and_a_newer_schema_is_not(facts: &Facts) {
     let steps = steps();
     must(facts.metadata.migrate(&steps).await, "migrate");
-    let older = refused(
+    must(
         facts.metadata.migrate(&steps[..2]).await,
         "an older program",
     );
-    assert_eq!(older, MigrateError::Newer { found: 3, known: 2 });
     let mut edited = steps.clone();
     edited[1].sql.push(' ');
     edited.push(step(4, "CREATE TABLE d (id BIGINT NOT NULL PRIMARY KEY)"));
@@ -198,7 +197,7 @@ async fn several_programs_may_migrate_at_once(facts: &Facts) {
     assert_eq!(facts.integer("SELECT count(*) FROM a", []).await, 1);
 }
 
-async fn missing(facts: &Facts, table: &str) {
+pub(super) async fn missing(facts: &Facts, table: &str) {
     let sql = format!("SELECT count(*) FROM {table}");
     let error = refused(facts.query(&sql, []).await, &sql);
     assert!(

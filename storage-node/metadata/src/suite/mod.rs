@@ -9,8 +9,11 @@
 mod batches;
 mod concurrency;
 mod migrations;
+mod modules;
 mod queries;
 mod refusals;
+mod sizes;
+mod watch;
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -69,6 +72,9 @@ pub async fn cases(metadata: Arc<dyn Metadata>, runtime: &Runtime) {
     batches::run(&facts).await;
     refusals::run(&facts).await;
     concurrency::run(&facts).await;
+    sizes::run(&facts).await;
+    modules::run(&facts).await;
+    watch::run(&facts).await;
 }
 
 /// The implementation under test.

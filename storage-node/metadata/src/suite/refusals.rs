@@ -144,10 +144,10 @@ async fn batches_over_a_limit_are_refused(facts: &Facts) {
         refused(many, "one statement too many"),
         ExecuteError::TooLarge
     );
-    let body = Value::Blob(vec![0; 64 << 10]);
+    let body = Value::Blob(vec![0; 1 << 20]);
     let large = Statement::new("UPDATE items SET body = $1", [body]);
     assert_eq!(
-        refused(facts.batch(vec![large]).await, "64 KiB"),
+        refused(facts.batch(vec![large]).await, "1 MiB"),
         ExecuteError::TooLarge
     );
 }

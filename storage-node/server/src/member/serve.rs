@@ -40,11 +40,12 @@ impl Service {
         let raft = PeerService::new(node.raft(), Arc::new(NodesOnly), conversations.clone());
         let control_calls = service(Arc::clone(&offered), conversations.clone());
         let both = Beside::new(control_calls, raft);
-        let stopped = stop.clone();
+        let (stopped, watches) = (stop.clone(), node.stopping.clone());
         let serve_control = async move {
             let stopped = async move {
                 stopped.cancelled().await;
                 conversations.close();
+                watches.cancel();
             };
             let served = Server::builder()
                 .serve_with_incoming_shutdown(both, incoming, stopped)

@@ -34,9 +34,25 @@ impl Dumps {
         match order {
             DumpOrder::Open => {
                 let dump = facts.dump()?;
+                if !dump.module_migrations()?.is_empty() {
+                    let message =
+                        "this release cannot back up the tables of modules: use a newer one"
+                            .to_owned();
+                    return Err(QueryError::BadStatement { message }.into());
+                }
                 let migrations = dump.migrations()?;
                 let dump = self.keep(dump, now);
                 Ok(DumpPart::Opened { dump, migrations })
+            }
+            DumpOrder::OpenWithModules => {
+                let dump = facts.dump()?;
+                let (migrations, modules) = (dump.migrations()?, dump.module_migrations()?);
+                let dump = self.keep(dump, now);
+                Ok(DumpPart::OpenedWithModules {
+                    dump,
+                    migrations,
+                    modules,
+                })
             }
             DumpOrder::Next(number) => {
                 let dump = self.get(number, now).ok_or(QueryError::Unavailable)?;

@@ -11,7 +11,7 @@ const TIMES: u32 = 30;
 /// How long a hash is good while nothing is applied: what changes then is damage, which is to be seen.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// The hash of all facts as whoever asks for the status gets it. With millions of rows it takes minutes:
+/// The cached hash of the SQL state, for comparing replicas. With millions of rows it takes minutes:
 /// then it is that of an earlier index, and one is made at a time, however many ask.
 #[derive(Debug, Default)]
 pub(super) struct FactsHash {

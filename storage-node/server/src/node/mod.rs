@@ -42,10 +42,12 @@ use futures_util::future::BoxFuture;
 use kv::KeyValue;
 use raft::{Group, Raft};
 use runtime::{Files, Runtime, TaskHandle};
+use storage_node_api::limits::MAX_WATCHERS;
 use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, METADATA_GROUP};
 use storage_node_api::{GroupId, Incarnation, NodeId};
 use storage_node_metadata::Reader as Facts;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
+use tokio_util::sync::CancellationToken;
 
 use crate::replica::{Machines, StateView};
 use crate::start::Addresses;
@@ -102,6 +104,10 @@ pub struct StorageNode {
     background: Mutex<Vec<TaskHandle>>,
     confirmed: Confirmed,
     facts_hash: Arc<FactsHash>,
+    /// Bounds the waiting watch requests, which take no other permit.
+    watchers: Semaphore,
+    /// Cancelled when the node stops serving, to end the watch requests.
+    pub(crate) stopping: CancellationToken,
 }
 
 impl StorageNode {
@@ -114,6 +120,8 @@ impl StorageNode {
             background: Mutex::new(Vec::new()),
             confirmed: Confirmed::default(),
             facts_hash: Arc::default(),
+            watchers: Semaphore::new(MAX_WATCHERS),
+            stopping: CancellationToken::new(),
         })
     }
 
@@ -152,6 +160,7 @@ impl StorageNode {
     /// Stops the background work and the replicas. What was acknowledged is
     /// durable already.
     pub async fn shutdown(&self) {
+        self.stopping.cancel();
         let tasks = std::mem::take(
             &mut *self
                 .background

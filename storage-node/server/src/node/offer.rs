@@ -1,6 +1,7 @@
 //! What the node offers, in place; the network puts a frame around it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -11,10 +12,12 @@ use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::health::HealthReport;
-use storage_node_api::limits::{CHUNK_BATCH, PUT_BATCH_BYTES};
+use storage_node_api::limits::{CHUNK_BATCH, MAX_WATCH_WAIT, PUT_BATCH_BYTES};
 use storage_node_api::map::{ClusterMap, FIRST_DATA_GROUP, METADATA_GROUP};
 use storage_node_api::members::{MembersReport, TransferError};
-use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
+use storage_node_api::metadata::{
+    Batch, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor,
+};
 use storage_node_api::node::{GroupStatus, Node, NodeError, NodeFailure, NodeStatus, Presence};
 use storage_node_api::order::{
     Answer, Command, Committed, ProposeError, Query, ReadError, Request,
@@ -165,7 +168,16 @@ impl Node for StorageNode {
         if self.leads(&replica) && self.parts.space.is_out() {
             return Err(NodeFailure::Failed(ExecuteError::Full));
         }
-        let command = FactsCommand::encode(batch).map_err(NodeFailure::Failed)?;
+        let version = self.current_map().map_or(0, |map| map.machine_version);
+        let command = FactsCommand::encode_at(batch, version).map_err(|error| {
+            // The limits depend on the version, and a follower's map may be behind the leader's.
+            match self.leads(&replica) {
+                true => NodeFailure::Failed(error),
+                false => NodeFailure::NotLeader {
+                    leader: replica.leader().map(|leader| NodeId(leader.0)),
+                },
+            }
+        })?;
         let reply = replica
             .propose(command)
             .await
@@ -174,6 +186,26 @@ impl Node for StorageNode {
             .map_err(|_| NodeFailure::Failed(ExecuteError::Interrupted))?
             .into_executed(METADATA_GROUP)
             .map_err(NodeFailure::Failed)
+    }
+
+    async fn watch(
+        &self,
+        topic: &str,
+        after: WatchCursor,
+        timeout: Duration,
+    ) -> Result<WatchCursor, NodeFailure<QueryError>> {
+        let unavailable = || NodeFailure::Failed(QueryError::Unavailable);
+        let replica = self.group(METADATA_GROUP);
+        if replica.is_none_or(|replica| replica.status().fault.is_some()) {
+            return Err(unavailable());
+        }
+        let _permit = self.watchers.try_acquire().map_err(|_| unavailable())?;
+        let (timeout, clock) = (timeout.min(MAX_WATCH_WAIT), &*self.parts.runtime.clock);
+        let watch = self.parts.facts.watch(topic, after, timeout, clock);
+        self.stopping
+            .run_until_cancelled(watch)
+            .await
+            .ok_or_else(unavailable)
     }
 
     async fn map(&self) -> Result<ClusterMap, NodeError> {
@@ -186,7 +218,7 @@ impl Node for StorageNode {
     async fn status(&self) -> Result<NodeStatus, NodeError> {
         let mut groups = Vec::new();
         for (id, group) in self.groups() {
-            groups.push(self.group_status(id, &group).await?);
+            groups.push(self.group_status(id, &group)?);
         }
         let stats = self
             .parts
@@ -204,9 +236,24 @@ impl Node for StorageNode {
         })
     }
 
+    async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
+        let mut status = self.status().await?;
+        let mut groups = status.groups.iter_mut();
+        if let Some(group) = groups.find(|group| group.group == METADATA_GROUP) {
+            let (hashes, facts) = (Arc::clone(&self.facts_hash), self.parts.facts.clone());
+            let (clock, applied) = (Arc::clone(&self.parts.runtime.clock), group.applied);
+            let hash = move || hashes.of(&facts, Some(applied), &*clock);
+            let hashed = run_blocking(&*self.parts.runtime.tasks, "hash the facts", hash).await;
+            let failing = || NodeError::Failing { node: self.id() };
+            (group.applied, group.state_hash) =
+                hashed.map_err(|_| failing())?.map_err(|_| failing())?;
+        }
+        Ok(status)
+    }
+
     async fn dump(&self, order: DumpOrder) -> Result<DumpPart, NodeFailure<QueryError>> {
         let unavailable = || NodeFailure::Failed(QueryError::Unavailable);
-        if order == DumpOrder::Open {
+        if matches!(order, DumpOrder::Open | DumpOrder::OpenWithModules) {
             self.reach(METADATA_GROUP, ReadPoint::Linearizable)
                 .await
                 .map_err(|_| unavailable())?;
@@ -215,12 +262,14 @@ impl Node for StorageNode {
         let now = self.parts.runtime.clock.monotonic();
         let work = move || dumps.order(&facts, order, now);
         let done = run_blocking(&*self.parts.runtime.tasks, "dump the facts", work).await;
-        done.map_err(|_| unavailable())?.map_err(|failure| {
-            if let DumpFailure::Fault(fault) = failure {
-                tracing::error!(error = %fault, "a replica cannot read its facts");
-            }
-            unavailable()
-        })
+        done.map_err(|_| unavailable())?
+            .map_err(|failure| match failure {
+                DumpFailure::Query(error) => NodeFailure::Failed(error),
+                DumpFailure::Fault(fault) => {
+                    tracing::error!(error = %fault, "a replica cannot read its facts");
+                    unavailable()
+                }
+            })
     }
 
     async fn scrub(&self, order: ScrubOrder) -> Result<ScrubReport, NodeError> {
@@ -333,15 +382,10 @@ impl StorageNode {
         .map_err(|_| NotReached)
     }
 
-    async fn group_status(&self, id: GroupId, group: &Group) -> Result<GroupStatus, NodeError> {
+    fn group_status(&self, id: GroupId, group: &Group) -> Result<GroupStatus, NodeError> {
         let status = group.status();
         let (applied, state_hash) = if id == METADATA_GROUP {
-            let (hashes, facts) = (Arc::clone(&self.facts_hash), self.parts.facts.clone());
-            let clock = Arc::clone(&self.parts.runtime.clock);
-            let hash = move || hashes.of(&facts, status.applied, &*clock);
-            let hashed = run_blocking(&*self.parts.runtime.tasks, "hash the facts", hash).await;
-            let failing = || NodeError::Failing { node: self.id() };
-            hashed.map_err(|_| failing())?.map_err(|_| failing())?
+            (status.applied.unwrap_or(0), [0; 32])
         } else {
             match self
                 .view(id)

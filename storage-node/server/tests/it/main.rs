@@ -15,4 +15,5 @@ mod rebuild;
 mod repair;
 mod slots;
 mod slow;
+mod sql;
 mod world;

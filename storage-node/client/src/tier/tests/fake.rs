@@ -57,6 +57,8 @@ pub(super) struct Agreed {
     pub(super) applied: BTreeMap<RequestId, u64>,
     /// How often any request was applied anew.
     pub(super) index: u64,
+    /// The last batch that a node received.
+    pub(super) last_batch: Option<Batch>,
 }
 
 /// A node in memory that follows a script.
@@ -308,6 +310,7 @@ impl Node for Fake {
         if let Do::Execute(error) = what {
             return Err(NodeFailure::Failed(error));
         }
+        self.agreed.lock().unwrap().last_batch = Some(batch.clone());
         let index = self.lead(batch.id, what)?;
         Ok(Executed {
             token: Token {
@@ -322,6 +325,10 @@ impl Node for Fake {
         self.begin(Call::Map).await?;
         let map = self.map.lock().unwrap().clone();
         map.ok_or(NodeError::Silent { node: self.id })
+    }
+
+    async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
+        self.status().await
     }
 
     async fn status(&self) -> Result<NodeStatus, NodeError> {

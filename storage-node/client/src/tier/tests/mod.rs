@@ -7,4 +7,5 @@ mod map;
 mod propose;
 mod put;
 mod read;
+mod upgrade;
 mod world;

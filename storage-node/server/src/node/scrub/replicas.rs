@@ -213,9 +213,9 @@ impl StorageNode {
                 });
             }
         };
-        add(self.id(), self.status().await.ok()?.groups);
+        add(self.id(), self.status_with_sql_hash().await.ok()?.groups);
         for peer in map.nodes.iter().filter(|node| is_peer(self.id(), node)) {
-            if let Ok(status) = self.parts.peers.node(peer).status().await {
+            if let Ok(status) = self.parts.peers.node(peer).status_with_sql_hash().await {
                 add(peer.id, status.groups);
             }
         }
