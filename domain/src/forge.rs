@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use platform_db::Db;
 use runtime::Runtime;
 use storage_node_api::metadata::MigrateError;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
-use crate::facts::Facts;
 use crate::{
     Accounts, Commits, Keys, Leases, Lfs, PasswordCost, PushCertificates, Repositories, Tokens,
     migrations,
@@ -14,6 +14,8 @@ use crate::{
 /// All use cases over one storage. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Forge {
+    /// The metadata database.
+    pub db: Db,
     /// People.
     pub accounts: Accounts,
     /// Their tokens and sessions.
@@ -35,16 +37,17 @@ impl Forge {
     /// The use cases over this storage, whose schema must be up to date:
     /// [`Forge::migrate`].
     pub fn new(storage: Arc<dyn Storage>, runtime: Runtime, cost: PasswordCost) -> Self {
-        let facts = Facts::new(Arc::clone(&storage), runtime.clone());
+        let db = Db::new(Arc::clone(&storage), runtime.clone());
         let commits = Commits::new(Arc::clone(&storage), runtime);
         Self {
-            accounts: Accounts::new(facts.clone(), cost),
-            tokens: Tokens::new(facts.clone()),
-            keys: Keys::new(facts.clone()),
-            lfs: Lfs::new(facts.clone(), commits.clone(), Arc::clone(&storage)),
-            leases: Leases::new(facts.clone()),
-            push_certificates: PushCertificates::new(facts.clone()),
-            repositories: Repositories::new(facts, commits, Arc::clone(&storage)),
+            accounts: Accounts::new(db.clone(), cost),
+            tokens: Tokens::new(db.clone()),
+            keys: Keys::new(db.clone()),
+            lfs: Lfs::new(db.clone(), commits.clone(), Arc::clone(&storage)),
+            leases: Leases::new(db.clone()),
+            push_certificates: PushCertificates::new(db.clone()),
+            repositories: Repositories::new(db.clone(), commits, Arc::clone(&storage)),
+            db,
             storage,
         }
     }
@@ -54,10 +57,10 @@ impl Forge {
     #[must_use]
     pub fn at(&self, point: ReadPoint) -> Self {
         let mut forge = self.clone();
-        let facts = self.tokens.facts.at(point);
-        forge.tokens.facts = facts.clone();
-        forge.accounts.facts = facts.clone();
-        forge.repositories.facts = facts;
+        let db = self.tokens.db.at(point);
+        forge.tokens.db = db.clone();
+        forge.accounts.db = db.clone();
+        forge.repositories.db = db;
         forge
     }
 

@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
+use platform_db::{Db, DbError, time};
 use storage_node_api::Timestamp;
 use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::metadata::{Statement, Value};
 
-use crate::facts::{Facts, FactsError, time};
 use crate::limits::{LAST_USED, LAST_USED_STEP};
 
 /// Last-used times of the rows of one table that wait to be written.
@@ -35,13 +35,13 @@ impl<I: Copy + Ord + Into<Value>> LastUsed<I> {
     }
 
     /// Writes all that waits.
-    pub(crate) async fn flush(&self, facts: &Facts) -> Result<(), FactsError> {
+    pub(crate) async fn flush(&self, db: &Db) -> Result<(), DbError> {
         loop {
             let statements = self.take();
             if statements.is_empty() {
                 return Ok(());
             }
-            facts.execute(statements).await?;
+            db.execute_raw(statements).await?;
         }
     }
 

@@ -1,29 +1,28 @@
 use std::time::Duration;
 
+use platform_db::{Db, DbError, time};
 use storage_node_api::metadata::{ExecuteError, Statement};
 use storage_node_api::{RequestId, Timestamp};
-
-use crate::facts::{Facts, FactsError, time};
 
 /// Work that one process at a time should do. A lease spares doing it twice, and no more: it may
 /// end while its holder still works, so what the work leads to must be guarded where it lands.
 #[derive(Clone, Debug)]
 pub struct Leases {
-    facts: Facts,
+    db: Db,
     /// By what this process is known.
     holder: String,
 }
 
 impl Leases {
-    pub(crate) fn new(facts: Facts) -> Self {
-        let holder = RequestId::random(&*facts.runtime.random).to_string();
-        Self { facts, holder }
+    pub(crate) fn new(db: Db) -> Self {
+        let holder = RequestId::random(&*db.runtime().random).to_string();
+        Self { db, holder }
     }
 
     /// Takes the lease of that name for so long, unless another process has it. Whoever has it
     /// already has it for longer.
-    pub async fn take(&self, name: &str, lasts: Duration) -> Result<bool, FactsError> {
-        let now = self.facts.now();
+    pub async fn take(&self, name: &str, lasts: Duration) -> Result<bool, DbError> {
+        let now = self.db.now();
         let lasts = u64::try_from(lasts.as_millis()).unwrap_or(u64::MAX);
         let until = Timestamp(now.millis().saturating_add(lasts));
         let over = Statement::new(
@@ -34,7 +33,7 @@ impl Leases {
             "INSERT INTO leases (name, holder, until) VALUES ($1, $2, $3)",
             [name.into(), self.holder.clone().into(), time(until)],
         );
-        match self.facts.execute(vec![over, insert]).await {
+        match self.db.execute_raw(vec![over, insert]).await {
             Ok(_) => Ok(true),
             Err(ExecuteError::Constraint { .. }) => Ok(false),
             Err(error) => Err(error.into()),
@@ -42,12 +41,12 @@ impl Leases {
     }
 
     /// Gives a lease back before its time.
-    pub async fn give_back(&self, name: &str) -> Result<(), FactsError> {
+    pub async fn give_back(&self, name: &str) -> Result<(), DbError> {
         let delete = Statement::new(
             "DELETE FROM leases WHERE name = $1 AND holder = $2",
             [name.into(), self.holder.clone().into()],
         );
-        self.facts.execute(vec![delete]).await?;
+        self.db.execute_raw(vec![delete]).await?;
         Ok(())
     }
 }

@@ -97,8 +97,5 @@ pub const SEARCH: usize = 200;
 /// Unfinished repositories are left to whoever began them for this long.
 pub const RECONCILE_AFTER: Duration = Duration::from_secs(30);
 
-/// How long a write is retried before its caller is told.
-pub const WRITE_PATIENCE: Duration = Duration::from_secs(15);
-
 /// Unfinished repositories that one run of the reconciler takes up.
 pub const RECONCILED: u32 = 256;

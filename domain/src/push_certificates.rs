@@ -6,17 +6,17 @@
 //!
 //! Not here: signatures, and what a certificate says.
 
+use platform_db::{Columns, Db, DbError, time};
 use storage_node_api::metadata::{Guard, Statement, Value};
 use storage_node_api::{RequestId, Timestamp};
 
-use crate::facts::{Columns, Facts, FactsError, time};
 use crate::limits::CERTIFICATE_BYTES;
 use crate::{AccountId, Page, RepositoryKey, Slice};
 
 /// The certificates. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct PushCertificates {
-    facts: Facts,
+    db: Db,
 }
 
 /// What is kept of a push that was signed.
@@ -55,8 +55,8 @@ pub struct PushCertificate {
 }
 
 impl PushCertificates {
-    pub(crate) fn new(facts: Facts) -> Self {
-        Self { facts }
+    pub(crate) fn new(db: Db) -> Self {
+        Self { db }
     }
 
     /// Writes it down for a push that is about to be proposed under that id, instead of an earlier
@@ -66,7 +66,7 @@ impl PushCertificates {
         certificate: &NewPushCertificate,
         request: RequestId,
         instead_of: Option<RequestId>,
-    ) -> Result<(), FactsError> {
+    ) -> Result<(), DbError> {
         let optional = |account: Option<AccountId>| account.map_or(Value::Null, Value::from);
         let insert = Statement::new(
             "INSERT INTO push_certificates (request, repository_id, pusher_id, signer_id, \
@@ -79,28 +79,28 @@ impl PushCertificates {
                 optional(certificate.signer),
                 certificate.fingerprint.clone().unwrap_or_default().into(),
                 certificate.text.clone().into(),
-                time(self.facts.now()),
+                time(self.db.now()),
             ],
         );
         let forget = instead_of.map(delete);
-        let statements = forget.into_iter().chain([insert]).collect();
-        self.facts.execute(statements).await?;
+        let statements: Vec<_> = forget.into_iter().chain([insert]).collect();
+        self.db.execute_raw(statements).await?;
         Ok(())
     }
 
     /// The push has happened.
-    pub async fn confirm(&self, request: RequestId) -> Result<(), FactsError> {
+    pub async fn confirm(&self, request: RequestId) -> Result<(), DbError> {
         let sql = "UPDATE push_certificates SET is_confirmed = 1 WHERE request = $1";
         let confirm = Statement::new(sql, [request.to_string().into()]);
-        self.facts
-            .execute(vec![confirm.guarded(Guard::Rows(1))])
+        self.db
+            .execute_raw(vec![confirm.guarded(Guard::Rows(1))])
             .await?;
         Ok(())
     }
 
     /// The push has not happened and will not.
-    pub async fn forget(&self, request: RequestId) -> Result<(), FactsError> {
-        self.facts.execute(vec![delete(request)]).await?;
+    pub async fn forget(&self, request: RequestId) -> Result<(), DbError> {
+        self.db.execute_raw(vec![delete(request)]).await?;
         Ok(())
     }
 
@@ -109,20 +109,20 @@ impl PushCertificates {
         &self,
         repository: RepositoryKey,
         slice: Slice,
-    ) -> Result<Page<PushCertificate>, FactsError> {
+    ) -> Result<Page<PushCertificate>, DbError> {
         let sql = "SELECT c.request, COALESCE(p.name, ''), COALESCE(s.name, ''), c.fingerprint, \
                    c.is_confirmed, c.created, c.certificate FROM push_certificates c \
                    LEFT JOIN users p ON p.id = c.pusher_id LEFT JOIN users s ON s.id = c.signer_id \
                    WHERE c.repository_id = $1 ORDER BY c.created DESC, c.request LIMIT $2 OFFSET $3";
         let [limit, offset] = slice.params();
-        let rows = self.facts.query(sql, [repository.into(), limit, offset]);
+        let rows = self.db.query(sql, [repository.into(), limit, offset]);
         let items = rows
             .await?
             .into_iter()
             .map(read)
             .collect::<Result<_, _>>()?;
         let sql = "SELECT COUNT(*) FROM push_certificates WHERE repository_id = $1";
-        let count = self.facts.query(sql, [repository.into()]).await?;
+        let count = self.db.query(sql, [repository.into()]).await?;
         let total = count
             .into_iter()
             .next()
@@ -134,7 +134,7 @@ impl PushCertificates {
     }
 }
 
-fn read(mut row: Columns) -> Result<PushCertificate, FactsError> {
+fn read(mut row: Columns) -> Result<PushCertificate, DbError> {
     Ok(PushCertificate {
         request: row.parsed(|hex| hex.parse().ok())?,
         pusher: row.text()?,

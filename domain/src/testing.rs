@@ -148,3 +148,35 @@ impl Metadata for Faulty {
         self.inner.migrate(migrations).await
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use storage_node_api::order::{Command, ProposeError};
+    use storage_node_api::{Effect, Slot, UploadId};
+
+    use super::faulty_forge;
+    use crate::CommitError;
+
+    #[tokio::test]
+    async fn what_may_have_happened_is_not_denied_by_a_later_failure() {
+        let (forge, clock, faulty) = faulty_forge().await;
+        let commits = &forge.repositories.commits;
+        faulty.lose_answers(1);
+        faulty.allow_writes(1);
+        let command = Command::Unstage(UploadId([1; 16]));
+        let time = async {
+            loop {
+                clock.advance(Duration::from_millis(100));
+                tokio::task::yield_now().await;
+            }
+        };
+        let failed = tokio::select! {
+            done = commits.commit(Slot(0), command) => done.unwrap_err(),
+            () = time => unreachable!("time does not end"),
+        };
+        let is_unknown = |error: &ProposeError| error.effect() == Effect::Unknown;
+        assert!(matches!(&failed, CommitError::Propose(error) if is_unknown(error)));
+    }
+}

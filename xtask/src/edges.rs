@@ -19,7 +19,14 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("devflow", &["*"]),
     (
         "domain",
-        &["chunking", "git-id", "runtime", "storage-node-api"],
+        &[
+            "chunking",
+            "git-id",
+            "platform-db",
+            "platform-jobs",
+            "runtime",
+            "storage-node-api",
+        ],
     ),
     (
         "frontend",
@@ -47,6 +54,11 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("jepsen-simulation", &["*"]),
     ("kv", &["runtime"]),
     ("objects", &["runtime"]),
+    ("platform-db", &["runtime", "storage-node-api"]),
+    (
+        "platform-jobs",
+        &["platform-db", "runtime", "storage-node-api"],
+    ),
     ("raft", &["kv", "rpc", "runtime"]),
     ("rpc", &["runtime"]),
     ("runtime", &[]),

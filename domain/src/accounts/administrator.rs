@@ -1,8 +1,8 @@
+use platform_db::DbError;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::accounts::create::create_error;
 use crate::accounts::{Accounts, CreateUserError, NewUser};
-use crate::facts::FactsError;
 
 /// Random bytes of a generated password.
 const PASSWORD_BYTES: usize = 15;
@@ -17,7 +17,7 @@ pub enum EnsureAdministratorError {
     Create(#[source] CreateUserError),
     /// Whether there is one could not be read.
     #[error("look for an administrator")]
-    Look(#[source] FactsError),
+    Look(#[source] DbError),
 }
 
 impl Accounts {
@@ -31,7 +31,7 @@ impl Accounts {
     ) -> Result<Option<String>, EnsureAdministratorError> {
         let sql = "SELECT id FROM users WHERE is_admin = 1 LIMIT 1";
         let rows = self
-            .facts
+            .db
             .query(sql, [])
             .await
             .map_err(EnsureAdministratorError::Look)?;
@@ -56,7 +56,7 @@ impl Accounts {
         statements.push(
             Statement::new("SELECT id FROM users WHERE is_admin = 1", []).guarded(Guard::Rows(1)),
         );
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(generated),
             Err(ExecuteError::Guard { statement, .. }) if statement == alone => Ok(None),
             Err(error) => {
@@ -79,7 +79,7 @@ impl Accounts {
 
     fn generate_password(&self) -> String {
         let mut bytes = [0; PASSWORD_BYTES];
-        self.facts.runtime.random.fill(&mut bytes);
+        self.db.runtime().random.fill(&mut bytes);
         bytes
             .iter()
             .map(|byte| char::from(ALPHABET[usize::from(byte % 32)]))

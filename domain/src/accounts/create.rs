@@ -1,8 +1,8 @@
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{Constraint, ExecuteError, Guard, Statement, Value};
 
 use crate::accounts::password::PasswordError;
 use crate::accounts::{Accounts, User, UserName, UserNameError};
-use crate::facts::{FactsError, time};
 use crate::limits::{EMAIL, FULL_NAME};
 use crate::{AccountId, Failure};
 
@@ -42,9 +42,9 @@ pub enum CreateUserError {
     /// Another account has the address.
     #[error("mail address \"{0}\" is already used")]
     EmailTaken(String),
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl CreateUserError {
@@ -55,7 +55,7 @@ impl CreateUserError {
             Self::Name(_) | Self::Email(_) | Self::FullName => Failure::Invalid,
             Self::NameTaken(_) | Self::EmailTaken(_) => Failure::Invalid,
             Self::Password(error) => error.failure(),
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -68,7 +68,7 @@ impl Accounts {
     /// Makes an account. After a crash it is there or not, never half.
     pub async fn create(&self, new: NewUser<'_>) -> Result<User, CreateUserError> {
         let (user, statements) = self.plan_create(&new).await?;
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(user),
             Err(error) => Err(create_error(error, &user)),
         }
@@ -85,9 +85,9 @@ impl Accounts {
             return Err(CreateUserError::FullName);
         }
         let password = self.passwords.hash(new.password).await?;
-        let now = self.facts.now();
+        let now = self.db.now();
         let user = User {
-            id: AccountId::random(&*self.facts.runtime.random),
+            id: AccountId::random(&*self.db.runtime().random),
             name: name.to_string(),
             email: new.email.to_owned(),
             full_name: new.full_name.to_owned(),
@@ -155,7 +155,7 @@ pub(crate) fn create_error(error: ExecuteError, user: &User) -> CreateUserError 
                 CreateUserError::NameTaken(user.name.clone())
             }
         }
-        other => CreateUserError::Facts(other.into()),
+        other => CreateUserError::Db(other.into()),
     }
 }
 

@@ -1,9 +1,9 @@
+use platform_db::{DbError, time};
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::Failure;
 use crate::accounts::{Accounts, PasswordError, User};
-use crate::facts::{FactsError, time};
 
 /// What is to change of an account; `None` leaves it as it is.
 #[derive(Clone, Copy, Default)]
@@ -30,9 +30,9 @@ pub enum EditAccountError {
     /// Somebody else changed it since it was read.
     #[error("user \"{0}\" was changed meanwhile; look at it and try again")]
     Changed(String),
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl EditAccountError {
@@ -42,7 +42,7 @@ impl EditAccountError {
             Self::Password(error) => error.failure(),
             Self::LastAdministrator(_) => Failure::Invalid,
             Self::Changed(_) => Failure::Conflict,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -62,7 +62,7 @@ impl Accounts {
             is_active: edit.is_active.unwrap_or(user.is_active),
             is_admin: edit.is_admin.unwrap_or(user.is_admin),
             // Later than before, whatever the clocks say: it tells one state from the next.
-            updated: self.facts.now().max(Timestamp(user.updated.millis() + 1)),
+            updated: self.db.now().max(Timestamp(user.updated.millis() + 1)),
             ..user.clone()
         };
         let ends_sessions = edit.password.is_some() || edited.is_active != user.is_active;
@@ -82,7 +82,7 @@ impl Accounts {
             let sql = "DELETE FROM tokens WHERE user_id = $1 AND kind = 'session'";
             statements.push(Statement::new(sql, [user.id.into()]));
         }
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(edited),
             Err(ExecuteError::Guard { statement, .. }) if statement == IS_AS_READ => {
                 Err(EditAccountError::Changed(edited.name))
@@ -90,7 +90,7 @@ impl Accounts {
             Err(ExecuteError::Guard { statement, .. }) if statement == HAS_ADMINISTRATOR => {
                 Err(EditAccountError::LastAdministrator(edited.name))
             }
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 }

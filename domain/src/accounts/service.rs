@@ -1,37 +1,37 @@
+use platform_db::{Db, DbError};
 use storage_node_api::ReadPoint;
 
 use crate::AccountId;
 use crate::accounts::password::Passwords;
 use crate::accounts::{PasswordCost, USER_COLUMNS, User, is_plain, read_user};
-use crate::facts::{Facts, FactsError};
 
 /// The accounts. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Accounts {
-    pub(crate) facts: Facts,
+    pub(crate) db: Db,
     pub(crate) passwords: Passwords,
 }
 
 impl Accounts {
-    pub(crate) fn new(facts: Facts, cost: PasswordCost) -> Self {
-        let passwords = Passwords::new(facts.runtime.clone(), cost);
-        Self { facts, passwords }
+    pub(crate) fn new(db: Db, cost: PasswordCost) -> Self {
+        let passwords = Passwords::new(db.runtime().clone(), cost);
+        Self { db, passwords }
     }
 
     /// The active account of that name, in any case.
-    pub async fn by_name(&self, name: &str) -> Result<Option<User>, FactsError> {
+    pub async fn by_name(&self, name: &str) -> Result<Option<User>, DbError> {
         let user = self.by_name_even_disabled(name).await?;
         Ok(user.filter(|user| user.is_active))
     }
 
     /// The account of that name, in any case, for who administers accounts.
-    pub async fn by_name_even_disabled(&self, name: &str) -> Result<Option<User>, FactsError> {
+    pub async fn by_name_even_disabled(&self, name: &str) -> Result<Option<User>, DbError> {
         if !is_plain(name) {
             return Ok(None);
         }
         let sql = format!("SELECT {USER_COLUMNS} FROM users u WHERE u.name_key = $1");
         let rows = self
-            .facts
+            .db
             .query(&sql, [name.to_ascii_lowercase().into()])
             .await?;
         rows.into_iter()
@@ -41,9 +41,9 @@ impl Accounts {
     }
 
     /// The active account of that id.
-    pub async fn by_id(&self, id: AccountId, point: ReadPoint) -> Result<Option<User>, FactsError> {
+    pub async fn by_id(&self, id: AccountId, point: ReadPoint) -> Result<Option<User>, DbError> {
         let sql = format!("SELECT {USER_COLUMNS} FROM users u WHERE u.id = $1 AND u.is_active = 1");
-        let rows = self.facts.query_at(point, &sql, [id.into()]).await?;
+        let rows = self.db.query_at(point, &sql, [id.into()]).await?;
         rows.into_iter()
             .next()
             .map(|mut row| read_user(&mut row))

@@ -1,6 +1,7 @@
+use platform_db::DbError;
+
 use crate::Failure;
 use crate::accounts::{Accounts, PasswordError, USER_COLUMNS, User, read_user};
-use crate::facts::FactsError;
 use crate::limits::EMAIL;
 
 /// Why a sign-in failed.
@@ -14,7 +15,7 @@ pub enum SignInError {
     Password(#[from] PasswordError),
     /// The account could not be read.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Facts(#[from] DbError),
 }
 
 impl SignInError {
@@ -45,7 +46,7 @@ impl Accounts {
         // No database takes every text; these are nobody's anyway.
         let is_nobody = name.len() > EMAIL || name.chars().any(char::is_control);
         let key = if is_nobody { "" } else { name };
-        let rows = self.facts.query(&sql, [key.to_lowercase().into()]).await?;
+        let rows = self.db.query(&sql, [key.to_lowercase().into()]).await?;
         let mut found = None;
         if let Some(mut row) = rows.into_iter().next() {
             found = Some((read_user(&mut row)?, row.text()?));

@@ -1,7 +1,7 @@
+use platform_db::{Columns, DbError};
 use storage_node_api::Timestamp;
 
 use crate::AccountId;
-use crate::facts::{Columns, FactsError};
 
 /// One account, without its password.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +53,7 @@ impl From<&User> for Owner {
 pub(crate) const USER_COLUMNS: &str =
     "u.id, u.name, u.email, u.full_name, u.is_admin, u.is_active, u.created, u.updated";
 
-pub(crate) fn read_user(row: &mut Columns) -> Result<User, FactsError> {
+pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
     Ok(User {
         id: AccountId(row.integer()?),
         name: row.text()?,

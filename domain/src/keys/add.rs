@@ -1,6 +1,6 @@
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
-use crate::facts::{FactsError, time};
 use crate::keys::{Key, KeyOwner, Keys, PublicKey, PublicKeyError};
 use crate::limits::{KEY_TITLE, KEYS_PER_OWNER};
 use crate::{Failure, KeyId};
@@ -35,9 +35,9 @@ pub enum AddKeyError {
     /// The owner has as many as it may have.
     #[error("an account or a repository has at most {KEYS_PER_OWNER} keys; delete some first")]
     TooMany,
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl AddKeyError {
@@ -45,7 +45,7 @@ impl AddKeyError {
     /// has it.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
             _ => Failure::Invalid,
         }
     }
@@ -69,13 +69,13 @@ impl Keys {
             return Err(AddKeyError::TooMany);
         }
         let key = Key {
-            id: KeyId::random(&*self.facts.runtime.random),
+            id: KeyId::random(&*self.db.runtime().random),
             owner,
             title: title.to_owned(),
             fingerprint: public.fingerprint(),
             content: public.line(),
             read_only: new.read_only && matches!(owner, KeyOwner::Repository { .. }),
-            created: self.facts.now(),
+            created: self.db.now(),
             last_used: None,
         };
         let (of_owner, parameter) = owner.condition();
@@ -86,7 +86,7 @@ impl Keys {
             Statement::new(is_key_free, [key.fingerprint.clone().into()]).guarded(Guard::Rows(0)),
             insert(&key),
         ];
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(key),
             Err(ExecuteError::Guard { statement, .. }) if statement == TITLE_GUARD => {
                 Err(AddKeyError::TitleTaken(key.title))
@@ -94,7 +94,7 @@ impl Keys {
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 Err(AddKeyError::InUse)
             }
-            Err(error) => Err(AddKeyError::Facts(error.into())),
+            Err(error) => Err(AddKeyError::Db(error.into())),
         }
     }
 }

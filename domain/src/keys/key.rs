@@ -1,7 +1,7 @@
+use platform_db::{Columns, DbError};
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::Value;
 
-use crate::facts::{Columns, FactsError};
 use crate::{AccountId, KeyId, RepositoryKey};
 
 /// One public key, and what it stands for.
@@ -62,7 +62,7 @@ impl KeyOwner {
 pub(super) const KEY_COLUMNS: &str = "k.id, k.user_id, k.repository_id, k.title, k.fingerprint, \
      k.content, k.read_only, k.created, k.last_used";
 
-pub(super) fn read_key(row: &mut Columns) -> Result<Key, FactsError> {
+pub(super) fn read_key(row: &mut Columns) -> Result<Key, DbError> {
     let id = KeyId(row.integer()?);
     let account = AccountId(row.integer()?);
     Ok(Key {

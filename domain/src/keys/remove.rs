@@ -1,6 +1,6 @@
+use platform_db::DbError;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
-use crate::facts::FactsError;
 use crate::keys::{KeyOwner, Keys};
 use crate::{Failure, KeyId, RepositoryKey};
 
@@ -10,9 +10,9 @@ pub enum RemoveKeyError {
     /// The owner has none of that id.
     #[error("there is no such key")]
     NotFound,
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl RemoveKeyError {
@@ -20,7 +20,7 @@ impl RemoveKeyError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::NotFound => Failure::NotFound,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -36,13 +36,13 @@ impl Keys {
         let sql = format!("DELETE FROM keys WHERE {column} = $1 AND id = $2");
         let delete = Statement::new(sql, [parameter, id.into()]);
         match self
-            .facts
-            .execute(vec![delete.guarded(Guard::Rows(1))])
+            .db
+            .execute_raw(vec![delete.guarded(Guard::Rows(1))])
             .await
         {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => Err(RemoveKeyError::NotFound),
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 }

@@ -1,8 +1,8 @@
 use std::time::Duration;
 
+use platform_db::DbError;
 use storage_node_api::ReadPoint;
 
-use crate::facts::FactsError;
 use crate::keys::{AddKeyError, Holder, KeyOwner, NewKey, RemoveKeyError};
 use crate::permissions::{Access, Action, Reason, authorize};
 use crate::repositories::NewRepository;
@@ -177,14 +177,14 @@ async fn use_of_keys_is_written_in_batches() {
     let used = async || forge.keys.list(owner, SLICE).await.unwrap().items[0].last_used;
     assert_eq!(used().await, None, "a read wrote a fact");
     forge.keys.flush_last_used().await.unwrap();
-    assert_eq!(used().await, Some(forge.keys.facts.now()));
+    assert_eq!(used().await, Some(forge.keys.db.now()));
 }
 
 #[tokio::test]
 async fn a_certificate_is_good_until_its_end() {
     let (forge, clock) = forge_and_clock().await;
     let alice = user(&forge, "alice").await;
-    let end = forge.keys.facts.now().plus(Duration::from_secs(60));
+    let end = forge.keys.db.now().plus(Duration::from_secs(60));
     let viewer = Viewer::with_certificate(alice.clone(), Some(end));
     assert_eq!(present(&forge, &viewer).await, viewer);
     clock.advance(Duration::from_secs(60));
@@ -196,14 +196,14 @@ async fn a_certificate_is_good_until_its_end() {
 #[tokio::test]
 async fn whoever_is_first_makes_the_host_key_for_all() {
     let forge = forge().await;
-    let make = |text: &'static str| move || Ok::<_, FactsError>(text.to_owned());
+    let make = |text: &'static str| move || Ok::<_, DbError>(text.to_owned());
     let (first, second) = tokio::join!(
         forge.keys.host_key("ssh-ed25519", make("one")),
         forge.keys.host_key("ssh-ed25519", make("two")),
     );
     let kept = first.unwrap();
     assert_eq!(second.unwrap(), kept);
-    let never = || -> Result<String, FactsError> { panic!("there is one") };
+    let never = || -> Result<String, DbError> { panic!("there is one") };
     assert_eq!(
         forge.keys.host_key("ssh-ed25519", never).await.unwrap(),
         kept

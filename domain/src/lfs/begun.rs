@@ -1,11 +1,11 @@
 use std::collections::HashMap;
 
 use chunking::BlobId;
+use platform_db::{Db, DbError, time};
 use storage_node_api::blob::Finished;
 use storage_node_api::metadata::{ExecuteError, Statement, Value};
 use storage_node_api::{OwnerId, Timestamp};
 
-use crate::facts::{Facts, FactsError, time};
 use crate::lfs::objects::among;
 use crate::lfs::owners::take_owner;
 use crate::lfs::{Lfs, LfsObject, StoreError};
@@ -50,7 +50,7 @@ impl Lfs {
         repository: RepositoryKey,
         account: AccountId,
         ids: &[BlobId],
-    ) -> Result<Begun, FactsError> {
+    ) -> Result<Begun, DbError> {
         if ids.is_empty() {
             return Ok(Begun::new());
         }
@@ -60,7 +60,7 @@ impl Lfs {
             "SELECT part, size, oid, pos FROM lfs_parts \
              WHERE repository_id = $1 AND account_id = $2 AND {wanted} LIMIT {LFS_PARTS_READ}"
         );
-        let rows = self.facts.query(&sql, params).await?;
+        let rows = self.db.query(&sql, params).await?;
         rows.into_iter()
             .map(|mut row| {
                 let part = LfsObject::read(&mut row)?;
@@ -85,16 +85,16 @@ impl Lfs {
             id: content.manifest.blob,
             size: content.manifest.length,
         };
-        let owner = OwnerId::random(&*self.facts.runtime.random);
+        let owner = OwnerId::random(&*self.db.runtime().random);
         self.begin_owner(repository, part.id, owner).await?;
         self.name(repository, content, owner).await?;
         let whole = |number| Value::Integer(i64::try_from(number).unwrap_or(i64::MAX));
         let no_more = format!("{OF_SENDING} AND pos = $4 AND size <= $5");
         let mut params = sending.params().to_vec();
         params.extend([whole(pos), whole(part.size)]);
-        let now = time(self.facts.now());
+        let now = time(self.db.now());
         let mut statements = take_owner(repository.key, owner).to_vec();
-        statements.extend(drop_parts(&self.facts, PARTS, &no_more, &params));
+        statements.extend(drop_parts(&self.db, PARTS, &no_more, &params));
         params.extend([part.id.to_string().into(), owner.to_string().into()]);
         params.extend([Value::Integer(repository.slot().0.into()), now.clone()]);
         statements.push(Statement::new(
@@ -107,33 +107,33 @@ impl Lfs {
         params.push(now);
         let others = format!("UPDATE lfs_parts SET updated = $4 WHERE {OF_SENDING}");
         statements.push(Statement::new(others, params));
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(()),
             // More were kept already, or the repository is gone: our record is in the way.
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 Ok(self.give_up_owner(owner).await?)
             }
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 
     /// Forgets what was kept: the object is whole, or the bytes were not its own.
-    pub async fn forget_parts(&self, sending: &Sending) -> Result<(), FactsError> {
-        let statements = drop_parts(&self.facts, PARTS, OF_SENDING, &sending.params());
-        self.facts.execute(statements.into()).await?;
+    pub async fn forget_parts(&self, sending: &Sending) -> Result<(), DbError> {
+        let statements = drop_parts(&self.db, PARTS, OF_SENDING, &sending.params());
+        self.db.execute_raw(Vec::from(statements)).await?;
         Ok(())
     }
 
     /// Gives up what nobody went on with for [`LFS_UNFINISHED_FOR`].
-    pub(super) async fn drop_old_parts(&self) -> Result<(), FactsError> {
+    pub(super) async fn drop_old_parts(&self) -> Result<(), DbError> {
         let patience = u64::try_from(LFS_UNFINISHED_FOR.as_millis()).unwrap_or(u64::MAX);
-        let now = self.facts.now().millis();
+        let now = self.db.now().millis();
         let before = [time(Timestamp(now.saturating_sub(patience)))];
         for table in TABLES {
             let old = format!("SELECT owner FROM {table} WHERE updated <= $1 LIMIT 1");
-            if !self.facts.query(&old, before.clone()).await?.is_empty() {
-                let statements = drop_parts(&self.facts, table, "updated <= $1", &before);
-                self.facts.execute(statements.into()).await?;
+            if !self.db.query(&old, before.clone()).await?.is_empty() {
+                let statements = drop_parts(&self.db, table, "updated <= $1", &before);
+                self.db.execute_raw(Vec::from(statements)).await?;
             }
         }
         Ok(())
@@ -141,16 +141,16 @@ impl Lfs {
 }
 
 /// Drops all that was kept for a repository.
-pub(super) fn drop_parts_of(facts: &Facts, repository: RepositoryKey) -> Vec<Statement> {
+pub(super) fn drop_parts_of(db: &Db, repository: RepositoryKey) -> Vec<Statement> {
     let (which, params) = ("repository_id = $1", [repository.into()]);
-    let drop = |table| drop_parts(facts, table, which, &params);
+    let drop = |table| drop_parts(db, table, which, &params);
     TABLES.into_iter().flat_map(drop).collect()
 }
 
 /// Leaves the owner records of these rows to the reconciler, and removes the rows.
-fn drop_parts(facts: &Facts, table: &str, which: &str, params: &[Value]) -> [Statement; 2] {
+fn drop_parts(db: &Db, table: &str, which: &str, params: &[Value]) -> [Statement; 2] {
     let mut with_time = params.to_vec();
-    with_time.push(time(facts.now()));
+    with_time.push(time(db.now()));
     let now = with_time.len();
     [
         Statement::new(

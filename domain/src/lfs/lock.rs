@@ -1,7 +1,7 @@
+use platform_db::{Columns, DbError, time};
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
-use crate::facts::{Columns, FactsError, time};
 use crate::lfs::Lfs;
 use crate::limits::{LFS_LOCKS, LFS_PATH};
 use crate::{AccountId, Failure, LockId, RepositoryKey};
@@ -60,9 +60,9 @@ pub enum LockError {
     /// The repository was deleted meanwhile.
     #[error("the repository does not exist")]
     Gone,
-    /// The facts could not be read or written.
+    /// The database could not be read or written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl LockError {
@@ -72,7 +72,7 @@ impl LockError {
             Self::Path | Self::TooMany => Failure::Invalid,
             Self::Taken(_) => Failure::Conflict,
             Self::Gone => Failure::NotFound,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -88,9 +88,9 @@ pub enum UnlockError {
         "{0} has locked this file: only they may unlock it, or an administrator of the repository with --force"
     )]
     Foreign(String),
-    /// The facts could not be read or written.
+    /// The database could not be read or written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl UnlockError {
@@ -99,7 +99,7 @@ impl UnlockError {
         match self {
             Self::NotFound => Failure::NotFound,
             Self::Foreign(_) => Failure::Forbidden,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -107,7 +107,7 @@ impl UnlockError {
 const LOCK: &str = "SELECT l.id, l.path, l.owner_id, u.name, l.since FROM lfs_locks l \
                     JOIN users u ON u.id = l.owner_id WHERE l.repository_id = $1";
 
-fn read_lock(mut row: Columns) -> Result<Lock, FactsError> {
+fn read_lock(mut row: Columns) -> Result<Lock, DbError> {
     Ok(Lock {
         id: LockId(row.integer()?),
         path: row.text()?,
@@ -126,13 +126,13 @@ impl Lfs {
             return Err(LockError::Path);
         }
         let count = "SELECT COUNT(*) FROM lfs_locks WHERE repository_id = $1";
-        let rows = self.facts.query(count, [new.repository.into()]).await?;
+        let rows = self.db.query(count, [new.repository.into()]).await?;
         if let Some(mut row) = rows.into_iter().next()
             && row.integer()? >= LFS_LOCKS
         {
             return Err(LockError::TooMany);
         }
-        let id = LockId::random(&*self.facts.runtime.random);
+        let id = LockId::random(&*self.db.runtime().random);
         let statements = vec![
             Statement::new(
                 "SELECT id FROM repositories WHERE id = $1 AND state = 'active'",
@@ -147,7 +147,7 @@ impl Lfs {
                     new.repository.into(),
                     path.into(),
                     new.owner.into(),
-                    time(self.facts.now()),
+                    time(self.db.now()),
                 ],
             ),
         ];
@@ -155,14 +155,14 @@ impl Lfs {
             path: Some(path.to_owned()),
             ..LockFilter::default()
         };
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => {}
             Err(ExecuteError::Guard { .. }) => return Err(LockError::Gone),
             Err(ExecuteError::Constraint { .. }) => {
                 let taken = self.locks(new.repository, &filter, 1).await?.pop();
                 return Err(taken.map_or(LockError::Gone, |lock| LockError::Taken(Box::new(lock))));
             }
-            Err(error) => return Err(FactsError::from(error).into()),
+            Err(error) => return Err(DbError::from(error).into()),
         }
         let made = self.locks(new.repository, &filter, 1).await?.pop();
         made.ok_or(LockError::Gone)
@@ -174,7 +174,7 @@ impl Lfs {
         repository: RepositoryKey,
         filter: &LockFilter,
         limit: u32,
-    ) -> Result<Vec<Lock>, FactsError> {
+    ) -> Result<Vec<Lock>, DbError> {
         let mut sql = LOCK.to_owned();
         let mut params = vec![Value::from(repository)];
         let mut and = |condition: &str, value: Value| {
@@ -196,7 +196,7 @@ impl Lfs {
         }
         params.push(limit.into());
         sql.push_str(&format!(" ORDER BY l.id LIMIT ${}", params.len()));
-        let rows = self.facts.query(&sql, params).await?;
+        let rows = self.db.query(&sql, params).await?;
         rows.into_iter().map(read_lock).collect()
     }
 
@@ -222,13 +222,13 @@ impl Lfs {
             [repository.into(), id.into()],
         );
         match self
-            .facts
-            .execute(vec![delete.guarded(Guard::Rows(1))])
+            .db
+            .execute_raw(vec![delete.guarded(Guard::Rows(1))])
             .await
         {
             Ok(_) => Ok(lock),
             Err(ExecuteError::Guard { .. }) => Err(UnlockError::NotFound),
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 }

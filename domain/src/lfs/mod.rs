@@ -22,10 +22,10 @@ mod tests;
 
 use std::sync::Arc;
 
+use platform_db::Db;
 use storage_node_api::Storage;
 
-use crate::commit::Commits;
-use crate::facts::Facts;
+use crate::Commits;
 
 pub use begun::{Begun, Sending};
 pub use lock::{Lock, LockError, LockFilter, NewLock, UnlockError};
@@ -37,15 +37,15 @@ pub(crate) use objects::{copy_to_fork, drop_of_repository};
 /// Large files. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Lfs {
-    facts: Facts,
+    db: Db,
     commits: Commits,
     storage: Arc<dyn Storage>,
 }
 
 impl Lfs {
-    pub(crate) fn new(facts: Facts, commits: Commits, storage: Arc<dyn Storage>) -> Self {
+    pub(crate) fn new(db: Db, commits: Commits, storage: Arc<dyn Storage>) -> Self {
         Self {
-            facts,
+            db,
             commits,
             storage,
         }

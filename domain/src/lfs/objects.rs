@@ -1,9 +1,9 @@
 use chunking::{BlobId, Manifest};
+use platform_db::{Columns, Db, DbError, time};
 use storage_node_api::metadata::{Statement, Value};
 use storage_node_api::order::{Answer, Query, ReadError};
 use storage_node_api::{DedupDomain, ReadPoint};
 
-use crate::facts::{Columns, Facts, FactsError, time};
 use crate::lfs::Lfs;
 use crate::lfs::begun::drop_parts_of;
 use crate::limits::LFS_BATCH;
@@ -21,7 +21,7 @@ pub struct LfsObject {
 
 impl LfsObject {
     /// From the next two columns of a row.
-    pub(super) fn read(row: &mut Columns) -> Result<Self, FactsError> {
+    pub(super) fn read(row: &mut Columns) -> Result<Self, DbError> {
         Ok(Self {
             id: row.parsed(|hex| hex.parse().ok())?,
             size: row.parsed_integer(|size| u64::try_from(size).ok())?,
@@ -45,7 +45,7 @@ impl Lfs {
         &self,
         repository: RepositoryKey,
         ids: &[BlobId],
-    ) -> Result<Vec<LfsObject>, FactsError> {
+    ) -> Result<Vec<LfsObject>, DbError> {
         let ids = &ids[..ids.len().min(LFS_BATCH)];
         if ids.is_empty() {
             return Ok(Vec::new());
@@ -54,16 +54,16 @@ impl Lfs {
         let wanted = among(ids, &mut params);
         let sql =
             format!("SELECT oid, size FROM lfs_objects WHERE repository_id = $1 AND {wanted}");
-        let rows = self.facts.query(&sql, params).await?;
+        let rows = self.db.query(&sql, params).await?;
         let read = |mut row| LfsObject::read(&mut row);
         rows.into_iter().map(read).collect()
     }
 
     /// How many objects the repository has, and their bytes.
-    pub async fn size(&self, repository: RepositoryKey) -> Result<(u64, u64), FactsError> {
+    pub async fn size(&self, repository: RepositoryKey) -> Result<(u64, u64), DbError> {
         let sql =
             "SELECT COUNT(*), COALESCE(SUM(size), 0) FROM lfs_objects WHERE repository_id = $1";
-        let rows = self.facts.query(sql, [repository.into()]).await?;
+        let rows = self.db.query(sql, [repository.into()]).await?;
         let Some(mut row) = rows.into_iter().next() else {
             return Ok((0, 0));
         };
@@ -117,9 +117,9 @@ impl Lfs {
 
     /// Gives a fork those objects of its origin that it lacks, of which its newer commits may speak.
     /// Whoever asks must be allowed to read the origin.
-    pub async fn catch_up(&self, fork: RepositoryKey) -> Result<(), FactsError> {
+    pub async fn catch_up(&self, fork: RepositoryKey) -> Result<(), DbError> {
         let copy = copy_to_fork(fork, "active");
-        self.facts.execute(vec![copy]).await?;
+        self.db.execute_raw(vec![copy]).await?;
         Ok(())
     }
 }
@@ -138,7 +138,7 @@ pub(crate) fn copy_to_fork(fork: RepositoryKey, state: &str) -> Statement {
 
 /// A repository that is gone for good has no objects and locks; owner records that no fork
 /// shares are to be removed. Again: no effect.
-pub(crate) fn drop_of_repository(facts: &Facts, repository: &Repository) -> Vec<Statement> {
+pub(crate) fn drop_of_repository(db: &Db, repository: &Repository) -> Vec<Statement> {
     let key = Value::from(repository.key);
     let mut statements = vec![
         Statement::new(
@@ -149,7 +149,7 @@ pub(crate) fn drop_of_repository(facts: &Facts, repository: &Repository) -> Vec<
             [
                 key.clone(),
                 Value::Integer(repository.slot().0.into()),
-                time(facts.now()),
+                time(db.now()),
             ],
         ),
         Statement::new(
@@ -158,6 +158,6 @@ pub(crate) fn drop_of_repository(facts: &Facts, repository: &Repository) -> Vec<
         ),
         Statement::new("DELETE FROM lfs_locks WHERE repository_id = $1", [key]),
     ];
-    statements.extend(drop_parts_of(facts, repository.key));
+    statements.extend(drop_parts_of(db, repository.key));
     statements
 }

@@ -1,10 +1,10 @@
 use chunking::BlobId;
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 use storage_node_api::order::Command;
 use storage_node_api::{BlobOwner, OwnerId, Slot, Timestamp};
 
 use crate::RepositoryKey;
-use crate::facts::{FactsError, time};
 use crate::lfs::Lfs;
 use crate::limits::{LFS_GIVEN_UP_AFTER, RECONCILED};
 
@@ -20,9 +20,9 @@ impl Lfs {
     /// Removes the owner records that no object has any more, or that a crash left without one.
     /// Returns how many. Run it every minute or so; several processes may at once. One that is
     /// still on its way to an object is given up by that: its sender is told to send again.
-    pub async fn reconcile(&self) -> Result<u32, FactsError> {
+    pub async fn reconcile(&self) -> Result<u32, DbError> {
         let patience = u64::try_from(LFS_GIVEN_UP_AFTER.as_millis()).unwrap_or(u64::MAX);
-        let before = Timestamp(self.facts.now().millis().saturating_sub(patience));
+        let before = Timestamp(self.db.now().millis().saturating_sub(patience));
         let give_up = Statement::new(
             "UPDATE lfs_owners SET state = 'dropping' WHERE state = 'storing' AND updated <= $1",
             [time(before)],
@@ -31,9 +31,9 @@ impl Lfs {
                    ORDER BY updated, owner LIMIT $1";
         self.drop_old_parts().await?;
         if self.has_stale(before).await? {
-            self.facts.execute(vec![give_up]).await?;
+            self.db.execute_raw(vec![give_up]).await?;
         }
-        let rows = self.facts.query(sql, [RECONCILED.into()]).await?;
+        let rows = self.db.query(sql, [RECONCILED.into()]).await?;
         let mut removed = 0;
         for mut row in rows {
             let stray = Stray {
@@ -47,24 +47,24 @@ impl Lfs {
     }
 
     /// Whoever brought it has no use for it.
-    pub(super) async fn give_up_owner(&self, owner: OwnerId) -> Result<(), FactsError> {
+    pub(super) async fn give_up_owner(&self, owner: OwnerId) -> Result<(), DbError> {
         let give_up = Statement::new(
             "UPDATE lfs_owners SET state = 'dropping' WHERE owner = $1 AND state = 'storing'",
             [owner.to_string().into()],
         );
-        self.facts.execute(vec![give_up]).await?;
+        self.db.execute_raw(vec![give_up]).await?;
         Ok(())
     }
 
     /// Whether there is something to write, so that a run that finds nothing writes nothing.
-    async fn has_stale(&self, before: Timestamp) -> Result<bool, FactsError> {
+    async fn has_stale(&self, before: Timestamp) -> Result<bool, DbError> {
         let sql = "SELECT owner FROM lfs_owners WHERE state = 'storing' AND updated <= $1 LIMIT 1";
-        Ok(!self.facts.query(sql, [time(before)]).await?.is_empty())
+        Ok(!self.db.query(sql, [time(before)]).await?.is_empty())
     }
 
     /// First the record, then the row that tells of it. False if it has to wait, for instance
     /// for a backup.
-    async fn remove_stray(&self, stray: Stray) -> Result<bool, FactsError> {
+    async fn remove_stray(&self, stray: Stray) -> Result<bool, DbError> {
         let Stray { owner, id, slot } = stray;
         let command = Command::RemoveOwner {
             slot,
@@ -80,8 +80,8 @@ impl Lfs {
             [Value::from(owner.to_string())],
         );
         match self
-            .facts
-            .execute(vec![delete.guarded(Guard::Rows(1))])
+            .db
+            .execute_raw(vec![delete.guarded(Guard::Rows(1))])
             .await
         {
             Ok(_) => Ok(true),

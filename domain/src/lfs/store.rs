@@ -1,4 +1,5 @@
 use chunking::{BlobId, Chunk, ChunkRef, Manifest};
+use platform_db::{DbError, time};
 use storage_node_api::blob::{Finished, StoredBlob};
 use storage_node_api::content::{BeginError, Certificate, GetError, PutError};
 use storage_node_api::limits::CHUNK_BATCH;
@@ -6,8 +7,7 @@ use storage_node_api::metadata::{ExecuteError, Statement, Value};
 use storage_node_api::order::{Command, Refusal};
 use storage_node_api::{BlobOwner, DedupDomain, OwnerId, UploadId};
 
-use crate::commit::CommitError;
-use crate::facts::{FactsError, time};
+use crate::CommitError;
 use crate::lfs::owners::take_owner;
 use crate::lfs::{Lfs, LfsObject};
 use crate::limits::LFS_ATTEMPTS;
@@ -31,9 +31,9 @@ pub enum StoreError {
         "store a large file: the collector has passed, and its parts are not all there; send it again"
     )]
     NotPinned,
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl StoreError {
@@ -44,7 +44,7 @@ impl StoreError {
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
             Self::NotPinned => Failure::Unavailable,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -80,7 +80,7 @@ impl Lfs {
             id: content.manifest.blob,
             size: content.manifest.length,
         };
-        let owner = OwnerId::random(&*self.facts.runtime.random);
+        let owner = OwnerId::random(&*self.db.runtime().random);
         self.begin_owner(repository, object.id, owner).await?;
         self.name(repository, content, owner).await?;
         match self.make_visible(repository.key, object, owner).await {
@@ -93,7 +93,7 @@ impl Lfs {
                     None => Err(StoreError::Gone),
                 }
             }
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 
@@ -112,7 +112,7 @@ impl Lfs {
             ..
         } = content;
         for attempt in 1.. {
-            let upload = UploadId::random(&*self.facts.runtime.random);
+            let upload = UploadId::random(&*self.db.runtime().random);
             let (blob, staged) =
                 StoredBlob::staged(manifest.clone(), certificate.clone(), upload, 0);
             let put = Command::PutBlob {
@@ -184,10 +184,10 @@ impl Lfs {
                 id.to_string().into(),
                 Value::Integer(i64::try_from(size).unwrap_or(i64::MAX)),
                 owner.to_string().into(),
-                time(self.facts.now()),
+                time(self.db.now()),
             ],
         ));
-        self.facts.execute(statements).await?;
+        self.db.execute_raw(statements).await?;
         Ok(())
     }
 
@@ -196,7 +196,7 @@ impl Lfs {
         repository: &Repository,
         id: BlobId,
         owner: OwnerId,
-    ) -> Result<(), FactsError> {
+    ) -> Result<(), DbError> {
         let insert = Statement::new(
             "INSERT INTO lfs_owners (owner, oid, slot, state, updated) \
              VALUES ($1, $2, $3, 'storing', $4)",
@@ -204,10 +204,10 @@ impl Lfs {
                 owner.to_string().into(),
                 id.to_string().into(),
                 Value::Integer(repository.slot().0.into()),
-                time(self.facts.now()),
+                time(self.db.now()),
             ],
         );
-        self.facts.execute(vec![insert]).await?;
+        self.db.execute_raw(vec![insert]).await?;
         Ok(())
     }
 }

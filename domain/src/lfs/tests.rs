@@ -32,7 +32,7 @@ async fn upload(forge: &Forge, repository: &Repository, bytes: &'static [u8]) ->
     let domain = lfs.domain(repository).await.unwrap();
     let session = lfs.storage.begin(domain).await.unwrap();
     let content: Arc<dyn Content> = lfs.storage.clone();
-    let runtime = lfs.facts.runtime.clone();
+    let runtime = lfs.db.runtime().clone();
     let profile = Profile::GenericV1;
     let mut upload = Upload::new(content, session, runtime, profile, DigestSet::NONE, 1);
     upload.push(bytes.into()).await.unwrap();
@@ -59,7 +59,7 @@ async fn is_kept(forge: &Forge, repository: &Repository) -> bool {
 
 async fn rows(forge: &Forge, table: &str) -> usize {
     let sql = format!("SELECT 1 FROM {table}");
-    forge.lfs.facts.query(&sql, []).await.unwrap().len()
+    forge.lfs.db.query(&sql, []).await.unwrap().len()
 }
 
 #[tokio::test]
@@ -74,7 +74,7 @@ async fn what_one_repository_has_another_has_not() {
     let (domain, manifest) = forge.lfs.manifest(&one, BlobId::of(BYTES)).await.unwrap();
     assert_eq!(domain, DedupDomain(domain.0));
     let content: Arc<dyn Content> = forge.lfs.storage.clone();
-    let runtime = forge.lfs.facts.runtime.clone();
+    let runtime = forge.lfs.db.runtime().clone();
     let range = 2..manifest.length;
     let mut download = Download::new(content, runtime, domain, &manifest, range);
     let read = download.next().await.unwrap().unwrap();

@@ -1,7 +1,7 @@
+use platform_db::{DbError, time};
 use storage_node_api::{ReadPoint, Timestamp};
 
 use crate::accounts::{USER_COLUMNS, read_user};
-use crate::facts::{FactsError, time};
 use crate::keys::{DEPLOY_COLUMNS, read_deploy_key};
 use crate::permissions::{Means, SignedIn, Viewer};
 use crate::tokens::Scopes;
@@ -16,7 +16,7 @@ impl Forge {
         viewer: &Viewer,
         repository: RepositoryKey,
         point: ReadPoint,
-    ) -> Result<(Viewer, Option<Repository>), FactsError> {
+    ) -> Result<(Viewer, Option<Repository>), DbError> {
         let repository = self.repositories.by_key_at(repository, point);
         tokio::try_join!(self.present(viewer, point), repository)
     }
@@ -24,7 +24,7 @@ impl Forge {
     /// The viewer as it is now: with the account's present rights, and nobody
     /// in particular if the account, token, session, key or certificate has
     /// ended since.
-    pub async fn present(&self, viewer: &Viewer, point: ReadPoint) -> Result<Viewer, FactsError> {
+    pub async fn present(&self, viewer: &Viewer, point: ReadPoint) -> Result<Viewer, DbError> {
         match viewer {
             Viewer::Anonymous => Ok(Viewer::Anonymous),
             Viewer::DeployKey(key) => self.deploy_key(key.id, point).await,
@@ -45,9 +45,9 @@ impl Forge {
         means: Means,
         known: Timestamp,
         point: ReadPoint,
-    ) -> Result<Viewer, FactsError> {
+    ) -> Result<Viewer, DbError> {
         let now = match means {
-            Means::Certificate { until: Some(until) } if until <= self.accounts.facts.now() => None,
+            Means::Certificate { until: Some(until) } if until <= self.accounts.db.now() => None,
             Means::Password => {
                 let user = self.accounts.by_id(account, point).await?;
                 // A replica that is behind may know of an earlier change only.
@@ -74,7 +74,7 @@ impl Forge {
     }
 
     /// Who holds the key of that id: an account, one repository's deploy key, or nobody any more.
-    pub async fn viewer_of_key(&self, id: KeyId, point: ReadPoint) -> Result<Viewer, FactsError> {
+    pub async fn viewer_of_key(&self, id: KeyId, point: ReadPoint) -> Result<Viewer, DbError> {
         if let Some(user) = self.key_holder(id, point).await? {
             return Ok(Viewer::with_key(user, id));
         }
@@ -82,16 +82,12 @@ impl Forge {
     }
 
     /// The account whose key it still is.
-    async fn key_holder(&self, id: KeyId, point: ReadPoint) -> Result<Option<User>, FactsError> {
+    async fn key_holder(&self, id: KeyId, point: ReadPoint) -> Result<Option<User>, DbError> {
         let sql = format!(
             "SELECT {USER_COLUMNS} FROM keys k JOIN users u ON u.id = k.user_id \
              WHERE k.id = $1 AND k.repository_id IS NULL AND u.is_active = 1"
         );
-        let rows = self
-            .accounts
-            .facts
-            .query_at(point, &sql, [id.into()])
-            .await?;
+        let rows = self.accounts.db.query_at(point, &sql, [id.into()]).await?;
         rows.into_iter()
             .next()
             .map(|mut row| read_user(&mut row))
@@ -99,13 +95,13 @@ impl Forge {
     }
 
     /// The key as it is now, if it is still there.
-    async fn deploy_key(&self, id: KeyId, point: ReadPoint) -> Result<Viewer, FactsError> {
+    async fn deploy_key(&self, id: KeyId, point: ReadPoint) -> Result<Viewer, DbError> {
         let sql = format!(
             "SELECT {DEPLOY_COLUMNS} FROM keys k \
              WHERE k.id = $1 AND k.repository_id IS NOT NULL"
         );
-        let facts = &self.accounts.facts;
-        let rows = facts.query_at(point, &sql, [id.into()]).await?;
+        let db = &self.accounts.db;
+        let rows = db.query_at(point, &sql, [id.into()]).await?;
         match rows.into_iter().next() {
             Some(mut row) => Ok(Viewer::DeployKey(read_deploy_key(&mut row)?)),
             None => Ok(Viewer::Anonymous),
@@ -117,14 +113,14 @@ impl Forge {
         &self,
         id: TokenId,
         point: ReadPoint,
-    ) -> Result<Option<(User, Scopes)>, FactsError> {
-        let facts = &self.accounts.facts;
+    ) -> Result<Option<(User, Scopes)>, DbError> {
+        let db = &self.accounts.db;
         let sql = format!(
             "SELECT {USER_COLUMNS}, t.scopes FROM tokens t JOIN users u ON u.id = t.user_id \
              WHERE t.id = $1 AND (t.expires IS NULL OR t.expires > $2) AND u.is_active = 1"
         );
-        let params = [id.into(), time(facts.now())];
-        let rows = facts.query_at(point, &sql, params).await?;
+        let params = [id.into(), time(db.now())];
+        let rows = db.query_at(point, &sql, params).await?;
         let Some(mut row) = rows.into_iter().next() else {
             return Ok(None);
         };

@@ -1,11 +1,11 @@
 use git_id::{HashKind, RefName, RefNameError};
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 use storage_node_api::order::{Command, ReadError};
 use storage_node_api::{DedupDomain, RepositoryId};
 
+use crate::CommitError;
 use crate::accounts::Owner;
-use crate::commit::CommitError;
-use crate::facts::{FactsError, time};
 use crate::limits::DESCRIPTION;
 use crate::repositories::repository::{Row, State};
 use crate::repositories::service::insert;
@@ -58,9 +58,9 @@ pub enum CreateRepositoryError {
     /// No node told where it belongs.
     #[error(transparent)]
     Map(#[from] ReadError),
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl CreateRepositoryError {
@@ -71,7 +71,7 @@ impl CreateRepositoryError {
             Self::NameTaken(_) => Failure::Conflict,
             Self::Commit(error) => error.failure(),
             Self::Map(_) => Failure::Unavailable,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -93,8 +93,8 @@ impl Repositories {
                 source,
             })?;
         let slot = self.commits.slot_for(self.domain_of(&owner)).await?;
-        let random = &*self.facts.runtime.random;
-        let now = self.facts.now();
+        let random = &*self.db.runtime().random;
+        let now = self.db.now();
         let repository = Repository {
             key: RepositoryKey::random(random),
             owner,
@@ -112,12 +112,12 @@ impl Repositories {
             state: State::Creating,
             initial_head,
         };
-        let row = match self.facts.execute(insert(&row)).await {
+        let row = match self.db.execute_raw(insert(&row)).await {
             Ok(_) => row,
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 self.take_up(row).await?
             }
-            Err(error) => return Err(FactsError::from(error).into()),
+            Err(error) => return Err(DbError::from(error).into()),
         };
         self.finish_create(&row).await?;
         self.activate_as(&row.repository).await?;
@@ -134,18 +134,18 @@ impl Repositories {
         let sql = "UPDATE repositories SET state = 'active', updated = $1 \
                    WHERE id = $2 AND state <> 'deleting' AND is_private = $3 AND description = $4";
         let params = [
-            time(self.facts.now()),
+            time(self.db.now()),
             asked.key.into(),
             asked.is_private.into(),
             asked.description.clone().into(),
         ];
         let update = Statement::new(sql, params).guarded(Guard::Rows(1));
-        match self.facts.execute(vec![update]).await {
+        match self.db.execute_raw(vec![update]).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => {
                 Err(CreateRepositoryError::NameTaken(asked.name.clone()))
             }
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 
@@ -171,18 +171,18 @@ impl Repositories {
             [
                 row.repository.is_private.into(),
                 row.repository.description.clone().into(),
-                time(self.facts.now()),
+                time(self.db.now()),
                 row.repository.key.into(),
             ],
         )
         .guarded(Guard::Rows(1));
-        match self.facts.execute(vec![update]).await {
+        match self.db.execute_raw(vec![update]).await {
             Ok(_) => Ok(row),
             // Whose it is has finished it meanwhile.
             Err(ExecuteError::Guard { .. }) => {
                 Err(CreateRepositoryError::NameTaken(row.repository.name))
             }
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 

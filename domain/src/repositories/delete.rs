@@ -1,9 +1,9 @@
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 use storage_node_api::order::{Command, Refusal};
 
+use crate::CommitError;
 use crate::Failure;
-use crate::commit::CommitError;
-use crate::facts::{FactsError, time};
 use crate::keys::delete_of_repository;
 use crate::lfs::drop_of_repository;
 use crate::push_certificates;
@@ -15,9 +15,9 @@ pub enum DeleteRepositoryError {
     /// It is gone, or someone else is deleting it.
     #[error("the repository does not exist")]
     NotFound,
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl DeleteRepositoryError {
@@ -25,7 +25,7 @@ impl DeleteRepositoryError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::NotFound => Failure::NotFound,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -36,7 +36,7 @@ pub(crate) enum FinishDeleteError {
     #[error(transparent)]
     Commit(#[from] CommitError),
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl Repositories {
@@ -45,12 +45,12 @@ impl Repositories {
     pub async fn delete(&self, repository: &Repository) -> Result<(), DeleteRepositoryError> {
         let sql = "UPDATE repositories SET state = 'deleting', updated = $1 \
                    WHERE id = $2 AND state = 'active'";
-        let params = [time(self.facts.now()), repository.key.into()];
+        let params = [time(self.db.now()), repository.key.into()];
         let mark = Statement::new(sql, params).guarded(Guard::Rows(1));
-        match self.facts.execute(vec![mark]).await {
+        match self.db.execute_raw(vec![mark]).await {
             Ok(_) => {}
             Err(ExecuteError::Guard { .. }) => return Err(DeleteRepositoryError::NotFound),
-            Err(error) => return Err(FactsError::from(error).into()),
+            Err(error) => return Err(DbError::from(error).into()),
         }
         if let Err(error) = self.finish_delete(repository).await {
             tracing::warn!(
@@ -83,15 +83,15 @@ impl Repositories {
             delete_of_repository(key),
             push_certificates::delete_of_repository(key),
         ];
-        statements.extend(drop_of_repository(&self.facts, repository));
+        statements.extend(drop_of_repository(&self.db, repository));
         statements.push(Statement::new(
             "DELETE FROM repositories WHERE id = $1 AND state = 'deleting'",
             [key.into()],
         ));
-        self.facts
-            .execute(statements)
+        self.db
+            .execute_raw(statements)
             .await
-            .map_err(FactsError::from)?;
+            .map_err(DbError::from)?;
         Ok(())
     }
 

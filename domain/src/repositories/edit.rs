@@ -1,10 +1,10 @@
 use git_id::{RefName, RefNameError};
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 use storage_node_api::order::Command;
 
+use crate::CommitError;
 use crate::Failure;
-use crate::commit::CommitError;
-use crate::facts::{FactsError, time};
 use crate::limits::DESCRIPTION;
 use crate::repositories::content::ContentError;
 use crate::repositories::create::check_description;
@@ -57,9 +57,9 @@ pub enum EditRepositoryError {
     /// Its group could not be written.
     #[error(transparent)]
     Commit(#[from] CommitError),
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl EditRepositoryError {
@@ -72,7 +72,7 @@ impl EditRepositoryError {
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -158,13 +158,13 @@ impl Repositories {
                 name_key.into(),
                 edit.description.into(),
                 edit.is_private.into(),
-                time(self.facts.now()),
+                time(self.db.now()),
                 repository.key.into(),
             ],
         );
         statements.push(update.guarded(Guard::Rows(1)));
         let last = statements.len() - 1;
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { statement, .. }) if statement == last => {
                 Err(EditRepositoryError::NotFound)
@@ -172,7 +172,7 @@ impl Repositories {
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => Err(
                 EditRepositoryError::NameTaken(name.unwrap_or_else(|| repository.name.clone())),
             ),
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 }

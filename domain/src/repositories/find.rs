@@ -1,9 +1,9 @@
+use platform_db::DbError;
 use storage_node_api::metadata::Value;
 use storage_node_api::{ReadPoint, RepositoryId};
 
 use crate::RepositoryKey;
 use crate::accounts::is_plain;
-use crate::facts::FactsError;
 use crate::repositories::removed::{REMOVED, read_removed};
 use crate::repositories::repository::{ROW, Row, State, read_row};
 use crate::repositories::{Repositories, Repository};
@@ -11,7 +11,7 @@ use crate::repositories::{Repositories, Repository};
 impl Repositories {
     /// The repository of that owner and name, in any case. Whether the asker
     /// may know of it is for [`authorize`](crate::authorize) to say.
-    pub async fn find(&self, owner: &str, name: &str) -> Result<Option<Repository>, FactsError> {
+    pub async fn find(&self, owner: &str, name: &str) -> Result<Option<Repository>, DbError> {
         let row = self.row(owner, name).await?;
         Ok(row
             .filter(|row| row.state == State::Active)
@@ -19,7 +19,7 @@ impl Repositories {
     }
 
     /// The repository of that id.
-    pub async fn by_key(&self, key: RepositoryKey) -> Result<Option<Repository>, FactsError> {
+    pub async fn by_key(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
         self.by_key_at(key, ReadPoint::Linearizable).await
     }
 
@@ -28,9 +28,9 @@ impl Repositories {
         &self,
         key: RepositoryKey,
         point: ReadPoint,
-    ) -> Result<Option<Repository>, FactsError> {
+    ) -> Result<Option<Repository>, DbError> {
         let sql = format!("{ROW} WHERE r.id = $1");
-        let rows = self.facts.query_at(point, &sql, [key.into()]).await?;
+        let rows = self.db.query_at(point, &sql, [key.into()]).await?;
         let row = rows.into_iter().next();
         let row = row.map(|mut row| read_row(&mut row)).transpose()?;
         Ok(row
@@ -40,17 +40,17 @@ impl Repositories {
 
     /// The repository whose content is in its group under that id, whatever its state, removed ones
     /// too.
-    pub async fn by_storage(&self, id: RepositoryId) -> Result<Option<Repository>, FactsError> {
+    pub async fn by_storage(&self, id: RepositoryId) -> Result<Option<Repository>, DbError> {
         let id = Value::from(id.to_string());
         let rows = self
-            .facts
+            .db
             .query(&format!("{ROW} WHERE r.storage = $1"), [id.clone()])
             .await?;
         if let Some(mut row) = rows.into_iter().next() {
             return Ok(Some(read_row(&mut row)?.repository));
         }
         let rows = self
-            .facts
+            .db
             .query(&format!("{REMOVED} AND r.storage = $1"), [id])
             .await?;
         let mut row = rows.into_iter().next();
@@ -58,13 +58,13 @@ impl Repositories {
         Ok(removed.map(|removed| removed.repository))
     }
 
-    pub(crate) async fn row(&self, owner: &str, name: &str) -> Result<Option<Row>, FactsError> {
+    pub(crate) async fn row(&self, owner: &str, name: &str) -> Result<Option<Row>, DbError> {
         if !is_plain(owner) || !is_plain(name) {
             return Ok(None);
         }
         let sql = format!("{ROW} WHERE u.name_key = $1 AND r.name_key = $2 AND u.is_active = 1");
         let keys = [owner, name].map(|name| name.to_ascii_lowercase().into());
-        let rows = self.facts.query(&sql, keys).await?;
+        let rows = self.db.query(&sql, keys).await?;
         rows.into_iter()
             .next()
             .map(|mut row| read_row(&mut row))

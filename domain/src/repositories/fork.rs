@@ -1,10 +1,10 @@
+use platform_db::DbError;
 use storage_node_api::RepositoryId;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 use storage_node_api::order::{Command, Refusal};
 
+use crate::CommitError;
 use crate::accounts::Owner;
-use crate::commit::CommitError;
-use crate::facts::FactsError;
 use crate::repositories::content::ContentError;
 use crate::repositories::repository::{Row, State};
 use crate::repositories::service::{NAME_IS_FREE, insert};
@@ -29,9 +29,9 @@ pub enum ForkRepositoryError {
     /// Its group could not be written.
     #[error(transparent)]
     Commit(CommitError),
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl ForkRepositoryError {
@@ -43,7 +43,7 @@ impl ForkRepositoryError {
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -58,8 +58,8 @@ impl Repositories {
         name: Option<&str>,
     ) -> Result<Repository, ForkRepositoryError> {
         let name = RepositoryName::new(name.unwrap_or(&from.name))?;
-        let random = &*self.facts.runtime.random;
-        let now = self.facts.now();
+        let random = &*self.db.runtime().random;
+        let now = self.db.now();
         let fork = Repository {
             key: RepositoryKey::random(random),
             owner,
@@ -87,7 +87,7 @@ impl Repositories {
             )
             .guarded(Guard::Rows(1)),
         );
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => {}
             Err(ExecuteError::Guard { statement, .. }) if statement != NAME_IS_FREE => {
                 return Err(ForkRepositoryError::NotFound);
@@ -95,7 +95,7 @@ impl Repositories {
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 return Err(ForkRepositoryError::NameTaken(row.repository.name));
             }
-            Err(error) => return Err(FactsError::from(error).into()),
+            Err(error) => return Err(DbError::from(error).into()),
         }
         if !self
             .finish_fork(&row, from.storage)

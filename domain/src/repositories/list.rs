@@ -1,6 +1,6 @@
+use platform_db::DbError;
 use storage_node_api::metadata::Value;
 
-use crate::facts::FactsError;
 use crate::limits::SEARCH;
 use crate::permissions::visible_condition;
 use crate::repositories::repository::{ROW, read_row};
@@ -58,13 +58,13 @@ impl Repositories {
         viewer: &Viewer,
         filter: &Filter<'_>,
         slice: Slice,
-    ) -> Result<Page<Repository>, FactsError> {
+    ) -> Result<Page<Repository>, DbError> {
         let mut params = Vec::new();
         let condition = condition(viewer, filter, &mut params);
         let count = format!(
             "SELECT COUNT(*) FROM repositories r JOIN users u ON u.id = r.owner_id WHERE {condition}"
         );
-        let rows = self.facts.query(&count, params.clone()).await?;
+        let rows = self.db.query(&count, params.clone()).await?;
         let total = rows
             .into_iter()
             .next()
@@ -78,7 +78,7 @@ impl Repositories {
         );
         params.extend(slice.params());
         let mut items = Vec::new();
-        for mut row in self.facts.query(&sql, params).await? {
+        for mut row in self.db.query(&sql, params).await? {
             let repository = read_row(&mut row)?.repository;
             // The condition should say the same; if ever it does not, this decides.
             if authorize(viewer, Action::Read, Some(&repository)) != Access::Hidden {

@@ -1,7 +1,7 @@
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
 use crate::Failure;
-use crate::facts::{FactsError, time};
 use crate::keys::delete_of_repository;
 use crate::lfs::drop_of_repository;
 use crate::limits::RECONCILED;
@@ -16,9 +16,9 @@ pub enum PurgeError {
     /// It was restored, or purged already.
     #[error("the removed repository does not exist")]
     NotFound,
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl PurgeError {
@@ -26,7 +26,7 @@ impl PurgeError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::NotFound => Failure::NotFound,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -54,30 +54,34 @@ impl Repositories {
              WHERE kind = $1 AND thing = $2 AND state = 'removed'",
             [KIND.into(), removed.repository.key.into()],
         );
-        match self.facts.execute(vec![mark.guarded(Guard::Rows(1))]).await {
+        match self
+            .db
+            .execute_raw(vec![mark.guarded(Guard::Rows(1))])
+            .await
+        {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => Err(PurgeError::NotFound),
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 
     /// Purges those whose window is over, and finishes what was begun; at most
     /// [`RECONCILED`] of each in one run.
-    pub(super) async fn purge_due(&self, reconciled: &mut Reconciled) -> Result<(), FactsError> {
-        let now = time(self.facts.now());
+    pub(super) async fn purge_due(&self, reconciled: &mut Reconciled) -> Result<(), DbError> {
+        let now = time(self.db.now());
         let sql = format!(
             "{REMOVED} AND m.state = 'removed' AND m.until <= $1 ORDER BY m.until, r.id LIMIT $2"
         );
-        let due = self.facts.query(&sql, [now, RECONCILED.into()]).await?;
+        let due = self.db.query(&sql, [now, RECONCILED.into()]).await?;
         for mut row in due {
             let removed = read_removed(&mut row)?;
             // If someone restored or purged it meanwhile, it is no longer due.
-            if let Err(PurgeError::Facts(error)) = self.begin_purge(&removed).await {
+            if let Err(PurgeError::Db(error)) = self.begin_purge(&removed).await {
                 return Err(error);
             }
         }
         let sql = format!("{REMOVED} AND m.state = 'purging' ORDER BY m.until, r.id LIMIT $1");
-        let begun = self.facts.query(&sql, [Value::from(RECONCILED)]).await?;
+        let begun = self.db.query(&sql, [Value::from(RECONCILED)]).await?;
         for mut row in begun {
             let removed = read_removed(&mut row)?;
             match self.finish_purge(&removed).await {
@@ -113,7 +117,7 @@ impl Repositories {
             delete_of_repository(removed.repository.key),
             push_certificates::delete_of_repository(removed.repository.key),
         ];
-        statements.extend(drop_of_repository(&self.facts, &removed.repository));
+        statements.extend(drop_of_repository(&self.db, &removed.repository));
         statements.extend([
             Statement::new(
                 "DELETE FROM removed_repositories WHERE id = $1",
@@ -124,8 +128,8 @@ impl Repositories {
                 [KIND.into(), key],
             ),
         ]);
-        let done = self.facts.execute(statements).await;
-        done.map_err(FactsError::from)?;
+        let done = self.db.execute_raw(statements).await;
+        done.map_err(DbError::from)?;
         Ok(())
     }
 }

@@ -1,8 +1,8 @@
+use platform_db::{DbError, time};
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{ReadPoint, Timestamp};
 
-use crate::commit::CommitError;
-use crate::facts::{FactsError, time};
+use crate::CommitError;
 use crate::limits::{RECONCILE_AFTER, RECONCILED};
 use crate::repositories::Repositories;
 use crate::repositories::content::ContentError;
@@ -33,7 +33,7 @@ enum ReconcileError {
     #[error(transparent)]
     Unnamed(#[from] RemoveUnnamedError),
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl Repositories {
@@ -41,14 +41,14 @@ impl Repositories {
     /// half done, and purges what was removed long enough ago. Run it at start
     /// and every minute or so; several processes may at once. Elapsed time only
     /// paces it: taking up what someone is still working on does no harm.
-    pub async fn reconcile(&self) -> Result<Reconciled, FactsError> {
-        let before = self.facts.now().millis();
+    pub async fn reconcile(&self) -> Result<Reconciled, DbError> {
+        let before = self.db.now().millis();
         let patience = u64::try_from(RECONCILE_AFTER.as_millis()).unwrap_or(u64::MAX);
         let before = Timestamp(before.saturating_sub(patience));
         let sql =
             format!("{ROW} WHERE r.state <> 'active' AND r.updated <= $1 ORDER BY r.id LIMIT $2");
         let rows = self
-            .facts
+            .db
             .query(&sql, [time(before), RECONCILED.into()])
             .await?;
         let mut reconciled = Reconciled::default();

@@ -1,9 +1,9 @@
 use std::time::Duration;
 
+use platform_db::{DbError, time};
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
-use crate::facts::{FactsError, time};
 use crate::repositories::removed::KIND;
 use crate::repositories::{DeleteRepositoryError, Repositories, Repository};
 
@@ -25,7 +25,7 @@ impl Repositories {
         if window.is_zero() {
             return self.delete(repository).await;
         }
-        let now = self.facts.now();
+        let now = self.db.now();
         let window = u64::try_from(window.as_millis()).unwrap_or(u64::MAX);
         let until = Timestamp(now.millis().saturating_add(window));
         let key = repository.key;
@@ -42,10 +42,10 @@ impl Repositories {
                 [KIND.into(), key.into(), time(now), time(until)],
             ),
         ];
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => Err(DeleteRepositoryError::NotFound),
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 }

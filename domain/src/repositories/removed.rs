@@ -1,7 +1,7 @@
+use platform_db::{Columns, DbError};
 use storage_node_api::metadata::Value;
 use storage_node_api::{RepositoryId, Timestamp};
 
-use crate::facts::{Columns, FactsError};
 use crate::repositories::repository::read_row;
 use crate::repositories::{Repositories, Repository};
 use crate::{Access, AccountId, Action, Page, RepositoryKey, Slice, Viewer, authorize};
@@ -27,7 +27,7 @@ pub(super) const REMOVED: &str = "SELECT r.id, u.id, u.name, u.full_name, u.crea
      JOIN removed_repositories r ON r.id = m.thing JOIN users u ON u.id = r.owner_id \
      WHERE m.kind = 'repository'";
 
-pub(super) fn read_removed(row: &mut Columns) -> Result<RemovedRepository, FactsError> {
+pub(super) fn read_removed(row: &mut Columns) -> Result<RemovedRepository, DbError> {
     Ok(RemovedRepository {
         repository: read_row(row)?.repository,
         removed: row.time()?,
@@ -38,12 +38,9 @@ pub(super) fn read_removed(row: &mut Columns) -> Result<RemovedRepository, Facts
 impl Repositories {
     /// The removed repository of that id, unless it is being purged. Whether
     /// the asker may know of it is for [`authorize`] to say.
-    pub async fn removed(
-        &self,
-        key: RepositoryKey,
-    ) -> Result<Option<RemovedRepository>, FactsError> {
+    pub async fn removed(&self, key: RepositoryKey) -> Result<Option<RemovedRepository>, DbError> {
         let sql = format!("{REMOVED} AND m.thing = $1 AND m.state = 'removed'");
-        let rows = self.facts.query(&sql, [key.into()]).await?;
+        let rows = self.db.query(&sql, [key.into()]).await?;
         let mut row = rows.into_iter().next();
         row.as_mut().map(read_removed).transpose()
     }
@@ -55,7 +52,7 @@ impl Repositories {
         viewer: &Viewer,
         owner: Option<AccountId>,
         slice: Slice,
-    ) -> Result<Page<RemovedRepository>, FactsError> {
+    ) -> Result<Page<RemovedRepository>, DbError> {
         let nobody = Page {
             items: Vec::new(),
             total: 0,
@@ -81,7 +78,7 @@ impl Repositories {
             "SELECT COUNT(*) FROM removals m JOIN removed_repositories r ON r.id = m.thing \
              WHERE m.kind = 'repository' AND {condition}"
         );
-        let rows = self.facts.query(&count, params.clone()).await?;
+        let rows = self.db.query(&count, params.clone()).await?;
         let mut first = rows.into_iter().next();
         let total = first.as_mut().map_or(Ok(0), Columns::integer)?;
         let sql = format!(
@@ -91,7 +88,7 @@ impl Repositories {
         );
         params.extend(slice.params());
         let mut items = Vec::new();
-        for mut row in self.facts.query(&sql, params).await? {
+        for mut row in self.db.query(&sql, params).await? {
             let removed = read_removed(&mut row)?;
             // The condition should say the same; if ever it does not, this decides.
             if authorize(viewer, Action::Read, Some(&removed.repository)) == Access::Granted {
@@ -109,10 +106,10 @@ impl Repositories {
     pub(super) async fn storage_of(
         &self,
         key: RepositoryKey,
-    ) -> Result<Option<RepositoryId>, FactsError> {
+    ) -> Result<Option<RepositoryId>, DbError> {
         let sql = "SELECT storage FROM repositories WHERE id = $1 \
                    UNION ALL SELECT storage FROM removed_repositories WHERE id = $1";
-        let rows = self.facts.query(sql, [key.into()]).await?;
+        let rows = self.db.query(sql, [key.into()]).await?;
         let mut row = rows.into_iter().next();
         row.as_mut()
             .map(|row| row.parsed(|text| text.parse().ok()))

@@ -1,8 +1,8 @@
 use git_id::{HashKind, RefName};
+use platform_db::{Columns, DbError};
 use storage_node_api::{RepositoryId, Slot, Timestamp};
 
 use crate::accounts::Owner;
-use crate::facts::{Columns, FactsError};
 use crate::{AccountId, RepositoryKey};
 
 /// One repository as SQL knows it.
@@ -74,7 +74,7 @@ pub(crate) const ROW: &str = "SELECT r.id, u.id, u.name, u.full_name, u.created,
      r.storage, r.object_format, r.is_private, r.description, r.fork_of, r.created, r.updated, \
      r.state, r.initial_head FROM repositories r JOIN users u ON u.id = r.owner_id";
 
-pub(crate) fn read_row(row: &mut Columns) -> Result<Row, FactsError> {
+pub(crate) fn read_row(row: &mut Columns) -> Result<Row, DbError> {
     let repository = Repository {
         key: RepositoryKey(row.integer()?),
         owner: Owner {

@@ -1,7 +1,7 @@
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
 use crate::Failure;
-use crate::facts::{FactsError, time};
 use crate::repositories::removed::KIND;
 use crate::repositories::{
     RemovedRepository, Repositories, Repository, RepositoryName, RepositoryNameError,
@@ -19,9 +19,9 @@ pub enum RestoreError {
     /// It was restored or is being purged.
     #[error("the removed repository does not exist")]
     NotFound,
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl RestoreError {
@@ -31,7 +31,7 @@ impl RestoreError {
             Self::Name(_) => Failure::Invalid,
             Self::NameTaken(_) => Failure::Conflict,
             Self::NotFound => Failure::NotFound,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -53,7 +53,7 @@ impl Repositories {
         if let Some(name) = name {
             restored.name = RepositoryName::new(name)?.to_string();
         }
-        restored.updated = self.facts.now();
+        restored.updated = self.db.now();
         let key = Value::from(restored.key);
         let name_key = Value::from(restored.name.to_ascii_lowercase());
         let statements = vec![
@@ -79,13 +79,13 @@ impl Repositories {
             .guarded(Guard::Rows(1)),
             Statement::new("DELETE FROM removed_repositories WHERE id = $1", [key]),
         ];
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(restored),
             Err(ExecuteError::Guard { statement: 0, .. }) => Err(RestoreError::NotFound),
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 Err(RestoreError::NameTaken(restored.name))
             }
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 }

@@ -1,19 +1,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use platform_db::{Db, DbError, time};
 use storage_node_api::metadata::{Guard, Statement};
 use storage_node_api::{DedupDomain, Storage};
 
+use crate::Commits;
 use crate::RepositoryKey;
-use crate::commit::Commits;
-use crate::facts::{Facts, FactsError, time};
 use crate::lfs::copy_to_fork;
 use crate::repositories::repository::Row;
 
 /// The repositories. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Repositories {
-    pub(crate) facts: Facts,
+    pub(crate) db: Db,
     pub(crate) commits: Commits,
     pub(crate) storage: Arc<dyn Storage>,
     /// Where new repositories are kept, by the owner's name in lower case; the others in the first.
@@ -21,9 +21,9 @@ pub struct Repositories {
 }
 
 impl Repositories {
-    pub(crate) fn new(facts: Facts, commits: Commits, storage: Arc<dyn Storage>) -> Self {
+    pub(crate) fn new(db: Db, commits: Commits, storage: Arc<dyn Storage>) -> Self {
         Self {
-            facts,
+            db,
             commits,
             storage,
             domains: Arc::default(),
@@ -33,17 +33,17 @@ impl Repositories {
     /// Makes a row visible whose group has the record, with its origin's large files if it is a
     /// fork; no effect if it is. Says whether it is visible now: a public fork whose origin has become
     /// private is deleted instead, since it may have what nobody was to see.
-    pub(crate) async fn activate(&self, key: RepositoryKey) -> Result<bool, FactsError> {
+    pub(crate) async fn activate(&self, key: RepositoryKey) -> Result<bool, DbError> {
         let hidden = "UPDATE repositories SET state = 'deleting' \
                       WHERE id = $1 AND state = 'creating' AND is_private = 0 AND EXISTS \
                       (SELECT 1 FROM repositories o WHERE o.id = repositories.fork_of AND o.is_private = 1)";
         let sql = "UPDATE repositories SET state = 'active', updated = $1 \
                    WHERE id = $2 AND state = 'creating'";
-        let now = time(self.facts.now());
+        let now = time(self.db.now());
         let is_active = "SELECT id FROM repositories WHERE id = $1 AND state = 'active'";
         let results = self
-            .facts
-            .execute(vec![
+            .db
+            .execute_raw(vec![
                 Statement::new(hidden, [key.into()]),
                 copy_to_fork(key, "creating"),
                 Statement::new(sql, [now, key.into()]),
@@ -54,10 +54,10 @@ impl Repositories {
     }
 
     /// Forgets a row whose group has no record and can get none.
-    pub(crate) async fn undo_create(&self, key: RepositoryKey) -> Result<(), FactsError> {
+    pub(crate) async fn undo_create(&self, key: RepositoryKey) -> Result<(), DbError> {
         let sql = "DELETE FROM repositories WHERE id = $1 AND state = 'creating'";
-        self.facts
-            .execute(vec![Statement::new(sql, [key.into()])])
+        self.db
+            .execute_raw(vec![Statement::new(sql, [key.into()])])
             .await?;
         Ok(())
     }

@@ -1,9 +1,9 @@
+use platform_db::DbError;
 use storage_node_api::RepositoryId;
 use storage_node_api::metadata::Value;
 use storage_node_api::order::{Command, Refusal};
 
-use crate::commit::CommitError;
-use crate::facts::FactsError;
+use crate::CommitError;
 use crate::repositories::Repositories;
 
 /// Why not all were removed.
@@ -12,9 +12,9 @@ pub enum RemoveUnnamedError {
     /// A group could not be written.
     #[error(transparent)]
     Commit(#[from] CommitError),
-    /// The facts could not be read.
+    /// The database could not be read.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl Repositories {
@@ -28,7 +28,7 @@ impl Repositories {
         for id in ids {
             let sql = "SELECT id FROM repositories WHERE storage = $1 \
                        UNION ALL SELECT id FROM removed_repositories WHERE storage = $1";
-            let named = self.facts.query(sql, [Value::from(id.to_string())]).await?;
+            let named = self.db.query(sql, [Value::from(id.to_string())]).await?;
             if !named.is_empty() {
                 continue;
             }

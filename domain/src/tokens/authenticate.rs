@@ -1,8 +1,8 @@
+use platform_db::DbError;
 use storage_node_api::Timestamp;
 
 use crate::Failure;
 use crate::accounts::{USER_COLUMNS, User, read_user};
-use crate::facts::FactsError;
 use crate::tokens::token::{ACCESS, SESSION, TOKEN_COLUMNS, read_token};
 use crate::tokens::{Token, TokenSecret, Tokens};
 
@@ -31,7 +31,7 @@ pub enum AuthenticateError {
     },
     /// It could not be looked up.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Facts(#[from] DbError),
 }
 
 impl AuthenticateError {
@@ -53,7 +53,7 @@ impl Tokens {
         let found = self.find(secret, ACCESS).await?;
         let token = &found.token;
         self.last_used
-            .note(token.id, token.last_used, self.facts.now());
+            .note(token.id, token.last_used, self.db.now());
         Ok(found)
     }
 
@@ -76,7 +76,7 @@ impl Tokens {
              WHERE t.hash = $1 AND t.kind = $2 AND u.is_active = 1"
         );
         let rows = self
-            .facts
+            .db
             .query(&sql, [secret.hash().into(), kind.into()])
             .await?;
         let mut row = rows.into_iter().next().ok_or(AuthenticateError::Unknown)?;
@@ -85,7 +85,7 @@ impl Tokens {
             token: read_token(&mut row)?,
         };
         match found.token.expires {
-            Some(at) if at <= self.facts.now() => Err(AuthenticateError::Expired {
+            Some(at) if at <= self.db.now() => Err(AuthenticateError::Expired {
                 name: found.token.name,
                 at,
             }),
@@ -147,7 +147,7 @@ mod tests {
     async fn an_expired_token_says_so() {
         let (forge, clock) = forge_and_clock().await;
         let alice = user(&forge, "alice").await;
-        let expires = Some(forge.tokens.facts.now().plus(Duration::from_secs(60)));
+        let expires = Some(forge.tokens.db.now().plus(Duration::from_secs(60)));
         let new = NewToken {
             expires,
             ..new("short")
@@ -192,7 +192,7 @@ mod tests {
         let used = async || forge.tokens.list(alice.id, FIRST).await.unwrap().items[0].last_used;
         assert_eq!(used().await, None, "a read wrote a fact");
         forge.tokens.flush_last_used().await.unwrap();
-        assert_eq!(used().await, Some(forge.tokens.facts.now()));
+        assert_eq!(used().await, Some(forge.tokens.db.now()));
     }
 
     #[tokio::test]

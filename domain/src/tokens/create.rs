@@ -1,7 +1,7 @@
+use platform_db::DbError;
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
-use crate::facts::FactsError;
 use crate::limits::{TOKEN_NAME, TOKENS_PER_ACCOUNT};
 use crate::tokens::service::insert;
 use crate::tokens::token::ACCESS;
@@ -31,9 +31,9 @@ pub enum CreateTokenError {
     /// The account has as many as it may have.
     #[error("an account has at most {TOKENS_PER_ACCOUNT} access tokens; delete some first")]
     TooMany,
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl CreateTokenError {
@@ -42,7 +42,7 @@ impl CreateTokenError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::Name | Self::NameTaken(_) | Self::TooMany => Failure::Invalid,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -61,14 +61,14 @@ impl Tokens {
         if self.count(account).await? >= TOKENS_PER_ACCOUNT {
             return Err(CreateTokenError::TooMany);
         }
-        let secret = TokenSecret::random(&*self.facts.runtime.random);
+        let secret = TokenSecret::random(&*self.db.runtime().random);
         let token = Token {
-            id: TokenId::random(&*self.facts.runtime.random),
+            id: TokenId::random(&*self.db.runtime().random),
             account,
             name: name.to_owned(),
             last_eight: secret.last_eight().to_owned(),
             scopes: new.scopes,
-            created: self.facts.now(),
+            created: self.db.now(),
             expires: new.expires,
             last_used: None,
         };
@@ -77,12 +77,12 @@ impl Tokens {
             Statement::new(is_free, [account.into(), name.into()]).guarded(Guard::Rows(0)),
             insert(&token, ACCESS, &secret),
         ];
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok((token, secret)),
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 Err(CreateTokenError::NameTaken(token.name))
             }
-            Err(error) => Err(CreateTokenError::Facts(error.into())),
+            Err(error) => Err(CreateTokenError::Db(error.into())),
         }
     }
 }

@@ -1,6 +1,6 @@
+use platform_db::DbError;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
-use crate::facts::FactsError;
 use crate::tokens::Tokens;
 use crate::{AccountId, Failure};
 
@@ -10,9 +10,9 @@ pub enum RevokeTokenError {
     /// The account has none of that name or id.
     #[error("there is no access token \"{0}\"")]
     NotFound(String),
-    /// The facts could not be written.
+    /// The database could not be written.
     #[error(transparent)]
-    Facts(#[from] FactsError),
+    Db(#[from] DbError),
 }
 
 impl RevokeTokenError {
@@ -20,7 +20,7 @@ impl RevokeTokenError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::NotFound(_) => Failure::NotFound,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }
@@ -44,10 +44,10 @@ impl Tokens {
         Err(RevokeTokenError::NotFound(token.to_owned()))
     }
 
-    async fn delete(&self, statement: Statement) -> Result<bool, FactsError> {
+    async fn delete(&self, statement: Statement) -> Result<bool, DbError> {
         match self
-            .facts
-            .execute(vec![statement.guarded(Guard::Rows(1))])
+            .db
+            .execute_raw(vec![statement.guarded(Guard::Rows(1))])
             .await
         {
             Ok(_) => Ok(true),

@@ -1,38 +1,40 @@
 use std::sync::Arc;
 
+use platform_db::{Db, DbError, time};
 use storage_node_api::metadata::{Statement, Value};
 
 use crate::TokenId;
-use crate::facts::{Facts, FactsError, time};
 use crate::last_used::LastUsed;
 use crate::tokens::{Token, TokenSecret};
 
 /// The tokens. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Tokens {
-    pub(crate) facts: Facts,
+    pub(crate) db: Db,
     pub(crate) last_used: Arc<LastUsed<TokenId>>,
 }
 
 impl Tokens {
-    pub(crate) fn new(facts: Facts) -> Self {
+    pub(crate) fn new(db: Db) -> Self {
         Self {
-            facts,
+            db,
             last_used: Arc::new(LastUsed::new("tokens")),
         }
     }
 
     /// Writes the last-used times that have gathered. Call it every minute or
     /// so and at the end; a crash in between forgets them.
-    pub async fn flush_last_used(&self) -> Result<(), FactsError> {
-        self.last_used.flush(&self.facts).await
+    pub async fn flush_last_used(&self) -> Result<(), DbError> {
+        self.last_used.flush(&self.db).await
     }
 
     /// Forgets sessions that have expired.
-    pub async fn sweep_sessions(&self) -> Result<(), FactsError> {
-        let now = time(self.facts.now());
+    pub async fn sweep_sessions(&self) -> Result<(), DbError> {
+        let now = time(self.db.now());
         let sql = "DELETE FROM tokens WHERE kind = 'session' AND expires < $1";
-        self.facts.execute(vec![Statement::new(sql, [now])]).await?;
+        self.db
+            .execute_raw(vec![Statement::new(sql, [now])])
+            .await?;
         Ok(())
     }
 }

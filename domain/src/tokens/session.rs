@@ -1,7 +1,7 @@
+use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::accounts::SignInError;
-use crate::facts::{FactsError, time};
 use crate::limits::SESSION_LIFE;
 use crate::tokens::service::insert;
 use crate::tokens::token::SESSION;
@@ -13,9 +13,9 @@ impl Tokens {
     /// the browser's cookie. It lives for [`SESSION_LIFE`]. If the account was
     /// changed since, the password may be another by now, and is wrong.
     pub async fn open_session(&self, user: &User) -> Result<TokenSecret, SignInError> {
-        let secret = TokenSecret::random(&*self.facts.runtime.random);
-        let id = TokenId::random(&*self.facts.runtime.random);
-        let now = self.facts.now();
+        let secret = TokenSecret::random(&*self.db.runtime().random);
+        let id = TokenId::random(&*self.db.runtime().random);
+        let now = self.db.now();
         let session = Token {
             id,
             account: user.id,
@@ -34,18 +34,18 @@ impl Tokens {
             is_as_read.guarded(Guard::Rows(1)),
             insert(&session, SESSION, &secret),
         ];
-        match self.facts.execute(statements).await {
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(secret),
             Err(ExecuteError::Guard { .. }) => Err(SignInError::Wrong),
-            Err(error) => Err(FactsError::from(error).into()),
+            Err(error) => Err(DbError::from(error).into()),
         }
     }
 
     /// Ends a session. No effect if it has ended.
-    pub async fn close_session(&self, secret: &TokenSecret) -> Result<(), FactsError> {
+    pub async fn close_session(&self, secret: &TokenSecret) -> Result<(), DbError> {
         let sql = "DELETE FROM tokens WHERE hash = $1 AND kind = 'session'";
-        self.facts
-            .execute(vec![Statement::new(sql, [secret.hash().into()])])
+        self.db
+            .execute_raw(vec![Statement::new(sql, [secret.hash().into()])])
             .await?;
         Ok(())
     }

@@ -1,6 +1,6 @@
+use platform_db::{Columns, DbError};
 use storage_node_api::Timestamp;
 
-use crate::facts::{Columns, FactsError};
 use crate::tokens::Scopes;
 use crate::{AccountId, TokenId};
 
@@ -34,7 +34,7 @@ pub(crate) const SESSION: &str = "session";
 pub(crate) const TOKEN_COLUMNS: &str =
     "t.id, t.user_id, t.name, t.last_eight, t.scopes, t.created, t.expires, t.last_used";
 
-pub(crate) fn read_token(row: &mut Columns) -> Result<Token, FactsError> {
+pub(crate) fn read_token(row: &mut Columns) -> Result<Token, DbError> {
     Ok(Token {
         id: TokenId(row.integer()?),
         account: AccountId(row.integer()?),

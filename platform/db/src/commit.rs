@@ -1,4 +1,4 @@
-//! Commands to the repositories' groups, with retries that cannot apply twice.
+//! Commands to the storage tier's Raft groups, with retries that cannot apply twice.
 
 use std::sync::Arc;
 
@@ -8,13 +8,12 @@ use storage_node_api::order::{
 };
 use storage_node_api::{DedupDomain, Effect, RequestId, Retry, Slot, Storage};
 
-use crate::Failure;
-use crate::limits::WRITE_PATIENCE;
+use crate::{Failure, WRITE_TIMEOUT};
 
 /// Why a command did not take effect, or may not have.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CommitError {
-    /// No result came.
+    /// The proposal got no response.
     #[error(transparent)]
     Propose(#[from] ProposeError),
     /// The group refused it; nothing changed.
@@ -23,7 +22,7 @@ pub enum CommitError {
 }
 
 impl CommitError {
-    /// What kind of failure this is.
+    /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
             Self::Propose(error) if error.effect() == Effect::Unknown => Failure::Uncertain,
@@ -51,26 +50,25 @@ pub struct Commits {
 }
 
 impl Commits {
-    /// Proposals to this storage.
+    /// Creates a proposer for this storage.
     pub fn new(storage: Arc<dyn Storage>, runtime: Runtime) -> Self {
         Self { storage, runtime }
     }
 
-    /// A slot for something new in a domain, in a group that votes where the domain wants it.
-    pub(crate) async fn slot_for(&self, domain: DedupDomain) -> Result<Slot, ReadError> {
+    /// Picks a slot for new data of a domain, in a group that satisfies the domain's placement policy.
+    pub async fn slot_for(&self, domain: DedupDomain) -> Result<Slot, ReadError> {
         let map = self.storage.map().await?;
         Ok(map.slot_for(domain, &*self.runtime.random))
     }
 
-    /// Commits a command under a new id. What may succeed later, and what may
-    /// have happened, is proposed again under the same id for
-    /// [`WRITE_PATIENCE`].
+    /// Commits a command under a new request id. Temporary failures and unknown outcomes are retried
+    /// under the same id for [`WRITE_TIMEOUT`].
     pub async fn commit(&self, slot: Slot, command: Command) -> Result<Committed, CommitError> {
         let id = RequestId::random(&*self.runtime.random);
         self.commit_as(id, slot, command).await
     }
 
-    /// The same under an id that the caller has drawn, and that the command's events will name.
+    /// Commits a command under the caller's request id, which the command's events will carry.
     pub async fn commit_as(
         &self,
         id: RequestId,
@@ -83,7 +81,7 @@ impl Commits {
             command,
         };
         let clock = &self.runtime.clock;
-        let deadline = clock.monotonic() + WRITE_PATIENCE;
+        let deadline = clock.monotonic() + WRITE_TIMEOUT;
         let mut unknown = None;
         loop {
             let error = match self.storage.propose(slot, request.clone()).await {
@@ -96,7 +94,7 @@ impl Commits {
                 Ok(committed) => return Ok(committed),
                 Err(error) => error,
             };
-            // After one attempt that may have its effect, no failure says that there is none.
+            // Once an attempt may have been applied, a later failure must not report "no effect".
             if error.effect() == Effect::Unknown {
                 unknown = Some(error.clone());
             }
@@ -107,37 +105,5 @@ impl Commits {
                 _ => return Err(unknown.unwrap_or(error).into()),
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use storage_node_api::order::{Command, ProposeError};
-    use storage_node_api::{Effect, Slot, UploadId};
-
-    use super::CommitError;
-    use crate::testing::faulty_forge;
-
-    #[tokio::test]
-    async fn what_may_have_happened_is_not_denied_by_a_later_failure() {
-        let (forge, clock, faulty) = faulty_forge().await;
-        let commits = &forge.repositories.commits;
-        faulty.lose_answers(1);
-        faulty.allow_writes(1);
-        let command = Command::Unstage(UploadId([1; 16]));
-        let time = async {
-            loop {
-                clock.advance(Duration::from_millis(100));
-                tokio::task::yield_now().await;
-            }
-        };
-        let failed = tokio::select! {
-            done = commits.commit(Slot(0), command) => done.unwrap_err(),
-            () = time => unreachable!("time does not end"),
-        };
-        let is_unknown = |error: &ProposeError| error.effect() == Effect::Unknown;
-        assert!(matches!(&failed, CommitError::Propose(error) if is_unknown(error)));
     }
 }

@@ -1,0 +1,178 @@
+use std::sync::Arc;
+
+use runtime::{Runtime, Timestamp};
+use serde::de::DeserializeOwned;
+use storage_node_api::metadata::{self, ExecuteError, MigrateError, Rows, Statement, Value};
+use storage_node_api::{Effect, ReadPoint, RequestId, Retry, Storage};
+
+use crate::decode::{at_most_one, decode_rows, exactly_one};
+use crate::{
+    Batch, BatchResults, Columns, DbError, Page, Schema, Slice, SqlBuilder, WRITE_TIMEOUT, Watch,
+    random_id, sql,
+};
+
+/// A handle to the metadata database. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Db {
+    storage: Arc<dyn Storage>,
+    runtime: Runtime,
+    point: ReadPoint,
+}
+
+impl Db {
+    /// Creates a handle whose reads are linearizable.
+    pub fn new(storage: Arc<dyn Storage>, runtime: Runtime) -> Self {
+        Self {
+            storage,
+            runtime,
+            point: ReadPoint::Linearizable,
+        }
+    }
+
+    /// Returns a handle that reads at another consistency level.
+    #[must_use]
+    pub fn at(&self, point: ReadPoint) -> Self {
+        Self {
+            point,
+            ..self.clone()
+        }
+    }
+
+    /// Returns the storage tier that holds the database.
+    pub fn storage(&self) -> &Arc<dyn Storage> {
+        &self.storage
+    }
+
+    /// Returns the source of time, randomness and tasks.
+    pub fn runtime(&self) -> &Runtime {
+        &self.runtime
+    }
+
+    /// Returns the wall-clock time.
+    pub fn now(&self) -> Timestamp {
+        self.runtime.clock.now()
+    }
+
+    /// Generates a random, positive row id of at most 53 bits.
+    pub fn new_id(&self) -> i64 {
+        random_id(&*self.runtime.random)
+    }
+
+    /// Applies a module's missing migrations. Safe at every start and from many processes at once.
+    /// Fails with [`MigrateError::UpgradePending`] until every storage node is upgraded.
+    pub async fn migrate(&self, schema: &Schema) -> Result<(), MigrateError> {
+        let migrations = schema.numbered();
+        self.storage
+            .migrate_module(schema.module, &migrations)
+            .await
+    }
+
+    /// Returns a handle that waits for batches that [`notify`](Batch::notify) `topic`.
+    pub fn watch(&self, topic: &str) -> Watch {
+        Watch::new(Arc::clone(&self.storage), topic)
+    }
+
+    /// Runs a `SELECT` and decodes each row: a struct by column name, a tuple by position, any other
+    /// type from a single column. Give expressions a name with `AS`; `*` is refused.
+    pub async fn fetch_all<T: DeserializeOwned>(
+        &self,
+        statement: Statement,
+    ) -> Result<Vec<T>, DbError> {
+        let sql = statement.sql.clone();
+        let result = self.storage.query(self.point, statement).await?;
+        decode_rows(&sql, result.rows)
+    }
+
+    /// Runs a `SELECT` that returns at most one row.
+    pub async fn fetch_optional<T: DeserializeOwned>(
+        &self,
+        statement: Statement,
+    ) -> Result<Option<T>, DbError> {
+        at_most_one(self.fetch_all(statement).await?)
+    }
+
+    /// Runs a `SELECT` that returns exactly one row.
+    pub async fn fetch_one<T: DeserializeOwned>(&self, statement: Statement) -> Result<T, DbError> {
+        exactly_one(self.fetch_all(statement).await?)
+    }
+
+    /// Returns one page of a `SELECT` that has an `ORDER BY` and no `LIMIT`, with the total row count.
+    pub async fn fetch_page<T: DeserializeOwned>(
+        &self,
+        statement: Statement,
+        slice: Slice,
+    ) -> Result<Page<T>, DbError> {
+        let page = SqlBuilder::new(statement.clone())
+            .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
+            .build();
+        let items: Vec<T> = self.fetch_all(page).await?;
+        let count = items.len() as u64;
+        let is_last_page = count < slice.limit.into() && (count > 0 || slice.offset == 0);
+        let total = if is_last_page {
+            slice.offset + count
+        } else {
+            let sql = format!("SELECT count(*) FROM ({}) AS listed", statement.sql);
+            self.fetch_one(Statement::new(sql, statement.params))
+                .await?
+        };
+        Ok(Page { items, total })
+    }
+
+    /// Runs a `SELECT` and returns rows to be read by position.
+    pub async fn query(
+        &self,
+        sql: &str,
+        params: impl IntoIterator<Item = Value>,
+    ) -> Result<Vec<Columns>, DbError> {
+        self.query_at(self.point, sql, params).await
+    }
+
+    /// Like [`query`](Self::query), at the given consistency level.
+    pub async fn query_at(
+        &self,
+        point: ReadPoint,
+        sql: &str,
+        params: impl IntoIterator<Item = Value>,
+    ) -> Result<Vec<Columns>, DbError> {
+        let statement = Statement::new(sql, params);
+        let rows = self.storage.query(point, statement).await?;
+        Ok(rows.rows.into_iter().map(Columns::new).collect())
+    }
+
+    /// Commits a batch or a single statement. Temporary failures are retried for [`WRITE_TIMEOUT`]
+    /// under one request id, so the batch cannot apply twice.
+    pub async fn execute(&self, batch: impl Into<Batch>) -> Result<BatchResults, DbError> {
+        let batch = batch.into();
+        let sql = batch.statements.iter().map(|s| s.sql.clone()).collect();
+        let results = self.execute_raw(batch).await?;
+        Ok(BatchResults { sql, results })
+    }
+
+    /// Like [`execute`](Self::execute), with the storage tier's own result and error types.
+    pub async fn execute_raw(&self, batch: impl Into<Batch>) -> Result<Vec<Rows>, ExecuteError> {
+        let id = RequestId::random(&*self.runtime.random);
+        let Batch { statements, topics } = batch.into();
+        let batch = metadata::Batch::new(id, statements).with_topics(topics);
+        let clock = &self.runtime.clock;
+        let deadline = clock.monotonic() + WRITE_TIMEOUT;
+        let mut unknown = None;
+        loop {
+            let error = match self.storage.execute(batch.clone()).await {
+                Ok(executed) => return Ok(executed.results),
+                Err(error) => error,
+            };
+            // Once an attempt may have been applied, only the database's own verdict can report
+            // "no effect".
+            if error.effect() == Effect::Unknown {
+                unknown = Some(error.clone());
+            }
+            match error.retry() {
+                Retry::After(delay) if clock.monotonic() + delay <= deadline => {
+                    clock.sleep(delay).await;
+                }
+                _ if error.is_answer() => return Err(error),
+                _ => return Err(unknown.unwrap_or(error)),
+            }
+        }
+    }
+}
