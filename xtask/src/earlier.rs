@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::run::{cargo, target};
+use crate::cargo;
 
 /// Where the machine version stands, and the line that says it.
 const VERSION_FILE: &str = "storage-node/api/src/map/mod.rs";
@@ -21,7 +21,7 @@ pub(crate) fn build(revision: Option<&str>) -> Result<PathBuf, String> {
         None => before_last_rise()?,
     };
     let commit = git(&["rev-parse", "--verify", &format!("{wanted}^{{commit}}")])?;
-    let place = target()?.join("earlier").join(&commit);
+    let place = cargo::target_directory()?.join("earlier").join(&commit);
     let binary = place.join("devflow");
     if binary.is_file() {
         return Ok(binary);
@@ -32,7 +32,7 @@ pub(crate) fn build(revision: Option<&str>) -> Result<PathBuf, String> {
     let manifest = checkout.join("Cargo.toml");
     let manifest = manifest.to_str().ok_or("the path is not UTF-8")?;
     let own = place.join("target");
-    cargo(&[
+    cargo::run(&[
         "build",
         "--locked",
         "--package",

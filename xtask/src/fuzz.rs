@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::run::target;
+use crate::cargo::target_directory;
 
 /// Where the targets are.
 const DIRECTORY: &str = "git/fuzz";
@@ -63,7 +63,7 @@ fn build(names: &[String]) -> Result<PathBuf, String> {
         .output()
         .map_err(|error| format!("run rustc: {error}"))?;
     let machine = String::from_utf8_lossy(&machine.stdout).trim().to_owned();
-    let place = target()?.join("fuzz");
+    let place = target_directory()?.join("fuzz");
     println!("dev: building {}", names.join(", "));
     let mut cargo = Command::new("cargo");
     // By name, so that the flags are not for build scripts.
@@ -86,7 +86,7 @@ fn build(names: &[String]) -> Result<PathBuf, String> {
 /// Feeds one target, with what was found before and what is given.
 fn run(name: &str, program: &Path, seconds: u32) -> Result<(), String> {
     println!("dev: {name} for {seconds} s");
-    let found = target()?.join("fuzz/corpus").join(name);
+    let found = target_directory()?.join("fuzz/corpus").join(name);
     let broken = format!("{DIRECTORY}/artifacts/{name}/");
     for place in [&found, Path::new(&broken)] {
         fs::create_dir_all(place).map_err(|error| format!("make {}: {error}", place.display()))?;

@@ -5,14 +5,18 @@
 #![expect(clippy::print_stdout, reason = "chores speak to a person")]
 #![expect(clippy::disallowed_methods, reason = "chores read the environment")]
 
+mod advisories;
 mod backport;
+mod cargo;
 mod earlier;
 mod edges;
+mod features;
 mod fuzz;
 mod licences;
-mod run;
+mod programs;
 mod s3;
 mod setup;
+mod test;
 mod tidy;
 
 use std::process::ExitCode;
@@ -24,37 +28,37 @@ const CHORES: &[(&str, &str, Chore)] = &[
     (
         "serve",
         "set up, build, and serve on 127.0.0.1:3000 (arguments go to `devflow serve`)",
-        run::serve,
+        programs::serve,
     ),
     (
         "test",
-        "set up, check and test everything: what CI runs",
-        run::test,
+        "what CI runs (--all adds the long tests; -p CRATE and FILTER run fewer, without the checks)",
+        test::run,
     ),
     (
         "setup",
         "install what building and testing need, and write .cargo/config.toml",
-        |_| setup::all(),
+        |_| setup::for_testing(),
     ),
     (
         "tidy",
-        "check dependency edges, file sizes and licences",
-        |_| run::checks(),
+        "check dependency edges and features, file sizes and licences",
+        |_| tidy::run(),
     ),
     (
         "advisories",
-        "hold all dependencies against the RustSec database (fetched, or a directory)",
-        run::advisories,
+        "check all dependencies against the RustSec database (fetched, or a directory)",
+        advisories::check,
     ),
     (
         "clients",
-        "real git against one node, and against three nodes and two frontends",
-        run::clients,
+        "real git against one node, and against three nodes and two frontends (`oci`: registry clients)",
+        |arguments| programs::jepsen("clients", arguments),
     ),
     (
         "chaos",
         "faults against a cluster in use, and the verdict (--faults A,B --for 60s --seed N --page FILE)",
-        run::chaos,
+        |arguments| programs::jepsen("chaos", arguments),
     ),
     (
         "s3",
@@ -64,32 +68,32 @@ const CHORES: &[(&str, &str, Chore)] = &[
     (
         "failover",
         "how long writes stand still when a leader is lost (--times N --partition)",
-        run::failover,
+        |arguments| programs::jepsen("failover", arguments),
     ),
     (
         "upgrade",
         "a rolling upgrade under load from an earlier release (--from REV|PATH)",
-        run::upgrade,
+        programs::upgrade,
     ),
     (
         "backups",
         "a backup and a restore that are killed in the middle, and finished by the next",
-        run::backups,
+        |arguments| programs::jepsen("backups", arguments),
     ),
     (
         "simulate",
         "the real nodes in one process under faults that follow a seed (--seed N --seeds COUNT)",
-        run::simulate,
+        programs::simulate,
     ),
     (
         "model",
         "check the model of collection (a scenario, and how deep: `whole 1`)",
-        run::model,
+        programs::model,
     ),
     (
         "git-suite",
         "git's own scripts against the bare-directory mode (path of a built git tree)",
-        run::git_suite,
+        |arguments| programs::jepsen("git-suite", arguments),
     ),
     (
         "fuzz",
@@ -98,13 +102,13 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "bench",
-        "measure git serving beside git's http-backend (bare repositories; --only FIGURE; --help)",
-        run::bench,
+        "measure git serving beside git's http-backend (bare repositories; --help), or `registry`",
+        programs::bench,
     ),
     (
         "figures",
         "measure the storage tier beside etcd, restic and the bare disk (names of figures; --help)",
-        run::figures,
+        |arguments| programs::benches("figures", arguments),
     ),
 ];
 
@@ -117,7 +121,7 @@ fn main() -> ExitCode {
     let Some((_, _, chore)) = CHORES.iter().find(|(chore, _, _)| *chore == name) else {
         eprintln!("usage: ./dev CHORE [ARGUMENTS]\n");
         for (chore, purpose, _) in CHORES {
-            eprintln!("  {chore:<10} {purpose}");
+            eprintln!("  {chore:<11} {purpose}");
         }
         return if name == "help" {
             ExitCode::SUCCESS

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use crate::run::tests_of;
 use crate::setup;
+use crate::test::binaries;
 
 /// What is installed; the tests find it there.
 const SERVER: &str = "moto[server]==5.2.1";
@@ -25,10 +25,10 @@ impl Drop for Running {
 
 /// Installs a server, and runs the tests of objects, of the cold tier and of backups.
 pub(crate) fn s3(_: &[String]) -> Result<(), String> {
-    setup::all()?;
+    setup::for_building()?;
     let program = install()?;
-    pass(&mut tests_of("base/objects")?)?;
-    pass(tests_of("storage-node/server")?.arg("cold::"))?;
+    pass(&mut tests_of("objects")?)?;
+    pass(tests_of("storage-node-server")?.arg("cold::"))?;
     let (_running, port) = start(&program)?;
     let endpoint = format!("http://127.0.0.1:{port}");
     let bucket = Command::new("curl")
@@ -47,7 +47,15 @@ pub(crate) fn s3(_: &[String]) -> Result<(), String> {
         "s3://backups endpoint={endpoint} allow_http=true region=us-east-1 access_key_id=test \
          secret_access_key=test"
     );
-    pass(tests_of("storage-node/backup")?.env("BACKUP_TEST_BUCKET", place))
+    pass(tests_of("backup")?.env("BACKUP_TEST_BUCKET", place))
+}
+
+/// Builds the integration tests of a crate and returns the command that runs them.
+fn tests_of(package: &str) -> Result<Command, String> {
+    let name = format!("{package}/it");
+    let binaries = binaries::build_package(package)?;
+    let found = binaries.iter().find(|binary| binary.name == name);
+    Ok(found.ok_or(format!("{name} was not built"))?.command())
 }
 
 fn pass(tests: &mut Command) -> Result<(), String> {

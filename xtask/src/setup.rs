@@ -5,8 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::backport;
-use crate::run::cargo;
+use crate::{backport, cargo};
 
 /// Debian packages and the file by which each is known to be there.
 const PACKAGES: &[(&str, &str)] = &[
@@ -31,7 +30,7 @@ const MARK: &str = "# Written by `./dev setup`; delete it to have it written aga
 
 /// Installs packages where apt is, says what to install elsewhere, and writes
 /// cargo's configuration.
-pub(crate) fn all() -> Result<(), String> {
+pub(crate) fn for_building() -> Result<(), String> {
     packages(PACKAGES)?;
     crates()?;
     cargo_configuration()
@@ -39,15 +38,24 @@ pub(crate) fn all() -> Result<(), String> {
 
 /// Downloads those that are missing. What follows is `--frozen`: with the backport, cargo would ask the registry each time.
 pub(crate) fn crates() -> Result<(), String> {
-    cargo(&["fetch", "--locked"])
+    cargo::run(&["fetch", "--locked"])
 }
 
-/// The same, and Go for porcupine, which judges histories.
-pub(crate) fn with_judge() -> Result<(), String> {
-    if Command::new("go").arg("version").output().is_err() {
-        packages(&[("golang-go", "/usr/bin/go")])?;
+/// Does what [`for_building`] does, and installs the programs that only tests use.
+pub(crate) fn for_testing() -> Result<(), String> {
+    let mut wanted = PACKAGES.to_vec();
+    // Go builds porcupine, the linearizability checker; skopeo is a registry client.
+    for (program, package, file) in [
+        ("go", "golang-go", "/usr/bin/go"),
+        ("skopeo", "skopeo", "/usr/bin/skopeo"),
+    ] {
+        if Command::new(program).arg("help").output().is_err() {
+            wanted.push((package, file));
+        }
     }
-    all()
+    packages(&wanted)?;
+    crates()?;
+    cargo_configuration()
 }
 
 fn packages(wanted: &[(&str, &str)]) -> Result<(), String> {
@@ -125,12 +133,28 @@ fn cargo_configuration() -> Result<(), String> {
             "dev: no RocksDB {ROCKSDB_SERIES}x on this system: it is built from source, which takes long"
         );
     }
+    if let Some(linker) = fast_linker() {
+        let flags = format!("rustflags = [\"-Clink-arg=-fuse-ld={linker}\"]");
+        wanted += &format!("\n[target.'cfg(target_os = \"linux\")']\n{flags}\n");
+    }
     if present == wanted {
         return Ok(());
     }
     fs::create_dir_all(".cargo")
         .and_then(|()| fs::write(path, wanted))
         .map_err(|error| format!("write {}: {error}", path.display()))
+}
+
+/// Returns mold or lld if the C compiler can use one. On x86-64 Linux, Rust already links with its own lld.
+fn fast_linker() -> Option<&'static str> {
+    if cfg!(any(target_arch = "x86_64", not(target_os = "linux"))) {
+        return None;
+    }
+    ["mold", "lld"].into_iter().find(|linker| {
+        let mut cc = Command::new("cc");
+        cc.args([&format!("-fuse-ld={linker}"), "-Wl,--version"]);
+        cc.output().is_ok_and(|output| output.status.success())
+    })
 }
 
 fn system_rocksdb() -> Option<PathBuf> {

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::edges;
+use crate::{edges, features, licences, setup};
 
 /// The most lines of a source file; tests in files of their own may have more.
 const MAX_FILE_LINES: usize = 500;
@@ -16,13 +16,22 @@ pub(crate) struct Member {
     pub(crate) path: PathBuf,
 }
 
+/// `./dev tidy`: runs the checks that need no build.
+pub(crate) fn run() -> Result<(), String> {
+    check()?;
+    setup::crates()?;
+    features::check()?;
+    licences::check()
+}
+
 /// Checks edges and files; lists every fault.
-pub(crate) fn check() -> Result<(), String> {
+fn check() -> Result<(), String> {
     let members = members()?;
     let mut faults = Vec::new();
     edges::check(&members, &mut faults);
     for member in &members {
         check_name(member, &mut faults);
+        check_disabled_harnesses(member, &mut faults)?;
         visit(&member.path, &mut |file| check_file(file, &mut faults))?;
     }
     if faults.is_empty() {
@@ -90,6 +99,29 @@ fn check_name(member: &Member, faults: &mut Vec<String>) {
             member.name
         ));
     }
+}
+
+/// Finds unit tests that would never run because their target has `test = false`.
+fn check_disabled_harnesses(member: &Member, faults: &mut Vec<String>) -> Result<(), String> {
+    let manifest = fs::read_to_string(member.path.join("Cargo.toml")).unwrap_or_default();
+    let mut check = |file: &Path| {
+        let text = fs::read_to_string(file).unwrap_or_default();
+        if text.contains("#[cfg(test)]") || text.contains("#[test]") {
+            let file = file.display();
+            faults.push(format!(
+                "{file} has tests: remove `test = false` from its Cargo.toml"
+            ));
+        }
+    };
+    let sections = manifest.split("\n[");
+    for section in sections.filter(|section| section.contains("\ntest = false")) {
+        let mut lines = section.lines();
+        match lines.find_map(|line| line.strip_prefix("path = ")) {
+            Some(path) => check(&member.path.join(path.trim_matches('"'))),
+            None => visit(&member.path.join("src"), &mut check)?,
+        }
+    }
+    Ok(())
 }
 
 fn check_file(file: &Path, faults: &mut Vec<String>) {

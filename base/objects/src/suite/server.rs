@@ -17,7 +17,7 @@ pub struct Server {
 
 impl Server {
     /// What a test says that found none.
-    pub const NONE: &str = "NOT TESTED: there is no S3 server here. `./dev s3` installs one, and so \
+    pub const NONE: &str = "SKIPPED: there is no S3 server here. `./dev s3` installs one, and so \
                             does `pip install 'moto[server]'`";
 
     /// Starts one, which lets everybody in; nothing if there is none.

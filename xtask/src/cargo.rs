@@ -1,0 +1,54 @@
+//! Runs cargo and the programs that it builds.
+
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::Command;
+
+/// The package that enables every dependency feature of the workspace. A build that selects it shares its compiled
+/// dependencies with a build of the whole workspace; `features.rs` checks that.
+pub(crate) const ALL_FEATURES: [&str; 2] = ["--package", "devflow"];
+
+/// Runs cargo, which must succeed.
+pub(crate) fn run(arguments: &[&str]) -> Result<(), String> {
+    let command = format!("cargo {}", arguments.join(" "));
+    println!("dev: {command}");
+    match Command::new("cargo").args(arguments).status() {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(format!("`{command}` ended with {status}")),
+        Err(error) => Err(format!("run cargo: {error}")),
+    }
+}
+
+/// Runs cargo, which must succeed, and returns its standard output.
+pub(crate) fn output(arguments: &[&str]) -> Result<String, String> {
+    let output = Command::new("cargo")
+        .args(arguments)
+        .stderr(std::process::Stdio::inherit())
+        .output()
+        .map_err(|error| format!("run cargo: {error}"))?;
+    if !output.status.success() {
+        let command = arguments.join(" ");
+        return Err(format!("`cargo {command}` ended with {}", output.status));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Replaces this process with a program below the target directory, so that signals reach the program.
+pub(crate) fn exec(program: &str, first: &[&str], rest: &[String]) -> Result<(), String> {
+    let path = target_directory()?.join(program);
+    let error = Command::new(&path).args(first).args(rest).exec();
+    Err(format!("run {}: {error}", path.display()))
+}
+
+/// Returns the directory that cargo builds in.
+pub(crate) fn target_directory() -> Result<PathBuf, String> {
+    std::env::var_os("CARGO_TARGET_DIR")
+        .map(PathBuf::from)
+        .ok_or("CARGO_TARGET_DIR is not set: run this through ./dev".to_owned())
+}
+
+/// Returns whether a cargo subcommand, such as `clippy`, is installed.
+pub(crate) fn has_subcommand(name: &str) -> bool {
+    let output = Command::new("cargo").args([name, "--version"]).output();
+    output.is_ok_and(|output| output.status.success())
+}

@@ -1,0 +1,76 @@
+//! The commands that build a program of the workspace and then become it.
+
+use std::path::Path;
+
+use crate::{cargo, earlier, setup};
+
+/// `./dev serve`.
+pub(crate) fn serve(arguments: &[String]) -> Result<(), String> {
+    setup::for_building()?;
+    cargo::run(&["build", "--frozen", "--profile=serve", "--package=devflow"])?;
+    cargo::exec("serve/devflow", &["serve"], arguments)
+}
+
+/// Runs a subcommand of the black-box tests in `jepsen/`.
+pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), String> {
+    setup::for_testing()?;
+    build_like_tests(&["--package=jepsen", "--bins"])?;
+    cargo::exec("debug/jepsen", &[subcommand], arguments)
+}
+
+/// `./dev upgrade [--from REV|PATH]`: starts from a binary, or from the build of a revision. The default is the last
+/// revision before the machine version rose.
+pub(crate) fn upgrade(arguments: &[String]) -> Result<(), String> {
+    let mut rest = arguments.to_vec();
+    let at = rest.iter().position(|argument| argument == "--from");
+    let from = match at {
+        Some(at) if at + 1 < rest.len() => rest.drain(at..=at + 1).next_back(),
+        Some(_) => return Err("--from takes a revision or the path of a binary".to_owned()),
+        None => None,
+    };
+    // The earlier build needs the system's libraries and cargo's configuration too.
+    setup::for_building()?;
+    let old = match from.as_deref().map(Path::new) {
+        Some(path) if path.is_file() => path.to_owned(),
+        _ => earlier::build(from.as_deref())?,
+    };
+    let old = old.to_str().ok_or("the path is not UTF-8")?.to_owned();
+    jepsen("upgrade", &[&["--old".to_owned(), old], &rest[..]].concat())
+}
+
+/// `./dev simulate`.
+pub(crate) fn simulate(arguments: &[String]) -> Result<(), String> {
+    setup::for_building()?;
+    build_like_tests(&["--package=jepsen-simulation", "--bin=jepsen-simulation"])?;
+    cargo::exec("debug/jepsen-simulation", &[], arguments)
+}
+
+/// `./dev model SCENARIO DEPTH`.
+pub(crate) fn model(arguments: &[String]) -> Result<(), String> {
+    setup::for_building()?;
+    build_like_tests(&["--package=jepsen-collection-model", "--example=check"])?;
+    cargo::exec("debug/examples/check", &[], arguments)
+}
+
+/// `./dev bench registry …`, or `./dev bench REPOSITORY…` for git.
+pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
+    match arguments.split_first() {
+        Some((first, rest)) if first == "registry" => benches("registry", rest),
+        _ => benches("git", arguments),
+    }
+}
+
+/// Runs a subcommand of `benches/`. It uses the release profile, since CPU time is compared with other servers'.
+pub(crate) fn benches(subcommand: &str, arguments: &[String]) -> Result<(), String> {
+    setup::for_building()?;
+    let packages = ["--package=devflow", "--package=benches"];
+    cargo::run(&[&["build", "--frozen", "--release"], &packages[..]].concat())?;
+    cargo::exec("release/benches", &[subcommand], arguments)
+}
+
+/// Builds targets exactly as `./dev test` does, so that nothing is compiled twice. Selecting a test makes cargo include
+/// the features of dev-dependencies.
+fn build_like_tests(targets: &[&str]) -> Result<(), String> {
+    let build = ["build", "--frozen", "--profile=test", "--test=cli"];
+    cargo::run(&[&build[..], &cargo::ALL_FEATURES, targets].concat())
+}

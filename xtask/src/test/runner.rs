@@ -1,0 +1,176 @@
+//! Runs test binaries side by side.
+
+use std::cmp::Reverse;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::binaries::TestBinary;
+use super::options::Options;
+use super::outcome::Outcome;
+use super::{format_times, process};
+use crate::cargo;
+
+/// The time after which a binary counts as hung.
+const TIME_LIMIT: Duration = Duration::from_secs(15 * 60);
+/// The same for the long tests.
+const LONG_TIME_LIMIT: Duration = Duration::from_secs(3 * 3600);
+/// The most binaries at a time. Each also runs one test per core.
+const MAX_JOBS: usize = 4;
+
+/// The tests to run in each binary.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Tier {
+    Default,
+    /// The tests marked `#[ignore]`.
+    Long,
+}
+
+/// Runs one tier of all binaries, slowest first, and prints a line for each as it ends.
+pub(super) fn run(
+    binaries: &[TestBinary],
+    tier: Tier,
+    options: &Options,
+) -> Result<Outcome, String> {
+    let logs = cargo::target_directory()?.join(match tier {
+        Tier::Default => "test-logs",
+        Tier::Long => "test-logs/long",
+    });
+    fs::create_dir_all(&logs).map_err(|error| format!("create {}: {error}", logs.display()))?;
+    let mut jobs: Vec<Job<'_>> = binaries
+        .iter()
+        .map(|binary| Job::new(binary, tier, options, &logs))
+        .collect();
+    jobs.sort_by_cached_key(|job| Reverse(job.expected_seconds()));
+    let workers = match tier {
+        Tier::Default => {
+            thread::available_parallelism().map_or(1, |cores| cores.get().min(MAX_JOBS))
+        }
+        // Long tests fill every core by themselves, and some run clusters against real deadlines.
+        Tier::Long => 1,
+    };
+    let next = AtomicUsize::new(0);
+    let work = || -> Vec<Outcome> {
+        let queue = std::iter::from_fn(|| jobs.get(next.fetch_add(1, Ordering::Relaxed)));
+        queue.map(Job::run).collect()
+    };
+    thread::scope(|scope| {
+        let workers: Vec<_> = (0..workers).map(|_| scope.spawn(work)).collect();
+        let mut total = Outcome::default();
+        for worker in workers {
+            for outcome in worker.join().map_err(|_| "a test runner panicked")? {
+                total.add(outcome);
+            }
+        }
+        Ok(total)
+    })
+}
+
+/// One run of one binary.
+struct Job<'a> {
+    binary: &'a TestBinary,
+    tier: Tier,
+    options: &'a Options,
+    /// The file that takes its output.
+    log: PathBuf,
+}
+
+impl<'a> Job<'a> {
+    fn new(binary: &'a TestBinary, tier: Tier, options: &'a Options, logs: &Path) -> Self {
+        let log = logs.join(format!("{}.log", binary.name.replace('/', ".")));
+        Self {
+            binary,
+            tier,
+            options,
+            log,
+        }
+    }
+
+    /// Returns how long the last unfiltered run took. Without one, integration tests are taken to be the slowest.
+    fn expected_seconds(&self) -> u64 {
+        let recorded = fs::read_to_string(self.log.with_extension("seconds")).ok();
+        let guess = if self.binary.name.contains('/') {
+            60
+        } else {
+            10
+        };
+        recorded.and_then(|text| text.parse().ok()).unwrap_or(guess)
+    }
+
+    fn run(&self) -> Outcome {
+        self.try_run().unwrap_or_else(|error| Outcome {
+            failed: vec![format!("{}: cannot run: {error}", self.binary.name)],
+            ..Outcome::default()
+        })
+    }
+
+    fn try_run(&self) -> io::Result<Outcome> {
+        let name = &self.binary.name;
+        let log = File::create(&self.log)?;
+        let mut command = self.binary.command();
+        command.args(&self.options.test_arguments);
+        command
+            .stdin(Stdio::null())
+            .stdout(log.try_clone()?)
+            .stderr(log);
+        if !self.options.has_flag("--show-output") {
+            command.arg("--show-output");
+        }
+        let mut limit = TIME_LIMIT;
+        if self.tier == Tier::Long {
+            command.arg("--ignored");
+            limit = LONG_TIME_LIMIT;
+        }
+        let start = Instant::now();
+        let (status, cpu) = process::wait(command.spawn()?, limit)?;
+        let elapsed = start.elapsed();
+        if self.options.test_arguments.is_empty() {
+            fs::write(
+                self.log.with_extension("seconds"),
+                elapsed.as_secs().to_string(),
+            )?;
+        }
+
+        let output = String::from_utf8_lossy(&fs::read(&self.log)?).into_owned();
+        let parsed = Outcome::parse(name, &output);
+        let complete = parsed.is_some();
+        let mut outcome = parsed.unwrap_or_default();
+        match status {
+            None => outcome
+                .failed
+                .push(format!("{name}: hung, killed after {} s", limit.as_secs())),
+            Some(status) if outcome.failed.is_empty() && !(complete && status.success()) => {
+                outcome.failed.push(format!(
+                    "{name}: ended with {status} before it reported a result"
+                ));
+            }
+            Some(_) => {}
+        }
+        if outcome != Outcome::default() {
+            // One call, so that the lines of two binaries do not mix.
+            let (times, counts) = (format_times(elapsed, cpu), outcome.counts());
+            println!(
+                "{}{times}  {name}: {counts}",
+                self.excerpt(&output, &outcome)
+            );
+        }
+        Ok(outcome)
+    }
+
+    /// Returns the part of the output to show: the failures, or all of it on request or after a crash.
+    fn excerpt(&self, output: &str, outcome: &Outcome) -> String {
+        let flags = ["--nocapture", "--no-capture", "--show-output"];
+        if flags.iter().any(|flag| self.options.has_flag(flag)) {
+            return output.to_owned();
+        }
+        if outcome.failed.is_empty() {
+            return String::new();
+        }
+        let failures = &output[output.find("\nfailures:\n").unwrap_or(0)..];
+        format!("{failures}\nfull output: {}\n", self.log.display())
+    }
+}
