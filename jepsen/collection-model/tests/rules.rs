@@ -108,36 +108,43 @@ const NEEDED: &[(Rule, Scenario, &str)] = &[
 ];
 
 #[test]
+#[ignore = "long: model checking"]
 fn uploads_forks_and_drops_lose_nothing() {
     nothing_is_found(Scenario::Sharing);
 }
 
 #[test]
+#[ignore = "long: model checking"]
 fn moving_slots_lose_nothing() {
     nothing_is_found(Scenario::Slots);
 }
 
 #[test]
+#[ignore = "long: model checking"]
 fn moving_copies_lose_nothing() {
     nothing_is_found(Scenario::Movement);
 }
 
 #[test]
+#[ignore = "long: model checking"]
 fn leaving_nodes_lose_nothing() {
     nothing_is_found(Scenario::Leaving);
 }
 
 #[test]
+#[ignore = "long: model checking"]
 fn deletions_lose_nothing() {
     nothing_is_found(Scenario::Deletion);
 }
 
 #[test]
+#[ignore = "long: model checking"]
 fn two_of_everything_lose_nothing() {
     nothing_is_found(Scenario::Whole);
 }
 
 #[test]
+#[ignore = "long: model checking"]
 fn without_any_rule_an_invariant_is_broken() {
     let mut faults = Vec::new();
     for &(rule, scenario, broken) in NEEDED {

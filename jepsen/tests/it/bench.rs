@@ -75,6 +75,7 @@ fn operations(report: &Value) -> u64 {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_bench_counts_what_the_server_saw_and_leaves_nothing() {
     let place = tempfile::tempdir().unwrap();
     let server = serve("all", place.path()).unwrap();
@@ -114,6 +115,7 @@ fn a_bench_counts_what_the_server_saw_and_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn blobs_at_the_nodes_are_written_read_and_removed() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(place.path(), 1, 1).unwrap();

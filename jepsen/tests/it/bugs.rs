@@ -13,12 +13,14 @@ const LENGTH: Duration = Duration::from_secs(6);
 const BLACKOUT: u64 = 1;
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_frontend_that_answers_from_a_stale_cache_is_seen() {
     let report = judge(&["clock"], LENGTH, Some(Bug::StaleReads));
     assert_eq!(report.verdict("refs").unwrap().kept, Some(false));
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn pushes_that_move_refs_one_by_one_are_seen() {
     let report = judge(&["clock"], LENGTH, Some(Bug::SplitPushes));
     assert_eq!(report.verdict("atomicity").unwrap().kept, Some(false));
@@ -27,6 +29,7 @@ fn pushes_that_move_refs_one_by_one_are_seen() {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn writes_without_a_quorum_of_all_nodes_are_seen() {
     let report = judge(&[], LENGTH, Some(Bug::SplitBrain));
     for checker in ["refs", "groups", "names", "blobs", "pushes"] {
@@ -37,6 +40,7 @@ fn writes_without_a_quorum_of_all_nodes_are_seen() {
 
 /// Its twin that syncs is `promises_are_kept_under_faults_of_processes_and_disks`.
 #[test]
+#[ignore = "long: real processes"]
 fn a_log_that_is_not_synced_is_seen_after_a_power_failure() {
     let report = judge_seed(BLACKOUT, &["power"], LENGTH, Some(Bug::LogSyncLies));
     let forgotten = ["refs", "groups", "names", "pushes"].map(|checker| {
@@ -47,6 +51,7 @@ fn a_log_that_is_not_synced_is_seen_after_a_power_failure() {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn volumes_that_are_not_synced_are_seen_after_a_power_failure() {
     let report = judge_seed(BLACKOUT, &["power"], LENGTH, Some(Bug::VolumeSyncLies));
     assert_eq!(report.verdict("content").unwrap().kept, Some(false));

@@ -29,22 +29,34 @@ pub(crate) fn judge_seed(seed: u64, faults: &[&str], length: Duration, bug: Opti
     report
 }
 
+/// The default tier's run of a real cluster.
 #[test]
+fn promises_are_kept_while_processes_are_killed() {
+    let report = judge(&["kill"], Duration::from_secs(8), None);
+    assert!(report.is_kept());
+}
+
+#[test]
+#[ignore = "long: real processes"]
 fn promises_are_kept_under_faults_of_processes_and_disks() {
     let faults = ["kill", "pause", "power", "clock"];
     let report = judge(&faults, Duration::from_secs(16), None);
     assert!(report.is_kept());
 }
 
-/// Where no network can be made, this says so and kills processes instead.
 #[test]
+#[ignore = "long: real processes"]
 fn promises_are_kept_under_faults_of_the_network() {
+    if !jepsen::network::is_possible() {
+        return println!("SKIPPED: a network needs root and /dev/net/tun");
+    }
     let faults = ["partition", "one-way", "slow-link", "kill"];
     let report = judge(&faults, Duration::from_secs(16), None);
     assert!(report.is_kept());
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn promises_are_kept_while_nodes_are_replaced_and_leaders_and_slots_move() {
     let faults = ["replace", "transfer", "slots"];
     let report = judge(&faults, Duration::from_secs(12), None);
@@ -53,6 +65,7 @@ fn promises_are_kept_while_nodes_are_replaced_and_leaders_and_slots_move() {
 
 /// What an operator has: addresses, a user, an identity, and a command that breaks nodes.
 #[test]
+#[ignore = "long: real processes"]
 fn promises_are_kept_by_a_cluster_that_its_operator_breaks() {
     let place = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(place.path(), 3, 2).unwrap();

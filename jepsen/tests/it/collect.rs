@@ -74,6 +74,7 @@ fn push_until(stop: &AtomicBool, source: &Git, url: &str) -> usize {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_deleted_repository_goes_and_pushes_meanwhile_lose_nothing() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(place.path(), 3, 1).unwrap();
@@ -134,6 +135,7 @@ fn a_deleted_repository_goes_and_pushes_meanwhile_lose_nothing() {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn many_small_packs_become_one_and_the_collector_takes_them() {
     let place = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(place.path(), 3, 2).unwrap();

@@ -64,6 +64,7 @@ fn is_served(client: &mut TcpStream) -> bool {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn clients_that_do_not_read_hold_little_memory() {
     let place = tempfile::tempdir().unwrap();
     let forge = serve("data", place.path()).unwrap();

@@ -12,6 +12,7 @@ use jepsen::network::{self, Link, Network};
 const PATIENCE: Duration = Duration::from_secs(90);
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_namespace_has_its_repositories_in_groups_that_vote_and_lead_in_its_region() {
     const REPOSITORIES: u64 = 8;
     let place = tempfile::tempdir().unwrap();
@@ -63,6 +64,7 @@ fn a_namespace_has_its_repositories_in_groups_that_vote_and_lead_in_its_region()
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn the_founder_of_many_groups_does_not_lead_them_all() {
     let place = tempfile::tempdir().unwrap();
     let layout = Layout::all_with("DEVFLOW_NODE__GROUPS", "30");
@@ -82,6 +84,7 @@ fn the_founder_of_many_groups_does_not_lead_them_all() {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn of_two_operators_who_change_the_members_at_once_one_is_told_so() {
     let place = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(place.path(), 3, 0).unwrap();
@@ -103,9 +106,10 @@ fn of_two_operators_who_change_the_members_at_once_one_is_told_so() {
 
 /// Its heartbeats still come, so that no election would; the answers come too late for it to take a write.
 #[test]
+#[ignore = "long: real processes"]
 fn a_leader_behind_a_slow_link_makes_way() {
     if !network::is_possible() {
-        return println!("NOT TESTED: a network needs root and /dev/net/tun");
+        return println!("SKIPPED: a network needs root and /dev/net/tun");
     }
     let place = tempfile::tempdir().unwrap();
     let network = Network::start(5).unwrap();

@@ -25,6 +25,7 @@ mod starts;
 
 /// The everyday scenario on one node and on three with a frontend.
 #[test]
+#[ignore = "long: real processes"]
 fn real_git_works_on_one_node_and_on_three() {
     jepsen::clients::run(None).unwrap();
 }

@@ -21,6 +21,7 @@ fn metric(page: &str, name: &str) -> anyhow::Result<f64> {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_new_node_is_watched_until_it_has_its_share_and_its_metrics_say_the_same() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(place.path(), 2, 1).unwrap();
@@ -68,6 +69,7 @@ fn a_new_node_is_watched_until_it_has_its_share_and_its_metrics_say_the_same() {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_node_goes_on_with_a_renewed_certificate_of_its_own_kind_only() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(place.path(), 2, 0).unwrap();
@@ -91,6 +93,7 @@ fn a_node_goes_on_with_a_renewed_certificate_of_its_own_kind_only() {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn only_what_a_removed_node_left_in_the_cold_store_can_be_deleted() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(place.path(), 4, 0).unwrap();

@@ -47,6 +47,7 @@ fn said(cluster: &Cluster, node: usize) -> String {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_node_whose_stores_rot_is_rebuilt_under_its_number_and_one_whose_log_rots_is_replaced() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(place.path(), 3, 1).unwrap();
@@ -130,6 +131,7 @@ fn a_node_whose_stores_rot_is_rebuilt_under_its_number_and_one_whose_log_rots_is
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_survivor_says_by_name_what_is_lost() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(place.path(), 3, 1).unwrap();

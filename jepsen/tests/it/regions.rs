@@ -36,6 +36,7 @@ fn move_to_us(operator: &Operator) -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn a_region_is_moved_while_people_push() {
     let place = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(place.path(), 3, 1).unwrap();

@@ -30,6 +30,7 @@ fn overwrite(volume: &Path, offset: u64) {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn bytes_overwritten_on_two_disks_are_found_and_repaired_from_the_third() {
     let place = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(place.path(), 3, 1).unwrap();
@@ -70,6 +71,7 @@ fn bytes_overwritten_on_two_disks_are_found_and_repaired_from_the_third() {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn what_a_node_has_missed_comes_at_the_set_rate_until_it_is_hurried() {
     let place = tempfile::tempdir().unwrap();
     let layout = Layout::all_with("DEVFLOW_NODE__FILL_BYTES_PER_SECOND", "150000");

@@ -43,6 +43,7 @@ fn rows(cluster: &mut Cluster, node: usize) -> Vec<TableRows> {
 }
 
 #[test]
+#[ignore = "long: real processes"]
 fn three_nodes_are_restored_into_five_with_all_their_copies() {
     let [old, new] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let store = old.path().join("backups");

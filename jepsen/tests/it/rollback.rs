@@ -26,6 +26,7 @@ fn last_words(process: &mut Process) -> String {
 
 /// The last push is on two nodes, of which one forgets it and starts first, with the one that never had it.
 #[test]
+#[ignore = "long: real processes"]
 fn a_node_that_was_put_back_to_a_snapshot_costs_no_push_and_can_be_recovered_from() {
     let (whole, behind, old) = (0, 1, 2);
     let place = tempfile::tempdir().unwrap();

@@ -377,7 +377,7 @@ fn random_fetches_are_answered_as_git_answers_them() {
 }
 
 #[test]
-#[ignore = "takes minutes: run it after changes to what a fetch is sent"]
+#[ignore = "long: run it after changes to what a fetch is sent"]
 fn more_random_fetches_are_answered_as_git_answers_them() {
     SEEDS_OF_THE_LONG_FORM.for_each(compare);
 }

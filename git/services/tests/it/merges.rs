@@ -190,7 +190,7 @@ fn trees_are_merged_as_git_merges_them() {
 
 /// The long form: a minute or two.
 #[test]
-#[ignore = "takes minutes: run it after changes to merges"]
+#[ignore = "long: run it after changes to merges"]
 fn many_histories_are_merged_as_git_merges_them() {
     let tally = compare(1000..1250);
     println!(

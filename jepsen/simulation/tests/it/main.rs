@@ -4,7 +4,9 @@
 use std::process::Command;
 use std::thread::available_parallelism;
 
-/// Seeds of the default run.
+/// Seeds of the default tier. Every third seed also changes the cluster's members.
+const FEW_SEEDS: u64 = 3;
+/// Seeds of the long run.
 const SEEDS: u64 = 200;
 /// Within so many seeds each broken rule must be seen.
 const SEEDS_OF_A_MUTATION: u64 = 60;
@@ -26,6 +28,7 @@ fn seed(seed: u64, arguments: &[&str]) -> (bool, String) {
 }
 
 #[test]
+#[ignore = "long: many simulated runs"]
 fn the_same_seed_gives_the_same_trace() {
     for number in [3, 7, 11] {
         let (_, once) = seed(number, &["--trace"]);
@@ -47,6 +50,7 @@ fn the_same_seed_gives_the_same_trace() {
 
 /// What is printed of a seed that failed is all that it takes to see it again.
 #[test]
+#[ignore = "long: mutation search"]
 fn a_seed_that_failed_fails_again_by_the_command_that_it_prints() {
     let mutation = "receipt-without-chunks";
     let failed = (1..=SEEDS_OF_A_MUTATION).find_map(|number| {
@@ -70,6 +74,7 @@ fn a_seed_that_failed_fails_again_by_the_command_that_it_prints() {
 }
 
 #[test]
+#[ignore = "long: many simulated runs"]
 fn writes_resume_each_time_a_leader_is_lost() {
     for profile in [&[][..], &["--fast-disk"][..]] {
         let output = Command::new(env!("CARGO_BIN_EXE_jepsen-simulation"))
@@ -85,10 +90,23 @@ fn writes_resume_each_time_a_leader_is_lost() {
 }
 
 #[test]
+fn the_tier_passes_a_few_seeds() {
+    assert_seeds_pass(FEW_SEEDS);
+}
+
+#[test]
+#[ignore = "long: many simulated runs"]
 fn the_tier_passes_its_seeds() {
+    let verdicts = assert_seeds_pass(SEEDS);
+    let left = verdicts.lines().map(left).filter(|left| *left > 0);
+    assert!(left.count() as u64 > SEEDS / 10, "nodes hardly ever leave");
+}
+
+/// Runs the first `count` seeds, which must pass, and returns their verdicts.
+fn assert_seeds_pass(count: u64) -> String {
     let jobs = available_parallelism().map_or(1, usize::from);
     let output = Command::new(env!("CARGO_BIN_EXE_jepsen-simulation"))
-        .args(["--seed", "1", "--seeds", &SEEDS.to_string()])
+        .args(["--seed", "1", "--seeds", &count.to_string()])
         .args(["--jobs", &jobs.to_string()])
         .output()
         .expect("the simulator starts");
@@ -102,14 +120,13 @@ fn the_tier_passes_its_seeds() {
         "{}",
         failed.join("\n")
     );
-    assert_eq!(text.lines().count() as u64, SEEDS);
+    assert_eq!(text.lines().count() as u64, count);
     let restless: Vec<&str> = text
         .lines()
         .filter(|line| line.contains(" and 0 sleeps "))
         .collect();
     assert!(restless.is_empty(), "{}", restless.join("\n"));
-    let left = text.lines().map(left).filter(|left| *left > 0);
-    assert!(left.count() as u64 > SEEDS / 10, "nodes hardly ever leave");
+    text
 }
 
 /// How many nodes have left the cluster, as a verdict says.
@@ -132,79 +149,94 @@ fn is_seen(mutation: &str, invariant: &str) {
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn volumes_that_do_not_sync_are_seen() {
     is_seen("volume-sync-lies", "acknowledged is durable");
 }
 
 /// By the node itself, which does not start on it: nothing is forgotten in silence.
 #[test]
+#[ignore = "long: mutation search"]
 fn a_log_that_does_not_sync_is_seen() {
     is_seen("log-sync-lies", "liveness");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn a_commit_without_a_quorum_is_seen() {
     is_seen("commit-without-quorum", "leader completeness");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn a_put_that_one_node_holds_is_seen() {
     is_seen("receipt-without-chunks", "acknowledged is durable");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn reads_of_a_replica_that_is_behind_are_seen() {
     is_seen("read-without-index", "ref linearizability");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn a_push_that_appears_in_part_is_seen() {
     is_seen("atomic-is-not", "push atomicity");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn a_retry_that_applies_twice_is_seen() {
     is_seen("retry-with-new-id", "events effective exactly once");
     is_seen("retry-with-new-id", "facts effective exactly once");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn a_replica_that_differs_is_seen() {
     is_seen("replica-differs", "state-machine safety");
     is_seen("stray-key", "replica state hashes");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn commits_of_sessions_from_before_a_barrier_are_seen() {
     is_seen("old-sessions-commit", "collection safety");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn a_sweep_that_ignores_touches_is_seen() {
     is_seen("drops-ignore-touches", "collection safety");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn chunks_that_are_found_present_and_not_pinned_are_seen() {
     is_seen("touches-are-lost", "acknowledged is durable");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn removed_nodes_that_come_back_are_seen() {
     is_seen("removed-are-forgotten", "removed stay away");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn copies_that_stay_missing_are_seen() {
     is_seen("copies-are-not-made", "copies are placed");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn a_listing_that_loses_blobs_is_seen() {
     is_seen("listing-loses-blobs", "collection safety");
 }
 
 #[test]
+#[ignore = "long: mutation search"]
 fn a_slot_that_is_handed_over_before_it_is_copied_is_seen() {
     is_seen("handover-without-copy", "liveness");
 }
