@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use platform_blobs::Blobs;
 use platform_db::Db;
 use runtime::Runtime;
 use storage_node_api::metadata::MigrateError;
@@ -16,6 +17,8 @@ use crate::{
 pub struct Forge {
     /// The metadata database.
     pub db: Db,
+    /// Stored files of all features.
+    pub blobs: Blobs,
     /// People.
     pub accounts: Accounts,
     /// Their tokens and sessions.
@@ -39,6 +42,7 @@ impl Forge {
     pub fn new(storage: Arc<dyn Storage>, runtime: Runtime, cost: PasswordCost) -> Self {
         let db = Db::new(Arc::clone(&storage), runtime.clone());
         let commits = Commits::new(Arc::clone(&storage), runtime);
+        let blobs = Blobs::new(db.clone(), Default::default(), Default::default());
         Self {
             accounts: Accounts::new(db.clone(), cost),
             tokens: Tokens::new(db.clone()),
@@ -47,6 +51,7 @@ impl Forge {
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
             repositories: Repositories::new(db.clone(), commits, Arc::clone(&storage)),
+            blobs,
             db,
             storage,
         }
@@ -69,6 +74,13 @@ impl Forge {
     #[must_use]
     pub fn with_domains(mut self, domains: BTreeMap<String, DedupDomain>) -> Self {
         self.repositories.domains = Arc::new(domains);
+        self
+    }
+
+    /// Replaces the blob service, which by default has no disk cache and no registered metrics.
+    #[must_use]
+    pub fn with_blobs(mut self, blobs: Blobs) -> Self {
+        self.blobs = blobs;
         self
     }
 

@@ -22,6 +22,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         &[
             "chunking",
             "git-id",
+            "platform-blobs",
             "platform-db",
             "platform-jobs",
             "runtime",
@@ -54,6 +55,16 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("jepsen-simulation", &["*"]),
     ("kv", &["runtime"]),
     ("objects", &["runtime"]),
+    (
+        "platform-blobs",
+        &[
+            "chunking",
+            "platform-db",
+            "platform-jobs",
+            "runtime",
+            "storage-node-api",
+        ],
+    ),
     ("platform-db", &["runtime", "storage-node-api"]),
     (
         "platform-jobs",

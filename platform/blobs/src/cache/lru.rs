@@ -1,0 +1,53 @@
+//! A least-recently-used map bounded by the total weight of its entries.
+
+use std::hash::Hash;
+
+use hashlink::LinkedHashMap;
+
+#[derive(Debug)]
+pub(super) struct WeightedLru<K: Hash + Eq, V> {
+    entries: LinkedHashMap<K, (V, u64)>,
+    weight: u64,
+    capacity: u64,
+}
+
+impl<K: Hash + Eq, V> WeightedLru<K, V> {
+    pub(super) fn new(capacity: u64) -> Self {
+        Self {
+            entries: LinkedHashMap::new(),
+            weight: 0,
+            capacity,
+        }
+    }
+
+    pub(super) fn weight(&self) -> u64 {
+        self.weight
+    }
+
+    /// Returns the entry and marks it as the most recently used.
+    pub(super) fn get(&mut self, key: &K) -> Option<&V> {
+        self.entries.to_back(key).map(|(value, _)| &*value)
+    }
+
+    /// Adds or replaces an entry. Returns the evicted keys, which include `key` if the entry
+    /// alone exceeds the capacity.
+    pub(super) fn insert(&mut self, key: K, value: V, weight: u64) -> Vec<K> {
+        self.remove(&key);
+        self.entries.insert(key, (value, weight));
+        self.weight += weight;
+        let mut evicted = Vec::new();
+        while self.weight > self.capacity
+            && let Some((key, (_, weight))) = self.entries.pop_front()
+        {
+            self.weight -= weight;
+            evicted.push(key);
+        }
+        evicted
+    }
+
+    pub(super) fn remove(&mut self, key: &K) {
+        if let Some((_, weight)) = self.entries.remove(key) {
+            self.weight -= weight;
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! Expiry of upload sessions and collection of blobs without references.
+
+use std::time::Duration;
+
+use chunking::BlobId;
+use futures_util::future::join_all;
+use platform_db::{CommitError, Guard, SqlBuilder, Statement, sql};
+use runtime::Timestamp;
+use storage_node_api::order::{Command, Refusal};
+use storage_node_api::{BlobOwner, OwnerId, Slot};
+
+use crate::limits::{COLLECT_BATCH, COLLECT_BATCHES, COLLECT_CONCURRENCY};
+use crate::schema::from_hex;
+use crate::session::close_session;
+use crate::{BlobError, Blobs};
+
+/// The result of one collection pass.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Collected {
+    /// Upload sessions that expired.
+    pub sessions: u64,
+    /// Owner records that were removed from the storage tier.
+    pub blobs: u64,
+}
+
+impl Blobs {
+    /// Runs one bounded pass: expires sessions and removes the owner records of blobs that have
+    /// had no reference for the grace period. Several passes may run at once, and a pass that
+    /// finds nothing writes nothing.
+    pub async fn collect(&self) -> Result<Collected, BlobError> {
+        let mut collected = Collected::default();
+        for _ in 0..COLLECT_BATCHES {
+            let sessions = self.expire_sessions().await?;
+            let examined = self.bury_idle().await?;
+            let blobs = self.remove_buried().await?;
+            collected.sessions += sessions;
+            collected.blobs += blobs;
+            if sessions.max(examined).max(blobs) < COLLECT_BATCH.into() {
+                break;
+            }
+        }
+        Ok(collected)
+    }
+
+    /// Removes an owner record. Returns false if it has to stay until a backup has finished.
+    pub async fn remove_owner(
+        &self,
+        slot: Slot,
+        digest: BlobId,
+        owner: OwnerId,
+    ) -> Result<bool, BlobError> {
+        let command = Command::RemoveOwner {
+            slot,
+            blob: digest,
+            owner: BlobOwner::Named(owner),
+        };
+        match self.0.commits.commit(slot, command).await {
+            Ok(_) => Ok(true),
+            Err(CommitError::Refused(Refusal::Held { .. })) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    fn cutoff(&self, age: Duration) -> Timestamp {
+        let age = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
+        Timestamp(self.0.db.now().millis().saturating_sub(age))
+    }
+
+    /// Uses one batch per session, since a session may have thousands of parts.
+    async fn expire_sessions(&self) -> Result<u64, BlobError> {
+        let db = &self.0.db;
+        let cutoff = self.cutoff(self.0.config.session_expiry);
+        let query = sql!(
+            "SELECT id FROM blob_uploads WHERE updated <= $1 ORDER BY updated LIMIT $2",
+            cutoff,
+            COLLECT_BATCH,
+        );
+        let mut expired = 0;
+        for id in db.fetch_all::<String>(query).await? {
+            let still_idle = sql!(
+                "SELECT 1 FROM blob_uploads WHERE id = $1 AND updated <= $2",
+                id,
+                cutoff
+            );
+            let mut batch = vec![still_idle.guarded(Guard::Rows(1))];
+            batch.extend(close_session(id.parse()?, db.now()));
+            match db.execute(batch).await {
+                Ok(_) => expired += 1,
+                Err(error) if error.failed_guard().is_some() => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        self.0.metrics.expired_sessions.inc_by(expired);
+        Ok(expired)
+    }
+
+    /// Replaces idle rows without references by tombstones; returns how many rows it examined.
+    /// The batch checks every condition again, so the query may be arbitrarily old.
+    async fn bury_idle(&self) -> Result<u64, BlobError> {
+        let db = &self.0.db;
+        let cutoff = self.cutoff(self.0.config.grace);
+        let query = sql!(
+            "SELECT id FROM blobs WHERE idle_since <= $1 ORDER BY idle_since LIMIT $2",
+            cutoff,
+            COLLECT_BATCH,
+        );
+        let ids: Vec<i64> = db.fetch_all(query).await?;
+        if ids.is_empty() {
+            return Ok(0);
+        }
+        let for_ids = |head: &str, condition: &Statement| {
+            let mut statement = SqlBuilder::new(sql!(head));
+            statement.push_in("WHERE id", &ids).push(condition.clone());
+            statement.build()
+        };
+        let referenced =
+            sql!("AND EXISTS (SELECT 1 FROM blob_references WHERE blob_id = blobs.id)");
+        // `+ 0` keeps the planner on the primary key.
+        let idle = sql!("AND idle_since + 0 <= $1", cutoff);
+        let bury = "INSERT INTO blob_tombstones (id, sha256, slot, owner) \
+                    SELECT id, sha256, slot, owner FROM blobs";
+        let batch = vec![
+            for_ids("UPDATE blobs SET idle_since = NULL", &referenced),
+            for_ids(bury, &idle),
+            for_ids("DELETE FROM blobs", &idle),
+        ];
+        db.execute(batch).await?;
+        Ok(ids.len() as u64)
+    }
+
+    /// Removes the owner records of tombstones, then the tombstones; returns how many.
+    async fn remove_buried(&self) -> Result<u64, BlobError> {
+        let db = &self.0.db;
+        let query = sql!(
+            "SELECT id, slot, sha256, owner FROM blob_tombstones ORDER BY id LIMIT $1",
+            COLLECT_BATCH,
+        );
+        let tombstones: Vec<Tombstone> = db.fetch_all(query).await?;
+        let mut removed = Vec::new();
+        let mut outcome = Ok(());
+        for group in tombstones.chunks(COLLECT_CONCURRENCY) {
+            let results = join_all(group.iter().map(|row| self.remove_one(row))).await;
+            for (row, result) in group.iter().zip(results) {
+                match result {
+                    Ok(true) => removed.push(row.id),
+                    Ok(false) => {}
+                    Err(error) => outcome = Err(error),
+                }
+            }
+            if outcome.is_err() {
+                break;
+            }
+        }
+        if !removed.is_empty() {
+            let mut delete = SqlBuilder::new(sql!("DELETE FROM blob_tombstones"));
+            let delete = delete.push_in("WHERE id", &removed).build();
+            let deleted = db.execute(delete).await?.changed(0);
+            self.0.metrics.collected.inc_by(deleted);
+        }
+        outcome.map(|()| removed.len() as u64)
+    }
+
+    async fn remove_one(&self, row: &Tombstone) -> Result<bool, BlobError> {
+        let digest = BlobId::from_bytes(from_hex(&row.sha256)?);
+        let owner = OwnerId(from_hex(&row.owner)?);
+        self.remove_owner(Slot(row.slot), digest, owner).await
+    }
+}
+
+#[derive(serde::Deserialize)]
+struct Tombstone {
+    id: i64,
+    slot: u16,
+    sha256: String,
+    owner: String,
+}

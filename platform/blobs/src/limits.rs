@@ -1,0 +1,45 @@
+//! Limits of the blob service.
+
+/// The most parts that one upload session accepts, replaced parts included.
+pub const SESSION_PARTS: u32 = 10_000;
+
+/// The most scopes in one call of [`crate::Blobs::named_session_parts`].
+pub const SESSION_LOOKUP: usize = 1000;
+
+/// The unit in which the disk cache is filled and evicted.
+pub const SEGMENT_BYTES: u64 = 4 << 20;
+
+/// The unit in which cached bytes are read and verified. Blobs of one block are also cached in
+/// memory.
+pub const BLOCK_BYTES: u64 = 512 << 10;
+
+/// Segments that a reader fetches ahead after a cache miss.
+pub(crate) const READ_AHEAD_SEGMENTS: u64 = 3;
+
+/// Bytes that all cache fills together may have in flight.
+pub(crate) const FILL_BYTES: usize = 32 << 20;
+
+/// The least that one fill counts against [`FILL_BYTES`].
+pub(crate) const FILL_MIN_BYTES: u64 = 128 << 10;
+
+/// The least that one entry counts against a cache's size, which bounds the number of entries.
+pub(crate) const DISK_ENTRY_MIN_BYTES: u64 = 32 << 10;
+pub(crate) const MEMORY_ENTRY_MIN_BYTES: u64 = 512;
+
+/// Attempts to create an owner record while the storage tier's collector or map keeps moving on.
+pub(crate) const OWNER_ATTEMPTS: u32 = 4;
+
+/// Parts whose manifests are fetched ahead while a session's parts are joined.
+pub(crate) const PARTS_AHEAD: usize = 4;
+
+/// Rows that collection handles in one SQL batch.
+pub const COLLECT_BATCH: u32 = 256;
+
+/// Batches of each kind in one collection pass.
+pub(crate) const COLLECT_BATCHES: u32 = 64;
+
+/// Owner records that collection removes concurrently.
+pub(crate) const COLLECT_CONCURRENCY: usize = 16;
+
+/// Parts of a long manifest that are committed concurrently.
+pub(crate) const STAGE_CONCURRENCY: usize = 8;

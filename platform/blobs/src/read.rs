@@ -1,0 +1,175 @@
+//! Reading blobs through the cache.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::{Stream, stream};
+use runtime::run_briefly;
+
+use crate::cache::{Fill, Segment, SegmentKey, block_range};
+use crate::limits::{BLOCK_BYTES, READ_AHEAD_SEGMENTS, SEGMENT_BYTES};
+use crate::source::Source;
+use crate::{Blob, BlobError, Blobs};
+
+/// Reads a range of a blob, one verified block at a time.
+#[derive(Debug)]
+pub struct BlobReader {
+    blobs: Blobs,
+    blob: Blob,
+    remaining: Range<u64>,
+    current: Option<(SegmentKey, Segment)>,
+    /// Fills of the next segments, in order.
+    ahead: VecDeque<(SegmentKey, Fill)>,
+    /// Set by the first cache miss; keeps the manifest for later ones.
+    source: Option<Arc<Source>>,
+}
+
+impl Blobs {
+    /// Reads `range` of a blob, cut to the blob's size.
+    pub fn read(&self, blob: &Blob, range: Range<u64>) -> BlobReader {
+        BlobReader {
+            blobs: self.clone(),
+            blob: *blob,
+            remaining: range.start..range.end.min(blob.size),
+            current: None,
+            ahead: VecDeque::new(),
+            source: None,
+        }
+    }
+
+    /// Reads a whole blob of at most `limit` bytes into memory.
+    pub async fn read_to_bytes(&self, blob: &Blob, limit: u64) -> Result<Bytes, BlobError> {
+        if blob.size > limit {
+            return Err(BlobError::TooLarge { limit });
+        }
+        let mut reader = self.read(blob, 0..blob.size);
+        let mut blocks = Vec::new();
+        while let Some(block) = reader.next().await? {
+            blocks.push(block);
+        }
+        Ok(match &blocks[..] {
+            [block] => block.clone(),
+            blocks => blocks.concat().into(),
+        })
+    }
+}
+
+impl BlobReader {
+    /// Returns the next bytes, or `None` at the end of the range.
+    pub async fn next(&mut self) -> Result<Option<Bytes>, BlobError> {
+        let Range { start, end } = self.remaining;
+        if start >= end {
+            return Ok(None);
+        }
+        let block = match self.blob.size <= BLOCK_BYTES {
+            true => self.read_small().await?,
+            false => self.read_block(start).await?,
+        };
+        let skip = start % BLOCK_BYTES;
+        let len = (block.len() as u64 - skip).min(end - start);
+        self.remaining.start += len;
+        Ok(Some(block.slice(skip as usize..(skip + len) as usize)))
+    }
+
+    /// Converts the reader into a stream that ends after the first error.
+    pub fn into_stream(self) -> impl Stream<Item = Result<Bytes, BlobError>> + Send {
+        stream::try_unfold(self, async |mut reader| {
+            Ok(reader.next().await?.map(|bytes| (bytes, reader)))
+        })
+    }
+
+    async fn read_small(&mut self) -> Result<Bytes, BlobError> {
+        let Blob { digest, size, .. } = self.blob;
+        let cached = self.blobs.0.cache.get_small(&digest);
+        if let Some(bytes) = cached.filter(|bytes| bytes.len() as u64 == size) {
+            self.blobs.0.metrics.cache_hits.inc();
+            return Ok(bytes);
+        }
+        let bytes = Box::pin(self.read_block(0)).await?;
+        self.blobs.0.cache.insert_small(digest, bytes.clone());
+        Ok(bytes)
+    }
+
+    /// Reads the block that contains `offset`.
+    async fn read_block(&mut self, offset: u64) -> Result<Bytes, BlobError> {
+        let key = SegmentKey {
+            digest: self.blob.digest,
+            index: offset / SEGMENT_BYTES,
+        };
+        let block = (offset % SEGMENT_BYTES / BLOCK_BYTES) as usize;
+        if self.current.as_ref().is_none_or(|(open, _)| *open != key) {
+            self.current = Some((key, self.open(key).await?));
+        }
+        if let Some(bytes) = self.read_current(block).await? {
+            return Ok(bytes);
+        }
+        // The damaged file was discarded: fill it again.
+        self.current = Some((key, self.start_fill(key).await?));
+        if let Some(bytes) = self.read_current(block).await? {
+            return Ok(bytes);
+        }
+        // The disk does not return what was just written to it: bypass it.
+        let pieces = self.source().fetch(key.range(&self.blob)).await?;
+        let segment = Bytes::from(pieces.concat());
+        self.current = Some((key, Segment::Memory(segment.clone())));
+        Ok(segment.slice(block_range(block, segment.len())))
+    }
+
+    /// Reads a block of the open segment; `None` if its file is damaged.
+    async fn read_current(&self, block: usize) -> Result<Option<Bytes>, BlobError> {
+        let inner = &self.blobs.0;
+        match (self.current.clone(), inner.cache.disk.clone()) {
+            (Some((_, Segment::Memory(bytes))), _) => {
+                Ok(Some(bytes.slice(block_range(block, bytes.len()))))
+            }
+            (Some((key, Segment::File(file))), Some(disk)) => {
+                let read = move || disk.read(key, &file, block);
+                Ok(run_briefly(&*inner.runtime.tasks, "read blob", read).await?)
+            }
+            _ => Ok(None),
+        }
+    }
+
+    async fn open(&mut self, key: SegmentKey) -> Result<Segment, BlobError> {
+        let started = self.ahead.pop_front().filter(|(next, _)| *next == key);
+        let fill = match started {
+            Some((_, fill)) => fill,
+            None => match self.open_cached(key).await? {
+                Some(segment) => return Ok(segment),
+                None => self.start_fill(key),
+            },
+        };
+        let started = self.ahead.back().map_or(key, |(last, _)| *last).index;
+        let last = (self.remaining.end - 1) / SEGMENT_BYTES;
+        for index in started + 1..=last.min(key.index + READ_AHEAD_SEGMENTS) {
+            let next = SegmentKey { index, ..key };
+            let fill = self.start_fill(next);
+            self.ahead.push_back((next, fill));
+        }
+        fill.await
+    }
+
+    async fn open_cached(&self, key: SegmentKey) -> Result<Option<Segment>, BlobError> {
+        let inner = &self.blobs.0;
+        let Some(disk) = inner.cache.disk.clone() else {
+            return Ok(None);
+        };
+        let len = key.len(&self.blob);
+        let open = move || disk.open(key, len);
+        let file = run_briefly(&*inner.runtime.tasks, "open blob", open).await?;
+        inner.metrics.cache_hits.inc_by(file.is_some().into());
+        Ok(file.map(|file| Segment::File(Arc::new(file))))
+    }
+
+    fn start_fill(&mut self, key: SegmentKey) -> Fill {
+        let source = self.source();
+        self.blobs.0.cache.fill(&source, key)
+    }
+
+    fn source(&mut self) -> Arc<Source> {
+        let shared = || self.blobs.shared_source(&self.blob);
+        Arc::clone(self.source.get_or_insert_with(shared))
+    }
+}

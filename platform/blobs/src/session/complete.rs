@@ -1,0 +1,129 @@
+//! Turning a session's parts into one blob.
+
+use std::fmt::Display;
+use std::future::ready;
+use std::pin::pin;
+
+use bytes::Bytes;
+use chunking::{DigestKind, DigestSet, Hashes};
+use futures_util::{Stream, StreamExt, TryStreamExt};
+use platform_db::sql;
+
+use super::UploadSession;
+use super::parts::{PART_COLUMNS, Part, PartRow};
+use crate::limits::PARTS_AHEAD;
+use crate::writer::body_error;
+use crate::{BlobError, BlobWriter, Blobs, Expected, StagedBlob, WriteOptions};
+
+impl Blobs {
+    /// Stages the blob that consists of the session's parts followed by `last_body`. The session
+    /// ends in the batch that attaches the blob, so it survives a wrong digest.
+    pub async fn complete<E: Display>(
+        &self,
+        session: &UploadSession,
+        options: &WriteOptions,
+        expected: &Expected,
+        last_body: impl Stream<Item = Result<Bytes, E>>,
+    ) -> Result<StagedBlob, BlobError> {
+        let body = last_body.map(body_error);
+        let mut body = pin!(body.try_filter(|bytes| ready(!bytes.is_empty())));
+        let first = body.try_next().await?;
+        let digests = options.digests | expected.digests();
+        let whole = session.first_part.as_ref().filter(|part| {
+            first.is_none() && part.blob.size == session.size && has_all(&part.hashes, digests)
+        });
+        let mut staged = match whole {
+            Some(part) => self.stage_part(part, options, expected)?,
+            None => {
+                let domain = session.domain;
+                let options = WriteOptions { domain, ..*options };
+                let mut writer = self.writer(&options, expected).await?;
+                Box::pin(self.copy_parts(session, &mut writer)).await?;
+                writer.write(first.unwrap_or_default()).await?;
+                writer.write_all(body).await?;
+                self.stage(&writer.finish().await?).await?
+            }
+        };
+        let is_saved = session.unsaved.is_none();
+        staged.session = is_saved.then_some((session.id, session.parts));
+        Ok(staged)
+    }
+
+    /// Uses a session's only part as its result.
+    fn stage_part(
+        &self,
+        part: &Part,
+        options: &WriteOptions,
+        expected: &Expected,
+    ) -> Result<StagedBlob, BlobError> {
+        let limit = options.max_size;
+        if part.blob.size > limit {
+            return Err(BlobError::TooLarge { limit });
+        }
+        expected.verify(part.blob.size, &part.hashes)?;
+        let mut blob = part.blob;
+        blob.slot_hint = None;
+        Ok(StagedBlob {
+            blob,
+            hashes: *part.hashes,
+            row: part.row,
+            staged_at: self.0.db.now(),
+            session: None,
+        })
+    }
+
+    async fn copy_parts(
+        &self,
+        session: &UploadSession,
+        writer: &mut BlobWriter,
+    ) -> Result<(), BlobError> {
+        for parts in self.contiguous_parts(session).await?.chunks(PARTS_AHEAD) {
+            let sources = parts.iter().map(|part| self.shared_source(&part.blob));
+            let sources: Vec<_> = sources.collect();
+            let manifests = sources.iter().map(|source| source.manifest());
+            futures_util::future::try_join_all(manifests).await?;
+            for source in &sources {
+                source.copy_to(writer).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn contiguous_parts(&self, session: &UploadSession) -> Result<Vec<Part>, BlobError> {
+        if session.parts == 0 {
+            return Ok(Vec::new());
+        }
+        let query = sql!(
+            format!(
+                "SELECT {PART_COLUMNS} FROM blob_upload_parts p JOIN blobs b ON b.id = p.blob_id \
+                 WHERE p.upload_id = $1 ORDER BY p.pos"
+            ),
+            session.id,
+        );
+        let rows: Vec<PartRow> = self.0.db.fetch_all(query).await?;
+        let mut parts = Vec::with_capacity(rows.len());
+        let mut offset = 0;
+        for row in rows {
+            let part = row.decode(session.domain)?;
+            if part.offset != offset {
+                return Err(BlobError::MissingPart { offset });
+            }
+            offset += part.blob.size;
+            parts.push(part);
+        }
+        match offset == session.size {
+            true => Ok(parts),
+            false => Err(self.session_conflict(session.id).await),
+        }
+    }
+}
+
+fn has_all(hashes: &Hashes, digests: DigestSet) -> bool {
+    digests.kinds().all(|kind| match kind {
+        DigestKind::Blake3 => hashes.blake3.is_some(),
+        DigestKind::Sha256 => hashes.sha256.is_some(),
+        DigestKind::Sha1 => hashes.sha1.is_some(),
+        DigestKind::Sha512 => hashes.sha512.is_some(),
+        DigestKind::Md5 => hashes.md5.is_some(),
+    })
+}
