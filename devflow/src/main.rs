@@ -12,6 +12,7 @@ mod commands;
 mod config;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod memory;
+mod modules;
 mod telemetry;
 
 use std::process::ExitCode;

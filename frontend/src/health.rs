@@ -9,30 +9,31 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use http::{StatusCode, header};
 use prometheus_client::encoding::text;
+use prometheus_client::registry::Registry;
 use storage_node_api::metadata::Statement;
 use storage_node_api::{Metadata, Order, ReadPoint};
 
-use crate::limits::READY_PATIENCE;
-use crate::site::Site;
+use crate::limits::READY_TIMEOUT;
+use frontend_core::AppState;
 
 /// `/healthz`, `/readyz` and `/metrics`.
-pub(crate) fn routes() -> Router<Arc<Site>> {
+pub(crate) fn routes(registry: Arc<Registry>) -> Router<Arc<AppState>> {
     Router::new()
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
-        .route("/metrics", get(metrics))
+        .route("/metrics", get(metrics).with_state(registry))
 }
 
 /// Ready is who can read a fact and the cluster map.
-async fn ready(State(site): State<Arc<Site>>) -> Response {
+async fn ready(State(state): State<Arc<AppState>>) -> Response {
     let statement = Statement::new("SELECT 1", []);
     let probe = async {
-        let facts = Metadata::query(&*site.storage, ReadPoint::Linearizable, statement).await;
-        facts.is_ok() && Order::map(&*site.storage).await.is_ok()
+        let facts = Metadata::query(&*state.storage, ReadPoint::Linearizable, statement).await;
+        facts.is_ok() && Order::map(&*state.storage).await.is_ok()
     };
     let is_ready = tokio::select! {
         answered = probe => answered,
-        () = site.runtime.clock.sleep(READY_PATIENCE) => false,
+        () = state.runtime.clock.sleep(READY_TIMEOUT) => false,
     };
     if is_ready {
         "ready\n".into_response()
@@ -45,9 +46,9 @@ async fn ready(State(site): State<Arc<Site>>) -> Response {
     }
 }
 
-async fn metrics(State(site): State<Arc<Site>>) -> Response {
+async fn metrics(State(registry): State<Arc<Registry>>) -> Response {
     let mut encoded = String::new();
-    match text::encode(&mut encoded, &site.registry) {
+    match text::encode(&mut encoded, &registry) {
         Ok(()) => {
             let content_type = "application/openmetrics-text; version=1.0.0; charset=utf-8";
             ([(header::CONTENT_TYPE, content_type)], encoded).into_response()

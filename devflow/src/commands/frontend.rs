@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use frontend::{Frontend, Metrics};
+use frontend::{AppState, Frontend};
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::Storage;
@@ -92,10 +92,11 @@ pub(super) async fn serve(
     sockets: Sockets,
 ) -> anyhow::Result<()> {
     config.frontend.cache_directory = cache;
-    let metrics = Metrics::register(&mut registry);
-    let checked = config.frontend.validate()?;
-    let frontend = Frontend::new(checked, storage, runtime, metrics, Arc::new(registry))?;
-    frontend.forge().migrate().await?;
+    let checked = config.frontend.clone().validate()?;
+    let state = AppState::new(checked, storage, runtime, &mut registry)?;
+    let features = crate::modules::features(&state, &config)?;
+    let frontend = Frontend::new(state, features, registry);
+    frontend.migrate().await?;
     make_administrator(&frontend, &config.admin).await?;
     let listeners = sockets.open(&frontend).await?;
     let stop = async {

@@ -25,15 +25,15 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
 use crate::limits::{
-    HANDSHAKE_PATIENCE, HEADER_PATIENCE, HTTP_BUFFER_BYTES, HTTP_HEADERS, HTTP2_FRAME_PATIENCE,
-    HTTP2_HEADER_BYTES, HTTP2_REQUESTS, HTTP2_UNSENT_BYTES, STALL_WINDOW,
+    HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, HTTP_BUFFER_BYTES, HTTP_HEADERS, HTTP2_HEADER_BYTES,
+    HTTP2_IDLE_TIMEOUT, HTTP2_REQUESTS, HTTP2_UNSENT_BYTES, STALL_WINDOW,
 };
-use crate::metrics::Metrics;
-use crate::request::{Peer, Scheme};
-use crate::server::proxies::Proxies;
-use crate::server::spoiled::would_be_spoiled;
+use crate::server::h2_downgrade::would_be_spoiled;
+use crate::server::stall::TakenBody;
 use crate::server::streams::Streams;
-use crate::server::taken::TakenBody;
+use frontend_core::config::Proxies;
+use frontend_core::metrics::Metrics;
+use frontend_core::request::{Peer, Scheme};
 
 /// With these bytes a client begins that speaks HTTP/2 without being asked (RFC
 /// 9113, section 3.4). No method of HTTP/1.1 begins so.
@@ -105,7 +105,7 @@ impl Connection {
         let clock = Arc::clone(&self.runtime.clock);
         let first = tokio::select! {
             first = first_bytes(&self.stream, &*clock) => first,
-            () = clock.sleep(HEADER_PATIENCE) => return Err(Broken::Silent),
+            () = clock.sleep(HEADER_TIMEOUT) => return Err(Broken::Silent),
             () = self.leave.closing.cancelled() => return Ok(()),
         };
         if first.is_empty() {
@@ -123,7 +123,7 @@ impl Connection {
         }
         let stream = tokio::select! {
             shaken = tls.accept(stream) => shaken.map_err(Broken::Handshake)?,
-            () = clock.sleep(HANDSHAKE_PATIENCE) => return Err(Broken::SlowHandshake),
+            () = clock.sleep(HANDSHAKE_TIMEOUT) => return Err(Broken::SlowHandshake),
         };
         let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
         served.speak(stream, is_http2, Scheme::Https).await
@@ -162,7 +162,7 @@ impl Served {
         let stream = TokioIo::new(stream);
         let Leave { closing, crowded } = self.leave;
         let (leave, answered) = (closing.child_token(), CancellationToken::new());
-        let told = async {
+        let truncate_lossy = async {
             let is_of_no_use = async {
                 answered.cancelled().await;
                 crowded.cancelled().await;
@@ -181,11 +181,11 @@ impl Served {
         if !is_http2 {
             let connection = http1::Builder::new()
                 .timer(TokioTimer::new())
-                .header_read_timeout(HEADER_PATIENCE)
+                .header_read_timeout(HEADER_TIMEOUT)
                 .max_buf_size(HTTP_BUFFER_BYTES)
                 .max_headers(HTTP_HEADERS)
                 .serve_connection(stream, service);
-            return until_told(connection, told).await;
+            return until_told(connection, truncate_lossy).await;
         }
         let streams = Streams::new(self.runtime, self.metrics);
         let connection = http2::Builder::new(streams.clone())
@@ -196,17 +196,17 @@ impl Served {
             .max_header_list_size(HTTP2_HEADER_BYTES)
             .max_send_buf_size(HTTP2_UNSENT_BYTES)
             // Git answers nothing while it works on what it was sent.
-            .keep_alive_interval(HTTP2_FRAME_PATIENCE)
+            .keep_alive_interval(HTTP2_IDLE_TIMEOUT)
             .keep_alive_timeout(STALL_WINDOW)
             .serve_connection(stream, service);
         let idle = async {
-            streams.idle(HEADER_PATIENCE).await;
+            streams.idle(HEADER_TIMEOUT).await;
             leave.cancel();
             // What was answered may still be on its way to a slow client.
             streams.idle(STALL_WINDOW).await;
         };
         tokio::select! {
-            ended = until_told(connection, told) => ended,
+            ended = until_told(connection, truncate_lossy) => ended,
             () = streams.flooded() => Err(Broken::Flooded),
             () = idle => Err(Broken::Stayed),
         }
@@ -214,14 +214,17 @@ impl Served {
 }
 
 /// Serves a connection until it ends, or is told to leave and has left.
-async fn until_told<C>(connection: C, told: impl Future<Output = ()>) -> Result<(), Broken>
+async fn until_told<C>(
+    connection: C,
+    truncate_lossy: impl Future<Output = ()>,
+) -> Result<(), Broken>
 where
     C: GracefulConnection<Error = hyper::Error>,
 {
     let mut connection = pin!(connection);
     tokio::select! {
         ended = &mut connection => return ended.map_err(Broken::Http),
-        () = told => connection.as_mut().graceful_shutdown(),
+        () = truncate_lossy => connection.as_mut().graceful_shutdown(),
     }
     connection.await.map_err(Broken::Http)
 }

@@ -11,15 +11,11 @@
 
 mod certificate;
 mod connection;
-mod places;
-mod proxies;
+mod h2_downgrade;
 mod renew;
 mod serve;
-mod spoiled;
+mod stall;
 mod streams;
-mod taken;
 
 pub use certificate::{CertificateError, ServerCertificate};
-pub(crate) use places::{MostConnections, Place, Places};
-pub(crate) use proxies::Proxies;
 pub(crate) use serve::serve;

@@ -2,19 +2,19 @@ use std::time::Duration;
 
 use runtime::run_blocking;
 
-use crate::failing::chain;
 use crate::limits::CERTIFICATE_EVERY;
 use crate::server::certificate::ServerCertificate;
-use crate::site::Site;
+use frontend_core::AppState;
+use frontend_core::error::error_chain;
 
 /// So long before a certificate expires that is told.
 const WARNED_BEFORE: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Shows what the certificate's files hold whenever they change, and tells in
 /// time that it expires. Never ends.
-pub(super) async fn renew(site: &Site, certificate: &ServerCertificate) {
-    let clock = &site.runtime.clock;
-    let metrics = &site.metrics;
+pub(super) async fn renew(state: &AppState, certificate: &ServerCertificate) {
+    let clock = &state.runtime.clock;
+    let metrics = &state.metrics;
     // A fault that stays is told once.
     let mut fault = None;
     let mut warned = None;
@@ -31,7 +31,7 @@ pub(super) async fn renew(site: &Site, certificate: &ServerCertificate) {
         }
         clock.sleep(CERTIFICATE_EVERY).await;
         let (reading, now) = (certificate.clone(), clock.now());
-        let tasks = &*site.runtime.tasks;
+        let tasks = &*state.runtime.tasks;
         let read = run_blocking(tasks, "certificate", move || reading.renew(now)).await;
         let found = match read {
             Ok(Ok(is_new)) => {
@@ -40,7 +40,7 @@ pub(super) async fn renew(site: &Site, certificate: &ServerCertificate) {
                 }
                 None
             }
-            Ok(Err(error)) => Some(chain(&error)),
+            Ok(Err(error)) => Some(error_chain(&error)),
             // The process is ending.
             Err(_) => return,
         };

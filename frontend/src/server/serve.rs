@@ -12,14 +12,15 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::admission::Tenant;
-use crate::limits::{REFUSALS, RETRY_AFTER_SECONDS, SHUTDOWN_PATIENCE};
-use crate::request::Peer;
+use crate::limits::REFUSALS;
 use crate::server::certificate::ServerCertificate;
 use crate::server::connection::{Connection, Leave};
-use crate::server::places::{MostConnections, Places};
 use crate::server::renew::renew;
-use crate::site::Site;
+use frontend_core::AppState;
+use frontend_core::admission::Tenant;
+use frontend_core::connections::{ConnectionLimiter, ConnectionLimits};
+use frontend_core::limits::{RETRY_AFTER_SECONDS, SHUTDOWN_TIMEOUT};
+use frontend_core::request::Peer;
 
 /// How long accepting pauses when the system refuses, for example because no
 /// more files can be opened.
@@ -28,17 +29,17 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// Accepts connections until `closing` is cancelled, then lets requests end.
 /// With a certificate HTTPS is spoken, and nothing else.
 pub(crate) async fn serve(
-    site: &Arc<Site>,
+    state: &Arc<AppState>,
     router: Router,
     (listener, certificate): (TcpListener, Option<ServerCertificate>),
     closing: &CancellationToken,
 ) {
     let renewing = certificate.clone().map(|certificate| {
-        let shown = Arc::clone(site);
+        let shown = Arc::clone(state);
         let renewing = async move { renew(&shown, &certificate).await };
-        site.runtime.tasks.spawn("certificate", Box::pin(renewing))
+        state.runtime.tasks.spawn("certificate", Box::pin(renewing))
     });
-    let room = Room::new(site, router, certificate, closing);
+    let room = Room::new(state, router, certificate, closing);
     loop {
         let accepted = tokio::select! {
             accepted = room.accept(&listener) => accepted,
@@ -48,7 +49,7 @@ pub(crate) async fn serve(
             Ok((stream, peer, permit)) => room.enter(stream, peer, permit),
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
-                site.runtime.clock.sleep(ACCEPT_PAUSE).await;
+                state.runtime.clock.sleep(ACCEPT_PAUSE).await;
             }
         }
     }
@@ -56,7 +57,7 @@ pub(crate) async fn serve(
     room.open.close();
     tokio::select! {
         () = room.open.wait() => {}
-        () = site.runtime.clock.sleep(SHUTDOWN_PATIENCE) => {
+        () = state.runtime.clock.sleep(SHUTDOWN_TIMEOUT) => {
             tracing::warn!("requests were cut at shutdown");
             room.cut.cancel();
         }
@@ -68,7 +69,7 @@ pub(crate) async fn serve(
 
 /// Where connections are, once they are accepted.
 struct Room {
-    site: Arc<Site>,
+    state: Arc<AppState>,
     router: Router,
     /// Says that there are too many connections.
     refusal: Router,
@@ -76,7 +77,7 @@ struct Room {
     /// Connections in all.
     all: Arc<Semaphore>,
     /// Connections of each address.
-    places: Places,
+    places: ConnectionLimiter,
     /// Connections over the limit that are told so.
     refused: Arc<Semaphore>,
     /// Tells the connections up to now that others want their places.
@@ -88,19 +89,19 @@ struct Room {
 
 impl Room {
     fn new(
-        site: &Arc<Site>,
+        state: &Arc<AppState>,
         router: Router,
         certificate: Option<ServerCertificate>,
         closing: &CancellationToken,
     ) -> Self {
-        let config = &site.config.config;
+        let config = &state.config;
         Self {
-            site: Arc::clone(site),
+            state: Arc::clone(state),
             router,
             refusal: Router::new().fallback(too_many_connections),
             certificate,
             all: Arc::new(Semaphore::new(config.max_connections)),
-            places: Places::new(MostConnections {
+            places: ConnectionLimiter::new(ConnectionLimits {
                 all: usize::MAX,
                 of_address: config.max_connections_of_address,
                 strangers: usize::MAX,
@@ -120,7 +121,7 @@ impl Room {
         listener: &TcpListener,
     ) -> std::io::Result<(TcpStream, SocketAddr, OwnedSemaphorePermit)> {
         if self.all.available_permits() == 0 {
-            self.site.metrics.cut("crowded");
+            self.state.metrics.cut("crowded");
             std::mem::take(&mut *self.crowded()).cancel();
         }
         let permit = Arc::clone(&self.all).acquire_owned().await;
@@ -134,10 +135,10 @@ impl Room {
     }
 
     fn enter(&self, stream: TcpStream, peer: SocketAddr, permit: OwnedSemaphorePermit) {
-        let metrics = self.site.metrics.clone();
+        let metrics = self.state.metrics.clone();
         let tenant = Tenant::of(&Viewer::Anonymous, Peer(peer.ip()));
         // A proxy has the connections of many.
-        let is_proxy = self.site.config.proxies.includes(peer.ip());
+        let is_proxy = self.state.config.proxies.includes(peer.ip());
         let taken = (!is_proxy).then(|| self.places.take(tenant)).transpose();
         let (router, counted): (_, Box<dyn Any + Send>) = match taken {
             Ok(place) => (&self.router, Box::new(place)),
@@ -157,8 +158,8 @@ impl Room {
             peer,
             tls: certificate.map(|certificate| certificate.acceptor().clone()),
             router: router.clone(),
-            proxies: self.site.config.proxies.clone(),
-            runtime: self.site.runtime.clone(),
+            proxies: self.state.config.proxies.clone(),
+            runtime: self.state.runtime.clone(),
             metrics: metrics.clone(),
             leave: Leave {
                 closing: self.closing.clone(),
@@ -179,7 +180,7 @@ impl Room {
                 tracing::debug!(peer = %peer.ip(), %error, "a connection broke");
             }
         };
-        let tasks = &self.site.runtime.tasks;
+        let tasks = &self.state.runtime.tasks;
         tasks.spawn("connection", Box::pin(task));
     }
 }

@@ -7,8 +7,9 @@ use runtime::{Clock, Runtime};
 use tokio::sync::watch;
 
 use crate::limits::{ABANDONED_REQUESTS, STALL_WINDOW};
-use crate::metrics::Metrics;
-use crate::server::taken::{self, Taken};
+use crate::server::stall;
+use crate::server::stall::Taken;
+use frontend_core::metrics::Metrics;
 
 /// The requests of one connection of HTTP/2, each in a task of its own, and what
 /// is to be known of them all. Clones share it.
@@ -84,7 +85,7 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for Streams {
         let task = async move {
             let _open = open;
             let clock: &dyn Clock = &*clock;
-            if !taken::watch(stream, &taken, clock, STALL_WINDOW).await {
+            if !stall::watch(stream, &taken, clock, STALL_WINDOW).await {
                 metrics.cut("stalled");
             }
         };

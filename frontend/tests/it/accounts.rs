@@ -7,28 +7,28 @@ use serde_json::{Value, json};
 use crate::clone_and_push::create;
 use crate::forge::{PASSWORD, TestForge};
 use crate::git::{fails, git};
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 use crate::pages::{cookie, hidden, sign_in};
 use crate::ssh::client::{KeyFile, stderr};
 
 const PAGE: &str = "/user/settings/account";
 const NEW: &str = "battery staple";
 
-async fn edit(forge: &TestForge, by: &str, name: &str, asked: Value) -> Answer {
+async fn edit(forge: &TestForge, by: &str, name: &str, asked: Value) -> Response {
     let path = format!("/api/v1/admin/users/{name}");
     forge
         .send(Request::new("PATCH", &path).by(by).json(&asked))
         .await
 }
 
-async fn show(forge: &TestForge, session: &str) -> Answer {
+async fn show(forge: &TestForge, session: &str) -> Response {
     forge
         .send(Request::get(PAGE).header("Cookie", session))
         .await
 }
 
 /// Sends the form of the page: the old password, the new one twice, and the form's token.
-async fn change(forge: &TestForge, session: &str, sent: [&str; 4]) -> Answer {
+async fn change(forge: &TestForge, session: &str, sent: [&str; 4]) -> Response {
     let [old, new, again, token] = sent.map(|text| text.replace(' ', "+"));
     let body = format!("old_password={old}&password={new}&retype={again}&token={token}");
     let request = Request::new("POST", PAGE).header("Cookie", session);
@@ -91,7 +91,7 @@ async fn wrong_old_passwords_are_counted_as_at_a_sign_in() {
     forge.user("alice").await;
     let session = cookie(&sign_in(&forge, "alice", PASSWORD).await);
     let token = hidden(&show(&forge, &session).await);
-    for _ in 0..frontend::limits::FAILED_SIGN_INS {
+    for _ in 0..frontend_core::limits::FAILED_SIGN_INS {
         let wrong = change(&forge, &session, ["wrong", NEW, NEW, &token]).await;
         assert_eq!(wrong.status, 401);
     }
@@ -190,7 +190,7 @@ async fn a_token_adds_no_key_that_may_do_more_than_itself() {
 #[tokio::test]
 async fn a_token_ends_when_it_was_told_to() {
     const CENTURY: Duration = Duration::from_secs(100 * 366 * 24 * 3600);
-    let (forge, clock) = TestForge::start_in_slow_motion().await;
+    let (forge, clock) = TestForge::start_with_manual_clock().await;
     forge.user("alice").await;
     let make = async |time: &str| {
         let asked = json!({"name": "ci", "scopes": ["all"], "expires_at": time});

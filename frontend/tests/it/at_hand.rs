@@ -7,7 +7,7 @@ use crate::git::{commit, git, sample};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_push_may_build_on_what_came_through_another_frontend() {
     let forge = TestForge::start().await;
-    let beside = forge.beside("second").await;
+    let beside = forge.add_frontend("second").await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let token = forge.token(&alice, &["write:repository"]).await;

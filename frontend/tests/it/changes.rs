@@ -9,12 +9,12 @@ use serde_json::{Value, json};
 use crate::clone_and_push::filled;
 use crate::forge::{PASSWORD, TestForge};
 use crate::git::{commit, git};
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 use crate::pages::{cookie, hidden, sign_in};
 
 pub(crate) const API: &str = "/api/v1/repos/alice/project";
 
-pub(crate) async fn send(forge: &TestForge, method: &str, path: &str, body: &Value) -> Answer {
+pub(crate) async fn send(forge: &TestForge, method: &str, path: &str, body: &Value) -> Response {
     let request = Request::new(method, &format!("{API}/{path}"));
     forge.send(request.by("alice").json(body)).await
 }

@@ -24,7 +24,7 @@ use tokio::net::TcpStream;
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::{fails, git, inventory, sample};
-use crate::http::{self, Answer as HttpAnswer};
+use crate::http::{self, Response as HttpAnswer};
 use crate::lfs;
 
 /// What a storage does to the next pushes, one each.
@@ -144,7 +144,7 @@ impl Metadata for Troubled {
 }
 
 async fn over(storage: Arc<Troubled>) -> TestForge {
-    let forge = TestForge::start_over(storage, |_| {}).await;
+    let forge = TestForge::start_on(storage, |_| {}).await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     sample(&forge.path("work")).await;

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::{fails, git};
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 
 const LFS: &str = "application/vnd.git-lfs+json";
 
@@ -60,7 +60,7 @@ pub(crate) async fn cloned(forge: &TestForge, url: &str, to: &str) -> Vec<u8> {
     std::fs::read(target.join("large.bin")).unwrap()
 }
 
-async fn ask(forge: &TestForge, who: Option<&str>, path: &str, body: &Value) -> Answer {
+async fn ask(forge: &TestForge, who: Option<&str>, path: &str, body: &Value) -> Response {
     let request = Request::new("POST", path).header("Accept", LFS);
     let request = match who {
         Some(user) => request.by(user),
@@ -74,7 +74,7 @@ pub(crate) async fn batch(
     who: Option<&str>,
     name: &str,
     body: &Value,
-) -> Answer {
+) -> Response {
     ask(forge, who, &format!("/{name}/info/lfs/objects/batch"), body).await
 }
 
@@ -86,7 +86,7 @@ fn wants(operation: &str, content: &[u8]) -> Value {
     })
 }
 
-async fn put(forge: &TestForge, path: &str, content: &[u8]) -> Answer {
+async fn put(forge: &TestForge, path: &str, content: &[u8]) -> Response {
     let request = Request::new("PUT", path).by("alice");
     forge
         .send(request.body("application/octet-stream", content))

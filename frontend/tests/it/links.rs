@@ -8,7 +8,7 @@ use domain::repositories::Edit;
 use crate::clone_and_push::{create, filled};
 use crate::forge::{PASSWORD, TestForge};
 use crate::git::{commit, git, inventory, run, sample};
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 use crate::maintenance::maintain;
 
 const SERVICE: &str = "/alice/project.git/git-upload-pack";
@@ -215,7 +215,7 @@ async fn a_pack_that_is_replaced_is_still_there_for_those_who_were_sent_to_it() 
     assert!(other.contains(&packs[0].checksum.to_string()), "{other}");
 }
 
-fn assert_refused(answer: &Answer, why: &str) {
+fn assert_refused(answer: &Response, why: &str) {
     assert_eq!(answer.status, 403, "{why}: {}", answer.text());
     assert!(answer.text().contains("clone or fetch again"), "{why}");
 }
@@ -283,7 +283,7 @@ async fn an_address_is_good_for_one_pack_and_no_longer_than_its_holder_s_right()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_address_ends() {
-    let (forge, clock) = TestForge::start_in_slow_motion().await;
+    let (forge, clock) = TestForge::start_with_manual_clock().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", true).await;
     let work = forge.path("work");

@@ -3,16 +3,16 @@
 use crate::clone_and_push::create;
 use crate::forge::{PASSWORD, TestForge};
 use crate::git::{git, sample};
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 
 /// A value of a form on a page.
-pub(crate) fn hidden(page: &Answer) -> String {
+pub(crate) fn hidden(page: &Response) -> String {
     let text = page.text();
     let start = text.find("name=\"token\" value=\"").unwrap() + "name=\"token\" value=\"".len();
     text[start..].split('"').next().unwrap().to_owned()
 }
 
-pub(crate) fn cookie(answer: &Answer) -> String {
+pub(crate) fn cookie(answer: &Response) -> String {
     answer
         .header("set-cookie")
         .unwrap()
@@ -23,7 +23,7 @@ pub(crate) fn cookie(answer: &Answer) -> String {
 }
 
 /// Signs in; returns the session's cookie.
-pub(crate) async fn sign_in(forge: &TestForge, name: &str, password: &str) -> Answer {
+pub(crate) async fn sign_in(forge: &TestForge, name: &str, password: &str) -> Response {
     let form = forge.get("/login").await;
     let body = format!(
         "name={name}&password={}&token={}",

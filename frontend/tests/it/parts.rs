@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::git;
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 use crate::lfs::{batch, bytes, cloned, oid, with_large_file};
 
 const PART: usize = 16 << 20;
@@ -50,7 +50,7 @@ fn ranges(actions: &Value) -> Vec<Range<usize>> {
     parts.iter().map(range).collect()
 }
 
-async fn put(forge: &TestForge, part: &Value, bytes: &[u8]) -> Answer {
+async fn put(forge: &TestForge, part: &Value, bytes: &[u8]) -> Response {
     let octets = "application/octet-stream";
     forge.send(request("PUT", part).body(octets, bytes)).await
 }
@@ -64,13 +64,13 @@ async fn put_all(forge: &TestForge, actions: &Value, content: &[u8]) {
     }
 }
 
-async fn verify(forge: &TestForge, actions: &Value, content: &[u8]) -> Answer {
+async fn verify(forge: &TestForge, actions: &Value, content: &[u8]) -> Response {
     let named = json!({ "oid": oid(content), "size": content.len() });
     let request = request("POST", &actions["verify"]).json(&named);
     forge.send(request).await
 }
 
-async fn stored(forge: &TestForge, content: &[u8]) -> Answer {
+async fn stored(forge: &TestForge, content: &[u8]) -> Response {
     let path = format!("/alice/project.git/info/lfs/objects/{}", oid(content));
     forge.send(Request::get(&path).by("alice")).await
 }

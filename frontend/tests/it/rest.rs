@@ -197,7 +197,7 @@ async fn listings_are_paged_and_show_what_the_viewer_may_know_of() {
     for (name, is_private) in [("a", false), ("b", true), ("c", false)] {
         create(&forge, &alice, name, is_private).await;
     }
-    let names = |answer: crate::http::Answer| -> Vec<String> {
+    let names = |answer: crate::http::Response| -> Vec<String> {
         let json = answer.json();
         let all = if json.is_array() {
             json

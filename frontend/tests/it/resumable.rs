@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::git;
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 use crate::lfs::{bytes, cloned, oid, with_large_file};
 
 const OCTETS: &str = "application/offset+octet-stream";
@@ -91,7 +91,7 @@ async fn an_upload_goes_on_where_its_connection_broke() {
     assert!((size..size * 5 / 4).contains(&sent), "{sent} for {size}");
 }
 
-async fn ask(forge: &TestForge, request: Request) -> Answer {
+async fn ask(forge: &TestForge, request: Request) -> Response {
     let request = request.header("Tus-Resumable", "1.0.0");
     forge.send(request.by("alice")).await
 }
@@ -102,7 +102,7 @@ async fn offset(forge: &TestForge, path: &str) -> Option<String> {
     answer.header("upload-offset").map(str::to_owned)
 }
 
-async fn patch(forge: &TestForge, path: &str, offset: usize, content: &[u8]) -> Answer {
+async fn patch(forge: &TestForge, path: &str, offset: usize, content: &[u8]) -> Response {
     let request = Request::new("PATCH", path).header("Upload-Offset", &offset.to_string());
     ask(forge, request.body(OCTETS, content)).await
 }

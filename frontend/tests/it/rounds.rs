@@ -201,7 +201,8 @@ impl Far {
 
     async fn start_with(change: impl FnOnce(&mut frontend::Config)) -> Self {
         let gate = Gate::new();
-        let (forge, clock) = TestForge::start_slowly_with(Arc::clone(&gate) as _, change).await;
+        let (forge, clock) =
+            TestForge::start_on_with_manual_clock(Arc::clone(&gate) as _, change).await;
         gate.swept.notified().await;
         let alice = forge.user("alice").await;
         create(&forge, &alice, "project", false).await;
@@ -253,7 +254,7 @@ async fn a_push_that_takes_long_has_its_rights_read_anew_as_new_as_can_be() {
         while gate.names() != ALL_OF_A_PUSH {
             gate.changed.notified().await;
         }
-        far.clock.advance(frontend::limits::RIGHTS_AGE);
+        far.clock.advance(git_store::limits::AUTHORIZATION_MAX_AGE);
         for round in [ALL_OF_A_PUSH, &["facts", "facts"], &["propose"]] {
             gate.round(round).await;
         }

@@ -13,7 +13,7 @@ use rustls::{InconsistentKeys, ServerConfig};
 use tokio_rustls::TlsAcceptor;
 use webpki::{EndEntityCert, KeyUsage};
 
-use crate::moment::rfc3339;
+use frontend_core::time::rfc3339;
 
 /// The certificate that a frontend shows to browsers and to git, and its key.
 ///

@@ -48,7 +48,7 @@ impl Files {
     }
 
     fn complaint(&self) -> String {
-        let text = crate::failing::chain(&self.open().unwrap_err());
+        let text = frontend_core::error::error_chain(&self.open().unwrap_err());
         text.replace(self.directory.path().to_str().unwrap(), "")
     }
 }

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use frontend::limits::{
-    GIT_PATIENCE, HTTP_BUFFER_BYTES, LONG_QUEUE, PACE_WINDOW, SLOW_AFTER, STALL_WINDOW,
-};
+use frontend::limits::{HTTP_BUFFER_BYTES, STALL_WINDOW};
+use frontend_core::limits::{GIT_QUEUE_TIMEOUT, LONG_QUEUE, PACE_WINDOW, SLOW_AFTER};
 use runtime::Runtime;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
@@ -151,7 +150,7 @@ async fn client_that_asks_for_more_than_its_share() {
         200,
         "others are not concerned"
     );
-    clock.advance(GIT_PATIENCE - LONG_QUEUE);
+    clock.advance(GIT_QUEUE_TIMEOUT - LONG_QUEUE);
     let mut answer = Vec::new();
     last.read_to_end(&mut answer).await.unwrap();
     let answer = String::from_utf8(answer).unwrap();

@@ -3,8 +3,8 @@
 use super::with_project;
 use crate::forge::PASSWORD;
 use crate::git::{fails, git, sample};
-use crate::http::Answer;
 use crate::http::Request;
+use crate::http::Response;
 use domain::tokens::{NewToken, Scopes};
 use storage_node_api::Timestamp;
 
@@ -109,7 +109,7 @@ async fn unknown_or_private_repository_to_anybody_and_to_a_stranger() {
             format!("/alice/{repository}"),
         ]
     };
-    let without_id = |answer: &Answer| (answer.status, answer.text());
+    let without_id = |answer: &Response| (answer.status, answer.text());
     for (private, unknown) in paths("project").iter().zip(&paths("unknown")) {
         let anonymous = (forge.get(private).await, forge.get(unknown).await);
         assert_eq!(

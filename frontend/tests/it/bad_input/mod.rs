@@ -27,7 +27,7 @@ async fn with_project(is_private: bool) -> TestForge {
 }
 
 async fn with_project_in_slow_motion() -> (TestForge, ManualClock) {
-    let (forge, clock) = TestForge::start_in_slow_motion().await;
+    let (forge, clock) = TestForge::start_with_manual_clock().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     (forge, clock)

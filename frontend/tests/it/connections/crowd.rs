@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use crate::clone_and_push::create;
 use crate::forge::{PASSWORD, TestForge};
 use crate::git::{commit, git};
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 use crate::lfs::bytes;
 
 /// A connection from another address of this machine.
@@ -22,12 +22,12 @@ async fn from(address: Ipv4Addr, to: SocketAddr) -> TcpStream {
     socket.connect(to).await.unwrap()
 }
 
-async fn answer(mut stream: TcpStream) -> Answer {
+async fn answer(mut stream: TcpStream) -> Response {
     let request = format!("{}\r\n", Request::get("/healthz").head());
     stream.write_all(request.as_bytes()).await.unwrap();
     let mut bytes = Vec::new();
     stream.read_to_end(&mut bytes).await.unwrap();
-    Answer::parse(&bytes)
+    Response::parse(&bytes)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -93,7 +93,7 @@ async fn build(forge: &TestForge, token: &str, repository: &str, tip: &str) -> T
 
 #[tokio::test(flavor = "multi_thread")]
 async fn builds_leave_room_for_people() {
-    let (forge, _clock) = TestForge::start_in_slow_motion().await;
+    let (forge, _clock) = TestForge::start_with_manual_clock().await;
     let alice = forge.user("alice").await;
     let mut tips = Vec::new();
     for (repository, seed) in [("one", 1), ("two", 2)] {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use frontend::limits::{HEADER_PATIENCE, STALL_WINDOW};
+use frontend::limits::{HEADER_TIMEOUT, STALL_WINDOW};
 
 use super::frames::{DATA, Frames, GOAWAY, HEADERS, RST_STREAM};
 use crate::clone_and_push::create;
@@ -29,7 +29,7 @@ async fn push_large_file(forge: &TestForge) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_that_nobody_takes_is_given_up_and_the_others_go_on() {
-    let (forge, clock) = TestForge::start_in_slow_motion().await;
+    let (forge, clock) = TestForge::start_with_manual_clock().await;
     push_large_file(&forge).await;
     let mut frames = Frames::open(forge.address).await;
     frames.get(1, FILE).await.unwrap();
@@ -66,13 +66,13 @@ async fn an_answer_that_nobody_takes_is_given_up_and_the_others_go_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_without_requests_is_told_to_leave() {
-    let (forge, clock) = TestForge::start_in_slow_motion().await;
+    let (forge, clock) = TestForge::start_with_manual_clock().await;
     let mut frames = Frames::open(forge.address).await;
     assert_eq!(frames.whole(1, "/healthz").await, "ok\n");
     let left = tokio::spawn(async move { frames.next().await.map(|frame| frame.kind) });
     let mut tries = 0;
     while !left.is_finished() {
-        clock.advance(HEADER_PATIENCE / 2);
+        clock.advance(HEADER_TIMEOUT / 2);
         tokio::time::sleep(Duration::from_millis(20)).await;
         tries += 1;
         assert!(tries < 500, "it is still there");

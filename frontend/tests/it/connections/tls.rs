@@ -11,7 +11,7 @@ use runtime::Runtime;
 use tokio::process::Command;
 
 use crate::clone_and_push::create;
-use crate::forge::{PASSWORD, Served, TestForge};
+use crate::forge::{PASSWORD, Server, TestForge};
 use crate::git::{commit, inventory, sample};
 use crate::lfs::{bytes, with_large_file};
 
@@ -42,7 +42,7 @@ impl Pair {
         std::fs::write(&self.certificate, certificate.pem()).unwrap();
     }
 
-    async fn serve(&self, forge: &TestForge) -> Served {
+    async fn serve(&self, forge: &TestForge) -> Server {
         let now = Runtime::real().clock.now();
         let (certificate, key) = (self.certificate.clone(), self.key.clone());
         let opened = ServerCertificate::open(certificate, key, now).unwrap();

@@ -11,7 +11,7 @@ use super::held::HeldStorage;
 use super::{PATIENCE, begun, clone, maintain, packs, wait_for_artefacts};
 use crate::forge::TestForge;
 use crate::git::{git, run};
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 
 /// The bytes of the file that takes long to fetch.
 const LONG: usize = 24 << 20;
@@ -19,7 +19,7 @@ const LONG: usize = 24 << 20;
 /// A forge whose project is a pack with a long file that does not compress.
 async fn with_long_pack() -> (TestForge, Arc<HeldStorage>, String) {
     let storage = HeldStorage::new();
-    let forge = TestForge::start_over(storage.clone(), |_| {}).await;
+    let forge = TestForge::start_on(storage.clone(), |_| {}).await;
     begun(&forge).await;
     let work = forge.path("work");
     let mut state = 1_u64;
@@ -90,7 +90,7 @@ async fn read(stream: &mut TcpStream, least: usize) -> Vec<u8> {
 }
 
 /// What is on the data band of an answer.
-fn pack_in(answer: &Answer) -> Vec<u8> {
+fn pack_in(answer: &Response) -> Vec<u8> {
     let (mut pack, mut rest) = (Vec::new(), &answer.body[..]);
     while rest.len() >= 4 {
         let length = std::str::from_utf8(&rest[..4]).unwrap();
@@ -106,7 +106,7 @@ fn pack_in(answer: &Answer) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_clone_begins_before_the_last_bytes_of_its_pack_are_here() {
     let (forge, storage, tip) = with_long_pack().await;
-    let cold = TestForge::start_over(storage.clone(), |_| {}).await;
+    let cold = TestForge::start_on(storage.clone(), |_| {}).await;
     let before = storage.read_bytes();
     let held = storage.hold_reads_after(2);
     let mut first = ask_for(&cold, &tip).await;
@@ -123,7 +123,7 @@ async fn a_clone_begins_before_the_last_bytes_of_its_pack_are_here() {
     assert_eq!(cloned, clone(&forge, "alice", "warm").await);
     // The stored pack itself, fetched once.
     let stored = packs(&forge).await;
-    let pack = pack_in(&Answer::parse(&got));
+    let pack = pack_in(&Response::parse(&got));
     assert_eq!(pack.len() as u64, stored[0].bytes);
     let fetched = storage.read_bytes() - before;
     assert!(fetched < stored[0].bytes * 5 / 4, "{fetched} bytes");
@@ -146,7 +146,7 @@ async fn a_clone_begins_before_the_last_bytes_of_its_pack_are_here() {
 #[tokio::test(flavor = "multi_thread")]
 async fn who_reads_a_pack_that_breaks_off_is_told_and_the_next_has_it_fetched_again() {
     let (_forge, storage, tip) = with_long_pack().await;
-    let cold = TestForge::start_over(storage.clone(), |_| {}).await;
+    let cold = TestForge::start_on(storage.clone(), |_| {}).await;
     let held = storage.hold_reads_after(2);
     let mut first = ask_for(&cold, &tip).await;
     let mut got = read(&mut first, 1 << 20).await;

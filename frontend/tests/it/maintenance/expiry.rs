@@ -22,7 +22,7 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 /// the time of the forge passes as the test says.
 async fn with_cruft(automatic: u32) -> (TestForge, Arc<HeldStorage>, ManualClock, String) {
     let storage = HeldStorage::new();
-    let (forge, clock) = TestForge::start_slowly_with(storage.clone(), |config| {
+    let (forge, clock) = TestForge::start_on_with_manual_clock(storage.clone(), |config| {
         config.maintenance_packs = automatic
     })
     .await;
@@ -61,7 +61,7 @@ async fn objects_that_nothing_reaches_are_kept_as_long_as_is_configured() {
     clock.advance(2 * DAY);
     ask(&forge, "full").await;
     wait_for_objects(&forge, 12).await;
-    let cold = TestForge::start_over(storage.clone(), |_| {}).await;
+    let cold = TestForge::start_on(storage.clone(), |_| {}).await;
     assert_ne!(clone(&cold, "alice", "after").await, before);
     fails(&cached(&cold.cache()), &["cat-file", "-e", &left]).await;
 }

@@ -156,7 +156,7 @@ async fn a_thousand_connections_are_bounded_and_others_still_get_in() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_does_not_say_who_it_is_is_cut() {
-    let (forge, clock) = TestForge::start_in_slow_motion().await;
+    let (forge, clock) = TestForge::start_with_manual_clock().await;
     let silent = TcpStream::connect(forge.ssh).await.unwrap();
     let mut speaks = TcpStream::connect(forge.ssh).await.unwrap();
     tokio::io::AsyncWriteExt::write_all(&mut speaks, b"SSH-2.0-x\r\n")
@@ -181,7 +181,7 @@ async fn who_does_not_say_who_it_is_is_cut() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_takes_nothing_is_given_up() {
-    let (forge, clock) = TestForge::start_in_slow_motion().await;
+    let (forge, clock) = TestForge::start_with_manual_clock().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let source = forge.path("source");
     sample(&source).await;

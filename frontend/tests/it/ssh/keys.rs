@@ -2,7 +2,7 @@ use serde_json::json;
 
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 use crate::pages::{cookie, hidden, sign_in};
 use crate::ssh::client::KeyFile;
 
@@ -124,7 +124,7 @@ async fn deploy_keys_are_managed_by_who_administers_the_repository() {
     }
 }
 
-async fn send_form(forge: &TestForge, path: &str, session: &str, body: String) -> Answer {
+async fn send_form(forge: &TestForge, path: &str, session: &str, body: String) -> Response {
     let request = Request::new("POST", path).header("Cookie", session);
     let request = request.body("application/x-www-form-urlencoded", body);
     forge.send(request).await

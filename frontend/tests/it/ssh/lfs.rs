@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::forge::TestForge;
 use crate::git::{fails, git};
-use crate::http::{Answer, Request};
+use crate::http::{Request, Response};
 use crate::lfs::{bytes, oid, with_large_file};
 use crate::ssh::client::{KeyFile, here, url};
 
@@ -94,7 +94,7 @@ async fn with_object(forge: &TestForge, name: &str) {
 }
 
 /// Asks for that file over HTTP.
-async fn ask(forge: &TestForge, name: &str, operation: &str, shown: &str) -> Answer {
+async fn ask(forge: &TestForge, name: &str, operation: &str, shown: &str) -> Response {
     let body = json!({
         "operation": operation,
         "objects": [{ "oid": oid(&bytes(9, 5000)), "size": 5000 }],

@@ -1,0 +1,135 @@
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Query, Request, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use domain::User;
+use domain::accounts::AccountEdit;
+use http::{StatusCode, header};
+use maud::html;
+use serde::Deserialize;
+
+use frontend_core::AppState;
+use frontend_core::auth::{AuthError, session_cookie, sign_in};
+use frontend_core::error::{ToFailure, error_chain};
+use frontend_core::request::{BaseUrl, Peer};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{check_own, read_form};
+use frontend_ui::layout::Page;
+use frontend_ui::visitor::Visitor;
+
+/// Where the page is, as Gitea has it.
+pub(crate) const PASSWORD_PATH: &str = "/user/settings/account";
+
+/// What the page says above its form.
+#[derive(Deserialize)]
+pub(super) struct Said {
+    /// That the password was changed.
+    #[serde(default)]
+    changed: bool,
+}
+
+#[derive(Deserialize)]
+struct PasswordForm {
+    old_password: String,
+    password: String,
+    /// The new password once more: nobody sees what they type.
+    retype: String,
+    #[serde(default)]
+    token: String,
+}
+
+/// `GET /user/settings/account`: a form to change one's password.
+pub(super) async fn show(
+    Extension(visitor): Extension<Visitor>,
+    Query(said): Query<Said>,
+) -> Response {
+    if visitor.user().is_none() {
+        return Redirect::to("/login").into_response();
+    }
+    page(&visitor, said.changed, None)
+}
+
+/// `POST /user/settings/account`. All sessions end; the browser that asks gets a new one.
+pub(super) async fn change(
+    State(state): State<Arc<AppState>>,
+    Extension(visitor): Extension<Visitor>,
+    Extension(base): Extension<BaseUrl>,
+    request: Request,
+) -> Result<Response, PageError> {
+    let peer = Peer::of(request.extensions());
+    let form: PasswordForm = read_form(&state, request).await?;
+    check_own(visitor.form_token.as_deref(), &form.token)?;
+    let user = visitor.user().ok_or_else(PageError::not_found)?;
+    let changed = match replace(&state, user, &form, peer).await {
+        Ok(changed) => changed,
+        Err(refusal) => return Ok(page(&visitor, false, Some(&refusal))),
+    };
+    let secret = match state.forge.tokens.open_session(&changed).await {
+        Ok(secret) => secret,
+        // The password is changed all the same: they sign in with the new one.
+        Err(error) => {
+            tracing::warn!(error = %error_chain(&error), "no session after a change of a password");
+            return Ok(Redirect::to("/login").into_response());
+        }
+    };
+    let shown = format!("{PASSWORD_PATH}?changed=true");
+    let mut response = Redirect::to(&shown).into_response();
+    let cookie = session_cookie(&secret, base.is_secure());
+    response.headers_mut().append(header::SET_COOKIE, cookie);
+    Ok(response)
+}
+
+/// Puts the new password in the place of the old one, which is tried and counted as at a sign-in.
+async fn replace(
+    state: &AppState,
+    user: &User,
+    form: &PasswordForm,
+    peer: Peer,
+) -> Result<User, PageError> {
+    if form.password != form.retype {
+        let message = "the new password was typed in two ways";
+        return Err(PageError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+    }
+    let viewer = match sign_in(state, &user.name, &form.old_password, peer).await {
+        Ok(viewer) => viewer,
+        Err(error @ AuthError::Wrong) => {
+            return Err(PageError::new(error.status(), "the old password is wrong"));
+        }
+        Err(error) => return Err(error.into()),
+    };
+    let edit = AccountEdit {
+        password: Some(&form.password),
+        ..AccountEdit::default()
+    };
+    // As it was when the old password was right: whoever changes it meanwhile wins.
+    let user = viewer.user().ok_or_else(PageError::not_found)?;
+    Ok(state.forge.accounts.edit(user, edit).await?)
+}
+
+fn page(visitor: &Visitor, is_changed: bool, refusal: Option<&PageError>) -> Response {
+    let content = html! {
+        form.form method="post" action=(PASSWORD_PATH) {
+            h1 { "Change your password" }
+            @if is_changed {
+                p role="status" { "Your password was changed, and all other sessions have ended." }
+            }
+            @if let Some(refusal) = refusal { p.notice role="alert" { (refusal.message) } }
+            p { "This ends all your other sessions. Access tokens and SSH keys stay good until they are removed." }
+            input type="hidden" name="token" value=(visitor.form_token.as_deref().unwrap_or_default());
+            label for="old" { "Old password" }
+            input #old name="old_password" type="password" autocomplete="current-password" required;
+            label for="new" { "New password" }
+            input #new name="password" type="password" autocomplete="new-password" required;
+            label for="retype" { "New password again" }
+            input #retype name="retype" type="password" autocomplete="new-password" required;
+            button type="submit" { "Change" }
+        }
+    };
+    let title = "Change your password";
+    let mut response = Page { title, content }.render(visitor);
+    if let Some(refusal) = refusal {
+        *response.status_mut() = refusal.status;
+    }
+    response
+}

@@ -1,0 +1,101 @@
+use serde::Serialize;
+
+use super::{CommitUser, Verification};
+
+/// A tree, or a page of all that is below it.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Tree {
+    pub(crate) sha: String,
+    pub(crate) url: String,
+    pub(crate) tree: Vec<TreeEntry>,
+    pub(crate) truncated: bool,
+    pub(crate) page: usize,
+    pub(crate) total_count: usize,
+}
+
+/// An entry of a tree.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct TreeEntry {
+    pub(crate) path: String,
+    /// Six octal digits.
+    pub(crate) mode: String,
+    #[serde(rename = "type")]
+    pub(crate) kind: &'static str,
+    pub(crate) size: u64,
+    pub(crate) sha: String,
+    pub(crate) url: String,
+}
+
+/// A blob.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Blob {
+    /// In base64; nothing if it is over the limit.
+    pub(crate) content: Option<String>,
+    pub(crate) encoding: Option<&'static str>,
+    pub(crate) url: String,
+    pub(crate) sha: String,
+    pub(crate) size: u64,
+}
+
+/// A ref.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Reference {
+    #[serde(rename = "ref")]
+    pub(crate) name: String,
+    pub(crate) url: String,
+    pub(crate) object: Target,
+}
+
+/// An object that a ref or a tag names.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Target {
+    #[serde(rename = "type")]
+    pub(crate) kind: &'static str,
+    pub(crate) sha: String,
+    pub(crate) url: String,
+}
+
+/// A tag object.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct AnnotatedTag {
+    pub(crate) tag: String,
+    pub(crate) sha: String,
+    pub(crate) url: String,
+    pub(crate) message: String,
+    pub(crate) tagger: CommitUser,
+    pub(crate) object: Target,
+    pub(crate) verification: Verification,
+}
+
+/// What is at a path.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Contents {
+    pub(crate) name: String,
+    pub(crate) path: String,
+    pub(crate) sha: String,
+    pub(crate) last_commit_sha: Option<String>,
+    pub(crate) last_committer_date: Option<String>,
+    pub(crate) last_author_date: Option<String>,
+    #[serde(rename = "type")]
+    pub(crate) kind: &'static str,
+    pub(crate) size: u64,
+    pub(crate) encoding: Option<&'static str>,
+    pub(crate) content: Option<String>,
+    pub(crate) target: Option<String>,
+    pub(crate) url: Option<String>,
+    pub(crate) html_url: Option<String>,
+    pub(crate) git_url: Option<String>,
+    pub(crate) download_url: Option<String>,
+    pub(crate) submodule_git_url: Option<String>,
+    #[serde(rename = "_links")]
+    pub(crate) links: ContentLinks,
+}
+
+/// The same addresses once more.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct ContentLinks {
+    #[serde(rename = "self")]
+    pub(crate) own: Option<String>,
+    pub(crate) git: Option<String>,
+    pub(crate) html: Option<String>,
+}

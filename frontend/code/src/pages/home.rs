@@ -1,0 +1,44 @@
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Query, State};
+use axum::response::Response;
+use domain::repositories::{Filter, Sort};
+use maud::html;
+
+use crate::pages::listing::{Asked, repositories};
+use frontend_core::AppState;
+use frontend_ui::error::PageError;
+use frontend_ui::layout::Page;
+use frontend_ui::visitor::Visitor;
+
+/// `GET /`: all repositories that the visitor may know of, newest first.
+pub(super) async fn home(
+    State(state): State<Arc<AppState>>,
+    Extension(visitor): Extension<Visitor>,
+    Query(asked): Query<Asked>,
+) -> Result<Response, PageError> {
+    let filter = Filter {
+        sort: Sort::Created,
+        descending: true,
+        ..Filter::default()
+    };
+    let listed = repositories(&state, &visitor.viewer, &filter, asked).await?;
+    let content = html! {
+        h1 { "Repositories" }
+        @if let Some(user) = visitor.user() {
+            p.lead {
+                "Push to a repository of your own that does not exist yet, and it is made: "
+                a href={ "/" (user.name) } { "your repositories" } "."
+            }
+        } @else {
+            p.lead { "Public repositories. Sign in to see your own." }
+        }
+        (listed)
+    };
+    Ok(Page {
+        title: "Repositories",
+        content,
+    }
+    .render(&visitor))
+}

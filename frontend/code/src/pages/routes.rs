@@ -1,0 +1,33 @@
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::get;
+use frontend_core::AppState;
+
+use crate::pages::{
+    archive, blame, commit, commits, edit, home, owner, raw, refs, repository, search,
+};
+
+/// The pages that people look at.
+pub(crate) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/", get(home::home))
+        .route("/{owner}", get(owner::owner))
+        .route("/{owner}/{repo}", get(repository::overview))
+        .route(
+            "/{owner}/{repo}/src/{kind}/{*rest}",
+            get(repository::source),
+        )
+        .route("/{owner}/{repo}/raw/{kind}/{*rest}", get(raw::raw))
+        .route("/{owner}/{repo}/archive/{*archive}", get(archive::download))
+        .route("/{owner}/{repo}/blame/{kind}/{*rest}", get(blame::show))
+        .route("/{owner}/{repo}/commit/{id}", get(commit::show))
+        .route("/{owner}/{repo}/commits/{kind}/{*rest}", get(commits::list))
+        .route("/{owner}/{repo}/search/{kind}/{*rest}", get(search::show))
+        .route(
+            "/{owner}/{repo}/edit/branch/{*rest}",
+            get(edit::show).post(edit::submit),
+        )
+        .route("/{owner}/{repo}/branches", get(refs::branches))
+        .route("/{owner}/{repo}/tags", get(refs::tags))
+}

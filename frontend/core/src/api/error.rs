@@ -1,0 +1,89 @@
+use axum::Json;
+use axum::response::{IntoResponse, Response};
+use domain::permissions::{Access, Reason};
+use http::StatusCode;
+use serde::Serialize;
+
+use crate::error::{ToFailure, public_message, set_retry_after};
+
+/// What a REST client is told instead of an answer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ApiError {
+    status: StatusCode,
+    message: String,
+}
+
+/// The body, as Gitea has it.
+#[derive(Debug, Serialize, utoipa::ToSchema)]
+#[schema(as = APIError)]
+pub struct ErrorBody<'a> {
+    message: &'a str,
+    url: &'static str,
+}
+
+impl ApiError {
+    pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
+        Self {
+            status,
+            message: message.into(),
+        }
+    }
+
+    /// Returns the HTTP status.
+    pub fn status(&self) -> StatusCode {
+        self.status
+    }
+
+    /// Returns the message for the client.
+    pub fn message(&self) -> &str {
+        &self.message
+    }
+
+    pub fn not_found() -> Self {
+        Self::new(StatusCode::NOT_FOUND, "not found")
+    }
+
+    pub fn invalid(message: impl Into<String>) -> Self {
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
+    }
+
+    pub fn forbidden(reason: Reason) -> Self {
+        Self::new(StatusCode::FORBIDDEN, reason.to_string())
+    }
+
+    /// Passes on what may be done, and refuses the rest.
+    pub fn require(access: Access) -> Result<(), Self> {
+        match access {
+            Access::Granted => Ok(()),
+            Access::Hidden => Err(Self::not_found()),
+            Access::SignIn => Err(Self::new(
+                StatusCode::UNAUTHORIZED,
+                "sign in with a password or access token",
+            )),
+            Access::Forbidden(reason) => Err(Self::forbidden(reason)),
+        }
+    }
+}
+
+impl<E: ToFailure> From<E> for ApiError {
+    fn from(error: E) -> Self {
+        Self {
+            status: error.status(),
+            message: public_message(&error),
+        }
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        let body = ErrorBody {
+            message: &self.message,
+            url: "https://docs.gitea.com/api/",
+        };
+        let mut response = (self.status, Json(body)).into_response();
+        set_retry_after(&mut response);
+        // Lets the page middleware render the rejection of a shared extractor as a page.
+        response.extensions_mut().insert(self);
+        response
+    }
+}

@@ -1,0 +1,15 @@
+//! Conventions of the REST API at `/api/v1`, which has Gitea's shape so that its SDKs work.
+//!
+//! A resource that the viewer may not see is reported as 404. Only credentials in headers count
+//! here, never a browser's cookie.
+
+mod error;
+pub mod json;
+pub mod lookup;
+mod middleware;
+pub mod paging;
+pub mod repository;
+pub mod user;
+
+pub use error::{ApiError, ErrorBody};
+pub use middleware::with_middleware;

@@ -1,0 +1,93 @@
+use domain::accounts::SignInError;
+use domain::tokens::AuthenticateError;
+use domain::{Forge, Viewer};
+use http::HeaderMap;
+
+use crate::AppState;
+use crate::auth::AuthError;
+use crate::auth::credentials::Credentials;
+use crate::request::Peer;
+
+/// Who a request with these headers comes from. One without credentials comes
+/// from nobody in particular; one with wrong ones is refused, even where none
+/// are needed, so that nobody wonders why a right is missing.
+pub async fn authenticate(
+    state: &AppState,
+    headers: &HeaderMap,
+    peer: Peer,
+) -> Result<Viewer, AuthError> {
+    let Some(credentials) = Credentials::of(headers)? else {
+        return Ok(Viewer::Anonymous);
+    };
+    verify(state, credentials, peer).await
+}
+
+/// Whose token a request has, by the word of `forge`, which may be behind.
+pub async fn holder(forge: &Forge, headers: &HeaderMap) -> Option<Viewer> {
+    let Ok(Some(Credentials::Token(secret))) = Credentials::of(headers) else {
+        return None;
+    };
+    let found = forge.tokens.authenticate(&secret).await;
+    found.ok().map(Viewer::with_token)
+}
+
+/// Signs in with a name and password, for the page that asks for them.
+pub async fn sign_in(
+    state: &AppState,
+    name: &str,
+    password: &str,
+    peer: Peer,
+) -> Result<Viewer, AuthError> {
+    let (name, password) = (name.to_owned(), password.to_owned());
+    verify(state, Credentials::Password { name, password }, peer).await
+}
+
+async fn verify(
+    state: &AppState,
+    credentials: Credentials,
+    peer: Peer,
+) -> Result<Viewer, AuthError> {
+    let verified = match credentials {
+        Credentials::NoToken => Err(AuthError::Token(AuthenticateError::Unknown)),
+        Credentials::Token(secret) => match state.forge.tokens.authenticate(&secret).await {
+            Ok(found) => Ok(Viewer::with_token(found)),
+            Err(AuthenticateError::Facts(error)) => Err(error.into()),
+            Err(error) => Err(AuthError::Token(error)),
+        },
+        Credentials::Password { name, password } => {
+            check_password(state, &name, &password, peer).await
+        }
+    };
+    if let Err(AuthError::Wrong | AuthError::Token(_)) = verified {
+        state.metrics.failed_sign_ins.inc();
+    }
+    verified
+}
+
+/// Only passwords can be guessed: tokens are not throttled, so that a forgotten
+/// job with an old one does not lock out everybody behind its address.
+async fn check_password(
+    state: &AppState,
+    name: &str,
+    password: &str,
+    peer: Peer,
+) -> Result<Viewer, AuthError> {
+    let now = state.runtime.clock.monotonic();
+    if !state.throttle.allows(peer, name, now) {
+        return Err(AuthError::Throttled);
+    }
+    let found = state.forge.accounts.sign_in(name, password).await;
+    // Others may have been tried meanwhile: who tries many at once is not told which was right.
+    if !state.throttle.allows(peer, name, now) {
+        return Err(AuthError::Throttled);
+    }
+    match found {
+        Ok(user) => Ok(Viewer::with_password(user)),
+        Err(SignInError::Wrong) => {
+            state.throttle.failed(peer, name, now);
+            Err(AuthError::Wrong)
+        }
+        Err(SignInError::Password(error)) => Err(AuthError::Password(error)),
+        Err(SignInError::Facts(error)) => Err(error.into()),
+    }
+}

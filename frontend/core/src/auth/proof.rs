@@ -1,0 +1,81 @@
+use domain::permissions::Means;
+use domain::{AccountId, DbError, KeyId, TokenId, Viewer};
+use serde::{Deserialize, Serialize};
+use storage_node_api::{ReadPoint, Timestamp};
+
+use crate::AppState;
+
+/// How someone proved who they are, in a few words that can be written down. What they may do is read
+/// again each time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Proof {
+    /// Nobody asked for one.
+    None,
+    Password {
+        account: i64,
+        /// When the account had been changed last, in milliseconds since the Unix epoch. The
+        /// release before did not say it.
+        #[serde(default)]
+        updated: Option<u64>,
+    },
+    Token {
+        account: i64,
+        id: i64,
+    },
+    Session {
+        account: i64,
+        id: i64,
+    },
+    /// Of an account or of one repository.
+    Key(i64),
+    Certificate {
+        account: i64,
+        /// Milliseconds since the Unix epoch.
+        until: Option<u64>,
+    },
+}
+
+impl Proof {
+    /// That of a viewer.
+    pub fn of(viewer: &Viewer) -> Self {
+        let (Some(means), Some(account)) = (viewer.means(), viewer.account()) else {
+            return Self::None;
+        };
+        let account = account.0;
+        match means {
+            Means::Password => Self::Password {
+                account,
+                updated: viewer.user().map(|user| user.updated.millis()),
+            },
+            Means::Token(id) => Self::Token { account, id: id.0 },
+            Means::Session(id) => Self::Session { account, id: id.0 },
+            Means::Key(id) => Self::Key(id.0),
+            Means::Certificate { until } => Self::Certificate {
+                account,
+                until: until.map(Timestamp::millis),
+            },
+        }
+    }
+
+    /// Whose it is, with the rights of now; nobody in particular if it is good no more.
+    pub async fn viewer(self, state: &AppState) -> Result<Viewer, DbError> {
+        let point = ReadPoint::Linearizable;
+        let mut known = Timestamp(u64::MAX);
+        let (account, means) = match self {
+            Self::None => return Ok(Viewer::Anonymous),
+            Self::Key(id) => return state.forge.viewer_of_key(KeyId(id), point).await,
+            Self::Password { account, updated } => {
+                known = updated.map_or(known, Timestamp);
+                (account, Means::Password)
+            }
+            Self::Token { account, id } => (account, Means::Token(TokenId(id))),
+            Self::Session { account, id } => (account, Means::Session(TokenId(id))),
+            Self::Certificate { account, until } => {
+                let until = until.map(Timestamp);
+                (account, Means::Certificate { until })
+            }
+        };
+        let account = AccountId(account);
+        state.forge.viewer_of(account, means, known, point).await
+    }
+}

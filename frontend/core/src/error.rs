@@ -1,0 +1,112 @@
+//! The domain's and the cache's errors as every protocol sees them.
+
+use axum::response::Response;
+use domain::Failure;
+pub use git_store::error_chain;
+use http::{HeaderValue, StatusCode, header};
+
+use crate::limits::RETRY_AFTER_SECONDS;
+use crate::request::BodyError;
+
+/// An error of an operation, with its kind.
+pub trait ToFailure: std::error::Error {
+    /// What kind of failure it is.
+    fn failure(&self) -> Failure;
+
+    /// The status that it has in every protocol over HTTP.
+    fn status(&self) -> StatusCode {
+        status(self.failure())
+    }
+}
+
+macro_rules! failing {
+    ($($error:ty),* $(,)?) => {
+        $(impl ToFailure for $error {
+            fn failure(&self) -> Failure {
+                <$error>::failure(self)
+            }
+        })*
+    };
+}
+
+failing! {
+    domain::CommitError,
+    domain::DbError,
+    domain::accounts::CreateUserError,
+    domain::accounts::EditAccountError,
+    domain::accounts::SignInError,
+    domain::keys::AddKeyError,
+    domain::keys::RemoveKeyError,
+    domain::lfs::LockError,
+    domain::lfs::StoreError,
+    domain::lfs::UnlockError,
+    domain::repositories::ContentError,
+    domain::repositories::CreateRepositoryError,
+    domain::repositories::DeleteRepositoryError,
+    domain::repositories::EditRepositoryError,
+    domain::repositories::ForkRepositoryError,
+    domain::repositories::PurgeError,
+    domain::repositories::RestoreError,
+    domain::tokens::AuthenticateError,
+    domain::tokens::CreateTokenError,
+    domain::tokens::RevokeTokenError,
+    crate::admission::AdmissionError,
+    crate::auth::AuthError,
+    git_store::CacheError,
+    git_store::CommitWriteError,
+    git_store::ViewError,
+}
+
+impl ToFailure for BodyError {
+    fn failure(&self) -> Failure {
+        Failure::Invalid
+    }
+
+    fn status(&self) -> StatusCode {
+        match self {
+            Self::TooLarge { .. } => StatusCode::PAYLOAD_TOO_LARGE,
+            Self::TooSlow => StatusCode::REQUEST_TIMEOUT,
+            Self::Broken => StatusCode::BAD_REQUEST,
+        }
+    }
+}
+
+fn status(failure: Failure) -> StatusCode {
+    match failure {
+        Failure::Invalid => StatusCode::UNPROCESSABLE_ENTITY,
+        Failure::Unauthenticated => StatusCode::UNAUTHORIZED,
+        Failure::Forbidden => StatusCode::FORBIDDEN,
+        Failure::NotFound => StatusCode::NOT_FOUND,
+        Failure::Conflict => StatusCode::CONFLICT,
+        Failure::Throttled => StatusCode::TOO_MANY_REQUESTS,
+        Failure::Overloaded | Failure::Unavailable | Failure::Uncertain => {
+            StatusCode::SERVICE_UNAVAILABLE
+        }
+        Failure::Full => StatusCode::INSUFFICIENT_STORAGE,
+        Failure::Internal => StatusCode::INTERNAL_SERVER_ERROR,
+    }
+}
+
+/// Tells the client of a refusal when to try again, where that may help.
+pub fn set_retry_after(refusal: &mut Response) {
+    if let StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS = refusal.status() {
+        let seconds = HeaderValue::from(RETRY_AFTER_SECONDS);
+        refusal.headers_mut().insert(header::RETRY_AFTER, seconds);
+    }
+}
+
+/// What a client may read of an error: the message itself unless it tells of
+/// the inside. Those are logged here, where they end.
+pub fn public_message(error: &dyn ToFailure) -> String {
+    match error.failure() {
+        Failure::Internal => {
+            tracing::error!(error = %error_chain(error), "a request failed");
+            "the server failed to answer this request; its log says why".to_owned()
+        }
+        Failure::Unavailable | Failure::Uncertain | Failure::Full => {
+            tracing::warn!(error = %error_chain(error), "the storage did not answer a request");
+            error.to_string()
+        }
+        _ => error.to_string(),
+    }
+}

@@ -1,0 +1,25 @@
+//! The toolkit that features are built with: [`Module`], the shared [`AppState`], authentication,
+//! permission extractors, admission control, errors and the REST conventions.
+//!
+//! Not here: listeners (`frontend`), page layout (`frontend-ui`) and any route of its own.
+
+#![allow(missing_docs, reason = "temporary")]
+
+pub mod admission;
+pub mod api;
+pub mod auth;
+mod commit_writer;
+pub mod config;
+pub mod connections;
+pub mod error;
+pub mod limits;
+pub mod metrics;
+mod module;
+pub mod permission;
+pub mod request;
+pub mod signed_token;
+mod state;
+pub mod time;
+
+pub use module::{Module, NavigationArea, NavigationEntry};
+pub use state::{AppState, StaleReads};

@@ -1,0 +1,137 @@
+use std::time::Duration;
+
+use prometheus_client::encoding::EncodeLabelSet;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use prometheus_client::registry::Registry;
+
+use crate::admission::AdmissionMetrics;
+
+/// What a frontend counts. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Metrics {
+    requests: Family<RequestLabels, Counter>,
+    durations: Family<AreaLabel, Histogram>,
+    /// Open connections.
+    pub connections: Gauge,
+    /// Connections turned away or cut, by reason.
+    pub(crate) cut: Family<ReasonLabel, Counter>,
+    /// When the certificate of HTTPS expires, in seconds since the Unix epoch;
+    /// 0 without one.
+    pub certificate_expires: Gauge,
+    /// Who is served, waits, and is told to come back.
+    pub(crate) admission: AdmissionMetrics,
+    /// Git services, by outcome.
+    pub(crate) services: Family<ServiceLabels, Counter>,
+    /// Failed sign-ins.
+    pub(crate) failed_sign_ins: Counter,
+    /// The pack cache and maintenance.
+    pub(crate) git: git_store::Metrics,
+    /// What happens over SSH.
+    pub ssh: frontend_ssh::Metrics,
+}
+
+/// A part of the frontend, and how a request of it ended.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct RequestLabels {
+    area: &'static str,
+    status: u16,
+}
+
+/// A part of the frontend.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct AreaLabel {
+    area: &'static str,
+}
+
+/// Why a connection was cut.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub(crate) struct ReasonLabel {
+    pub reason: &'static str,
+}
+
+/// A git service and its outcome.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub(crate) struct ServiceLabels {
+    pub service: &'static str,
+    pub outcome: &'static str,
+}
+
+impl Metrics {
+    /// Makes the metrics and registers them under `devflow_frontend_`.
+    pub fn register(registry: &mut Registry) -> Self {
+        // From a millisecond to two minutes.
+        let histogram: fn() -> Histogram = || Histogram::new(exponential_buckets(0.001, 2.0, 18));
+        let durations = Family::new_with_constructor(histogram);
+        let registry = registry.sub_registry_with_prefix("devflow_frontend");
+        let metrics = Self {
+            requests: Family::default(),
+            durations,
+            connections: Gauge::default(),
+            cut: Family::default(),
+            certificate_expires: Gauge::default(),
+            admission: AdmissionMetrics::default(),
+            services: Family::default(),
+            failed_sign_ins: Counter::default(),
+            git: git_store::Metrics::register(registry),
+            ssh: frontend_ssh::Metrics::register(registry),
+        };
+        metrics.register_all(registry);
+        metrics
+    }
+
+    fn register_all(&self, registry: &mut Registry) {
+        registry.register("requests", "Requests answered", self.requests.clone());
+        registry.register(
+            "request_seconds",
+            "Seconds until the head of the answer",
+            self.durations.clone(),
+        );
+        registry.register("connections", "Open connections", self.connections.clone());
+        registry.register(
+            "connections_cut",
+            "Connections cut, by reason",
+            self.cut.clone(),
+        );
+        registry.register(
+            "certificate_expires_seconds",
+            "When the certificate of HTTPS expires, since the Unix epoch",
+            self.certificate_expires.clone(),
+        );
+        self.admission.register(registry);
+        registry.register(
+            "git_services",
+            "Git services, by outcome",
+            self.services.clone(),
+        );
+        registry.register(
+            "failed_sign_ins",
+            "Failed sign-ins",
+            self.failed_sign_ins.clone(),
+        );
+    }
+
+    /// Counts a request of a part of the frontend.
+    pub fn request(&self, area: &'static str, status: u16, duration: Duration) {
+        self.requests
+            .get_or_create(&RequestLabels { area, status })
+            .inc();
+        self.durations
+            .get_or_create(&AreaLabel { area })
+            .observe(duration.as_secs_f64());
+    }
+
+    /// Counts a git service.
+    pub fn service(&self, service: &'static str, outcome: &'static str) {
+        self.services
+            .get_or_create(&ServiceLabels { service, outcome })
+            .inc();
+    }
+
+    /// Counts a cut connection.
+    pub fn cut(&self, reason: &'static str) {
+        self.cut.get_or_create(&ReasonLabel { reason }).inc();
+    }
+}

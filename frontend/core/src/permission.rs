@@ -1,0 +1,96 @@
+//! The extractor through which handlers get a repository. It names the permission, so a route
+//! cannot forget the check.
+
+use std::marker::PhantomData;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use axum::extract::{FromRequestParts, Path};
+use domain::{Action, Repository, Viewer, authorize};
+use http::request::Parts;
+use serde::Deserialize;
+
+use crate::AppState;
+use crate::api::ApiError;
+
+/// A permission on a repository, as a type parameter of [`Repo`].
+pub trait Permission: Send + Sync {
+    /// The action that the viewer must be allowed.
+    const ACTION: Action;
+}
+
+/// Permission to see and clone a repository.
+#[derive(Clone, Copy, Debug)]
+pub struct Read;
+
+/// Permission to push to a repository.
+#[derive(Clone, Copy, Debug)]
+pub struct Write;
+
+/// Permission to change a repository's settings or delete it.
+#[derive(Clone, Copy, Debug)]
+pub struct Administer;
+
+impl Permission for Read {
+    const ACTION: Action = Action::Read;
+}
+
+impl Permission for Write {
+    const ACTION: Action = Action::Write;
+}
+
+impl Permission for Administer {
+    const ACTION: Action = Action::Administer;
+}
+
+/// The repository named by the path parameters `owner` and `repo`, on which the viewer has
+/// permission `P`. A repository that the viewer may not see is rejected like a missing one.
+#[derive(Clone, Debug)]
+pub struct Repo<P> {
+    repository: Repository,
+    permission: PhantomData<P>,
+}
+
+impl<P> Repo<P> {
+    /// Returns the repository.
+    pub fn into_inner(self) -> Repository {
+        self.repository
+    }
+}
+
+impl<P> Deref for Repo<P> {
+    type Target = Repository;
+
+    fn deref(&self) -> &Repository {
+        &self.repository
+    }
+}
+
+#[derive(Deserialize)]
+struct RepoPath {
+    owner: String,
+    repo: String,
+}
+
+impl<P: Permission> FromRequestParts<Arc<AppState>> for Repo<P> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        state: &Arc<AppState>,
+    ) -> Result<Self, ApiError> {
+        let path = Path::<RepoPath>::from_request_parts(parts, state).await;
+        let Path(path) = path.map_err(|error| ApiError::new(error.status(), error.body_text()))?;
+        let viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
+        let repository = state
+            .forge
+            .repositories
+            .find(&path.owner, &path.repo)
+            .await?;
+        ApiError::require(authorize(viewer, P::ACTION, repository.as_ref()))?;
+        Ok(Self {
+            repository: repository.ok_or_else(ApiError::not_found)?,
+            permission: PhantomData,
+        })
+    }
+}

@@ -1,0 +1,24 @@
+//! What all requests have in common: an id, a span, an address of who asks and
+//! of what was asked for, and a body that comes at a decent pace.
+
+mod base_url;
+mod body;
+mod encode;
+mod observe;
+mod part;
+mod peer;
+mod pieces;
+mod pipe;
+mod range;
+mod scheme;
+
+pub use base_url::BaseUrl;
+pub use body::{BodyError, BodyStream, Fault, drain_body, read_body};
+pub use encode::encode_path;
+pub use observe::{Area, RequestId, observe, security_headers};
+pub use part::part;
+pub use peer::Peer;
+pub use pieces::streaming_body;
+pub use pipe::{NEVER, Pipe};
+pub use range::parse_range;
+pub use scheme::Scheme;

@@ -1,0 +1,110 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use domain::Forge;
+use git_store::{CacheError, GitStore};
+use prometheus_client::registry::Registry;
+use runtime::Runtime;
+use storage_node_api::{DedupDomain, ReadPoint, Storage};
+
+use crate::admission::{Admission, Limits};
+use crate::auth::Throttle;
+use crate::config::CheckedConfig;
+use crate::limits::GIT_QUEUE_TIMEOUT;
+use crate::metrics::Metrics;
+use crate::signed_token::SigningSecret;
+
+/// The services that all modules of a frontend share.
+#[derive(Debug)]
+pub struct AppState {
+    /// The `[frontend]` settings.
+    pub config: CheckedConfig,
+    /// Accounts, tokens and repositories, read linearizably.
+    pub forge: Forge,
+    /// The same, read from the nearest replica, which may lag.
+    pub stale_forge: Forge,
+    /// Bounded-staleness reads for fetches, if the operator allows them.
+    pub stale_fetches: Option<StaleReads>,
+    /// The storage tier.
+    pub storage: Arc<dyn Storage>,
+    /// Time, randomness and tasks.
+    pub runtime: Runtime,
+    /// The frontend's own metrics.
+    pub metrics: Metrics,
+    /// The content of repositories.
+    pub git: Arc<GitStore>,
+    /// Counts failed sign-ins.
+    pub throttle: Throttle,
+    /// Admission control for clones, fetches and large downloads.
+    pub fetches: Admission,
+    /// Admission control for pushes and uploads.
+    pub pushes: Admission,
+    /// Admission control for all other requests.
+    pub requests: Admission,
+    pub(crate) secret: SigningSecret,
+}
+
+/// Reads that may lag by a bounded time.
+#[derive(Debug)]
+pub struct StaleReads {
+    /// Resolves credentials and repository names.
+    pub forge: Forge,
+    /// The read point for refs.
+    pub point: ReadPoint,
+}
+
+impl AppState {
+    /// Opens the cache directory and registers the frontend's metrics. Reads nothing from storage.
+    pub fn new(
+        config: CheckedConfig,
+        storage: Arc<dyn Storage>,
+        runtime: Runtime,
+        registry: &mut Registry,
+    ) -> Result<Arc<Self>, CacheError> {
+        let metrics = Metrics::register(registry);
+        let domains = config.domains.iter();
+        let domains =
+            domains.map(|(owner, domain)| (owner.to_ascii_lowercase(), DedupDomain(*domain)));
+        let forge = Forge::new(Arc::clone(&storage), runtime.clone(), config.password_cost)
+            .with_domains(domains.collect());
+        let git = GitStore::open(
+            config.git_store(),
+            forge.clone(),
+            Arc::clone(&storage),
+            runtime.clone(),
+            metrics.git.clone(),
+        )?;
+        let stale_fetches = (config.fetch_staleness_seconds > 0).then(|| {
+            let point = ReadPoint::Recent(Duration::from_secs(config.fetch_staleness_seconds));
+            let forge = forge.at(point);
+            StaleReads { forge, point }
+        });
+        let admission = |kind, capacity| {
+            let limits = Limits::of(capacity, config.tenant_share_percent);
+            let clock = Arc::clone(&runtime.clock);
+            Admission::new(limits, metrics.admission.of(kind), clock)
+        };
+        Ok(Arc::new(Self {
+            fetches: admission("fetch", config.concurrent_fetches).with_timeout(GIT_QUEUE_TIMEOUT),
+            pushes: admission("push", config.concurrent_pushes).with_timeout(GIT_QUEUE_TIMEOUT),
+            requests: admission("request", config.concurrent_requests),
+            config,
+            stale_forge: forge.at(ReadPoint::Stale),
+            stale_fetches,
+            forge,
+            storage,
+            runtime,
+            metrics,
+            git: Arc::new(git),
+            throttle: Throttle::default(),
+            secret: SigningSecret::default(),
+        }))
+    }
+
+    /// Returns the deduplication domain in which an owner's new content is stored.
+    pub fn dedup_domain(&self, owner: &str) -> DedupDomain {
+        let mut domains = self.config.domains.iter();
+        let assigned = domains.find(|(name, _)| name.eq_ignore_ascii_case(owner));
+        DedupDomain(assigned.map_or(0, |(_, domain)| *domain))
+    }
+}

@@ -1,0 +1,39 @@
+use std::sync::Arc;
+
+use axum::Router;
+use axum::middleware::from_fn_with_state;
+use axum::routing::{get, post, put};
+
+use super::{batch, content, locks, parts, resumable};
+use crate::GitState;
+use frontend_core::request::{Area, observe};
+
+/// The routes below a repository that git-lfs uses, with or without `.git`.
+pub(crate) fn routes(state: &Arc<GitState>) -> Router<Arc<GitState>> {
+    let at = |path: &str| format!("/{{owner}}/{{name}}/info/lfs/{path}");
+    Router::new()
+        .route(&at("objects/batch"), post(batch::batch))
+        .route(&at("objects/{oid}"), get(content::download))
+        .route(
+            &at("objects/{oid}/{size}"),
+            put(content::upload)
+                .head(resumable::offset)
+                .patch(resumable::go_on),
+        )
+        .route(
+            &at("objects/{oid}/{size}/parts"),
+            post(parts::verify).delete(parts::abort),
+        )
+        .route(
+            &at("objects/{oid}/{size}/parts/{pos}"),
+            put(content::upload_part),
+        )
+        .route(&at("verify"), post(content::verify))
+        .route(&at("locks"), get(locks::list).post(locks::create))
+        .route(&at("locks/verify"), post(locks::verify))
+        .route(&at("locks/{id}/unlock"), post(locks::unlock))
+        .route_layer(from_fn_with_state(
+            (Arc::clone(&state.app), Area("lfs")),
+            observe,
+        ))
+}

@@ -1,0 +1,81 @@
+//! Git's protocols: smart HTTP, SSH and LFS.
+
+mod lfs;
+pub mod limits;
+mod smart_http;
+mod ssh;
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use axum::Router;
+use frontend_core::error::error_chain;
+use frontend_core::signed_token::{Purpose, SigningKey};
+use frontend_core::{AppState, Module};
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+pub use ssh::{OpenSshError, SshListener};
+
+/// The git module. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct GitModule {
+    state: Arc<GitState>,
+}
+
+/// The shared state, with what only this module needs.
+#[derive(Debug)]
+pub(crate) struct GitState {
+    app: Arc<AppState>,
+    /// Packs whose URIs were given to clients.
+    pack_pins: smart_http::PackUriPins,
+    /// Resumable LFS uploads that this frontend is receiving.
+    uploads: lfs::UnderWay,
+}
+
+impl Deref for GitState {
+    type Target = AppState;
+
+    fn deref(&self) -> &AppState {
+        &self.app
+    }
+}
+
+impl GitModule {
+    /// Creates the module.
+    pub fn new(app: &Arc<AppState>) -> Self {
+        let state = Arc::new(GitState {
+            app: Arc::clone(app),
+            pack_pins: smart_http::PackUriPins::default(),
+            uploads: lfs::UnderWay::default(),
+        });
+        Self { state }
+    }
+
+    /// Prepares an SSH listener. Reads the host keys, which the first frontend generates.
+    pub async fn open_ssh(&self, listener: TcpListener) -> Result<SshListener, OpenSshError> {
+        SshListener::open(&self.state, listener).await
+    }
+
+    /// Serves SSH until `closing` is cancelled.
+    pub async fn serve_ssh(&self, listener: SshListener, closing: &CancellationToken) {
+        listener.serve(&self.state, closing).await;
+    }
+}
+
+#[async_trait]
+impl Module for GitModule {
+    fn protocol_routes(&self) -> Router<Arc<AppState>> {
+        smart_http::routes(&self.state)
+            .merge(lfs::routes(&self.state))
+            .with_state(Arc::clone(&self.state))
+    }
+
+    /// Loads the signing key, since fetches offer pack URIs only once it is cached.
+    async fn flush(&self) {
+        if let Err(error) = SigningKey::of(&self.state, Purpose::Pack).await {
+            tracing::warn!(error = %error_chain(&error), "cannot load the key for pack URIs");
+        }
+    }
+}

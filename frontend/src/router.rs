@@ -1,0 +1,52 @@
+//! Mounts the routes of all modules.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::middleware::from_fn_with_state;
+use frontend_core::{AppState, Module};
+use prometheus_client::registry::Registry;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::schema::{Migrator, require_tables};
+use crate::{health, openapi};
+
+/// Returns every route of a frontend.
+pub(crate) fn build(
+    state: &Arc<AppState>,
+    modules: &[Box<dyn Module>],
+    migrator: &Arc<Migrator>,
+    metrics: Arc<Registry>,
+) -> Router {
+    let (mut api, mut pages, mut protocols) = (OpenApiRouter::new(), Router::new(), Router::new());
+    for module in modules {
+        let mut routes = (
+            module.api_routes(),
+            module.page_routes(),
+            module.protocol_routes(),
+        );
+        if module.schema().is_some() {
+            let gate = from_fn_with_state(Arc::clone(migrator), require_tables);
+            routes = (
+                routes.0.layer(gate.clone()),
+                routes.1.layer(gate.clone()),
+                routes.2.layer(gate),
+            );
+        }
+        api = api.merge(routes.0);
+        pages = pages.merge(routes.1);
+        protocols = protocols.merge(routes.2);
+    }
+    let navigation = modules.iter().flat_map(|module| module.navigation());
+    let (api, description) = api.split_for_parts();
+    frontend_ui::with_middleware(pages, state, navigation.collect())
+        .merge(protocols)
+        .nest(
+            openapi::API_PREFIX,
+            frontend_core::api::with_middleware(api, state),
+        )
+        .merge(openapi::routes(description))
+        .merge(health::routes(metrics))
+        .fallback(frontend_ui::fallback)
+        .with_state(Arc::clone(state))
+}

@@ -1,0 +1,109 @@
+//! Migrations of the platform and the modules.
+//!
+//! Their tables need machine version 14. During a rolling upgrade frontends are replaced before the
+//! last storage node, so a frontend serves what it can and migrates once the version has risen.
+
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use frontend_core::api::ApiError;
+use frontend_core::error::error_chain;
+use frontend_core::request::drain_body;
+use frontend_core::{AppState, Module};
+use http::StatusCode;
+use platform_db::Schema;
+use storage_node_api::metadata::MigrateError;
+use tokio::sync::watch;
+
+use crate::limits::{MIGRATION_RETRY, MIGRATION_WAIT};
+
+/// The schemas that modules build on, in order.
+const PLATFORM: &[Schema] = &[platform_db::SCHEMA, platform_blobs::SCHEMA];
+
+/// A failure to bring one module's tables up to date.
+#[derive(Debug, thiserror::Error)]
+#[error("migrate the tables of {module}")]
+pub struct SchemaError {
+    module: &'static str,
+    source: MigrateError,
+}
+
+/// Applies migrations and tracks whether all are applied.
+#[derive(Debug)]
+pub(crate) struct Migrator {
+    state: Arc<AppState>,
+    schemas: Vec<Schema>,
+    is_ready: watch::Sender<bool>,
+}
+
+impl Migrator {
+    pub(crate) fn new(state: &Arc<AppState>, modules: &[Box<dyn Module>]) -> Self {
+        let of_modules = modules.iter().filter_map(|module| module.schema());
+        Self {
+            state: Arc::clone(state),
+            schemas: PLATFORM.iter().copied().chain(of_modules).collect(),
+            is_ready: watch::Sender::new(false),
+        }
+    }
+
+    /// Applies every migration that the cluster's machine version allows.
+    pub(crate) async fn migrate(&self) -> Result<(), SchemaError> {
+        let module = "accounts and repositories";
+        let migrated = self.state.forge.migrate().await;
+        migrated.map_err(|source| SchemaError { module, source })?;
+        self.migrate_modules().await?;
+        if !*self.is_ready.borrow() {
+            tracing::info!("packages and jobs start when all storage nodes are upgraded");
+        }
+        Ok(())
+    }
+
+    async fn migrate_modules(&self) -> Result<(), SchemaError> {
+        for schema in &self.schemas {
+            match self.state.forge.db.migrate(schema).await {
+                Ok(()) => {}
+                Err(MigrateError::UpgradePending) => return Ok(()),
+                Err(source) => {
+                    let module = schema.module;
+                    return Err(SchemaError { module, source });
+                }
+            }
+        }
+        self.is_ready.send_replace(true);
+        Ok(())
+    }
+
+    /// Retries until every migration is applied.
+    pub(crate) async fn finish(&self) {
+        while !*self.is_ready.borrow() {
+            self.state.runtime.clock.sleep(MIGRATION_RETRY).await;
+            if let Err(error) = self.migrate_modules().await {
+                tracing::warn!(error = %error_chain(&error), "migration failed, retrying");
+            }
+        }
+    }
+}
+
+/// Middleware for routes that need their module's tables.
+pub(crate) async fn require_tables(
+    State(migrator): State<Arc<Migrator>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    if !*migrator.is_ready.borrow() {
+        let (mut is_ready, runtime) = (migrator.is_ready.subscribe(), &migrator.state.runtime);
+        let is_ready = tokio::select! {
+            _ = is_ready.wait_for(|is_ready| *is_ready) => true,
+            () = runtime.clock.sleep(MIGRATION_WAIT) => false,
+        };
+        if !is_ready {
+            let (parts, body) = request.into_parts();
+            drain_body(&parts.headers, body, runtime).await;
+            let message = "this feature is available once all storage nodes are upgraded";
+            return ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).into_response();
+        }
+    }
+    next.run(request).await
+}

@@ -1,0 +1,80 @@
+//! Error pages.
+
+use axum::response::{IntoResponse, Response};
+use frontend_core::api::ApiError;
+use http::StatusCode;
+use maud::html;
+
+use crate::layout::Page;
+use crate::visitor::Visitor;
+use frontend_core::error::{ToFailure, public_message, set_retry_after};
+
+/// What a person sees instead of the page.
+#[derive(Clone, Debug)]
+pub struct PageError {
+    pub status: StatusCode,
+    pub message: String,
+}
+
+impl PageError {
+    pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
+        Self {
+            status,
+            message: message.into(),
+        }
+    }
+
+    /// For what does not exist, or does not as far as the viewer may know.
+    pub fn not_found() -> Self {
+        let message = "There is nothing here, or nothing that you may see.";
+        Self::new(StatusCode::NOT_FOUND, message)
+    }
+
+    /// The page itself.
+    pub fn page(&self, visitor: &Visitor) -> Response {
+        let title = match self.status {
+            StatusCode::NOT_FOUND => "Not found",
+            StatusCode::INTERNAL_SERVER_ERROR => "The server failed",
+            StatusCode::SERVICE_UNAVAILABLE => "Not available at the moment",
+            _ => "This did not work",
+        };
+        let content = html! {
+            h1 { (title) }
+            p.lead { (self.message) }
+            p { a href="/" { "Go to the front page" } }
+        };
+        let mut response = Page { title, content }.render(visitor);
+        *response.status_mut() = self.status;
+        set_retry_after(&mut response);
+        response
+    }
+}
+
+impl PageError {
+    /// Converts the rejection of an extractor that pages share with the REST API.
+    pub(crate) fn from_api(error: ApiError) -> Self {
+        match error.status() {
+            StatusCode::NOT_FOUND => Self::not_found(),
+            status => Self::new(status, error.message()),
+        }
+    }
+}
+
+impl<E: ToFailure> From<E> for PageError {
+    fn from(error: E) -> Self {
+        Self {
+            status: error.status(),
+            message: public_message(&error),
+        }
+    }
+}
+
+/// Without a visitor there is no frame to put the page in: `routes` replaces
+/// this response by [`PageError::page`].
+impl IntoResponse for PageError {
+    fn into_response(self) -> Response {
+        let mut response = self.status.into_response();
+        response.extensions_mut().insert(self);
+        response
+    }
+}

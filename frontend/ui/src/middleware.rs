@@ -1,0 +1,99 @@
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::HttpBody as _;
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+use frontend_core::admission::{Cost, Tenant};
+use frontend_core::api::ApiError;
+use frontend_core::auth::Session;
+use frontend_core::error::public_message;
+use frontend_core::request::{Area, Peer, observe, security_headers};
+use frontend_core::{AppState, NavigationEntry};
+use http::{StatusCode, header};
+
+use crate::asset::{STYLE_PATH, style};
+use crate::error::PageError;
+use crate::visitor::Visitor;
+
+/// Adds the style sheet to the pages, and wraps them in sessions, admission control and metrics.
+pub fn with_middleware(
+    pages: Router<Arc<AppState>>,
+    state: &Arc<AppState>,
+    navigation: Arc<[NavigationEntry]>,
+) -> Router<Arc<AppState>> {
+    pages
+        .route(STYLE_PATH, get(style))
+        .layer(from_fn_with_state((Arc::clone(state), navigation), visit))
+        .layer(from_fn(security_headers))
+        .layer(from_fn_with_state(
+            (Arc::clone(state), Area("pages")),
+            observe,
+        ))
+}
+
+/// Handles a path that no route matches.
+pub async fn fallback(request: Request) -> Response {
+    let path = request.uri().path();
+    // People and programs put a slash at the end of what has none.
+    let trimmed = path.trim_end_matches('/');
+    // Browsers take two of these for the beginning of another host.
+    let leaves = trimmed
+        .chars()
+        .nth(1)
+        .is_some_and(|second| "/\\".contains(second));
+    if trimmed.len() < path.len() && !trimmed.is_empty() && !leaves {
+        return Redirect::permanent(trimmed).into_response();
+    }
+    let visitor = Visitor::anonymous();
+    PageError::not_found().page(&visitor)
+}
+
+/// Finds out who looks, and puts errors into the frame of a page.
+async fn visit(
+    State((state, navigation)): State<(Arc<AppState>, Arc<[NavigationEntry]>)>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let session = match Session::of(&state, request.headers()).await {
+        Ok(session) => session,
+        Err(error) => {
+            let visitor = Visitor::anonymous();
+            let message = public_message(&error);
+            return PageError::new(StatusCode::SERVICE_UNAVAILABLE, message).page(&visitor);
+        }
+    };
+    let tenant = Tenant::of(&session.viewer, Peer::of(request.extensions()));
+    let form_token = session.form_token();
+    let visitor = Visitor {
+        viewer: session.viewer,
+        form_token,
+        navigation,
+    };
+    let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
+    let permit = match state.requests.enter(tenant, cost).await {
+        Ok(permit) => permit,
+        Err(refused) => return PageError::from(refused).page(&visitor),
+    };
+    request.extensions_mut().insert(visitor.viewer.clone());
+    request.extensions_mut().insert(visitor.clone());
+    let mut response = next.run(request).await;
+    let extensions = response.extensions_mut();
+    let rejection = extensions.remove::<ApiError>().map(PageError::from_api);
+    match extensions.remove::<PageError>().or(rejection) {
+        Some(error) => error.page(&visitor),
+        // What the router itself refuses, such as a path that is no text.
+        None if response.status().is_client_error()
+            && response
+                .headers()
+                .get(header::CONTENT_SECURITY_POLICY)
+                .is_none() =>
+        {
+            let message = "This is not an address of this site.";
+            PageError::new(response.status(), message).page(&visitor)
+        }
+        None => permit.hold_until_sent(response),
+    }
+}

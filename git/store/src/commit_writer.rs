@@ -1,0 +1,316 @@
+//! Changes that the server makes for somebody: what they would otherwise commit and push with their git.
+//!
+//! The new objects are made in memory and then pushed, in the same way as what a client sends. If somebody else
+//! pushes to the branch meanwhile, the change is made anew on top of that.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use domain::{Action, Failure, Repository as Row, Viewer};
+use git_id::{ObjectId, RefName};
+use git_pack::{Draft, DraftError, DraftPack, OpenError, PlanError, ReadError};
+use git_serve::{
+    CommitError, PushPackError, RefCommand, RefOutcome, RefRejection, RefSnapshot, RepositoryError,
+    ServeError, push_pack,
+};
+use git_services::{ApplyError, CachedServices, ChangeError, Conflict, EditError, Services as _};
+use tracing::Instrument as _;
+
+use crate::limits::{SHOWN_CONFLICTS, WRITE_ATTEMPTS, WRITE_TIMEOUT};
+use crate::{Authorization, GitStore, View, ViewError};
+
+/// Makes commits and ref updates in one repository on behalf of a viewer.
+#[derive(Clone, Debug)]
+pub struct CommitWriter {
+    /// The store that has the repository.
+    pub store: Arc<GitStore>,
+    /// The viewer, whose permission is checked again right before the commit.
+    pub viewer: Viewer,
+    /// The repository.
+    pub row: Row,
+    /// Identifies the request in logs.
+    pub session_id: String,
+    /// Limits how many pushes run at once.
+    pub admission: Arc<dyn WriteAdmission>,
+}
+
+/// Admission control for the pushes of a [`CommitWriter`].
+#[async_trait]
+pub trait WriteAdmission: Debug + Send + Sync {
+    /// Waits for a permit to push a pack of this size. Dropping the permit releases it.
+    async fn admit(&self, pack_bytes: u64) -> Result<Box<dyn Any + Send>, CommitWriteError>;
+}
+
+/// What a change does to a ref.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RefUpdate {
+    pub name: RefName,
+    /// What it was when the change was made; nothing for a new one.
+    pub old: Option<ObjectId>,
+    /// Nothing to delete it.
+    pub new: Option<ObjectId>,
+}
+
+/// A change, and the pack that it needs.
+#[derive(Debug)]
+pub struct Change {
+    pub update: RefUpdate,
+    /// Nothing for what was made in the draft.
+    pub pack: Option<DraftPack>,
+}
+
+impl From<RefUpdate> for Change {
+    fn from(update: RefUpdate) -> Self {
+        Self { update, pack: None }
+    }
+}
+
+/// Why a change was not made.
+#[derive(Debug, thiserror::Error)]
+pub enum CommitWriteError {
+    #[error(transparent)]
+    View(#[from] ViewError),
+    #[error("{message}")]
+    NotAdmitted { failure: Failure, message: String },
+    #[error(transparent)]
+    Edit(#[from] EditError),
+    #[error(transparent)]
+    Apply(#[from] ApplyError),
+    #[error(transparent)]
+    Change(#[from] ChangeError),
+    #[error("there is no branch {name}")]
+    NoBranch { name: String },
+    #[error("the branch {name} exists already")]
+    BranchExists { name: String },
+    #[error("there is no tag {name}")]
+    NoTag { name: String },
+    #[error("the tag {name} exists already")]
+    TagExists { name: String },
+    #[error("{name:?} is no name for a branch or tag: {reason}")]
+    BadName {
+        name: String,
+        reason: git_id::RefNameError,
+    },
+    #[error("nothing would change")]
+    Nothing,
+    #[error("it does not merge: {}; merge in a working copy, resolve this and push", list(.conflicts))]
+    Conflicts { conflicts: Vec<Conflict> },
+    #[error("others push to {name} all the time; try again")]
+    Busy { name: RefName },
+    #[error("{0}")]
+    Rejected(RefRejection),
+    #[error("it takes too long; do it in a working copy and push the result")]
+    TooLong,
+    #[error("the branch has commits of its own; merge instead, or without \"ff_only\"")]
+    OwnCommits,
+    #[error("there is too much to bring over; fetch it to a working copy and push from there")]
+    TooFar,
+    #[error("read another repository")]
+    Open(#[from] OpenError),
+    #[error("read another repository")]
+    Plan(#[from] PlanError),
+    #[error(transparent)]
+    Push(#[from] PushPackError),
+}
+
+/// Conflicts as a client reads them.
+fn list(conflicts: &[Conflict]) -> String {
+    let shown = conflicts.iter().take(SHOWN_CONFLICTS);
+    let mut text: Vec<String> = shown
+        .map(|conflict| {
+            format!(
+                "{} ({})",
+                String::from_utf8_lossy(&conflict.path),
+                conflict.kind
+            )
+        })
+        .collect();
+    if conflicts.len() > SHOWN_CONFLICTS {
+        text.push(format!("{} more", conflicts.len() - SHOWN_CONFLICTS));
+    }
+    text.join(", ")
+}
+
+impl From<ReadError> for CommitWriteError {
+    fn from(error: ReadError) -> Self {
+        ViewError::from(error).into()
+    }
+}
+
+impl From<DraftError> for CommitWriteError {
+    fn from(error: DraftError) -> Self {
+        ChangeError::from(error).into()
+    }
+}
+
+impl CommitWriteError {
+    pub fn failure(&self) -> Failure {
+        match self {
+            Self::View(error) => error.failure(),
+            Self::NotAdmitted { failure, .. } => *failure,
+            Self::Edit(error) | Self::Apply(ApplyError::File(error)) => edit_failure(error),
+            Self::Change(error) | Self::Apply(ApplyError::Change(error)) => change_failure(error),
+            Self::Apply(ApplyError::DoesNotFit { .. })
+            | Self::Conflicts { .. }
+            | Self::BranchExists { .. }
+            | Self::TagExists { .. }
+            | Self::OwnCommits
+            | Self::Busy { .. } => Failure::Conflict,
+            Self::Apply(ApplyError::Malformed { .. })
+            | Self::BadName { .. }
+            | Self::Nothing
+            | Self::TooLong
+            | Self::TooFar
+            | Self::Push(PushPackError::Refused { .. }) => Failure::Invalid,
+            Self::NoBranch { .. } | Self::NoTag { .. } => Failure::NotFound,
+            Self::Open(_) | Self::Plan(_) => Failure::Internal,
+            Self::Rejected(
+                RefRejection::Declined { .. }
+                | RefRejection::Deletion
+                | RefRejection::CurrentBranchDeletion,
+            ) => Failure::Forbidden,
+            Self::Rejected(_) => Failure::Conflict,
+            Self::Push(PushPackError::Failed(error)) => match error {
+                ServeError::Commit(CommitError::Unknown { .. }) => Failure::Uncertain,
+                ServeError::Commit(CommitError::NotStored { .. })
+                | ServeError::Repository(RepositoryError::Unavailable { .. }) => {
+                    Failure::Unavailable
+                }
+                _ => Failure::Internal,
+            },
+        }
+    }
+}
+
+fn edit_failure(error: &EditError) -> Failure {
+    match error {
+        EditError::Change(error) => change_failure(error),
+        EditError::Missing { .. } => Failure::NotFound,
+        EditError::Changed { .. } => Failure::Conflict,
+        EditError::Path { .. } | EditError::Exists { .. } | EditError::InTheWay { .. } => {
+            Failure::Invalid
+        }
+    }
+}
+
+const fn change_failure(error: &ChangeError) -> Failure {
+    match error {
+        ChangeError::Read(_) => Failure::Internal,
+        ChangeError::Unrelated => Failure::Conflict,
+        ChangeError::Draft(_)
+        | ChangeError::TooManyPaths { .. }
+        | ChangeError::TooDeep { .. }
+        | ChangeError::TooManyCommits { .. } => Failure::Invalid,
+    }
+}
+
+/// What a change is made from.
+pub struct EditContext<'a> {
+    pub services: &'a CachedServices<'a>,
+    pub draft: &'a Draft,
+    pub refs: &'a RefSnapshot,
+}
+
+impl CommitWriter {
+    /// Makes a change and pushes it. `work` says what it is, given the repository as it is now; it runs away from the
+    /// asynchronous threads, and again if the ref has moved meanwhile.
+    pub async fn make<W, C>(&self, work: W) -> Result<RefUpdate, CommitWriteError>
+    where
+        W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
+        C: Into<Change>,
+    {
+        // It is large, and so would be whatever waits for it.
+        Box::pin(self.attempt(Arc::new(work))).await
+    }
+
+    async fn attempt<W, C>(&self, work: Arc<W>) -> Result<RefUpdate, CommitWriteError>
+    where
+        W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
+        C: Into<Change>,
+    {
+        let mut attempt = 0;
+        loop {
+            attempt += 1;
+            let (update, pack) = self.prepare(Arc::clone(&work)).await?;
+            match self.push(&update, pack).await? {
+                Ok(()) => return Ok(update),
+                Err(RefRejection::StaleOldValue | RefRejection::Exists | RefRejection::Missing)
+                    if attempt < WRITE_ATTEMPTS => {}
+                Err(RefRejection::StaleOldValue | RefRejection::Exists | RefRejection::Missing) => {
+                    return Err(CommitWriteError::Busy { name: update.name });
+                }
+                Err(rejection) => return Err(CommitWriteError::Rejected(rejection)),
+            }
+        }
+    }
+
+    async fn prepare<W, C>(&self, work: Arc<W>) -> Result<(RefUpdate, DraftPack), CommitWriteError>
+    where
+        W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
+        C: Into<Change>,
+    {
+        let view = View::open(&self.store, &self.row).await?;
+        let refs = view.snapshot();
+        let prepared = view.work(move |services| {
+            let draft = services.draft();
+            let context = EditContext {
+                services,
+                draft: &draft,
+                refs: &refs,
+            };
+            let Change { update, pack } = match work(&context) {
+                Ok(change) => change.into(),
+                Err(error) => return Ok(Err(error)),
+            };
+            let tips: Vec<ObjectId> = update.new.into_iter().collect();
+            let pack = match pack {
+                Some(pack) => pack,
+                None => draft.pack(&tips, services.cancel)?,
+            };
+            Ok(Ok((update, pack)))
+        });
+        tokio::select! {
+            prepared = prepared => prepared?,
+            () = self.store.cache.runtime.clock.sleep(WRITE_TIMEOUT) => Err(CommitWriteError::TooLong),
+        }
+    }
+
+    /// Pushes. Once that has begun it goes on to its end, whoever waits for it.
+    async fn push(
+        &self,
+        update: &RefUpdate,
+        pack: DraftPack,
+    ) -> Result<RefOutcome, CommitWriteError> {
+        let permit = self.admission.admit(pack.bytes.len() as u64).await?;
+        let writer = self.clone();
+        let null = ObjectId::null(self.row.hash);
+        let command = RefCommand {
+            name: update.name.clone(),
+            old: update.old.unwrap_or(null),
+            new: update.new.unwrap_or(null),
+        };
+        let pushing = async move {
+            let _permit = permit;
+            let authorization = Authorization {
+                forge: writer.store.forge.clone(),
+                viewer: writer.viewer,
+                repository: writer.row.key,
+                action: Action::Write,
+                // Forces a linearizable permission check.
+                read_at: Duration::ZERO,
+                confirmation: None,
+            };
+            let repository = writer.store.open_for_push(&writer.row, authorization);
+            let policy = writer.store.config.policy(writer.session_id);
+            push_pack(&repository, &policy, Bytes::from(pack.bytes), vec![command]).await
+        };
+        let pushed = tokio::spawn(pushing.in_current_span()).await;
+        let pushed = pushed.map_err(|error| PushPackError::from(ServeError::Worker(error)))?;
+        let mut outcomes = pushed?;
+        Ok(outcomes.pop().unwrap_or(Err(RefRejection::Commit)))
+    }
+}

@@ -1,0 +1,44 @@
+//! Git repositories on the storage tier: the pack cache, read-only views, pushes and commits
+//! that the server makes. No HTTP.
+//!
+//! Packs are read from a cache directory in which each repository has git's own layout, so any
+//! git tool can inspect it. Refs are cached by version. A push is indexed in quarantine while
+//! its bytes stream to storage, and becomes visible with one commit in the repository's group.
+
+#![allow(missing_docs, reason = "temporary")]
+
+mod alternate;
+mod cache;
+mod commit_writer;
+mod config;
+mod empty;
+mod error_chain;
+mod in_order;
+pub mod limits;
+mod maintenance;
+mod metrics;
+mod name_cache;
+mod pack_store;
+mod push;
+mod refs;
+mod refs_prefetch;
+mod stage;
+mod storage_repository;
+mod store;
+mod view;
+
+pub use cache::{CacheError, PackCache};
+pub use commit_writer::{
+    Change, CommitWriteError, CommitWriter, EditContext, RefUpdate, WriteAdmission,
+};
+pub use config::Config;
+pub use empty::EmptyRepository;
+pub use error_chain::error_chain;
+pub use maintenance::{Extent, MaintenanceRequest};
+pub use metrics::Metrics;
+pub use name_cache::{CachedName, NameCache};
+pub use push::{Authorization, CheckError, Confirmation, IncomingPush, PushCheck, Verdict};
+pub use refs_prefetch::RefsPrefetch;
+pub use storage_repository::StorageRepository;
+pub use store::GitStore;
+pub use view::{View, ViewError};

@@ -1,0 +1,96 @@
+mod answers;
+
+use git_serve::AnswerCounts;
+use prometheus_client::encoding::EncodeLabelSet;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
+
+use answers::AnswerCollector;
+
+/// Metrics of the pack cache and of maintenance. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Metrics {
+    pub(crate) cache: CacheMetrics,
+    /// Generated packs that several clients shared.
+    pub(crate) answers: AnswerCounts,
+    maintained: Family<OutcomeLabel, Counter>,
+}
+
+/// What the pack cache counts.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct CacheMetrics {
+    /// Bytes of packs and indexes in the directory.
+    pub(crate) bytes: Gauge,
+    /// Repositories in the directory.
+    pub(crate) repositories: Gauge,
+    /// Packs that were there when needed.
+    pub(crate) hits: Counter,
+    /// Packs that were fetched from the storage.
+    pub(crate) fetched: Counter,
+    /// Bytes that were fetched from the storage.
+    pub(crate) fetched_bytes: Counter,
+    /// Repositories that had to go for others.
+    pub(crate) evicted: Counter,
+    /// Files whose bytes were not those that their name says.
+    pub(crate) corrupt: Counter,
+}
+
+/// How something ended.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct OutcomeLabel {
+    outcome: &'static str,
+}
+
+impl Metrics {
+    /// Creates the metrics and registers them.
+    pub fn register(registry: &mut Registry) -> Self {
+        let metrics = Self::default();
+        metrics.register_all(registry);
+        metrics
+    }
+
+    fn register_all(&self, registry: &mut Registry) {
+        registry.register_collector(Box::new(AnswerCollector(self.answers.clone())));
+        registry.register(
+            "maintained",
+            "Repositories that were to be maintained, by outcome",
+            self.maintained.clone(),
+        );
+        let cache = &self.cache;
+        registry.register(
+            "cache_bytes",
+            "Bytes in the pack cache",
+            cache.bytes.clone(),
+        );
+        registry.register(
+            "cache_repositories",
+            "Repositories in the pack cache",
+            cache.repositories.clone(),
+        );
+        registry.register("cache_hits", "Packs that were cached", cache.hits.clone());
+        registry.register("cache_fetched", "Packs fetched", cache.fetched.clone());
+        registry.register(
+            "cache_fetched_bytes",
+            "Bytes fetched",
+            cache.fetched_bytes.clone(),
+        );
+        registry.register(
+            "cache_evicted",
+            "Repositories evicted",
+            cache.evicted.clone(),
+        );
+        registry.register(
+            "cache_corrupt",
+            "Cached files found corrupt",
+            cache.corrupt.clone(),
+        );
+    }
+
+    /// Counts a repository that was to be maintained.
+    pub(crate) fn maintained(&self, outcome: &'static str) {
+        let label = OutcomeLabel { outcome };
+        self.maintained.get_or_create(&label).inc();
+    }
+}

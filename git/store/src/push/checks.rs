@@ -1,0 +1,118 @@
+//! Checks that modules run on every push, including commits that the server makes.
+
+use std::error::Error;
+use std::fmt::Debug;
+
+use async_trait::async_trait;
+use domain::{Repository, Viewer};
+use git_pack::Objects;
+use git_serve::{CommitError, Push, RefCommand, RefOutcome, RefRejection};
+
+use super::session::{Streaming, Target};
+
+/// A rule for ref updates, such as branch protection, secret scanning or a quota.
+#[async_trait]
+pub trait PushCheck: Debug + Send + Sync {
+    /// Returns one verdict for each of `push.updates`, in order. It runs after the pushed objects
+    /// were verified and before anything is visible. An error fails the whole push.
+    async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError>;
+}
+
+/// The reason why a check could not reach a verdict.
+pub type CheckError = Box<dyn Error + Send + Sync>;
+
+/// A check's decision about one ref update.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The check has no objection.
+    Allow,
+    /// The update is rejected with this message, which the pusher sees.
+    Deny(String),
+}
+
+/// A push that is about to be committed.
+#[derive(Debug)]
+pub struct IncomingPush<'a> {
+    /// The pusher.
+    pub actor: &'a Viewer,
+    /// The repository pushed to.
+    pub repository: &'a Repository,
+    /// The ref updates.
+    pub updates: &'a [RefCommand],
+    /// The values of `git push --push-option`.
+    pub options: &'a [String],
+    target: &'a Target,
+    push: &'a Push,
+}
+
+impl IncomingPush<'_> {
+    /// Returns the size of the pushed pack; 0 if there is none.
+    pub fn pack_bytes(&self) -> u64 {
+        self.push.pack.as_ref().map_or(0, |pack| pack.bytes)
+    }
+
+    /// Opens the repository's objects together with the quarantined ones. Reading them blocks.
+    pub async fn objects(&self) -> Result<Objects, CheckError> {
+        let Target { cache, entry, .. } = self.target;
+        let objects = cache.objects(entry, self.target.seen()).await?;
+        let Some(pack) = self.push.pack.as_ref().map(|pack| pack.pack.clone()) else {
+            return Ok(objects);
+        };
+        let open = move || objects.with_pack(&pack);
+        Ok(cache.blocking("open a quarantined pack", open).await??)
+    }
+}
+
+impl Target {
+    /// Runs the push checks and commits the updates that all of them allow.
+    pub(super) async fn check_and_commit(
+        &self,
+        mut push: Push,
+        streamed: Streaming,
+    ) -> Result<Vec<RefOutcome>, CommitError> {
+        let rejections = self.run_checks(&push).await;
+        let rejections = rejections.map_err(|source| CommitError::NotStored { source })?;
+        let rejected = rejections.iter().flatten().count();
+        let mut committed = if rejected > 0 && (push.atomic || rejected == rejections.len()) {
+            Vec::new().into_iter()
+        } else {
+            let mut is_allowed = rejections.iter().map(Option::is_none);
+            push.commands.retain(|_| is_allowed.next() == Some(true));
+            self.commit(push, streamed).await?.into_iter()
+        };
+        let outcome = |rejection: Option<RefRejection>| match rejection {
+            Some(rejection) => Err(rejection),
+            None => committed
+                .next()
+                .unwrap_or(Err(RefRejection::AtomicTransaction)),
+        };
+        Ok(rejections.into_iter().map(outcome).collect())
+    }
+
+    /// Returns the first objection to each update.
+    async fn run_checks(&self, push: &Push) -> Result<Vec<Option<RefRejection>>, CheckError> {
+        let incoming = IncomingPush {
+            actor: &self.pusher.authorization.viewer,
+            repository: &self.pusher.repository,
+            updates: &push.commands,
+            options: &push.options,
+            target: self,
+            push,
+        };
+        let mut rejections = vec![None; push.commands.len()];
+        for check in self.pusher.checks.iter() {
+            let verdicts = check.check(&incoming).await?;
+            if verdicts.len() != rejections.len() {
+                return Err(format!("{check:?} did not return one verdict per ref").into());
+            }
+            for (rejection, verdict) in rejections.iter_mut().zip(verdicts) {
+                if let Verdict::Deny(message) = verdict {
+                    // The protocol's report has one line per ref.
+                    let message = message.replace(char::is_control, " ");
+                    rejection.get_or_insert(RefRejection::Declined { message });
+                }
+            }
+        }
+        Ok(rejections)
+    }
+}

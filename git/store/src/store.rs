@@ -1,0 +1,90 @@
+use std::sync::{Arc, OnceLock};
+
+use domain::{Commits, Forge, Repository};
+use runtime::Runtime;
+use storage_node_api::Storage;
+
+use crate::storage_repository::Pusher;
+use crate::{
+    Authorization, CacheError, Config, MaintenanceRequest, Metrics, NameCache, PackCache,
+    PushCheck, StorageRepository,
+};
+
+/// One process's access to all git repositories.
+#[derive(Debug)]
+pub struct GitStore {
+    /// Its settings.
+    pub config: Config,
+    /// Cached packs and refs.
+    pub cache: Arc<PackCache>,
+    /// Cached resolutions of repository names.
+    pub names: NameCache,
+    /// Cached results of computations over objects.
+    pub(crate) results: git_services::Cache,
+    pub(crate) forge: Forge,
+    pub(crate) commits: Commits,
+    pub(crate) metrics: Metrics,
+    push_checks: OnceLock<Arc<[Arc<dyn PushCheck>]>>,
+}
+
+impl GitStore {
+    /// Opens and locks the cache directory.
+    pub fn open(
+        config: Config,
+        forge: Forge,
+        storage: Arc<dyn Storage>,
+        runtime: Runtime,
+        metrics: Metrics,
+    ) -> Result<Self, CacheError> {
+        let commits = Commits::new(Arc::clone(&storage), runtime.clone());
+        let cache = PackCache::open(&config, storage, runtime, &metrics)?;
+        Ok(Self {
+            config,
+            cache: Arc::new(cache),
+            names: NameCache::default(),
+            results: git_services::Cache::default(),
+            forge,
+            commits,
+            metrics,
+            push_checks: OnceLock::new(),
+        })
+    }
+
+    /// Installs the checks that every push must pass.
+    ///
+    /// # Panics
+    ///
+    /// If it is called twice.
+    pub fn set_push_checks(&self, checks: Vec<Arc<dyn PushCheck>>) {
+        let result = self.push_checks.set(checks.into());
+        result.expect("push checks are installed once");
+    }
+
+    /// Opens a repository for a push under that authorization.
+    pub fn open_for_push(
+        &self,
+        repository: &Repository,
+        authorization: Authorization,
+    ) -> StorageRepository {
+        let mut opened = StorageRepository::new(Arc::clone(&self.cache), repository);
+        opened.pusher = Some(Pusher {
+            authorization,
+            commits: self.commits.clone(),
+            threads: self.config.push_threads,
+            repository: Arc::new(repository.clone()),
+            checks: self.push_checks.get().cloned().unwrap_or_default(),
+        });
+        opened
+    }
+
+    /// Returns whether a repository's refs and packs are open in memory.
+    pub fn is_open(&self, repository: &Repository) -> bool {
+        let entry = self.cache.entry(repository.storage, repository.hash);
+        entry.at_hand().is_some()
+    }
+
+    /// Queues maintenance of a repository. Returns false if the queue is full.
+    pub fn request_maintenance(&self, request: MaintenanceRequest) -> bool {
+        self.cache.wanted.ask(request)
+    }
+}

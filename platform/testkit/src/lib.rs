@@ -1,0 +1,11 @@
+//! A whole forge in memory for the tests of features, with an HTTP client and helpers for real git.
+
+#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+pub mod forge;
+pub mod git;
+pub mod http;
+mod server;
+
+pub use forge::{PASSWORD, Server, TestForge, manual_clock};
+pub use http::{Request, Response};

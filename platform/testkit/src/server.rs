@@ -1,0 +1,94 @@
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use frontend::{AppState, Config, Frontend, Listeners, Module, ServerCertificate};
+use git_store::CacheError;
+use prometheus_client::registry::Registry;
+use runtime::Runtime;
+use storage_node_api::Storage;
+use tokio::net::TcpListener;
+use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
+
+type ModuleFactory = dyn Fn(&Arc<AppState>) -> Vec<Box<dyn Module>> + Send + Sync;
+
+/// The parts that all frontends of a test share.
+pub(crate) struct Setup {
+    pub(crate) storage: Arc<dyn Storage>,
+    pub(crate) runtime: Runtime,
+    pub(crate) modules: Arc<ModuleFactory>,
+}
+
+/// A running frontend. It shuts down when dropped.
+pub struct Server {
+    /// Its HTTP address.
+    pub http: SocketAddr,
+    /// The frontend itself.
+    pub frontend: Frontend,
+    pub(crate) ssh: SocketAddr,
+    pub(crate) host_keys: Vec<String>,
+    stop: oneshot::Sender<()>,
+    task: JoinHandle<()>,
+}
+
+impl Server {
+    pub(crate) async fn start(
+        setup: &Setup,
+        config: Config,
+        certificate: Option<ServerCertificate>,
+    ) -> Self {
+        let frontend = open(setup, config).await;
+        frontend.migrate().await.unwrap();
+        let http = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let ssh = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let [http_address, ssh_address] = [&http, &ssh].map(|socket| socket.local_addr().unwrap());
+        let ssh = frontend.open_ssh(ssh).await.unwrap();
+        let host_keys = ssh.fingerprints().to_vec();
+        let listeners = Listeners {
+            http,
+            certificate,
+            ssh: Some(ssh),
+        };
+        let (stop, stopped) = oneshot::channel::<()>();
+        let served = frontend.clone();
+        let task = tokio::spawn(async move {
+            let stopped = async {
+                let _stop = stopped.await;
+            };
+            served.serve(listeners, stopped).await;
+        });
+        Self {
+            http: http_address,
+            frontend,
+            ssh: ssh_address,
+            host_keys,
+            stop,
+            task,
+        }
+    }
+
+    /// Shuts the frontend down and waits for that.
+    pub async fn stop(self) {
+        self.stop.send(()).unwrap();
+        self.task.await.unwrap();
+    }
+}
+
+/// Retries while the last tasks of a stopped frontend still hold the cache's lock.
+async fn open(setup: &Setup, config: Config) -> Frontend {
+    for _ in 0..500 {
+        let mut metrics = Registry::default();
+        let config = config.clone().validate().unwrap();
+        let (storage, runtime) = (Arc::clone(&setup.storage), setup.runtime.clone());
+        match AppState::new(config, storage, runtime, &mut metrics) {
+            Ok(state) => {
+                let modules = (setup.modules)(&state);
+                return Frontend::new(state, modules, metrics);
+            }
+            Err(CacheError::InUse(_)) => tokio::time::sleep(Duration::from_millis(10)).await,
+            Err(error) => panic!("{error}"),
+        }
+    }
+    panic!("the cache is still in use after five seconds");
+}
