@@ -1,0 +1,118 @@
+//! A worker's claim on a job. Every write names the claim's fence, so a worker that has lost its
+//! lease changes nothing.
+
+use std::time::Duration;
+
+use platform_db::{Batch, Db, DbError, Statement, sql};
+use runtime::Timestamp;
+use serde::Deserialize;
+
+use crate::limits::{LEASE, MAX_BACKOFF, MAX_ERROR_CHARS, MIN_BACKOFF};
+use crate::{JobId, TOPIC};
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Claim {
+    pub(crate) id: JobId,
+    fence: i64,
+    /// The attempts since the last success, including this one.
+    pub(crate) attempts: u32,
+    pub(crate) is_cron: bool,
+    pub(crate) payload: String,
+}
+
+impl Claim {
+    /// Claims a job that is due or whose lease has ended. Returns `None` if another worker was first.
+    pub(crate) async fn acquire(db: &Db, id: JobId) -> Result<Option<Self>, DbError> {
+        let now = db.now();
+        let claim = sql!(
+            "UPDATE jobs SET state = 'running', run_at = $3, rerun_at = NULL, fence = fence + 1, \
+             attempts = attempts + 1 WHERE id = $1 AND run_at <= $2 \
+             RETURNING id, fence, attempts, schedule IS NOT NULL AS is_cron, payload",
+            id,
+            now,
+            now.plus(LEASE)
+        );
+        db.execute(claim).await?.optional(0)
+    }
+
+    /// Extends the lease. Returns whether the claim is still held.
+    pub(crate) async fn renew(&self, db: &Db) -> Result<bool, DbError> {
+        let renew = sql!(
+            "UPDATE jobs SET run_at = $3 WHERE id = $1 AND fence = $2 AND state = 'running'",
+            self.id,
+            self.fence,
+            db.now().plus(LEASE)
+        );
+        Ok(db.execute(renew).await?.changed(0) == 1)
+    }
+
+    /// Deletes the job, or queues it again if its key was enqueued while it ran.
+    pub(crate) fn complete(&self) -> Batch {
+        let delete = sql!(
+            "DELETE FROM jobs WHERE id = $1 AND fence = $2 AND rerun_at IS NULL",
+            self.id,
+            self.fence
+        );
+        let rerun = sql!(
+            "UPDATE jobs SET state = 'queued', run_at = rerun_at, attempts = 0 \
+             WHERE id = $1 AND fence = $2",
+            self.id,
+            self.fence
+        );
+        vec![delete, rerun].into()
+    }
+
+    /// Queues the job again after a success.
+    pub(crate) fn run_again(&self, at: Timestamp) -> Batch {
+        self.requeue(at, 0).into()
+    }
+
+    /// Hands the job to another worker without counting the attempt.
+    pub(crate) fn release(&self, now: Timestamp) -> Batch {
+        let mut batch = Batch::from(self.requeue(now, self.attempts - 1));
+        batch.notify(TOPIC);
+        batch
+    }
+
+    /// Records a failure and queues the job for `retry_at`, or marks it dead if that is `None`.
+    pub(crate) fn fail(&self, now: Timestamp, error: &str, retry_at: Option<Timestamp>) -> Batch {
+        // Text columns cannot hold a zero byte.
+        let error = error.chars().filter(|c| *c != '\0').take(MAX_ERROR_CHARS);
+        let fail = sql!(
+            "UPDATE jobs SET state = $3, run_at = $4, failed = $5, last_error = $6 \
+             WHERE id = $1 AND fence = $2",
+            self.id,
+            self.fence,
+            retry_at.map_or("dead", |_| "queued"),
+            retry_at,
+            now,
+            error.collect::<String>()
+        );
+        let revive = sql!(
+            "UPDATE jobs SET state = 'queued', run_at = rerun_at, attempts = 0 \
+             WHERE id = $1 AND fence = $2 AND state = 'dead' AND rerun_at IS NOT NULL",
+            self.id,
+            self.fence
+        );
+        vec![fail, revive].into()
+    }
+
+    /// Returns the delay before the next attempt: exponential, plus up to a quarter of jitter.
+    pub(crate) fn backoff(&self, db: &Db) -> Duration {
+        let factor = 2_u32.saturating_pow(self.attempts - 1);
+        let delay = MIN_BACKOFF.saturating_mul(factor);
+        let jitter = delay / 1024 * u32::from(db.runtime().random.u64() as u8);
+        delay.saturating_add(jitter).min(MAX_BACKOFF)
+    }
+
+    fn requeue(&self, at: Timestamp, attempts: u32) -> Statement {
+        sql!(
+            "UPDATE jobs SET state = 'queued', run_at = $3, attempts = $4 \
+             WHERE id = $1 AND fence = $2",
+            self.id,
+            self.fence,
+            at,
+            attempts
+        )
+    }
+}

@@ -1,0 +1,121 @@
+//! The events that the relay publishes from the storage tier's push feed.
+
+use platform_db::DbError;
+use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
+use storage_node_api::event::{self as feed, Kind};
+use storage_node_api::{RepositoryId, RequestId};
+
+use crate::Event;
+use crate::job::encode;
+
+/// Refs of a repository were updated. A push of many refs is several events with one `request`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefsPushed {
+    /// The repository's storage id.
+    pub repository: RepositoryId,
+    /// The position among the repository's events, by which a subscriber can order them.
+    pub number: u64,
+    /// When the push was committed.
+    pub time: Timestamp,
+    /// The id of the write.
+    pub request: RequestId,
+    /// The account id of the pusher.
+    pub actor: u64,
+    /// The updates that took effect.
+    pub updates: Vec<RefUpdate>,
+    /// The push options. Only the first event of a push has them.
+    pub options: Vec<String>,
+}
+
+impl Event for RefsPushed {
+    const NAME: &'static str = "refs.pushed";
+}
+
+/// The update of one ref.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefUpdate {
+    /// The full name of the ref.
+    pub name: String,
+    /// The previous object id in hexadecimal; `None` if the ref was created.
+    pub old: Option<String>,
+    /// The new object id in hexadecimal; `None` if the ref was deleted.
+    pub new: Option<String>,
+}
+
+/// A repository's record in the storage tier changed, other than by a push.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RepositoryChanged {
+    /// The repository's storage id.
+    pub repository: RepositoryId,
+    /// The position among the repository's events, by which a subscriber can order them.
+    pub number: u64,
+    /// When the change was committed.
+    pub time: Timestamp,
+    /// The change.
+    pub change: RepositoryChange,
+}
+
+impl Event for RepositoryChanged {
+    const NAME: &'static str = "repository.changed";
+}
+
+/// A kind of [`RepositoryChanged`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RepositoryChange {
+    /// The repository was created empty.
+    Created,
+    /// The repository was created as a fork of this one.
+    ForkedFrom(RepositoryId),
+    /// HEAD now points to this ref.
+    HeadMoved(String),
+    /// The repository accepts no more writes and is about to be deleted.
+    Sealed,
+    /// The repository's refs and packs were deleted.
+    Deleted,
+}
+
+/// The names of all events in this file.
+pub(crate) const FEED_EVENTS: [&str; 2] = [RefsPushed::NAME, RepositoryChanged::NAME];
+
+/// Converts an entry of the feed to an event's name and payload.
+pub(crate) fn convert(entry: feed::Event) -> Result<(&'static str, String), DbError> {
+    let change = match entry.kind {
+        Kind::Pushed {
+            actor,
+            changes,
+            options,
+        } => {
+            let updates = changes.into_iter().map(|change| RefUpdate {
+                name: change.name.as_str().to_owned(),
+                old: change.old.map(|id| id.to_string()),
+                new: change.new.map(|target| target.id.to_string()),
+            });
+            return named(&RefsPushed {
+                repository: entry.repository,
+                number: entry.number,
+                time: entry.time,
+                request: entry.request,
+                actor: actor.0,
+                updates: updates.collect(),
+                options,
+            });
+        }
+        Kind::Created => RepositoryChange::Created,
+        Kind::Forked { from } => RepositoryChange::ForkedFrom(from),
+        Kind::HeadMoved { to } => RepositoryChange::HeadMoved(to.as_str().to_owned()),
+        Kind::Sealed => RepositoryChange::Sealed,
+        Kind::Deleted => RepositoryChange::Deleted,
+    };
+    named(&RepositoryChanged {
+        repository: entry.repository,
+        number: entry.number,
+        time: entry.time,
+        change,
+    })
+}
+
+fn named<E: Event>(event: &E) -> Result<(&'static str, String), DbError> {
+    Ok((E::NAME, encode(E::NAME, event)?))
+}

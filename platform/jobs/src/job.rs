@@ -1,0 +1,98 @@
+//! Defining and enqueueing jobs.
+
+use std::time::Duration;
+
+use platform_db::{Batch, Db, DbError, id_type, sql};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::TOPIC;
+use crate::limits::{DEFAULT_MAX_ATTEMPTS, DEFAULT_TIMEOUT, MAX_PAYLOAD_BYTES};
+
+id_type! {
+    /// The id of a job in the queue.
+    pub struct JobId;
+}
+
+/// A handler's error. The job is retried with backoff.
+pub type JobError = Box<dyn std::error::Error + Send + Sync>;
+
+/// The result of one successful run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Progress {
+    /// The work is finished.
+    Done,
+    /// One bounded batch is finished and more remains: run again, after other due jobs.
+    More,
+}
+
+impl Progress {
+    /// Returns `More` if `has_more`, otherwise `Done`.
+    pub fn more_if(has_more: bool) -> Self {
+        if has_more { Self::More } else { Self::Done }
+    }
+}
+
+/// A kind of background work. The value is the payload, stored as JSON.
+pub trait Job: Serialize + DeserializeOwned + Send + 'static {
+    /// The stored name, such as `repository.purge`. It must be unique and never change.
+    const NAME: &'static str;
+
+    /// The number of consecutive failed attempts after which the job is dead.
+    const MAX_ATTEMPTS: u32 = DEFAULT_MAX_ATTEMPTS;
+
+    /// The time limit of one attempt.
+    const TIMEOUT: Duration = DEFAULT_TIMEOUT;
+
+    /// Returns the deduplication key. There is at most one job per name and key: enqueueing it again
+    /// replaces the payload, makes a running job run once more, and revives a dead one.
+    fn dedup_key(&self) -> Option<String> {
+        None
+    }
+
+    /// Adds a statement to `batch` that enqueues the job.
+    fn enqueue(&self, db: &Db, batch: &mut Batch) -> Result<(), DbError> {
+        self.enqueue_after(db, batch, Duration::ZERO)
+    }
+
+    /// Adds a statement to `batch` that enqueues the job to run after `delay`. A duplicate keeps the
+    /// earlier of the two times, unless it is waiting to retry.
+    fn enqueue_after(&self, db: &Db, batch: &mut Batch, delay: Duration) -> Result<(), DbError> {
+        let now = db.now();
+        batch.push(sql!(
+            ENQUEUE,
+            db.new_id(),
+            Self::NAME,
+            self.dedup_key(),
+            now.plus(delay),
+            now,
+            encode(Self::NAME, self)?
+        ));
+        batch.notify(TOPIC);
+        Ok(())
+    }
+}
+
+const ENQUEUE: &str = "\
+INSERT INTO jobs (id, name, dedup_key, run_at, created, payload) VALUES ($1, $2, $3, $4, $5, $6)
+ON CONFLICT (name, dedup_key) DO UPDATE SET
+payload = excluded.payload,
+state = CASE jobs.state WHEN 'dead' THEN 'queued' ELSE jobs.state END,
+attempts = CASE jobs.state WHEN 'dead' THEN 0 ELSE jobs.attempts END,
+run_at = CASE WHEN jobs.state = 'dead' OR (jobs.state = 'queued' AND jobs.attempts = 0 \
+AND $4 < jobs.run_at) THEN $4 ELSE jobs.run_at END,
+rerun_at = CASE WHEN jobs.state = 'running' AND (jobs.rerun_at IS NULL OR $4 < jobs.rerun_at) \
+THEN $4 ELSE jobs.rerun_at END";
+
+/// Serializes a payload and checks its size.
+pub(crate) fn encode(name: &str, payload: &impl Serialize) -> Result<String, DbError> {
+    let json = serde_json::to_string(payload)
+        .map_err(|error| DbError::Encode(format!("the payload of {name}: {error}")))?;
+    if json.len() > MAX_PAYLOAD_BYTES {
+        return Err(DbError::Encode(format!(
+            "the payload of {name} has {} bytes; the limit is {MAX_PAYLOAD_BYTES}",
+            json.len()
+        )));
+    }
+    Ok(json)
+}

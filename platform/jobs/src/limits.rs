@@ -1,0 +1,48 @@
+//! Limits and intervals.
+
+use std::time::Duration;
+
+/// The largest JSON payload of a job or event. It holds the largest event of the push feed.
+pub const MAX_PAYLOAD_BYTES: usize = 768 << 10;
+
+/// The longest stored error message, in characters.
+pub const MAX_ERROR_CHARS: usize = 2000;
+
+/// The default number of attempts before a job is dead: about seven hours of retries.
+pub const DEFAULT_MAX_ATTEMPTS: u32 = 16;
+
+/// The default time limit of one attempt.
+pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+
+/// How long a claim lasts without renewal, and so how long a crashed worker delays its jobs.
+pub const LEASE: Duration = Duration::from_secs(60);
+
+/// How often a running job's lease is renewed.
+pub const LEASE_RENEWAL: Duration = Duration::from_secs(20);
+
+/// The delay after the first failure. It doubles with each further failure.
+pub const MIN_BACKOFF: Duration = Duration::from_secs(5);
+
+/// The longest delay between two attempts.
+pub const MAX_BACKOFF: Duration = Duration::from_secs(3600);
+
+/// How often an idle worker reads the queue without being woken, and refreshes the depth metric.
+pub const POLL_INTERVAL: Duration = Duration::from_secs(30);
+
+/// How long a worker pauses after a database error.
+pub const ERROR_PAUSE: Duration = Duration::from_secs(5);
+
+/// How long a stopping worker waits for its jobs to be released.
+pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How often the relay reads the bounds of the push feed.
+pub const RELAY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long other relays stand by after one has written.
+pub const RELAY_LEASE: Duration = Duration::from_secs(10);
+
+/// The most events that the relay takes from one slot in one pass.
+pub const RELAY_PAGE: u32 = 128;
+
+/// How often relayed events are removed from the push feed.
+pub const TRUNCATE_INTERVAL: Duration = Duration::from_secs(5 * 60);

@@ -1,0 +1,152 @@
+//! The handlers of one process, and the rows that announce them to the cluster.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use platform_db::{Batch, Db, DbError, sql};
+use runtime::BoxFuture;
+use serde::de::DeserializeOwned;
+
+use crate::limits::{DEFAULT_MAX_ATTEMPTS, DEFAULT_TIMEOUT};
+use crate::{Event, Job, JobError, Progress, Schedule, TOPIC};
+
+/// The deduplication key of a cron job's row.
+const CRON_KEY: &str = "@cron";
+
+type Run = Box<dyn Fn(&str) -> BoxFuture<'static, Result<Progress, JobError>> + Send + Sync>;
+
+/// A handler with its payload type erased.
+pub(crate) struct Handler {
+    pub(crate) run: Run,
+    pub(crate) max_attempts: u32,
+    pub(crate) timeout: Duration,
+    pub(crate) cron: Option<CronJob>,
+    /// The event that the handler subscribes to.
+    event: Option<&'static str>,
+}
+
+pub(crate) struct CronJob {
+    pub(crate) schedule: Schedule,
+    payload: fn() -> Result<String, DbError>,
+}
+
+/// The job handlers, cron jobs and event subscribers of one process.
+///
+/// Each method takes a context, which is cloned for every run, and an asynchronous function of the
+/// context and the payload. Registering a name twice is a defect and panics.
+#[derive(Default)]
+pub struct Registry {
+    pub(crate) handlers: BTreeMap<String, Handler>,
+}
+
+impl Registry {
+    /// Creates an empty registry.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Registers the handler of jobs of type `J`.
+    pub fn register<J, C, F>(&mut self, context: C, run: fn(C, J) -> F)
+    where
+        J: Job,
+        C: Clone + Send + Sync + 'static,
+        F: Future<Output = Result<Progress, JobError>> + Send + 'static,
+    {
+        let handler = self.insert(J::NAME.to_owned(), context, run);
+        handler.max_attempts = J::MAX_ATTEMPTS;
+        handler.timeout = J::TIMEOUT;
+    }
+
+    /// Registers the handler of `J` and runs `J::default()` once per tick, on one of all workers.
+    /// Ticks that pass while it runs, or while no worker does, are merged into one run.
+    pub fn schedule<J, C, F>(&mut self, schedule: Schedule, context: C, run: fn(C, J) -> F)
+    where
+        J: Job + Default,
+        C: Clone + Send + Sync + 'static,
+        F: Future<Output = Result<Progress, JobError>> + Send + 'static,
+    {
+        self.register(context, run);
+        if let Some(handler) = self.handlers.get_mut(J::NAME) {
+            let payload = || crate::job::encode(J::NAME, &J::default());
+            handler.cron = Some(CronJob { schedule, payload });
+        }
+    }
+
+    /// Subscribes to events of type `E`. Each delivery is a job named `{event}/{subscriber}`.
+    pub fn subscribe<E, C, F>(&mut self, subscriber: &str, context: C, run: fn(C, E) -> F)
+    where
+        E: Event,
+        C: Clone + Send + Sync + 'static,
+        F: Future<Output = Result<Progress, JobError>> + Send + 'static,
+    {
+        let name = format!("{}/{subscriber}", E::NAME);
+        self.insert(name, context, run).event = Some(E::NAME);
+    }
+
+    fn insert<P, C, F>(&mut self, name: String, context: C, run: fn(C, P) -> F) -> &mut Handler
+    where
+        P: DeserializeOwned + Send + 'static,
+        C: Clone + Send + Sync + 'static,
+        F: Future<Output = Result<Progress, JobError>> + Send + 'static,
+    {
+        let is_new = !self.handlers.contains_key(&name);
+        assert!(is_new, "job {name} is registered twice");
+        self.handlers.entry(name).or_insert(Handler {
+            run: Box::new(move |payload| {
+                let (context, payload) = (context.clone(), serde_json::from_str(payload));
+                Box::pin(async move {
+                    let payload = payload.map_err(|error| format!("invalid payload: {error}"))?;
+                    run(context, payload).await
+                })
+            }),
+            max_attempts: DEFAULT_MAX_ATTEMPTS,
+            timeout: DEFAULT_TIMEOUT,
+            cron: None,
+            event: None,
+        })
+    }
+
+    /// Writes the subscriptions and cron rows that are missing, and updates changed schedules.
+    pub(crate) async fn install(&self, db: &Db) -> Result<(), DbError> {
+        let mut batch = Batch::new();
+        for (name, handler) in &self.handlers {
+            if let Some(event) = handler.event {
+                batch.push(sql!(
+                    "INSERT INTO event_subscriptions (event, job, id) VALUES ($1, $2, $3) \
+                     ON CONFLICT DO NOTHING",
+                    event,
+                    name,
+                    db.new_id()
+                ));
+            }
+            if let Some(CronJob { schedule, payload }) = &handler.cron {
+                batch.push(sql!(
+                    "INSERT INTO jobs (id, name, dedup_key, schedule, run_at, created, payload) \
+                     VALUES ($1, $2, $3, $4, $5, $6, $7) \
+                     ON CONFLICT (name, dedup_key) DO UPDATE SET schedule = $4, \
+                     run_at = CASE jobs.state WHEN 'queued' THEN $5 ELSE jobs.run_at END \
+                     WHERE jobs.schedule <> $4",
+                    db.new_id(),
+                    name,
+                    CRON_KEY,
+                    schedule.to_string(),
+                    schedule.next_after(db.now()),
+                    db.now(),
+                    payload()?
+                ));
+                batch.notify(TOPIC);
+            }
+        }
+        if !batch.is_empty() {
+            db.execute(batch).await?;
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Registry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_set().entries(self.handlers.keys()).finish()
+    }
+}

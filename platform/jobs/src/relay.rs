@@ -1,0 +1,313 @@
+//! The relay, which turns the storage tier's push feed into events and truncates the feed.
+//!
+//! Every worker polls the feed's bounds with one stale read per group, which wakes no sleeping group,
+//! and touches SQL only when a slot is ahead of its cursor. A cursor moves by compare-and-swap in the
+//! batch that enqueues the deliveries, so overlapping relays publish each entry once. The lease only
+//! saves duplicate work; it is renewed by those batches, so an idle relay writes nothing.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use futures_util::{StreamExt, stream};
+use platform_db::{Batch, CommitError, Commits, Db, DbError, Guard, ReadPoint, SqlBuilder, sql};
+use storage_node_api::Slot;
+use storage_node_api::backup::{FeedBounds, SlotSpan};
+use storage_node_api::limits::MAX_STATEMENTS;
+use storage_node_api::order::{Answer, Command, Query, ReadError};
+
+use crate::event::deliveries;
+use crate::feed_events::{FEED_EVENTS, convert};
+use crate::limits::{
+    ERROR_PAUSE, MAX_PAYLOAD_BYTES, RELAY_INTERVAL, RELAY_LEASE, RELAY_PAGE, TRUNCATE_INTERVAL,
+};
+use crate::metrics::Metrics;
+use crate::{TOPIC, error_chain};
+
+/// The most groups that are read at once.
+const CONCURRENT_READS: usize = 16;
+
+/// The last relayed sequence number of each slot.
+type Cursors = BTreeMap<u16, u64>;
+
+#[derive(Debug, thiserror::Error)]
+enum FeedError {
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error(transparent)]
+    Commit(#[from] CommitError),
+    #[error(transparent)]
+    Db(#[from] DbError),
+    #[error("the group sent an unexpected response")]
+    UnexpectedResponse,
+}
+
+#[derive(Debug)]
+pub(crate) struct Relay {
+    db: Db,
+    holder: i64,
+    metrics: Metrics,
+    /// The cursors as last read. The stored ones are never behind these.
+    cached: Mutex<Cursors>,
+}
+
+/// A batch of deliveries and cursor moves being assembled.
+#[derive(Default)]
+struct Step {
+    batch: Batch,
+    payload_bytes: usize,
+    relayed: u64,
+    missed: u64,
+}
+
+impl Step {
+    /// Returns whether one more delivery fits, beside a cursor move and the lease.
+    fn has_room(&self, payload_bytes: usize) -> bool {
+        self.batch.len() + 3 <= MAX_STATEMENTS
+            && self.payload_bytes + payload_bytes <= MAX_PAYLOAD_BYTES
+    }
+}
+
+impl Relay {
+    pub(crate) fn new(db: Db, metrics: Metrics) -> Self {
+        Self {
+            holder: db.new_id(),
+            db,
+            metrics,
+            cached: Mutex::default(),
+        }
+    }
+
+    pub(crate) async fn run(&self) {
+        let clock = &self.db.runtime().clock;
+        let relay = async {
+            loop {
+                match self.pass().await {
+                    Ok(true) => {}
+                    Ok(false) => clock.sleep(RELAY_INTERVAL).await,
+                    Err(error) => {
+                        tracing::warn!(%error, "push feed relay failed, retrying");
+                        clock.sleep(ERROR_PAUSE).await;
+                    }
+                }
+            }
+        };
+        let truncate = async {
+            loop {
+                clock.sleep(TRUNCATE_INTERVAL).await;
+                if let Err(error) = self.truncate().await {
+                    tracing::warn!(%error, "cannot truncate the push feed");
+                }
+            }
+        };
+        tokio::join!(relay, truncate);
+    }
+
+    /// Relays one batch. Returns whether a backlog remains that can be relayed at once.
+    pub(crate) async fn pass(&self) -> Result<bool, DbError> {
+        let mut feeds = self.feeds().await.concat();
+        let behind = |cursors: &Cursors, feed: &FeedBounds| feed.last > cursor(cursors, feed);
+        {
+            let cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
+            feeds.retain(|feed| behind(&cached, feed));
+        }
+        if feeds.is_empty() || self.is_leased_elsewhere().await? {
+            return Ok(false);
+        }
+        let cursors = self.load_cursors().await?;
+        feeds.retain(|feed| behind(&cursors, feed));
+        if feeds.is_empty() {
+            return Ok(false);
+        }
+        // Start anywhere, so that busy slots cannot starve the ones after them.
+        let start = self.db.runtime().random.u64() as usize % feeds.len();
+        feeds.rotate_left(start);
+        let subscribed = SqlBuilder::new(sql!("SELECT DISTINCT event FROM event_subscriptions"))
+            .push_in("WHERE event", FEED_EVENTS)
+            .build();
+        let subscribed: Vec<String> = self.db.fetch_all(subscribed).await?;
+        let mut step = Step::default();
+        let mut has_backlog = false;
+        for feed in &feeds {
+            if !step.has_room(0) {
+                has_backlog = true;
+                break;
+            }
+            let from = cursor(&cursors, feed);
+            match self.add_slot(&mut step, feed, from, &subscribed).await {
+                Ok(to) => has_backlog |= from < to && to < feed.last,
+                Err(error) => {
+                    let error = error_chain(&error);
+                    tracing::warn!(slot = feed.slot.0, %error, "cannot read the push feed");
+                }
+            }
+        }
+        Ok(self.commit(step).await? && has_backlog)
+    }
+
+    /// Adds a slot's entries after `from` to the step, as many as fit. Returns the new cursor.
+    async fn add_slot(
+        &self,
+        step: &mut Step,
+        feed: &FeedBounds,
+        from: u64,
+        subscribed: &[String],
+    ) -> Result<u64, FeedError> {
+        let mut to = from;
+        if subscribed.is_empty() {
+            step.relayed += feed.last - from;
+            to = feed.last;
+        } else {
+            let query = Query::Events {
+                slot: feed.slot,
+                after: from,
+                limit: RELAY_PAGE,
+            };
+            let Answer::Events(page) = self.read(feed.slot, ReadPoint::Stale, query).await? else {
+                return Err(FeedError::UnexpectedResponse);
+            };
+            // Convert first: after an error the step must have no delivery without its cursor move.
+            let entries = page.events.into_iter();
+            let entries = entries.map(|entry| Ok((entry.sequence, convert(entry)?)));
+            let entries: Vec<_> = entries.collect::<Result<_, DbError>>()?;
+            to = to.max(page.first_kept.saturating_sub(1));
+            step.missed += to - from;
+            for (sequence, (event, payload)) in entries {
+                if subscribed.iter().any(|name| name == event) {
+                    if !step.has_room(payload.len()) {
+                        break;
+                    }
+                    step.payload_bytes += payload.len();
+                    step.batch.push(deliveries(&self.db, event, payload));
+                    step.batch.notify(TOPIC);
+                }
+                step.relayed += 1;
+                to = sequence;
+            }
+        }
+        if to > from {
+            let advance = sql!(
+                "INSERT INTO feed_cursors (slot, relayed) VALUES ($1, $2) ON CONFLICT (slot) \
+                 DO UPDATE SET relayed = $2 WHERE feed_cursors.relayed = $3",
+                feed.slot.0,
+                to,
+                from
+            );
+            step.batch.push(advance.guarded(Guard::Rows(1)));
+        }
+        Ok(to)
+    }
+
+    /// Commits a step and takes the lease. Returns false if it is empty or another relay was first.
+    async fn commit(&self, mut step: Step) -> Result<bool, DbError> {
+        if step.batch.is_empty() {
+            return Ok(false);
+        }
+        let now = self.db.now();
+        let lease = sql!(
+            "INSERT INTO feed_lease (id, holder, until) VALUES (1, $1, $2) ON CONFLICT (id) \
+             DO UPDATE SET holder = $1, until = $2 \
+             WHERE feed_lease.holder = $1 OR feed_lease.until <= $3",
+            self.holder,
+            now.plus(RELAY_LEASE),
+            now
+        );
+        step.batch.push(lease.guarded(Guard::Rows(1)));
+        match self.db.execute(step.batch).await {
+            Ok(_) => {}
+            Err(error) if error.failed_guard().is_some() => return Ok(false),
+            Err(error) => return Err(error),
+        }
+        self.metrics.relayed.inc_by(step.relayed);
+        if step.missed > 0 {
+            self.metrics.missed.inc_by(step.missed);
+            let count = step.missed;
+            tracing::error!(count, "the push feed overflowed; events were not delivered");
+        }
+        Ok(true)
+    }
+
+    /// Removes relayed entries from the feed. Only groups that have some are woken.
+    async fn truncate(&self) -> Result<(), DbError> {
+        let cursors = self.load_cursors().await?;
+        for mut feeds in self.feeds().await {
+            feeds.retain(|feed| feed.first_kept <= cursor(&cursors, feed));
+            if let Err(error) = self.truncate_group(&feeds, &cursors).await {
+                tracing::warn!(error = %error_chain(&error), "cannot truncate the push feed");
+            }
+        }
+        Ok(())
+    }
+
+    async fn truncate_group(
+        &self,
+        feeds: &[FeedBounds],
+        cursors: &Cursors,
+    ) -> Result<(), FeedError> {
+        let commits = Commits::new(self.db.storage().clone(), self.db.runtime().clone());
+        for feed in feeds {
+            // A backup copies the cursors first and the feed later, and needs the entries in between.
+            // `cursors` was read before this check, so a backup that starts after it has later ones.
+            let hold = self.read(feed.slot, ReadPoint::Linearizable, Query::Hold);
+            match hold.await? {
+                Answer::Hold(Some(hold)) if hold.until > self.db.now() => return Ok(()),
+                Answer::Hold(_) => {}
+                _ => return Err(FeedError::UnexpectedResponse),
+            }
+            let command = Command::TruncateEvents {
+                slot: feed.slot,
+                keep_from: cursor(cursors, feed) + 1,
+            };
+            commits.commit(feed.slot, command).await?;
+        }
+        Ok(())
+    }
+
+    /// Reads the feed bounds of each group that responds.
+    async fn feeds(&self) -> Vec<Vec<FeedBounds>> {
+        let groups = match self.db.storage().map().await {
+            Ok(map) => map.groups,
+            Err(error) => {
+                tracing::debug!(%error, "cannot read the cluster map");
+                return Vec::new();
+            }
+        };
+        let reads = stream::iter(groups).map(|range| async move {
+            let (first, last) = (range.first, range.last);
+            let query = Query::Feeds(SlotSpan { first, last });
+            match self.read(first, ReadPoint::Stale, query).await {
+                Ok(Answer::Feeds(feeds)) => feeds,
+                response => {
+                    tracing::debug!(slot = first.0, ?response, "cannot read the push feed");
+                    Vec::new()
+                }
+            }
+        });
+        reads.buffer_unordered(CONCURRENT_READS).collect().await
+    }
+
+    async fn is_leased_elsewhere(&self) -> Result<bool, DbError> {
+        let select = sql!(
+            "SELECT holder FROM feed_lease WHERE holder <> $1 AND until > $2",
+            self.holder,
+            self.db.now()
+        );
+        let db = self.db.at(ReadPoint::Stale);
+        Ok(db.fetch_optional::<i64>(select).await?.is_some())
+    }
+
+    async fn load_cursors(&self) -> Result<Cursors, DbError> {
+        let select = sql!("SELECT slot, relayed FROM feed_cursors");
+        let rows: Vec<(u16, u64)> = self.db.fetch_all(select).await?;
+        let cursors: Cursors = rows.into_iter().collect();
+        *self.cached.lock().unwrap_or_else(PoisonError::into_inner) = cursors.clone();
+        Ok(cursors)
+    }
+
+    async fn read(&self, slot: Slot, point: ReadPoint, query: Query) -> Result<Answer, ReadError> {
+        self.db.storage().read(slot, point, query).await
+    }
+}
+
+fn cursor(cursors: &Cursors, feed: &FeedBounds) -> u64 {
+    cursors.get(&feed.slot.0).copied().unwrap_or(0)
+}

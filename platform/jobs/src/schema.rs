@@ -1,0 +1,49 @@
+use platform_db::Schema;
+
+/// The tables of the queue and the relay.
+pub const SCHEMA: Schema = Schema {
+    module: "jobs",
+    migrations: &[("jobs", JOBS)],
+};
+
+/// `jobs.state` is `queued`, `running` or `dead`. `run_at` is when a queued job is due or a running
+/// job's lease ends, and `NULL` for a dead job. `fence` counts all claims and identifies the current
+/// one; `attempts` counts those since the last success. `rerun_at` is set when the job's deduplication
+/// key is enqueued while it runs. Cron jobs have a `schedule` and keep their row between ticks.
+///
+/// `feed_cursors.relayed` is the last sequence number of a slot's feed that was turned into jobs.
+const JOBS: &str = "
+CREATE TABLE jobs (
+    id BIGINT NOT NULL PRIMARY KEY,
+    name TEXT NOT NULL,
+    dedup_key TEXT,
+    schedule TEXT,
+    state TEXT NOT NULL DEFAULT 'queued',
+    run_at BIGINT,
+    rerun_at BIGINT,
+    fence BIGINT NOT NULL DEFAULT 0,
+    attempts BIGINT NOT NULL DEFAULT 0,
+    created BIGINT NOT NULL,
+    failed BIGINT,
+    last_error TEXT,
+    payload TEXT NOT NULL,
+    CONSTRAINT jobs_dedup UNIQUE (name, dedup_key)
+);
+CREATE INDEX jobs_due ON jobs (name, run_at, state);
+CREATE INDEX jobs_dead ON jobs (state, failed, id);
+CREATE TABLE event_subscriptions (
+    event TEXT NOT NULL,
+    job TEXT NOT NULL,
+    id BIGINT NOT NULL,
+    PRIMARY KEY (event, job)
+);
+CREATE TABLE feed_cursors (
+    slot BIGINT NOT NULL PRIMARY KEY,
+    relayed BIGINT NOT NULL
+);
+CREATE TABLE feed_lease (
+    id BIGINT NOT NULL PRIMARY KEY,
+    holder BIGINT NOT NULL,
+    until BIGINT NOT NULL
+)
+";

@@ -1,0 +1,9 @@
+//! The queue, cron and the relay on in-memory storage with a simulated clock.
+
+#![allow(clippy::unwrap_used, reason = "test support code")]
+
+mod cron;
+mod queue;
+mod relay;
+mod workers;
+mod world;

@@ -1,0 +1,162 @@
+use std::sync::Arc;
+
+use platform_db::{Db, Slice};
+use platform_jobs::limits::{ERROR_PAUSE, LEASE};
+use platform_jobs::{Config, DeadJobs, Job, Progress, Registry, Worker};
+use storage_node_memory::MemoryStorage;
+use storage_node_metadata::MemoryMetadata;
+
+use crate::world::{SECOND, Task, World, settle, start};
+
+#[tokio::test]
+async fn enqueueing_wakes_workers_and_each_job_runs_once() {
+    let world = World::new().await;
+    start(&world.worker());
+    start(&world.worker());
+    settle().await;
+    let texts = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j"];
+    for text in texts {
+        world.enqueue_now(text).await;
+    }
+    // The clock stands still, so no poll finds the jobs.
+    settle().await;
+    let mut runs = world.script.runs();
+    runs.sort();
+    assert_eq!(runs, texts);
+}
+
+#[tokio::test]
+async fn a_worker_runs_no_more_jobs_at_once_than_its_limit() {
+    let world = World::new().await;
+    let limit = Config::default().concurrency;
+    let mut results: Vec<_> = (0..limit + 2).map(|_| world.script.then_wait()).collect();
+    for _ in 0..limit + 2 {
+        world.enqueue_now("a").await;
+    }
+    start(&world.worker());
+    world.pass(SECOND).await;
+    assert_eq!(world.script.runs().len(), limit);
+    results.remove(0).send(Ok(Progress::Done)).unwrap();
+    settle().await;
+    assert_eq!(world.script.runs().len(), limit + 1);
+}
+
+#[tokio::test]
+async fn a_killed_workers_job_runs_elsewhere_when_its_lease_ends() {
+    let world = World::new().await;
+    let _result = world.script.then_wait();
+    world.enqueue_now("a").await;
+    let (_, killed) = start(&world.worker());
+    settle().await;
+    killed.abort();
+    start(&world.worker());
+    world.pass(LEASE - SECOND).await;
+    assert_eq!(world.script.runs(), ["a"]);
+    world.pass(SECOND).await;
+    assert_eq!(world.script.runs(), ["a", "a"]);
+    assert!(world.states().await.is_empty());
+}
+
+#[tokio::test]
+async fn a_job_that_keeps_killing_its_worker_ends_up_dead() {
+    let world = World::new().await;
+    world.enqueue_now("a").await;
+    for _ in 0..Task::MAX_ATTEMPTS {
+        let _result = world.script.then_wait();
+        let (_, killed) = start(&world.worker());
+        settle().await;
+        killed.abort();
+        world.pass(LEASE).await;
+    }
+    world.worker().run_until_idle().await.unwrap();
+    assert_eq!(world.script.runs().len(), 3);
+    let (limit, offset) = (1, 0);
+    let dead = DeadJobs(&world.db);
+    let job = &dead.list(Slice { limit, offset }).await.unwrap().items[0];
+    assert!(job.last_error.contains("worker stopped"), "{job:?}");
+    assert_eq!(dead.delete(job.id).await, Ok(true));
+    assert!(world.states().await.is_empty());
+}
+
+#[tokio::test]
+async fn a_long_job_keeps_its_lease_until_it_times_out() {
+    let world = World::new().await;
+    let result = world.script.then_wait();
+    world.enqueue_now("a").await;
+    start(&world.worker());
+    start(&world.worker());
+    world.pass(Task::TIMEOUT - SECOND).await;
+    assert_eq!(world.script.runs(), ["a"]);
+    assert!(!result.is_closed());
+    world.pass(10 * SECOND).await;
+    assert!(result.is_closed());
+    assert_eq!(world.script.runs(), ["a", "a"]);
+}
+
+#[tokio::test]
+async fn a_worker_that_lost_its_lease_cannot_change_the_job() {
+    let late_results = [
+        Some(Ok(Progress::Done)),
+        Some(Ok(Progress::More)),
+        Some(Err("late".into())),
+        None,
+    ];
+    for late_result in late_results {
+        let world = World::new().await;
+        let (late, current) = (world.script.then_wait(), world.script.then_wait());
+        world.enqueue_now("a").await;
+        // The first worker freezes: its future is not polled while the second takes over.
+        let worker = world.worker();
+        let mut frozen = Box::pin(worker.run_until_idle());
+        tokio::select! {
+            _ = &mut frozen => unreachable!("the job is waiting"),
+            () = settle() => {}
+        }
+        world.clock.advance(LEASE);
+        start(&world.worker());
+        settle().await;
+        assert_eq!(world.script.runs(), ["a", "a"]);
+        // Without a result, it learns of the loss when it tries to renew.
+        if let Some(result) = late_result {
+            late.send(result).unwrap();
+        }
+        assert_eq!(frozen.await.unwrap(), 1);
+        assert_eq!(world.states().await, ["running"]);
+        current.send(Ok(Progress::Done)).unwrap();
+        settle().await;
+        assert!(world.states().await.is_empty());
+    }
+}
+
+#[tokio::test]
+async fn a_stopping_worker_releases_its_jobs_at_once() {
+    let world = World::new().await;
+    let _result = world.script.then_wait();
+    world.enqueue_now("a").await;
+    let (shutdown, stopping) = start(&world.worker());
+    settle().await;
+    start(&world.worker());
+    settle().await;
+    shutdown.cancel();
+    stopping.await.unwrap();
+    settle().await;
+    assert_eq!(world.script.runs(), ["a", "a"]);
+}
+
+#[tokio::test]
+async fn a_worker_waits_while_the_cluster_cannot_create_its_tables() {
+    let world = World::new().await;
+    let runtime = world.db.runtime().clone();
+    let old = MemoryMetadata::new(runtime.clone()).at_machine_version(13);
+    let db = Db::new(
+        Arc::new(MemoryStorage::with_metadata(Arc::new(old))),
+        runtime,
+    );
+    let worker = Arc::new(Worker::new(db, Registry::new(), Config::default()));
+    let (shutdown, task) = start(&worker);
+    world.pass(3 * ERROR_PAUSE).await;
+    assert!(!task.is_finished());
+    assert!(worker.install().await.is_err());
+    shutdown.cancel();
+    task.await.unwrap();
+}
