@@ -16,6 +16,7 @@
 pub mod accounts;
 mod forge;
 mod id;
+mod jobs;
 pub mod keys;
 mod last_used;
 mod leases;

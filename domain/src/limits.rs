@@ -99,3 +99,12 @@ pub const RECONCILE_AFTER: Duration = Duration::from_secs(30);
 
 /// Unfinished repositories that one run of the reconciler takes up.
 pub const RECONCILED: u32 = 256;
+
+/// The most rows of one table that a purge or a sweep changes in one batch.
+pub const DELETE_BATCH: u64 = 1000;
+
+/// How often the reconciler runs.
+pub const RECONCILE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// How often expired sessions are deleted.
+pub const SESSION_SWEEP_INTERVAL: Duration = Duration::from_secs(3600);

@@ -151,12 +151,6 @@ fn delete(request: RequestId) -> Statement {
     Statement::new(sql, [request.to_string().into()])
 }
 
-/// Forgets those of a repository that is gone for good.
-pub(crate) fn delete_of_repository(repository: RepositoryKey) -> Statement {
-    let sql = "DELETE FROM push_certificates WHERE repository_id = $1";
-    Statement::new(sql, [repository.into()])
-}
-
 // What is larger would not fit into one entry with the rest of its batch.
 const _: () = assert!(CERTIFICATE_BYTES * 3 / 2 < storage_node_api::limits::MAX_COMMAND_BYTES);
 

@@ -2,11 +2,7 @@ use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
 use crate::Failure;
-use crate::keys::delete_of_repository;
-use crate::lfs::drop_of_repository;
 use crate::limits::RECONCILED;
-use crate::push_certificates;
-use crate::repositories::delete::FinishDeleteError;
 use crate::repositories::removed::{KIND, REMOVED, read_removed};
 use crate::repositories::{Reconciled, RemovedRepository, Repositories};
 
@@ -37,13 +33,7 @@ impl Repositories {
     /// the reconciler removes.
     pub async fn purge(&self, removed: &RemovedRepository) -> Result<(), PurgeError> {
         self.begin_purge(removed).await?;
-        if let Err(error) = self.finish_purge(removed).await {
-            tracing::warn!(
-                repo.id = %removed.repository.storage,
-                error = &error as &dyn std::error::Error,
-                "a purged repository is left to the reconciler"
-            );
-        }
+        self.erase_or_defer(&removed.repository).await;
         Ok(())
     }
 
@@ -84,52 +74,8 @@ impl Repositories {
         let begun = self.db.query(&sql, [Value::from(RECONCILED)]).await?;
         for mut row in begun {
             let removed = read_removed(&mut row)?;
-            match self.finish_purge(&removed).await {
-                Ok(()) => reconciled.finished += 1,
-                Err(error) => {
-                    reconciled.failed += 1;
-                    tracing::warn!(
-                        repo.id = %removed.repository.storage,
-                        error = &error as &dyn std::error::Error,
-                        "a purged repository has to wait for the next run"
-                    );
-                }
-            }
+            reconciled.count(self.erase_or_defer(&removed.repository).await);
         }
-        Ok(())
-    }
-
-    /// Removes the record in the group, then the rows. Each step again: no
-    /// effect.
-    async fn finish_purge(&self, removed: &RemovedRepository) -> Result<(), FinishDeleteError> {
-        self.delete_record(&removed.repository).await?;
-        let key = Value::from(removed.repository.key);
-        let mut statements = vec![
-            // A fork that is being created keeps its origin, as in a deletion.
-            Statement::new(
-                "UPDATE repositories SET fork_of = NULL WHERE fork_of = $1 AND state = 'active'",
-                [key.clone()],
-            ),
-            Statement::new(
-                "UPDATE removed_repositories SET fork_of = NULL WHERE fork_of = $1",
-                [key.clone()],
-            ),
-            delete_of_repository(removed.repository.key),
-            push_certificates::delete_of_repository(removed.repository.key),
-        ];
-        statements.extend(drop_of_repository(&self.db, &removed.repository));
-        statements.extend([
-            Statement::new(
-                "DELETE FROM removed_repositories WHERE id = $1",
-                [key.clone()],
-            ),
-            Statement::new(
-                "DELETE FROM removals WHERE kind = $1 AND thing = $2 AND state = 'purging'",
-                [KIND.into(), key],
-            ),
-        ]);
-        let done = self.db.execute_raw(statements).await;
-        done.map_err(DbError::from)?;
         Ok(())
     }
 }

@@ -6,8 +6,8 @@ use crate::CommitError;
 use crate::limits::{RECONCILE_AFTER, RECONCILED};
 use crate::repositories::Repositories;
 use crate::repositories::content::ContentError;
-use crate::repositories::delete::FinishDeleteError;
-use crate::repositories::repository::{ROW, Row, State, read_row};
+use crate::repositories::erase::Erased;
+use crate::repositories::repository::{ROW, Row, read_row};
 use crate::repositories::unnamed::RemoveUnnamedError;
 
 /// What one run of the reconciler did.
@@ -21,7 +21,17 @@ pub struct Reconciled {
     pub failed: u32,
 }
 
-/// Why one repository has to wait.
+impl Reconciled {
+    pub(super) fn count(&mut self, erased: Erased) {
+        match erased {
+            Erased::Completely => self.finished += 1,
+            Erased::Partly => {}
+            Erased::Failed => self.failed += 1,
+        }
+    }
+}
+
+/// An error while finishing one creation.
 #[derive(Debug, thiserror::Error)]
 enum ReconcileError {
     #[error(transparent)]
@@ -29,32 +39,30 @@ enum ReconcileError {
     #[error(transparent)]
     Commit(#[from] CommitError),
     #[error(transparent)]
-    Delete(#[from] FinishDeleteError),
-    #[error(transparent)]
     Unnamed(#[from] RemoveUnnamedError),
     #[error(transparent)]
     Db(#[from] DbError),
 }
 
 impl Repositories {
-    /// Finishes or undoes the creations, deletions and purges that a crash left
-    /// half done, and purges what was removed long enough ago. Run it at start
-    /// and every minute or so; several processes may at once. Elapsed time only
-    /// paces it: taking up what someone is still working on does no harm.
+    /// Finishes or undoes the creations, deletions and purges that a crash interrupted, and purges
+    /// removed repositories whose window has ended. One run handles at most [`RECONCILED`] of each,
+    /// and leaves large repositories to the purge job. Several processes may run it at once.
     pub async fn reconcile(&self) -> Result<Reconciled, DbError> {
-        let before = self.db.now().millis();
-        let patience = u64::try_from(RECONCILE_AFTER.as_millis()).unwrap_or(u64::MAX);
-        let before = Timestamp(before.saturating_sub(patience));
-        let sql =
-            format!("{ROW} WHERE r.state <> 'active' AND r.updated <= $1 ORDER BY r.id LIMIT $2");
-        let rows = self
-            .db
-            .query(&sql, [time(before), RECONCILED.into()])
-            .await?;
+        let mut reconciled = self.reconcile_creations().await?;
+        for row in self.unfinished("deleting").await? {
+            reconciled.count(self.erase_or_defer(&row.repository).await);
+        }
+        self.purge_due(&mut reconciled).await?;
+        Ok(reconciled)
+    }
+
+    /// Finishes or undoes interrupted creations only. This is the part of [`Self::reconcile`] that is
+    /// safe in a process that has not registered the modules' purge steps.
+    pub async fn reconcile_creations(&self) -> Result<Reconciled, DbError> {
         let mut reconciled = Reconciled::default();
-        for mut row in rows {
-            let row = read_row(&mut row)?;
-            match self.reconcile_one(&row).await {
+        for row in self.unfinished("creating").await? {
+            match self.reconcile_creation(&row).await {
                 Ok(true) => reconciled.finished += 1,
                 Ok(false) => reconciled.undone += 1,
                 Err(error) => {
@@ -62,25 +70,30 @@ impl Repositories {
                     tracing::warn!(
                         repo.id = %row.repository.storage,
                         error = &error as &dyn std::error::Error,
-                        "an unfinished repository has to wait for the next run"
+                        "cannot finish creating a repository, retrying in the next run"
                     );
                 }
             }
         }
-        self.purge_due(&mut reconciled).await?;
         Ok(reconciled)
     }
 
-    async fn reconcile_one(&self, row: &Row) -> Result<bool, ReconcileError> {
+    /// Reads the rows that have been in `state` for [`RECONCILE_AFTER`]. The delay only avoids duplicate
+    /// work: taking over from a request that is still running is safe.
+    async fn unfinished(&self, state: &str) -> Result<Vec<Row>, DbError> {
+        let delay = u64::try_from(RECONCILE_AFTER.as_millis()).unwrap_or(u64::MAX);
+        let before = Timestamp(self.db.now().millis().saturating_sub(delay));
+        let sql = format!("{ROW} WHERE r.state = $1 AND r.updated <= $2 ORDER BY r.id LIMIT $3");
+        let params = [state.into(), time(before), RECONCILED.into()];
+        let mut rows = self.db.query(&sql, params).await?;
+        rows.iter_mut().map(read_row).collect()
+    }
+
+    async fn reconcile_creation(&self, row: &Row) -> Result<bool, ReconcileError> {
         let repository = &row.repository;
-        match (row.state, repository.fork_of) {
-            (State::Active, _) => return Ok(true),
-            (State::Deleting, _) => {
-                self.finish_delete(repository).await?;
-                return Ok(true);
-            }
-            (State::Creating, None) => self.finish_create(row).await?,
-            (State::Creating, Some(origin)) => {
+        match repository.fork_of {
+            None => self.finish_create(row).await?,
+            Some(origin) => {
                 // An origin that is being deleted refuses the fork for good once
                 // it is sealed; one whose row is gone is gone from its group.
                 // A removed one that is not sealed yet can still be forked.

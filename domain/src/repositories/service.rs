@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, RwLock};
 
 use platform_db::{Db, DbError, time};
 use storage_node_api::metadata::{Guard, Statement};
@@ -8,6 +8,7 @@ use storage_node_api::{DedupDomain, Storage};
 use crate::Commits;
 use crate::RepositoryKey;
 use crate::lfs::copy_to_fork;
+use crate::repositories::PurgeStep;
 use crate::repositories::repository::Row;
 
 /// The repositories. Cheap to clone.
@@ -18,6 +19,7 @@ pub struct Repositories {
     pub(crate) storage: Arc<dyn Storage>,
     /// Where new repositories are kept, by the owner's name in lower case; the others in the first.
     pub(crate) domains: Arc<BTreeMap<String, DedupDomain>>,
+    pub(super) purge_steps: Arc<RwLock<Vec<Arc<dyn PurgeStep>>>>,
 }
 
 impl Repositories {
@@ -27,6 +29,7 @@ impl Repositories {
             commits,
             storage,
             domains: Arc::default(),
+            purge_steps: Arc::default(),
         }
     }
 

@@ -1,10 +1,12 @@
 use std::sync::Arc;
 
-use platform_db::{Db, DbError, time};
+use platform_db::{Db, DbError, sql, time};
+use platform_jobs::Progress;
 use storage_node_api::metadata::{Statement, Value};
 
 use crate::TokenId;
 use crate::last_used::LastUsed;
+use crate::limits::DELETE_BATCH;
 use crate::tokens::{Token, TokenSecret};
 
 /// The tokens. Cheap to clone.
@@ -28,14 +30,17 @@ impl Tokens {
         self.last_used.flush(&self.db).await
     }
 
-    /// Forgets sessions that have expired.
-    pub async fn sweep_sessions(&self) -> Result<(), DbError> {
-        let now = time(self.db.now());
-        let sql = "DELETE FROM tokens WHERE kind = 'session' AND expires < $1";
-        self.db
-            .execute_raw(vec![Statement::new(sql, [now])])
-            .await?;
-        Ok(())
+    /// Deletes up to [`DELETE_BATCH`] expired sessions.
+    pub async fn sweep_sessions(&self) -> Result<Progress, DbError> {
+        let delete = sql!(
+            "DELETE FROM tokens WHERE id IN \
+             (SELECT id FROM tokens WHERE kind = 'session' AND expires < $1 \
+             ORDER BY expires LIMIT $2)",
+            self.db.now(),
+            DELETE_BATCH
+        );
+        let deleted = self.db.execute(delete).await?.changed(0);
+        Ok(Progress::more_if(deleted == DELETE_BATCH))
     }
 }
 

@@ -71,7 +71,8 @@ async fn bring_back(
     let forge = Forge::new(storage.clone(), runtime.clone(), PasswordCost::default());
     forge.migrate().await?;
     let removed = remove_unnamed(&forge, storage, runtime).await?;
-    let reconciled = forge.repositories.reconcile().await?;
+    // Deletions need the modules' purge steps, so they are left to the frontends.
+    let reconciled = forge.repositories.reconcile_creations().await?;
     println!(
         "backup {} is back: {}",
         restored.id,

@@ -1,0 +1,50 @@
+//! The domain's background jobs.
+
+use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
+use serde::{Deserialize, Serialize};
+
+use crate::Forge;
+use crate::limits::{RECONCILE_INTERVAL, RECONCILED, SESSION_SWEEP_INTERVAL};
+use crate::repositories::PurgeRepository;
+
+/// Runs the repository and LFS reconcilers. They share one job because each tick costs SQL writes.
+#[derive(Default, Serialize, Deserialize)]
+struct Reconcile;
+
+impl Job for Reconcile {
+    const NAME: &'static str = "repository.reconcile";
+}
+
+/// Deletes expired browser sessions.
+#[derive(Default, Serialize, Deserialize)]
+struct SweepSessions;
+
+impl Job for SweepSessions {
+    const NAME: &'static str = "session.sweep";
+}
+
+impl Forge {
+    /// Registers the domain's job handlers and cron jobs.
+    pub fn register_jobs(&self, registry: &mut Registry) {
+        registry.register(self.repositories.clone(), PurgeRepository::run);
+        registry.schedule(
+            Schedule::every(RECONCILE_INTERVAL),
+            self.clone(),
+            |forge, Reconcile| async move { forge.reconcile().await },
+        );
+        registry.schedule(
+            Schedule::every(SESSION_SWEEP_INTERVAL),
+            self.tokens.clone(),
+            |tokens, SweepSessions| async move { Ok(tokens.sweep_sessions().await?) },
+        );
+    }
+
+    /// Runs the reconcilers once. A frontend calls this itself while the job tables do not exist.
+    pub async fn reconcile(&self) -> Result<Progress, JobError> {
+        let repositories = self.repositories.reconcile().await;
+        self.lfs.reconcile().await?;
+        let reconciled = repositories?;
+        let handled = reconciled.finished + reconciled.undone;
+        Ok(Progress::more_if(handled >= RECONCILED))
+    }
+}

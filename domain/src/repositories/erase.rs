@@ -1,0 +1,178 @@
+//! Erasing the data of a deleted or purged repository, in bounded rounds.
+//!
+//! The first round runs in the request, which is enough for most repositories. The rest is the job
+//! [`PurgeRepository`]. The repository's own row goes last, so the reconciler finds whatever a crash
+//! interrupts, even while the job tables do not exist.
+
+use std::fmt::Debug;
+use std::sync::{Arc, PoisonError};
+
+use async_trait::async_trait;
+use platform_db::{Batch, DbError, sql};
+use platform_jobs::{Job, JobError, Progress};
+use serde::{Deserialize, Serialize};
+use storage_node_api::order::{Command, Refusal};
+
+use crate::limits::DELETE_BATCH;
+use crate::repositories::removed::{KIND, REMOVED};
+use crate::repositories::repository::{ROW, read_row};
+use crate::repositories::{Repositories, Repository};
+use crate::{CommitError, RepositoryKey, keys, lfs};
+
+/// A module's part of erasing a repository. Every step is called until all report
+/// [`Progress::Done`] in one round; then the repository's row is deleted.
+#[async_trait]
+pub trait PurgeStep: Debug + Send + Sync {
+    /// Deletes or unlinks a bounded amount of the repository's data, such as [`DELETE_BATCH`] rows.
+    /// It must be safe to repeat, and to run in two processes at once.
+    async fn purge(&self, repository: &Repository) -> Result<Progress, JobError>;
+}
+
+/// Continues erasing a repository, one round per run.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct PurgeRepository {
+    repository: RepositoryKey,
+}
+
+impl Job for PurgeRepository {
+    const NAME: &'static str = "repository.purge";
+
+    fn dedup_key(&self) -> Option<String> {
+        Some(self.repository.to_string())
+    }
+}
+
+impl PurgeRepository {
+    pub(crate) async fn run(repositories: Repositories, job: Self) -> Result<Progress, JobError> {
+        match repositories.being_erased(job.repository).await? {
+            Some(repository) => repositories.erase_round(&repository).await,
+            None => Ok(Progress::Done),
+        }
+    }
+}
+
+/// The result of the first round.
+#[derive(Clone, Copy)]
+pub(super) enum Erased {
+    Completely,
+    Partly,
+    Failed,
+}
+
+impl Repositories {
+    /// Adds a step to the erasing of every repository, for all clones of this service.
+    pub fn add_purge_step(&self, step: Arc<dyn PurgeStep>) {
+        let steps = self.purge_steps.write();
+        steps.unwrap_or_else(PoisonError::into_inner).push(step);
+    }
+
+    /// Runs one round, and leaves what remains to the purge job.
+    pub(super) async fn erase_or_defer(&self, repository: &Repository) -> Erased {
+        let id = repository.storage;
+        let erased = match self.erase_round(repository).await {
+            Ok(Progress::Done) => return Erased::Completely,
+            Ok(Progress::More) => Erased::Partly,
+            Err(error) => {
+                tracing::warn!(repo.id = %id, error, "cannot erase a repository, retrying later");
+                Erased::Failed
+            }
+        };
+        if let Err(error) = self.defer(repository.key).await {
+            tracing::warn!(repo.id = %id, %error, "cannot enqueue a purge, leaving it to the reconciler");
+        }
+        erased
+    }
+
+    /// Frees the repository's name and enqueues the purge job. These are two batches because the job
+    /// tables may not exist yet.
+    async fn defer(&self, repository: RepositoryKey) -> Result<(), DbError> {
+        // No valid name contains a slash.
+        let free_name = sql!(
+            "UPDATE repositories SET name_key = $2 WHERE id = $1 AND state = 'deleting'",
+            repository,
+            format!("/{repository}")
+        );
+        self.db.execute(free_name).await?;
+        let mut batch = Batch::new();
+        PurgeRepository { repository }.enqueue(&self.db, &mut batch)?;
+        self.db.execute(batch).await.map(drop)
+    }
+
+    /// Returns the repository if it is past the point of no return and still has its row.
+    async fn being_erased(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
+        for sql in [
+            format!("{ROW} WHERE r.id = $1 AND r.state = 'deleting'"),
+            format!("{REMOVED} AND m.thing = $1 AND m.state = 'purging'"),
+        ] {
+            if let Some(mut row) = self.db.query(&sql, [key.into()]).await?.pop() {
+                return Ok(Some(read_row(&mut row)?.repository));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Deletes the record in the storage tier, then a bounded amount of each module's data, and the
+    /// repository's row once nothing else is left.
+    async fn erase_round(&self, repository: &Repository) -> Result<Progress, JobError> {
+        self.delete_record(repository).await?;
+        let steps = (self.purge_steps.read())
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        let mut has_more = false;
+        for step in steps {
+            has_more |= step.purge(repository).await? == Progress::More;
+        }
+        if has_more || self.erase_dependents(repository.key).await? == Progress::More {
+            return Ok(Progress::More);
+        }
+        let key = repository.key;
+        let mut batch = Batch::from(keys::delete_of_repository(key));
+        batch.extend(lfs::drop_of_repository(&self.db, repository));
+        batch.extend([
+            sql!(
+                "DELETE FROM repositories WHERE id = $1 AND state = 'deleting'",
+                key
+            ),
+            sql!("DELETE FROM removed_repositories WHERE id = $1", key),
+            sql!(
+                "DELETE FROM removals WHERE kind = $1 AND thing = $2 AND state = 'purging'",
+                KIND,
+                key
+            ),
+        ]);
+        self.db.execute(batch).await?;
+        Ok(Progress::Done)
+    }
+
+    /// Detaches forks and deletes push certificates, at most [`DELETE_BATCH`] of each.
+    async fn erase_dependents(&self, key: RepositoryKey) -> Result<Progress, DbError> {
+        let statements = [
+            // A fork that is being created keeps its origin, by which its creation is known to have failed.
+            "UPDATE repositories SET fork_of = NULL WHERE id IN (SELECT id FROM repositories \
+             WHERE fork_of = $1 AND state = 'active' ORDER BY id LIMIT $2)",
+            "UPDATE removed_repositories SET fork_of = NULL WHERE id IN \
+             (SELECT id FROM removed_repositories WHERE fork_of = $1 ORDER BY id LIMIT $2)",
+            "DELETE FROM push_certificates WHERE request IN (SELECT request FROM push_certificates \
+             WHERE repository_id = $1 ORDER BY created, request LIMIT $2)",
+        ];
+        let batch = statements.map(|text| sql!(text, key, DELETE_BATCH));
+        let results = self.db.execute_raw(Vec::from(batch)).await?;
+        let has_more = results.iter().any(|rows| rows.changed == DELETE_BATCH);
+        Ok(Progress::more_if(has_more))
+    }
+
+    /// Seals and deletes the repository's record in its group. Does nothing if it is gone.
+    async fn delete_record(&self, repository: &Repository) -> Result<(), CommitError> {
+        for command in [
+            Command::SealRepository(repository.storage),
+            Command::DeleteRepository(repository.storage),
+        ] {
+            match self.commits.commit(repository.slot(), command).await {
+                Ok(_) => {}
+                Err(CommitError::Refused(Refusal::NoRepository(_))) => break,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+}
