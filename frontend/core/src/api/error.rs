@@ -6,22 +6,25 @@ use serde::Serialize;
 
 use crate::error::{ToFailure, public_message, set_retry_after};
 
-/// What a REST client is told instead of an answer.
+/// An error response of the REST API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApiError {
     status: StatusCode,
     message: String,
 }
 
-/// The body, as Gitea has it.
+/// The body of an error response, in Gitea's format.
 #[derive(Debug, Serialize, utoipa::ToSchema)]
 #[schema(as = APIError)]
 pub struct ErrorBody<'a> {
+    /// The cause of the error.
     message: &'a str,
+    /// The address of the API's documentation.
     url: &'static str,
 }
 
 impl ApiError {
+    /// Creates an error with a status and a message for the client.
     pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
         Self {
             status,
@@ -39,19 +42,22 @@ impl ApiError {
         &self.message
     }
 
+    /// Creates the 404 error for a resource that is missing or hidden from the viewer.
     pub fn not_found() -> Self {
         Self::new(StatusCode::NOT_FOUND, "not found")
     }
 
+    /// Creates a 422 error for invalid input.
     pub fn invalid(message: impl Into<String>) -> Self {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     }
 
+    /// Creates a 403 error that states the reason.
     pub fn forbidden(reason: Reason) -> Self {
         Self::new(StatusCode::FORBIDDEN, reason.to_string())
     }
 
-    /// Passes on what may be done, and refuses the rest.
+    /// Turns an access decision other than `Granted` into its error.
     pub fn require(access: Access) -> Result<(), Self> {
         match access {
             Access::Granted => Ok(()),

@@ -43,7 +43,7 @@ async fn identify(
 ) -> Response {
     let peer = Peer::of(request.extensions());
     let mut response = match authenticate(&state, request.headers(), peer).await {
-        // Whatever changes something takes an account: nobody's bodies are read without one.
+        // Every change needs an account, so anonymous request bodies are never parsed.
         Ok(Viewer::Anonymous) if !request.method().is_safe() => {
             let (parts, body) = request.into_parts();
             drain_body(&parts.headers, body, &state.runtime).await;
@@ -57,10 +57,10 @@ async fn identify(
                     request.extensions_mut().insert(viewer);
                     permit.hold_until_sent(next.run(request).await)
                 }
-                Err(refused) => {
+                Err(error) => {
                     let (parts, body) = request.into_parts();
                     drain_body(&parts.headers, body, &state.runtime).await;
-                    ApiError::from(refused).into_response()
+                    ApiError::from(error).into_response()
                 }
             }
         }
@@ -70,7 +70,7 @@ async fn identify(
             ApiError::from(error).into_response()
         }
     };
-    // Answers depend on who asks.
+    // Responses depend on the viewer, so they must not be cached.
     let control = HeaderValue::from_static("private, no-store");
     response
         .headers_mut()

@@ -1,4 +1,4 @@
-//! Conventions of the REST API at `/api/v1`, which has Gitea's shape so that its SDKs work.
+//! Conventions of the REST API at `/api/v1`, which follows Gitea's API so that its SDKs work.
 //!
 //! A resource that the viewer may not see is reported as 404. Only credentials in headers count
 //! here, never a browser's cookie.

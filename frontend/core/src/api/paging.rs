@@ -1,3 +1,5 @@
+//! Paged lists: the `page` and `limit` parameters and Gitea's paging headers.
+
 use axum::Json;
 use axum::extract::{FromRequestParts, Query};
 use axum::response::{IntoResponse, Response};
@@ -5,6 +7,7 @@ use domain::Slice;
 use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue, header};
 use serde::{Deserialize, Serialize};
+use utoipa::IntoParams;
 
 use crate::api::ApiError;
 use crate::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -12,18 +15,22 @@ use crate::request::BaseUrl;
 
 const X_TOTAL_COUNT: HeaderName = HeaderName::from_static("x-total-count");
 
-/// Which page a request asks for, and what the links to the others need.
+/// Extracts the requested page of a list and builds the response for it.
 #[derive(Clone, Debug)]
 pub struct Paging {
     page: u64,
     limit: u32,
-    /// The address without `page`, ending in `?` or `&`.
-    address: String,
+    /// The request URL without `page`, ending in `?` or `&`.
+    url: String,
 }
 
-#[derive(Debug, Deserialize)]
-struct Asked {
+/// The query parameters that [`Paging`] reads. Name it in the `params` of a paged route.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct PageQuery {
+    /// The page number, starting at 1.
     page: Option<u64>,
+    /// The page size: 30 by default, at most 50.
     limit: Option<u32>,
 }
 
@@ -31,31 +38,32 @@ impl<S: Send + Sync> FromRequestParts<S> for Paging {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
-        let asked = Query::<Asked>::from_request_parts(parts, state).await;
-        let Query(asked) =
-            asked.map_err(|_| ApiError::invalid("page and limit are positive numbers"))?;
-        let limit = match asked.limit {
+        let query = Query::<PageQuery>::from_request_parts(parts, state).await;
+        let Query(query) =
+            query.map_err(|_| ApiError::invalid("page and limit are positive numbers"))?;
+        let limit = match query.limit {
             None | Some(0) => PAGE_DEFAULT,
             Some(limit) => limit.min(PAGE_MAX),
         };
         let base = BaseUrl::from_parts(parts);
         let original = parts.extensions.get::<axum::extract::OriginalUri>();
         let uri = original.map_or(&parts.uri, |original| &original.0);
-        let others = uri.query().unwrap_or_default().split('&');
-        let kept: String = others
+        let pairs = uri.query().unwrap_or_default().split('&');
+        let other_params: String = pairs
             .filter(|pair| !pair.is_empty() && !pair.starts_with("page=") && *pair != "page")
             .map(|pair| format!("{pair}&"))
             .collect();
-        let address = format!("{}{}?{kept}", base.as_str(), uri.path());
+        let url = format!("{}{}?{other_params}", base.as_str(), uri.path());
         Ok(Self {
-            page: asked.page.unwrap_or(1).max(1),
+            page: query.page.unwrap_or(1).max(1),
             limit,
-            address,
+            url,
         })
     }
 }
 
 impl Paging {
+    /// Returns the limit and offset of the page.
     pub fn slice(&self) -> Slice {
         Slice {
             limit: self.limit,
@@ -63,7 +71,7 @@ impl Paging {
         }
     }
 
-    /// The page of a listing that is in memory whole.
+    /// Returns the page of an in-memory list, and the length of the whole list.
     pub fn cut<T>(&self, all: Vec<T>) -> (Vec<T>, u64) {
         let total = all.len() as u64;
         let Slice { limit, offset } = self.slice();
@@ -74,21 +82,21 @@ impl Paging {
         )
     }
 
-    /// A page in JSON, with the headers that Gitea's clients page by.
+    /// Returns a page as JSON, with the `X-Total-Count` and `Link` headers of Gitea's API.
     pub fn answer<T: Serialize>(&self, items: &T, total: u64) -> Response {
         let mut response = Json(items).into_response();
-        self.put_headers(response.headers_mut(), total);
+        self.set_headers(response.headers_mut(), total);
         response
     }
 
-    fn put_headers(&self, headers: &mut HeaderMap, total: u64) {
+    fn set_headers(&self, headers: &mut HeaderMap, total: u64) {
         headers.insert(X_TOTAL_COUNT, HeaderValue::from(total));
         let exposed = HeaderValue::from_static("X-Total-Count, Link");
         headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
         let last = total.div_ceil(self.limit.into()).max(1);
         let mut links = Vec::new();
         let mut link = |page: u64, rel: &str| {
-            links.push(format!("<{}page={page}>; rel=\"{rel}\"", self.address));
+            links.push(format!("<{}page={page}>; rel=\"{rel}\"", self.url));
         };
         if self.page < last {
             link(self.page + 1, "next");
@@ -124,7 +132,7 @@ mod tests {
 
     async fn links(uri: &str, total: u64) -> String {
         let mut headers = HeaderMap::new();
-        paging(uri).await.unwrap().put_headers(&mut headers, total);
+        paging(uri).await.unwrap().set_headers(&mut headers, total);
         assert_eq!(headers[X_TOTAL_COUNT], total.to_string());
         headers
             .get(header::LINK)
@@ -133,7 +141,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn pages_are_linked_to_one_another() {
+    async fn link_header_names_the_other_pages() {
         assert_eq!(links("/a", 3).await, "");
         assert_eq!(
             links("/a?q=x&page=2&limit=10", 25).await,

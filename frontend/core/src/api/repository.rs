@@ -1,9 +1,12 @@
+//! The JSON model of a repository.
+
 use domain::permissions::Access;
 use domain::repositories::ContentError;
-use domain::{Action, Repository as Row, Viewer, authorize};
+use domain::{Action, Viewer, authorize};
 use futures_util::stream::{self, StreamExt};
 use serde::Serialize;
-use storage_node_api::repository::Repository as Record;
+use storage_node_api::repository::Repository as StorageRecord;
+use utoipa::ToSchema;
 
 use crate::AppState;
 use crate::api::ApiError;
@@ -12,8 +15,8 @@ use crate::limits::RECORDS_READ;
 use crate::request::BaseUrl;
 use crate::time::rfc3339;
 
-/// What the viewer may do with a repository.
-#[derive(Clone, Copy, Debug, Serialize)]
+/// The viewer's permissions on a repository.
+#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 pub struct Permission {
     admin: bool,
     push: bool,
@@ -21,8 +24,9 @@ pub struct Permission {
 }
 
 impl Permission {
-    pub fn of(viewer: &Viewer, row: &Row) -> Self {
-        let may = |action| authorize(viewer, action, Some(row)) == Access::Granted;
+    /// Computes the viewer's permissions on a repository.
+    pub fn of(viewer: &Viewer, repository: &domain::Repository) -> Self {
+        let may = |action| authorize(viewer, action, Some(repository)) == Access::Granted;
         Self {
             admin: may(Action::Administer),
             push: may(Action::Write),
@@ -30,13 +34,14 @@ impl Permission {
         }
     }
 
+    /// Returns whether the viewer may push.
     pub fn may_push(self) -> bool {
         self.push
     }
 }
 
 /// A repository.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Repository {
     id: i64,
     owner: User,
@@ -48,14 +53,14 @@ pub struct Repository {
     fork: bool,
     template: bool,
     mirror: bool,
-    /// In KiB.
+    /// The size in KiB.
     size: u64,
     language: &'static str,
     languages_url: String,
     html_url: String,
     url: String,
     link: &'static str,
-    /// Empty if SSH is not offered by a known address.
+    /// Empty if no public SSH address is configured.
     ssh_url: String,
     clone_url: String,
     original_url: &'static str,
@@ -84,26 +89,34 @@ pub struct Repository {
     topics: Vec<String>,
     licenses: Vec<String>,
     avatar_url: &'static str,
+    /// The repository that this one was forked from, if the viewer may read it.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(no_recursion, nullable = false)]
     parent: Option<Box<Repository>>,
 }
 
 impl Repository {
-    fn of(row: &Row, record: &Record, viewer: &Viewer, base: &BaseUrl, ssh: Option<&str>) -> Self {
-        let full_name = row.full_name();
+    fn of(
+        repository: &domain::Repository,
+        record: &StorageRecord,
+        viewer: &Viewer,
+        base: &BaseUrl,
+        ssh: Option<&str>,
+    ) -> Self {
+        let full_name = repository.full_name();
         let url = base.as_str();
         let html_url = format!("{url}/{full_name}");
         let api_url = format!("{url}/api/v1/repos/{full_name}");
         Self {
-            id: row.key.0,
-            owner: User::owner(&row.owner, base),
-            name: row.name.clone(),
+            id: repository.key.0,
+            owner: User::owner(&repository.owner, base),
+            name: repository.name.clone(),
             ssh_url: ssh.map_or_else(String::new, |ssh| format!("{ssh}/{full_name}.git")),
             full_name,
-            description: row.description.clone(),
+            description: repository.description.clone(),
             empty: record.packs == 0,
-            private: row.is_private,
-            fork: row.fork_of.is_some(),
+            private: repository.is_private,
+            fork: repository.fork_of.is_some(),
             template: false,
             mirror: false,
             size: record.bytes.div_ceil(1024),
@@ -123,9 +136,9 @@ impl Repository {
             release_counter: 0,
             default_branch: record.head.as_branch().unwrap_or_default().to_owned(),
             archived: false,
-            created_at: rfc3339(row.created),
-            updated_at: rfc3339(row.updated.max(record.changed)),
-            permissions: Permission::of(viewer, row),
+            created_at: rfc3339(repository.created),
+            updated_at: rfc3339(repository.updated.max(record.changed)),
+            permissions: Permission::of(viewer, repository),
             has_code: true,
             has_issues: false,
             has_wiki: false,
@@ -135,7 +148,7 @@ impl Repository {
             has_packages: false,
             has_actions: false,
             internal: false,
-            object_format_name: row.hash.name(),
+            object_format_name: repository.hash.name(),
             topics: Vec::new(),
             licenses: Vec::new(),
             avatar_url: "",
@@ -144,50 +157,50 @@ impl Repository {
     }
 }
 
-/// A repository in full, with what it was forked from if the viewer may know.
+/// Builds the model of one repository, including its fork parent if the viewer may read it.
 pub async fn describe(
     state: &AppState,
-    row: &Row,
+    repository: &domain::Repository,
     viewer: &Viewer,
     base: &BaseUrl,
 ) -> Result<Repository, ApiError> {
     let ssh = state.config.ssh.public_url.as_deref();
-    let record = state.forge.repositories.record(row).await?;
-    let mut described = Repository::of(row, &record, viewer, base, ssh);
-    if let Some(key) = row.fork_of {
+    let record = state.forge.repositories.record(repository).await?;
+    let mut model = Repository::of(repository, &record, viewer, base, ssh);
+    if let Some(key) = repository.fork_of {
         let parent = state.forge.repositories.by_key(key).await?;
         if let Some(parent) = parent
             && authorize(viewer, Action::Read, Some(&parent)) == Access::Granted
         {
             let record = state.forge.repositories.record(&parent).await?;
-            described.parent = Some(Box::new(Repository::of(
+            model.parent = Some(Box::new(Repository::of(
                 &parent, &record, viewer, base, ssh,
             )));
         }
     }
-    Ok(described)
+    Ok(model)
 }
 
-/// Repositories of a listing. Those deleted meanwhile are left out.
+/// Builds the models for a list, without fork parents. Skips repositories deleted in the meantime.
 pub async fn describe_all(
     state: &AppState,
-    rows: &[Row],
+    repositories: &[domain::Repository],
     viewer: &Viewer,
     base: &BaseUrl,
 ) -> Result<Vec<Repository>, ApiError> {
-    let records: Vec<Result<Record, ContentError>> = stream::iter(rows.to_vec())
-        .map(|row| async move { state.forge.repositories.record(&row).await })
+    let records: Vec<Result<StorageRecord, ContentError>> = stream::iter(repositories.to_vec())
+        .map(|repository| async move { state.forge.repositories.record(&repository).await })
         .buffered(RECORDS_READ)
         .collect()
         .await;
     let ssh = state.config.ssh.public_url.as_deref();
-    let mut described = Vec::new();
-    for (row, record) in rows.iter().zip(records) {
+    let mut models = Vec::new();
+    for (repository, record) in repositories.iter().zip(records) {
         match record {
-            Ok(record) => described.push(Repository::of(row, &record, viewer, base, ssh)),
+            Ok(record) => models.push(Repository::of(repository, &record, viewer, base, ssh)),
             Err(ContentError::Gone) => {}
             Err(error) => return Err(error.into()),
         }
     }
-    Ok(described)
+    Ok(models)
 }

@@ -1,14 +1,17 @@
+//! The JSON model of a user.
+
 use domain::accounts::Owner;
 use domain::permissions::authorize_account;
 use domain::tokens::{Category, Level};
 use domain::{Access, User as Account, Viewer};
 use serde::Serialize;
+use utoipa::ToSchema;
 
 use crate::request::BaseUrl;
 use crate::time::rfc3339;
 
 /// An account.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct User {
     id: i64,
     login: String,
@@ -33,27 +36,28 @@ pub struct User {
     starred_repos_count: u64,
 }
 
-/// Whether someone is shown what an account keeps to itself and administrators.
+/// Returns whether the viewer may see an account's private fields. Only the account itself and
+/// administrators may.
 pub fn sees_all(viewer: &Viewer, account: &Account) -> bool {
-    let someone = viewer.user();
+    let current = viewer.user();
     authorize_account(viewer, Level::Read, Category::User) == Access::Granted
-        && someone.is_some_and(|someone| someone.id == account.id || someone.is_admin)
+        && current.is_some_and(|current| current.id == account.id || current.is_admin)
 }
 
 impl User {
-    /// As everyone may see it; the account itself and administrators see more.
+    /// Builds the model of an account, with its private fields if the viewer may see them.
     pub fn of(user: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
-        let mut shown = Self::owner(&user.into(), base);
-        shown.active = user.is_active;
-        shown.prohibit_login = !user.is_active;
+        let mut model = Self::owner(&user.into(), base);
+        model.active = user.is_active;
+        model.prohibit_login = !user.is_active;
         if sees_all(viewer, user) {
-            shown.email.clone_from(&user.email);
-            shown.is_admin = user.is_admin;
+            model.email.clone_from(&user.email);
+            model.is_admin = user.is_admin;
         }
-        shown
+        model
     }
 
-    /// The owner of a repository.
+    /// Builds the public model of an owner.
     pub fn owner(owner: &Owner, base: &BaseUrl) -> Self {
         Self {
             id: owner.id.0,
@@ -61,7 +65,7 @@ impl User {
             login_name: "",
             source_id: 0,
             full_name: owner.full_name.clone(),
-            // As Gitea does for those who keep theirs to themselves.
+            // The placeholder that Gitea uses for a private email address.
             email: format!("{}@noreply.localhost", owner.name.to_lowercase()),
             avatar_url: String::new(),
             html_url: format!("{}/{}", base.as_str(), owner.name),
