@@ -17,10 +17,13 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Real git on one node, and on three nodes with a frontend.
+    #[command(args_conflicts_with_subcommands = true)]
     Clients {
         /// A repository to push, as a path or bundle; a made one unless given.
         #[arg(long, value_name = "PATH")]
         repository: Option<PathBuf>,
+        #[command(subcommand)]
+        protocol: Option<Protocol>,
     },
     /// Faults against a cluster in use, and the verdict.
     Chaos(Box<chaos::Options>),
@@ -34,9 +37,21 @@ enum Command {
     GitSuite(git_suite::Options),
 }
 
+#[derive(Debug, Subcommand)]
+enum Protocol {
+    /// The OCI conformance suite, skopeo, crane, oras and cosign against the container registry.
+    Oci(clients::oci::Options),
+}
+
 fn main() -> ExitCode {
     let outcome = match Cli::parse().command {
-        Command::Clients { repository } => clients::run(repository.as_deref()),
+        Command::Clients {
+            repository,
+            protocol,
+        } => match protocol {
+            Some(Protocol::Oci(options)) => clients::oci::run(&options),
+            None => clients::run(repository.as_deref()),
+        },
         Command::Chaos(options) => chaos::run(&options),
         Command::Failover(options) => chaos::failover::run(&options),
         Command::Upgrade(options) => chaos::upgrade::run(&options),

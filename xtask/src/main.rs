@@ -18,6 +18,7 @@ mod s3;
 mod setup;
 mod test;
 mod tidy;
+mod tools;
 
 use std::process::ExitCode;
 
@@ -53,7 +54,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     (
         "clients",
         "real git against one node, and against three nodes and two frontends (`oci`: registry clients)",
-        |arguments| programs::jepsen("clients", arguments),
+        programs::clients,
     ),
     (
         "chaos",

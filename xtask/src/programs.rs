@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::{cargo, earlier, setup};
+use crate::{cargo, earlier, setup, tools};
 
 /// `./dev serve`.
 pub(crate) fn serve(arguments: &[String]) -> Result<(), String> {
@@ -16,6 +16,17 @@ pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), Strin
     setup::for_testing()?;
     build_like_tests(&["--package=jepsen", "--bins"])?;
     cargo::exec("debug/jepsen", &[subcommand], arguments)
+}
+
+/// `./dev clients oci …`, or `./dev clients` for git.
+pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
+    let mut arguments = arguments.to_vec();
+    if arguments.first().is_some_and(|first| first == "oci") {
+        // This installs Go, which builds the conformance suite.
+        setup::for_testing()?;
+        arguments.extend(tools::oci_clients()?);
+    }
+    jepsen("clients", &arguments)
 }
 
 /// `./dev upgrade [--from REV|PATH]`: starts from a binary, or from the build of a revision. The default is the last

@@ -58,7 +58,8 @@ pub(crate) fn for_testing() -> Result<(), String> {
     cargo_configuration()
 }
 
-fn packages(wanted: &[(&str, &str)]) -> Result<(), String> {
+/// Installs the Debian packages whose files are missing.
+pub(crate) fn packages(wanted: &[(&str, &str)]) -> Result<(), String> {
     let missing: Vec<&str> = wanted
         .iter()
         .filter(|(_, file)| !Path::new(file).exists())

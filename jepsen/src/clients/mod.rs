@@ -6,6 +6,8 @@ mod killed;
 mod over_ssh;
 mod scenario;
 
+pub mod oci;
+
 use std::path::Path;
 use std::time::{Duration, Instant};
 

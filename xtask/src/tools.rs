@@ -1,0 +1,84 @@
+//! Installs registry clients and peers into the cache directory. `./dev test` needs none of them.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::setup;
+
+const CLIENTS: &[&str] = &["crane=0.21.6", "oras=1.2.3", "cosign=3.0.4"];
+const CONFORMANCE: &str =
+    "github.com/opencontainers/distribution-spec/conformance@v0.0.0-20260831232431-97274622c111";
+
+/// Installs the programs of `./dev clients oci` and returns the arguments that locate them. A failure is only printed:
+/// the checks that need the program are then reported as skipped.
+pub(crate) fn oci_clients() -> Result<Vec<String>, String> {
+    let (clients, suite) = (
+        directory("oci-clients")?,
+        directory("oci-conformance")?.join("bin"),
+    );
+    report(setup::packages(&[("busybox-static", "/bin/busybox")]));
+    report(conda(&clients, CLIENTS));
+    if !suite.join("conformance").exists() {
+        report(install(
+            Command::new("go")
+                .args(["install", CONFORMANCE])
+                .env("GOBIN", &suite),
+        ));
+    }
+    let directories = [clients.join("bin"), suite];
+    Ok(directories
+        .map(|path| format!("--tools={}", path.display()))
+        .into())
+}
+
+fn directory(name: &str) -> Result<PathBuf, String> {
+    let home = || std::env::var_os("HOME").map(|home| Path::new(&home).join(".cache"));
+    let cache = std::env::var_os("XDG_CACHE_HOME")
+        .map(PathBuf::from)
+        .or_else(home);
+    Ok(cache
+        .ok_or("HOME is not set")?
+        .join("devflow/tools")
+        .join(name))
+}
+
+/// Installs conda-forge packages, given as `NAME=VERSION`, unless `prefix` has those versions.
+fn conda(prefix: &Path, packages: &[&str]) -> Result<(), String> {
+    let records = std::fs::read_dir(prefix.join("conda-meta"))
+        .into_iter()
+        .flatten()
+        .flatten();
+    let records: Vec<String> = records
+        .map(|entry| entry.file_name().to_string_lossy().into_owned())
+        .collect();
+    let is_installed = |package: &&str| {
+        let start = format!("{}-", package.replace('=', "-"));
+        records.iter().any(|record| record.starts_with(&start))
+    };
+    if packages.iter().all(is_installed) {
+        return Ok(());
+    }
+    let options = "create --yes --quiet --override-channels --channel conda-forge --prefix";
+    install(
+        Command::new("micromamba")
+            .args(options.split(' '))
+            .arg(prefix)
+            .args(packages),
+    )
+}
+
+fn install(command: &mut Command) -> Result<(), String> {
+    println!("dev: {command:?}");
+    let program = command.get_program().to_string_lossy().into_owned();
+    match command.status() {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(format!("{program} ended with {status}")),
+        Err(error) => Err(format!("run {program}: {error}")),
+    }
+}
+
+fn report(installed: Result<(), String>) {
+    if let Err(error) = installed {
+        eprintln!("dev: a tool could not be installed, so its checks are skipped: {error}");
+    }
+}
