@@ -2,6 +2,8 @@
 
 use frontend_core::error::error_chain;
 use frontend_core::{AppState, Module};
+use platform_jobs::Worker;
+use tokio_util::sync::CancellationToken;
 
 use crate::limits::FLUSH_INTERVAL;
 use crate::schema::Migrator;
@@ -11,11 +13,16 @@ pub(crate) async fn run(state: &AppState, modules: &[Box<dyn Module>], migrator:
     let periodic = async {
         loop {
             flush(modules).await;
-            reconcile(state).await;
+            // The reconciler is a cron job, but jobs wait for the storage nodes' upgrade.
+            if !migrator.is_ready()
+                && let Err(error) = state.forge.reconcile().await
+            {
+                tracing::warn!(error = %error_chain(&*error), "the reconciler failed");
+            }
             state.runtime.clock.sleep(FLUSH_INTERVAL).await;
         }
     };
-    tokio::join!(periodic, migrator.finish(), state.git.run_maintenance());
+    tokio::join!(periodic, state.git.run_maintenance());
 }
 
 /// Writes what the modules have gathered in memory.
@@ -25,15 +32,13 @@ pub(crate) async fn flush(modules: &[Box<dyn Module>]) {
     }
 }
 
-/// Finishes interrupted work. Every step is idempotent, so every frontend may run it.
-async fn reconcile(state: &AppState) {
-    if let Err(error) = state.forge.repositories.reconcile().await {
-        tracing::warn!(error = %error_chain(&error), "the repository reconciler failed");
-    }
-    if let Err(error) = state.forge.lfs.reconcile().await {
-        tracing::warn!(error = %error_chain(&error), "the LFS reconciler failed");
-    }
-    if let Err(error) = state.forge.tokens.sweep_sessions().await {
-        tracing::warn!(error = %error_chain(&error), "cannot delete expired sessions");
+/// Runs jobs from when their tables exist until `shutdown` is cancelled.
+pub(crate) async fn run_jobs(worker: &Worker, migrator: &Migrator, shutdown: CancellationToken) {
+    if shutdown
+        .run_until_cancelled(migrator.finish())
+        .await
+        .is_some()
+    {
+        worker.run(shutdown).await;
     }
 }

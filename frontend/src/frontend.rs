@@ -3,10 +3,11 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::Forge;
-use frontend_accounts::AccountsModule;
+use frontend_accounts::{AccountsModule, JobsModule};
 use frontend_code::CodeModule;
 use frontend_core::{AppState, Module};
 use frontend_git::{GitModule, OpenSshError, SshListener};
+use platform_jobs::Worker;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -22,6 +23,7 @@ pub struct Frontend {
     git: GitModule,
     modules: Arc<[Box<dyn Module>]>,
     migrator: Arc<Migrator>,
+    worker: Arc<Worker>,
     router: Router,
 }
 
@@ -58,11 +60,24 @@ impl Frontend {
             Box::new(git.clone()),
             Box::new(CodeModule),
             Box::new(AccountsModule::new(&state)),
+            Box::new(JobsModule),
         ];
         modules.extend(features);
+        let mut jobs = platform_jobs::Registry::new();
+        state.forge.register_jobs(&mut jobs);
         for module in &modules {
             module.register_metrics(&mut metrics);
+            module.register_jobs(&mut jobs);
+            for step in module.purge_steps() {
+                state.forge.repositories.add_purge_step(step);
+            }
         }
+        let worker = Worker::new(
+            state.forge.db.clone(),
+            jobs,
+            platform_jobs::Config::default(),
+        );
+        worker.register_metrics(&mut metrics);
         let checks = modules.iter().flat_map(|module| module.push_checks());
         state.git.set_push_checks(checks.collect());
         let migrator = Arc::new(Migrator::new(&state, &modules));
@@ -70,6 +85,7 @@ impl Frontend {
             router: router::build(&state, &modules, &migrator, Arc::new(metrics)),
             modules: modules.into(),
             migrator,
+            worker: Arc::new(worker),
             state,
             git,
         }
@@ -83,6 +99,11 @@ impl Frontend {
     /// Returns the use cases that this frontend serves.
     pub fn forge(&self) -> &Forge {
         &self.state.forge
+    }
+
+    /// Returns the worker that runs this frontend's jobs.
+    pub fn worker(&self) -> &Worker {
+        &self.worker
     }
 
     /// Returns all routes.
@@ -122,6 +143,11 @@ impl Frontend {
         let work = Box::pin(async move { background::run(&state, &modules, &migrator).await });
         let work = self.state.runtime.tasks.spawn("background work", work);
         let closing = CancellationToken::new();
+        let (worker, migrator) = (Arc::clone(&self.worker), Arc::clone(&self.migrator));
+        let stop_jobs = closing.clone();
+        let jobs =
+            Box::pin(async move { background::run_jobs(&worker, &migrator, stop_jobs).await });
+        let jobs = self.state.runtime.tasks.spawn("jobs", jobs);
         let serve_ssh = async {
             if let Some(listener) = ssh {
                 self.git.serve_ssh(listener, &closing).await;
@@ -139,6 +165,7 @@ impl Frontend {
         work.abort();
         // It was aborted, or it panicked and the panic hook has logged that.
         let _ended = work.join().await;
+        let _ended = jobs.join().await;
         self.flush().await;
     }
 }

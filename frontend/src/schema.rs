@@ -20,7 +20,11 @@ use tokio::sync::watch;
 use crate::limits::{MIGRATION_RETRY, MIGRATION_WAIT};
 
 /// The schemas that modules build on, in order.
-const PLATFORM: &[Schema] = &[platform_db::SCHEMA, platform_blobs::SCHEMA];
+const PLATFORM: &[Schema] = &[
+    platform_db::SCHEMA,
+    platform_jobs::SCHEMA,
+    platform_blobs::SCHEMA,
+];
 
 /// A failure to bring one module's tables up to date.
 #[derive(Debug, thiserror::Error)]
@@ -73,6 +77,11 @@ impl Migrator {
         }
         self.is_ready.send_replace(true);
         Ok(())
+    }
+
+    /// Returns whether every migration is applied.
+    pub(crate) fn is_ready(&self) -> bool {
+        *self.is_ready.borrow()
     }
 
     /// Retries until every migration is applied.

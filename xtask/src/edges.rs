@@ -48,7 +48,14 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     (
         "frontend-accounts",
-        &["domain", "frontend-core", "frontend-ui", "storage-node-api"],
+        &[
+            "domain",
+            "frontend-core",
+            "frontend-ui",
+            "platform-db",
+            "platform-jobs",
+            "storage-node-api",
+        ],
     ),
     (
         "frontend-code",

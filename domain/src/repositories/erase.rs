@@ -21,6 +21,8 @@ use crate::{CommitError, RepositoryKey, keys, lfs};
 
 /// A module's part of erasing a repository. Every step is called until all report
 /// [`Progress::Done`] in one round; then the repository's row is deleted.
+///
+/// The forge owns its steps, so a step must not hold the forge: that cycle would never be dropped.
 #[async_trait]
 pub trait PurgeStep: Debug + Send + Sync {
     /// Deletes or unlinks a bounded amount of the repository's data, such as [`DELETE_BATCH`] rows.

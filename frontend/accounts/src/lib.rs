@@ -1,6 +1,7 @@
 //! Accounts over HTTP: sign-in, settings, users, access tokens and SSH keys.
 
 pub mod api;
+mod jobs;
 mod pages;
 
 use std::sync::Arc;
@@ -10,6 +11,8 @@ use axum::Router;
 use frontend_core::error::error_chain;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use utoipa_axum::router::OpenApiRouter;
+
+pub use jobs::JobsModule;
 
 /// The accounts module.
 #[derive(Debug)]

@@ -3,6 +3,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use axum::Router;
+use domain::repositories::PurgeStep;
 use git_store::PushCheck;
 use platform_db::Schema;
 use prometheus_client::registry::Registry;
@@ -41,6 +42,15 @@ pub trait Module: Debug + Send + Sync {
 
     /// Returns checks that every push and every server-side commit must pass.
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
+        Vec::new()
+    }
+
+    /// Registers the module's job handlers, cron jobs and event subscribers. They start once every
+    /// module's tables exist.
+    fn register_jobs(&self, _registry: &mut platform_jobs::Registry) {}
+
+    /// Returns the steps that remove the module's data when a repository is erased.
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
         Vec::new()
     }
 

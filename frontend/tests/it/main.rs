@@ -13,6 +13,7 @@ mod connections;
 mod content;
 mod faults;
 mod forks;
+mod jobs;
 mod lfs;
 mod links;
 mod maintenance;

@@ -134,6 +134,18 @@ impl Worker {
         }
     }
 
+    /// Returns whether no job that this worker handles is due or running, here or elsewhere.
+    pub async fn is_idle(&self) -> Result<bool, DbError> {
+        let busy = SqlBuilder::new(sql!("SELECT id FROM jobs"))
+            .push_in("WHERE name", self.registry.handlers.keys())
+            .push(sql!(
+                "AND (state = 'running' OR run_at <= $1) LIMIT 1",
+                self.db.now()
+            ))
+            .build();
+        Ok(self.db.fetch_optional::<JobId>(busy).await?.is_none())
+    }
+
     async fn dispatch(&self, shutdown: &CancellationToken) {
         let mut watch = self.db.watch(TOPIC);
         let mut running = FuturesUnordered::new();

@@ -149,6 +149,19 @@ impl TestForge {
         &self.server.as_ref().unwrap().frontend
     }
 
+    /// Runs due jobs, and waits for those that the frontends' own workers have claimed. Advance the
+    /// clock first to reach retries and cron ticks.
+    pub async fn run_jobs(&self) {
+        let worker = self.frontend().worker();
+        loop {
+            worker.run_until_idle().await.unwrap();
+            if worker.is_idle().await.unwrap() {
+                return;
+            }
+            tokio::time::sleep(std::time::Duration::from_millis(2)).await;
+        }
+    }
+
     /// Replaces the first frontend by one with default settings and the cache of that name.
     pub async fn restart(&mut self, cache: &str) {
         self.stop().await;

@@ -40,6 +40,8 @@ impl Server {
     ) -> Self {
         let frontend = open(setup, config).await;
         frontend.migrate().await.unwrap();
+        // Cron jobs must exist before a test advances the clock. At machine version 13 they cannot.
+        let _installed = frontend.worker().install().await;
         let http = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let ssh = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let [http_address, ssh_address] = [&http, &ssh].map(|socket| socket.local_addr().unwrap());
