@@ -35,8 +35,6 @@ struct Gate {
     closed: AtomicBool,
     waiting: Mutex<Vec<(&'static str, oneshot::Sender<()>)>>,
     changed: Notify,
-    /// Whether the chores of the frontend's start are over.
-    swept: Notify,
     /// The nearest replica has heard of no facts.
     behind: AtomicBool,
 }
@@ -48,7 +46,6 @@ impl Gate {
             closed: AtomicBool::new(false),
             waiting: Mutex::default(),
             changed: Notify::new(),
-            swept: Notify::new(),
             behind: AtomicBool::new(false),
         })
     }
@@ -114,6 +111,13 @@ fn is_far(point: ReadPoint) -> bool {
     !matches!(point, ReadPoint::Stale | ReadPoint::Recent(_))
 }
 
+/// Returns whether a statement comes from the job worker or the relay, for which no request waits.
+fn is_of_worker(statement: &Statement) -> bool {
+    ["FROM jobs", "FROM event_subscriptions", " feed_"]
+        .iter()
+        .any(|table| statement.sql.contains(table))
+}
+
 #[async_trait]
 impl Content for Gate {
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {
@@ -158,6 +162,9 @@ impl Order for Gate {
 #[async_trait]
 impl Metadata for Gate {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
+        if is_of_worker(&statement) {
+            return self.inner.query(point, statement).await;
+        }
         if is_far(point) {
             self.pass("facts").await;
         } else if self.behind.load(Ordering::SeqCst) {
@@ -170,14 +177,10 @@ impl Metadata for Gate {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
-        let first = &batch.statements[0].sql;
-        let sweeps = first.starts_with("DELETE FROM tokens WHERE kind = 'session'");
-        self.pass("execute").await;
-        let executed = self.inner.execute(batch).await;
-        if sweeps {
-            self.swept.notify_one();
+        if !batch.statements.iter().any(is_of_worker) {
+            self.pass("execute").await;
         }
-        executed
+        self.inner.execute(batch).await
     }
 
     async fn migrate(&self, migrations: &[Migration]) -> Result<(), MigrateError> {
@@ -203,7 +206,8 @@ impl Far {
         let gate = Gate::new();
         let (forge, clock) =
             TestForge::start_on_with_manual_clock(Arc::clone(&gate) as _, change).await;
-        gate.swept.notified().await;
+        // Wait for the reads that a frontend makes at start.
+        forge.frontend().flush().await;
         let alice = forge.user("alice").await;
         create(&forge, &alice, "project", false).await;
         let token = forge.token(&alice, &["write:repository"]).await;
@@ -290,7 +294,7 @@ async fn a_listing_waits_once_for_each_of_gits_requests() {
     // A frontend that has just started learns of the name by the first request.
     let mut far = far;
     far.forge.restart("second").await;
-    far.gate.swept.notified().await;
+    far.forge.frontend().flush().await;
     let url = far.forge.anonymous_url("alice/project.git");
     let list = async || git(far.forge.scratch.path(), &["ls-remote", &url]).await;
     let again = far.gate.rounds(list(), &rounds).await;
