@@ -1,5 +1,5 @@
-//! What the origin of a fork has and the fork has not: who pushes to the fork need not send it, if
-//! they may read it.
+//! A fork's parent as an alternate object store. A client that pushes to the fork need not send
+//! objects of the parent, provided that the pusher may read the parent.
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -11,22 +11,22 @@ use git_pack::Objects;
 use git_serve::{Head, Repository, RepositoryError};
 use storage_node_api::ReadPoint;
 
-use super::StorageRepository;
-use super::cache::{CacheError, Entry};
-use super::storage_repository::because;
-use crate::limits::LENT_TIPS;
+use crate::StorageRepository;
+use crate::cache::{CacheError, Entry};
+use crate::limits::MAX_ALTERNATE_TIPS;
+use crate::storage_repository::repository_error;
 
-/// A fork's origin.
-pub(crate) struct Lender {
+/// The parent of a fork, at one version.
+pub(crate) struct Alternate {
     entry: Arc<Entry>,
     version: u64,
-    /// Where its branches are that the fork has none at.
+    /// The parent's branch tips that no ref of the fork points to.
     pub tips: Vec<ObjectId>,
 }
 
 impl StorageRepository {
-    /// The origin, if it has something to lend and whoever pushes may read it now.
-    pub(crate) async fn lender(&self) -> Result<Option<Lender>, RepositoryError> {
+    /// Returns the parent, if it has tips that the fork lacks and the pusher may currently read it.
+    pub(crate) async fn alternate(&self) -> Result<Option<Alternate>, RepositoryError> {
         let Some((pusher, origin)) = self
             .pusher
             .as_ref()
@@ -35,60 +35,73 @@ impl StorageRepository {
             return Ok(None);
         };
         let (forge, viewer) = (&pusher.authorization.forge, &pusher.authorization.viewer);
-        let now = forge.refresh(viewer, origin, ReadPoint::Linearizable);
-        let (viewer, row) = now.await.map_err(|error| RepositoryError::Unavailable {
-            action: "read what this is a fork of",
-            source: error.into(),
-        })?;
+        let refresh = forge.refresh(viewer, origin, ReadPoint::Linearizable);
+        let (viewer, row) = refresh
+            .await
+            .map_err(|error| RepositoryError::Unavailable {
+                action: "read what this is a fork of",
+                source: error.into(),
+            })?;
         let is_granted = authorize(&viewer, Action::Read, row.as_ref()) == Access::Granted;
         let Some(row) = row.filter(|row| is_granted && row.hash == self.hash()) else {
             return Ok(None);
         };
         let entry = self.cache.entry(row.storage, row.hash);
-        let (theirs, own) = tokio::try_join!(
-            async { self.cache.refs(&entry).await.map_err(because("read refs")) },
+        let (parent, own) = tokio::try_join!(
+            async {
+                self.cache
+                    .refs(&entry)
+                    .await
+                    .map_err(repository_error("read refs"))
+            },
             async {
                 self.cache
                     .refs(&self.entry)
                     .await
-                    .map_err(because("read refs"))
+                    .map_err(repository_error("read refs"))
             },
         )?;
         let mut seen: HashSet<ObjectId> = own.snapshot.tips().collect();
-        let head = theirs.snapshot.head().and_then(|head| match head {
-            Head::Symbolic(name) => theirs.snapshot.get(name).map(|branch| branch.id),
+        let head = parent.snapshot.head().and_then(|head| match head {
+            Head::Symbolic(name) => parent.snapshot.get(name).map(|branch| branch.id),
             Head::Detached(id) => Some(*id),
         });
-        let branches = theirs.snapshot.refs().iter();
+        let branches = parent.snapshot.refs().iter();
         let branches = branches.filter(|branch| branch.name.as_branch().is_some());
         let tips = head.into_iter().chain(branches.map(|branch| branch.id));
-        let tips: Vec<ObjectId> = tips.filter(|id| seen.insert(*id)).take(LENT_TIPS).collect();
-        Ok((!tips.is_empty()).then_some(Lender {
+        let tips: Vec<ObjectId> = tips
+            .filter(|id| seen.insert(*id))
+            .take(MAX_ALTERNATE_TIPS)
+            .collect();
+        Ok((!tips.is_empty()).then_some(Alternate {
             entry,
-            version: theirs.version,
+            version: parent.version,
             tips,
         }))
     }
 
-    /// The fork's objects with those of its origin.
-    pub(crate) async fn with_lent(
+    /// Opens the fork's objects together with the parent's.
+    pub(crate) async fn with_alternate(
         &self,
         own: &Objects,
-        lender: &Lender,
+        alternate: &Alternate,
     ) -> Result<Objects, RepositoryError> {
-        let theirs = self.cache.objects(&lender.entry, lender.version).await;
-        let theirs = theirs.map_err(because("fetch packs"))?;
-        // A fork has its origin's packs of the time under the same names.
+        let parent = self
+            .cache
+            .objects(&alternate.entry, alternate.version)
+            .await;
+        let parent = parent.map_err(repository_error("fetch packs"))?;
+        // Packs that the fork inherited have the same file names as in the parent.
         let mut packs = own.packs();
         let names: HashSet<_> = packs.iter().filter_map(|path| path.file_name()).collect();
         let is_new = |path: &PathBuf| path.file_name().is_some_and(|name| !names.contains(name));
-        let more: Vec<PathBuf> = theirs.packs().into_iter().filter(is_new).collect();
+        let extra_packs: Vec<PathBuf> = parent.packs().into_iter().filter(is_new).collect();
         drop(names);
-        packs.extend(more);
+        packs.extend(extra_packs);
         let (own, id) = (own.clone(), self.entry.id);
         let open = move || own.reopen(&packs);
         let opened = self.cache.blocking("open packs", open).await;
-        let opened = opened.map_err(because("open packs"))?;
-        opened.map_err(|source| because("open packs")(CacheError::Open { id, source }))
+        let opened = opened.map_err(repository_error("open packs"))?;
+        opened.map_err(|source| repository_error("open packs")(CacheError::Open { id, source }))
     }
 }

@@ -1,7 +1,7 @@
-//! Changes that the server makes for somebody: what they would otherwise commit and push with their git.
+//! Commits and ref updates that the server makes on behalf of a user.
 //!
-//! The new objects are made in memory and then pushed, in the same way as what a client sends. If somebody else
-//! pushes to the branch meanwhile, the change is made anew on top of that.
+//! The new objects are built in memory and then take the same path as a client's push. If another
+//! push moves the branch in the meantime, the change is rebuilt on top of it.
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use domain::{Action, Failure, Repository as Row, Viewer};
+use domain::{Action, Failure, Repository, Viewer};
 use git_id::{ObjectId, RefName};
 use git_pack::{Draft, DraftError, DraftPack, OpenError, PlanError, ReadError};
 use git_serve::{
@@ -31,7 +31,7 @@ pub struct CommitWriter {
     /// The viewer, whose permission is checked again right before the commit.
     pub viewer: Viewer,
     /// The repository.
-    pub row: Row,
+    pub row: Repository,
     /// Identifies the request in logs.
     pub session_id: String,
     /// Limits how many pushes run at once.
@@ -45,21 +45,23 @@ pub trait WriteAdmission: Debug + Send + Sync {
     async fn admit(&self, pack_bytes: u64) -> Result<Box<dyn Any + Send>, CommitWriteError>;
 }
 
-/// What a change does to a ref.
+/// An update of one ref.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RefUpdate {
+    /// The ref's full name.
     pub name: RefName,
-    /// What it was when the change was made; nothing for a new one.
+    /// The value that the change was based on; `None` creates the ref.
     pub old: Option<ObjectId>,
-    /// Nothing to delete it.
+    /// The new value; `None` deletes the ref.
     pub new: Option<ObjectId>,
 }
 
-/// A change, and the pack that it needs.
+/// A ref update and the objects that it needs.
 #[derive(Debug)]
 pub struct Change {
+    /// The ref update.
     pub update: RefUpdate,
-    /// Nothing for what was made in the draft.
+    /// A prebuilt pack. If `None`, the pack is built from the draft's new objects.
     pub pack: Option<DraftPack>,
 }
 
@@ -69,8 +71,9 @@ impl From<RefUpdate> for Change {
     }
 }
 
-/// Why a change was not made.
+/// An error from [`CommitWriter`].
 #[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum CommitWriteError {
     #[error(transparent)]
     View(#[from] ViewError),
@@ -97,7 +100,7 @@ pub enum CommitWriteError {
     },
     #[error("nothing would change")]
     Nothing,
-    #[error("it does not merge: {}; merge in a working copy, resolve this and push", list(.conflicts))]
+    #[error("it does not merge: {}; merge in a working copy, resolve this and push", format_conflicts(.conflicts))]
     Conflicts { conflicts: Vec<Conflict> },
     #[error("others push to {name} all the time; try again")]
     Busy { name: RefName },
@@ -117,8 +120,8 @@ pub enum CommitWriteError {
     Push(#[from] PushPackError),
 }
 
-/// Conflicts as a client reads them.
-fn list(conflicts: &[Conflict]) -> String {
+/// Formats conflicts for an error message.
+fn format_conflicts(conflicts: &[Conflict]) -> String {
     let shown = conflicts.iter().take(SHOWN_CONFLICTS);
     let mut text: Vec<String> = shown
         .map(|conflict| {
@@ -148,6 +151,7 @@ impl From<DraftError> for CommitWriteError {
 }
 
 impl CommitWriteError {
+    /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
             Self::View(error) => error.failure(),
@@ -208,26 +212,31 @@ const fn change_failure(error: &ChangeError) -> Failure {
     }
 }
 
-/// What a change is made from.
+/// The repository state from which a change is built.
 pub struct EditContext<'a> {
+    /// Operations on the repository's objects.
     pub services: &'a CachedServices<'a>,
+    /// Collects the new objects.
     pub draft: &'a Draft,
+    /// The current refs.
     pub refs: &'a RefSnapshot,
 }
 
 impl CommitWriter {
-    /// Makes a change and pushes it. `work` says what it is, given the repository as it is now; it runs away from the
-    /// asynchronous threads, and again if the ref has moved meanwhile.
-    pub async fn make<W, C>(&self, work: W) -> Result<RefUpdate, CommitWriteError>
+    /// Builds a change and pushes it.
+    ///
+    /// `build` computes the change from the repository's current state. It runs on a blocking
+    /// thread, and runs again if the ref moves before the push.
+    pub async fn make<W, C>(&self, build: W) -> Result<RefUpdate, CommitWriteError>
     where
         W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
         C: Into<Change>,
     {
-        // It is large, and so would be whatever waits for it.
-        Box::pin(self.attempt(Arc::new(work))).await
+        // Boxed because the future is large and would inflate every caller's.
+        Box::pin(self.write_with_retries(Arc::new(build))).await
     }
 
-    async fn attempt<W, C>(&self, work: Arc<W>) -> Result<RefUpdate, CommitWriteError>
+    async fn write_with_retries<W, C>(&self, build: Arc<W>) -> Result<RefUpdate, CommitWriteError>
     where
         W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
         C: Into<Change>,
@@ -235,7 +244,7 @@ impl CommitWriter {
         let mut attempt = 0;
         loop {
             attempt += 1;
-            let (update, pack) = self.prepare(Arc::clone(&work)).await?;
+            let (update, pack) = self.prepare(Arc::clone(&build)).await?;
             match self.push(&update, pack).await? {
                 Ok(()) => return Ok(update),
                 Err(RefRejection::StaleOldValue | RefRejection::Exists | RefRejection::Missing)
@@ -248,7 +257,7 @@ impl CommitWriter {
         }
     }
 
-    async fn prepare<W, C>(&self, work: Arc<W>) -> Result<(RefUpdate, DraftPack), CommitWriteError>
+    async fn prepare<W, C>(&self, build: Arc<W>) -> Result<(RefUpdate, DraftPack), CommitWriteError>
     where
         W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
         C: Into<Change>,
@@ -262,7 +271,7 @@ impl CommitWriter {
                 draft: &draft,
                 refs: &refs,
             };
-            let Change { update, pack } = match work(&context) {
+            let Change { update, pack } = match build(&context) {
                 Ok(change) => change.into(),
                 Err(error) => return Ok(Err(error)),
             };
@@ -279,7 +288,7 @@ impl CommitWriter {
         }
     }
 
-    /// Pushes. Once that has begun it goes on to its end, whoever waits for it.
+    /// Pushes the update. Once started, the push runs to completion even if the caller is dropped.
     async fn push(
         &self,
         update: &RefUpdate,

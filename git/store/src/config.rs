@@ -28,7 +28,7 @@ pub struct Config {
     pub maintenance_packs: u32,
     /// Threads used for maintenance.
     pub maintenance_threads: usize,
-    /// How long unreachable objects are kept; `None` for ever.
+    /// How long unreachable objects are kept; `None` keeps them forever.
     pub unreachable_kept: Option<Duration>,
 }
 

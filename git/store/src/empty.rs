@@ -5,12 +5,11 @@ use git_id::{HashKind, RefName};
 use git_pack::Objects;
 use git_serve::{Head, PushSession, RefSnapshot, Repository, RepositoryError};
 
-/// A repository that the push about to come will make: it has nothing yet, not even a hash
-/// function.
+/// A placeholder for a repository that an upcoming push will create. It has no refs or objects, and
+/// its hash function is not chosen yet.
 #[derive(Debug, Default)]
 pub struct EmptyRepository(OnceLock<HashKind>);
 
-/// A push to what does not exist.
 #[derive(Debug, thiserror::Error)]
 #[error("the repository does not exist yet")]
 struct DoesNotExist;

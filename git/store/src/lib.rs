@@ -5,15 +5,12 @@
 //! git tool can inspect it. Refs are cached by version. A push is indexed in quarantine while
 //! its bytes stream to storage, and becomes visible with one commit in the repository's group.
 
-#![allow(missing_docs, reason = "temporary")]
-
 mod alternate;
 mod cache;
 mod commit_writer;
 mod config;
 mod empty;
 mod error_chain;
-mod in_order;
 pub mod limits;
 mod maintenance;
 mod metrics;
@@ -22,6 +19,7 @@ mod pack_store;
 mod push;
 mod refs;
 mod refs_prefetch;
+mod reorder_buffer;
 mod stage;
 mod storage_repository;
 mod store;

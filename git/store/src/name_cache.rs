@@ -5,41 +5,44 @@ use domain::Repository;
 use git_id::HashKind;
 use storage_node_api::RepositoryId;
 
-use crate::limits::KNOWN_NAMES;
+use crate::limits::CACHED_NAMES;
 
-/// What names stood for when they were last looked up: a guess, by which refs
-/// are asked for at the same time as the name. What is true is in the facts.
+/// Caches the most recent resolution of each repository name. An entry is only a hint that lets
+/// refs be prefetched while the name is looked up; the database is authoritative.
 #[derive(Debug, Default)]
 pub struct NameCache(Mutex<HashMap<(String, String), CachedName>>);
 
+/// The repository that a name resolved to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CachedName {
+    /// Its id in the storage tier.
     pub id: RepositoryId,
+    /// Its hash function.
     pub hash: HashKind,
 }
 
 impl NameCache {
-    /// What the name stood for.
+    /// Returns the repository that the name last resolved to.
     pub fn get(&self, owner: &str, name: &str) -> Option<CachedName> {
         self.names().get(&key(owner, name)).copied()
     }
 
-    /// Takes down what the name stands for, or that it stands for nothing.
+    /// Records the result of a lookup. `None` removes the entry.
     pub fn learn(&self, owner: &str, name: &str, found: Option<&Repository>) {
         let mut names = self.names();
         let Some(found) = found else {
             names.remove(&key(owner, name));
             return;
         };
-        if names.len() >= KNOWN_NAMES {
-            // The next request of each name tells it again.
+        if names.len() >= CACHED_NAMES {
+            // The next request for each name adds it again.
             names.clear();
         }
-        let known = CachedName {
+        let cached = CachedName {
             id: found.storage,
             hash: found.hash,
         };
-        names.insert(key(owner, name), known);
+        names.insert(key(owner, name), cached);
     }
 
     fn names(&self) -> MutexGuard<'_, HashMap<(String, String), CachedName>> {

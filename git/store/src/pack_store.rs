@@ -14,29 +14,30 @@ use storage_node_api::{Content, UploadId};
 
 use super::cache::{CacheError, Entry, PackCache};
 
-/// Bytes that are read from quarantine at a time.
-const PIECE_BYTES: usize = 1 << 20;
+/// The read buffer size for quarantined files.
+const BUFFER_BYTES: usize = 1 << 20;
 
-/// The index of a pack with so many objects is read at once: less than 1 MiB.
+/// The index of a pack with at most this many objects is under 1 MiB and is read in one piece.
 const SMALL_INDEX_OBJECTS: u32 = 16 << 10;
 
-/// A pack that is stored while it arrives.
+/// The upload of a pack to storage while the client is still sending it.
 #[derive(Debug)]
-pub(crate) struct Streamed {
+pub(crate) struct PackUpload {
     pub session: Session,
     pub upload: Upload,
 }
 
-/// A pack and its index, durable, but named by nothing.
+/// A pack and its index that are durable but not referenced yet.
 #[derive(Debug)]
-pub(crate) struct Stored {
+pub(crate) struct DurablePack {
     pub pack: Finished,
     pub index: Finished,
 }
 
-impl Stored {
-    /// As an entry names it, and before that the parts that the entry is too small for.
-    pub(crate) fn staged(
+impl DurablePack {
+    /// Returns the pack as a Raft command references it, and the staging commands that must be
+    /// committed first if its manifests do not fit into one entry.
+    pub(crate) fn into_new_pack(
         self,
         checksum: ObjectId,
         objects: u32,
@@ -45,8 +46,9 @@ impl Stored {
         let Self { pack, index } = self;
         let (pack, mut staged) = StoredBlob::staged(pack.manifest, pack.certificate, upload, 0);
         let next = u32::try_from(staged.len()).expect("a manifest has fewer than 2^32 parts");
-        let (index, more) = StoredBlob::staged(index.manifest, index.certificate, upload, next);
-        staged.extend(more);
+        let (index, index_parts) =
+            StoredBlob::staged(index.manifest, index.certificate, upload, next);
+        staged.extend(index_parts);
         let new = NewPack {
             checksum,
             objects,
@@ -56,8 +58,8 @@ impl Stored {
         (new, staged)
     }
 
-    /// As the pack list will have it.
-    pub(crate) fn listed(&self, checksum: ObjectId, objects: u32) -> Pack {
+    /// Returns the pack as it will appear in the pack list.
+    pub(crate) fn to_pack(&self, checksum: ObjectId, objects: u32) -> Pack {
         Pack {
             checksum,
             pack: self.pack.manifest.blob,
@@ -68,7 +70,7 @@ impl Stored {
     }
 }
 
-/// Why something could not be stored. Nothing is visible of it.
+/// An error while storing a pack. Nothing has become visible.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StoreError {
     #[error(transparent)]
@@ -82,8 +84,8 @@ pub(crate) enum StoreError {
 }
 
 impl StoreError {
-    /// Whether storing it again would fail again.
-    pub(crate) fn is_final(&self) -> bool {
+    /// Returns whether a retry would fail too.
+    pub(crate) fn is_permanent(&self) -> bool {
         matches!(
             self,
             Self::Upload(
@@ -101,55 +103,55 @@ impl StoreError {
 pub(crate) struct PackStore {
     pub cache: Arc<PackCache>,
     pub entry: Arc<Entry>,
-    /// How many may cut and hash.
+    /// The number of threads for chunking and hashing.
     pub threads: usize,
 }
 
 impl PackStore {
-    pub(crate) async fn begin(&self) -> Result<Streamed, StoreError> {
+    pub(crate) async fn begin(&self) -> Result<PackUpload, StoreError> {
         let session = self.session().await?;
-        Ok(Streamed {
+        Ok(PackUpload {
             session,
             upload: self.upload(session, Profile::GitPackV1),
         })
     }
 
-    /// Stores pack and index from quarantine, at once, in a new session.
+    /// Stores a quarantined pack and its index concurrently, in a new session.
     pub(crate) async fn store_files(
         &self,
         pack: &Path,
         index: &Path,
-    ) -> Result<Stored, StoreError> {
+    ) -> Result<DurablePack, StoreError> {
         let session = self.session().await?;
         let pack = self.store_file(session, Profile::GitPackV1, pack);
         let index = self.store_file(session, Profile::GenericV1, index);
         let (pack, index) = tokio::try_join!(pack, index)?;
-        Ok(Stored { pack, index })
+        Ok(DurablePack { pack, index })
     }
 
-    /// Ends the storing of a pack that arrived whole, and stores its index: a small one in the same
-    /// put, another meanwhile.
+    /// Finishes the upload of a fully received pack and stores its index. A small index shares the
+    /// pack's last request; a large one is uploaded concurrently.
     pub(crate) async fn store_index(
         &self,
-        streamed: Streamed,
+        pack_upload: PackUpload,
         index: &Path,
         objects: u32,
-    ) -> Result<Stored, StoreError> {
-        let Streamed { session, upload } = streamed;
+    ) -> Result<DurablePack, StoreError> {
+        let PackUpload { session, upload } = pack_upload;
         if objects <= SMALL_INDEX_OBJECTS {
             let path = index.to_owned();
             let read = move || Ok(vec![(Profile::GenericV1, fs::read(path)?.into())]);
             let (pack, others) = upload.finish_with(read).await?;
             let [index] = <[Finished; 1]>::try_from(others).expect("one blob beside the pack");
-            return Ok(Stored { pack, index });
+            return Ok(DurablePack { pack, index });
         }
         let pack = async { Ok(upload.finish().await?) };
         let index = self.store_file(session, Profile::GenericV1, index);
         let (pack, index) = tokio::try_join!(pack, index)?;
-        Ok(Stored { pack, index })
+        Ok(DurablePack { pack, index })
     }
 
-    /// Stores a file that is derived from packs, in a new session.
+    /// Stores a derived file in a new session.
     pub(crate) async fn store_derived(&self, path: &Path) -> Result<Finished, StoreError> {
         let session = self.session().await?;
         self.store_file(session, Profile::ArchiveV1, path).await
@@ -171,13 +173,13 @@ impl PackStore {
         loop {
             let read = self
                 .cache
-                .blocking("read a pack", move || read_piece(file))
+                .blocking("read a pack", move || read_buffer(file))
                 .await?;
-            let (rest, piece) = read.map_err(StoreError::Io)?;
-            if piece.is_empty() {
+            let (rest, buffer) = read.map_err(StoreError::Io)?;
+            if buffer.is_empty() {
                 return Ok(upload.finish().await?);
             }
-            upload.push(piece).await?;
+            upload.push(buffer).await?;
             file = rest;
         }
     }
@@ -201,15 +203,15 @@ impl PackStore {
     }
 }
 
-fn read_piece(mut file: File) -> io::Result<(File, Bytes)> {
-    let mut piece = vec![0; PIECE_BYTES];
+fn read_buffer(mut file: File) -> io::Result<(File, Bytes)> {
+    let mut buffer = vec![0; BUFFER_BYTES];
     let mut length = 0;
-    while length < PIECE_BYTES {
-        match file.read(&mut piece[length..])? {
+    while length < BUFFER_BYTES {
+        match file.read(&mut buffer[length..])? {
             0 => break,
             read => length += read,
         }
     }
-    piece.truncate(length);
-    Ok((file, piece.into()))
+    buffer.truncate(length);
+    Ok((file, buffer.into()))
 }

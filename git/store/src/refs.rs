@@ -5,9 +5,7 @@ use storage_node_api::repository::Pushed;
 /// All refs at one version of a repository.
 #[derive(Debug)]
 pub(crate) struct VersionedRefs {
-    /// The version.
     pub version: u64,
-    /// The refs.
     pub snapshot: std::sync::Arc<RefSnapshot>,
 }
 
@@ -27,18 +25,18 @@ impl From<RefList> for VersionedRefs {
 }
 
 impl VersionedRefs {
-    /// The refs after the push that came next and changed them.
-    pub(crate) fn after(&self, commands: &[RefCommand], pushed: &Pushed) -> Self {
+    /// Returns the refs after applying the push that directly follows this version.
+    pub(crate) fn apply(&self, commands: &[RefCommand], pushed: &Pushed) -> Self {
         let mut refs = self.snapshot.refs().to_vec();
         let outcomes = commands.iter().zip(&pushed.outcomes);
         for (command, _) in outcomes.filter(|(_, outcome)| **outcome == RefOutcome::Updated) {
-            let at = refs.binary_search_by(|held| held.name.cmp(&command.name));
+            let position = refs.binary_search_by(|reference| reference.name.cmp(&command.name));
             let new = command.new.as_ref();
             let new = new.map(|new| Reference::new(command.name.clone(), new.id, new.peeled));
-            match (at, new) {
-                (Ok(at), Some(new)) => refs[at] = new,
-                (Ok(at), None) => drop(refs.remove(at)),
-                (Err(at), Some(new)) => refs.insert(at, new),
+            match (position, new) {
+                (Ok(position), Some(new)) => refs[position] = new,
+                (Ok(position), None) => drop(refs.remove(position)),
+                (Err(position), Some(new)) => refs.insert(position, new),
                 (Err(_), None) => {}
             }
         }
@@ -66,19 +64,19 @@ mod tests {
     }
 
     fn list(version: u64, refs: &[(&str, u8)]) -> VersionedRefs {
-        let of = |(name, byte): &(&str, u8)| Ref {
+        let to_ref = |(name, byte): &(&str, u8)| Ref {
             name: RefName::branch(name).unwrap(),
             target: target(*byte),
         };
         VersionedRefs::from(RefList {
             version,
             head: RefName::branch("main").unwrap(),
-            refs: refs.iter().map(of).collect(),
+            refs: refs.iter().map(to_ref).collect(),
         })
     }
 
     #[test]
-    fn a_push_leads_to_the_refs_that_the_group_has() {
+    fn applies_only_the_successful_updates_of_a_push() {
         let before = list(7, &[("a", 1), ("c", 1), ("main", 1)]);
         let command = |name, new: Option<u8>| RefCommand {
             name: RefName::branch(name).unwrap(),
@@ -97,7 +95,7 @@ mod tests {
             version: 8,
             outcomes: vec![updated.clone(), updated.clone(), updated, stale],
         };
-        let after = before.after(&commands, &pushed);
+        let after = before.apply(&commands, &pushed);
         let expected = list(8, &[("a", 1), ("b", 2), ("main", 2)]);
         assert_eq!(after.version, 8);
         assert_eq!(after.snapshot, expected.snapshot);

@@ -3,19 +3,21 @@ use futures_util::stream::{StreamExt as _, iter};
 use storage_node_api::Slot;
 use storage_node_api::order::Command;
 
-use crate::limits::STAGED_AT_ONCE;
+use crate::limits::CONCURRENT_STAGED_PARTS;
 
-/// Commits the parts of what is too long for one entry, several at a time: their order is in them, and a push of
-/// very many refs would otherwise wait for as many syncs, one after another. After an error some may be there.
+/// Commits the parts of a command that is too large for one Raft entry.
+///
+/// The parts are numbered, so they are committed concurrently; otherwise a push of many refs would
+/// wait for one disk sync per part. After an error, some parts may remain staged.
 pub(crate) async fn stage(
     commits: &Commits,
     slot: Slot,
     parts: Vec<Command>,
 ) -> Result<(), CommitError> {
     let committed = iter(parts).map(|part| commits.commit(slot, part));
-    let mut committed = committed.buffer_unordered(STAGED_AT_ONCE);
-    while let Some(done) = committed.next().await {
-        done?;
+    let mut committed = committed.buffer_unordered(CONCURRENT_STAGED_PARTS);
+    while let Some(result) = committed.next().await {
+        result?;
     }
     Ok(())
 }

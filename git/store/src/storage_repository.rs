@@ -3,64 +3,65 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
-use domain::{Commits, Repository as Row};
+use domain::{Commits, Repository};
 use git_id::{HashKind, ObjectId};
 use git_pack::Objects;
-use git_serve::{AtHand, PushSession, RefSnapshot, Repository, RepositoryError, Shared};
+use git_serve::{AtHand, PushSession, RefSnapshot, RepositoryError, Shared};
 
 use crate::RefsPrefetch;
 use crate::cache::{CacheError, Entry, PackCache};
 use crate::push::{Authorization, PushCheck, StoragePush};
 
-/// A repository of the storage tier, for one request.
+/// A repository in the storage tier, opened for one request.
 pub struct StorageRepository {
     pub(crate) cache: Arc<PackCache>,
     pub(crate) entry: Arc<Entry>,
     /// The newest version of the refs that this request has seen.
-    seen: Arc<AtomicU64>,
-    /// What the first who asks for the refs gets.
-    ahead: Mutex<Option<RefsPrefetch>>,
+    seen_version: Arc<AtomicU64>,
+    /// Consumed by the first call of `refs`.
+    prefetch: Mutex<Option<RefsPrefetch>>,
     pub(crate) pusher: Option<Pusher>,
     reader: Option<Reader>,
 }
 
-/// Who reads for as long as a conversation lasts.
+/// The authorization of a session that reads over many requests.
 struct Reader {
     authorization: Authorization,
-    /// Whether the refs were asked for, which the conversation was let in for.
-    began: AtomicBool,
+    /// Whether the first request has read the refs. That request was authorized when the session
+    /// started.
+    has_started: AtomicBool,
 }
 
-/// What it takes to push.
+/// The state that only a push needs.
 #[derive(Clone, Debug)]
 pub(crate) struct Pusher {
     pub(crate) authorization: Authorization,
     pub(crate) commits: Commits,
     pub(crate) threads: usize,
-    pub(crate) repository: Arc<Row>,
+    pub(crate) repository: Arc<Repository>,
     pub(crate) checks: Arc<[Arc<dyn PushCheck>]>,
 }
 
 impl StorageRepository {
-    /// A repository to fetch from.
-    pub fn new(cache: Arc<PackCache>, row: &Row) -> Self {
-        let entry = cache.entry(row.storage, row.hash);
+    /// Opens a repository for fetching.
+    pub fn new(cache: Arc<PackCache>, repository: &Repository) -> Self {
+        let entry = cache.entry(repository.storage, repository.hash);
         Self {
             cache,
             entry,
-            seen: Arc::default(),
-            ahead: Mutex::default(),
+            seen_version: Arc::default(),
+            prefetch: Mutex::default(),
             pusher: None,
             reader: None,
         }
     }
 
-    /// The same repository, for a conversation of many requests: each but the first takes the right anew.
+    /// Rechecks the read permission on every request of a stateful session except the first.
     pub fn for_reader(mut self, authorization: Authorization) -> Self {
-        let began = AtomicBool::new(false);
+        let has_started = AtomicBool::new(false);
         self.reader = Some(Reader {
             authorization,
-            began,
+            has_started,
         });
         self
     }
@@ -69,7 +70,7 @@ impl StorageRepository {
         let Some(reader) = &self.reader else {
             return Ok(());
         };
-        if !reader.began.swap(true, Ordering::Relaxed) {
+        if !reader.has_started.swap(true, Ordering::Relaxed) {
             return Ok(());
         }
         let clock = &*self.cache.runtime.clock;
@@ -83,19 +84,18 @@ impl StorageRepository {
         }
     }
 
-    /// The same repository, with refs that are on their way; those of another
-    /// are left alone.
-    pub fn with_prefetched_refs(mut self, ahead: Option<RefsPrefetch>) -> Self {
-        self.ahead = Mutex::new(ahead.filter(|ahead| ahead.id() == self.entry.id));
+    /// Uses prefetched refs. A prefetch for another repository is ignored.
+    pub fn with_prefetched_refs(mut self, prefetch: Option<RefsPrefetch>) -> Self {
+        self.prefetch = Mutex::new(prefetch.filter(|prefetch| prefetch.id() == self.entry.id));
         self
     }
 
-    /// The same repository, for who asks for objects: they may have been shown newer refs elsewhere
-    /// than those that are on their way.
+    /// Discards prefetched refs unless they are linearizable. A client that requests objects may
+    /// have seen newer refs at another frontend.
     pub fn with_newest_refs(mut self) -> Self {
-        let ahead = self.ahead.get_mut();
-        let ahead = ahead.unwrap_or_else(PoisonError::into_inner);
-        *ahead = ahead.take().filter(RefsPrefetch::is_linearizable);
+        let prefetch = self.prefetch.get_mut();
+        let prefetch = prefetch.unwrap_or_else(PoisonError::into_inner);
+        *prefetch = prefetch.take().filter(RefsPrefetch::is_linearizable);
         self
     }
 }
@@ -108,68 +108,69 @@ impl fmt::Debug for StorageRepository {
     }
 }
 
-/// A push through a repository that was opened to fetch from.
 #[derive(Debug, thiserror::Error)]
 #[error("the repository was opened to fetch from")]
 struct NotForPush;
 
 #[async_trait]
-impl Repository for StorageRepository {
+impl git_serve::Repository for StorageRepository {
     fn hash(&self) -> HashKind {
         self.entry.hash
     }
 
     async fn refs(&self) -> Result<Arc<RefSnapshot>, RepositoryError> {
         self.check_reader().await?;
-        let ahead = self
-            .ahead
+        let prefetch = self
+            .prefetch
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .take();
-        let ahead = match ahead {
-            Some(ahead) => ahead.take().await,
+        let prefetch = match prefetch {
+            Some(prefetch) => prefetch.wait().await,
             None => None,
         };
-        let refs = match ahead {
+        let refs = match prefetch {
             Some(refs) => refs,
             None => {
                 let refs = self.cache.refs(&self.entry).await;
-                refs.map_err(because("read refs"))?
+                refs.map_err(repository_error("read refs"))?
             }
         };
-        self.seen.fetch_max(refs.version, Ordering::Relaxed);
+        self.seen_version.fetch_max(refs.version, Ordering::Relaxed);
         Ok(Arc::clone(&refs.snapshot))
     }
 
     async fn objects(&self) -> Result<Objects, RepositoryError> {
-        let seen = self.seen.load(Ordering::Relaxed);
+        let seen_version = self.seen_version.load(Ordering::Relaxed);
         self.cache
-            .objects(&self.entry, seen)
+            .objects(&self.entry, seen_version)
             .await
-            .map_err(because("fetch packs"))
+            .map_err(repository_error("fetch packs"))
     }
 
     fn at_hand(&self) -> Option<AtHand> {
-        let (version, at_hand) = self.entry.at_hand()?;
-        // A push that passes by these is committed only if nothing was dropped since.
-        self.seen.store(version, Ordering::Relaxed);
-        Some(at_hand)
+        let (version, cached) = self.entry.cached()?;
+        // A push checked against this version commits only if no objects were pruned since.
+        self.seen_version.store(version, Ordering::Relaxed);
+        Some(cached)
     }
 
     async fn objects_to_send(&self) -> Result<Objects, RepositoryError> {
-        let seen = self.seen.load(Ordering::Relaxed);
-        let objects = self.cache.objects_to_send(&self.entry, seen).await;
-        objects.map_err(because("fetch packs"))
+        let seen_version = self.seen_version.load(Ordering::Relaxed);
+        let objects = self.cache.objects_to_send(&self.entry, seen_version).await;
+        objects.map_err(repository_error("fetch packs"))
     }
 
     async fn lent_tips(&self) -> Result<Vec<ObjectId>, RepositoryError> {
-        let lender = self.lender().await?;
-        Ok(lender.map(|lender| lender.tips).unwrap_or_default())
+        let alternate = self.alternate().await?;
+        Ok(alternate
+            .map(|alternate| alternate.tips)
+            .unwrap_or_default())
     }
 
     async fn lent(&self, own: &Objects) -> Result<Option<Objects>, RepositoryError> {
-        match self.lender().await? {
-            Some(lender) => self.with_lent(own, &lender).await.map(Some),
+        match self.alternate().await? {
+            Some(alternate) => self.with_alternate(own, &alternate).await.map(Some),
             None => Ok(None),
         }
     }
@@ -192,20 +193,20 @@ impl Repository for StorageRepository {
             .cache
             .quarantine()
             .await
-            .map_err(because("begin a push"))?;
+            .map_err(repository_error("begin a push"))?;
         let (cache, entry) = (Arc::clone(&self.cache), Arc::clone(&self.entry));
         Ok(Box::new(StoragePush::new(
             cache,
             entry,
             pusher.clone(),
             quarantine,
-            Arc::clone(&self.seen),
+            Arc::clone(&self.seen_version),
         )))
     }
 }
 
-/// A cache's error as git-serve takes it: passing or not.
-pub(crate) fn because(action: &'static str) -> impl Fn(CacheError) -> RepositoryError {
+/// Returns a function that maps a cache error to git-serve's transient or permanent error.
+pub(crate) fn repository_error(action: &'static str) -> impl Fn(CacheError) -> RepositoryError {
     move |error| match error.failure() {
         domain::Failure::Internal => RepositoryError::Broken {
             action,

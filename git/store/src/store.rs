@@ -13,7 +13,7 @@ use crate::{
 /// One process's access to all git repositories.
 #[derive(Debug)]
 pub struct GitStore {
-    /// Its settings.
+    /// The settings that it was opened with.
     pub config: Config,
     /// Cached packs and refs.
     pub cache: Arc<PackCache>,
@@ -80,11 +80,11 @@ impl GitStore {
     /// Returns whether a repository's refs and packs are open in memory.
     pub fn is_open(&self, repository: &Repository) -> bool {
         let entry = self.cache.entry(repository.storage, repository.hash);
-        entry.at_hand().is_some()
+        entry.cached().is_some()
     }
 
     /// Queues maintenance of a repository. Returns false if the queue is full.
     pub fn request_maintenance(&self, request: MaintenanceRequest) -> bool {
-        self.cache.wanted.ask(request)
+        self.cache.maintenance_queue.enqueue(request)
     }
 }

@@ -3,18 +3,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use domain::{Failure, Repository as Row};
+use domain::{Failure, Repository};
 use futures_util::future::{Either, select};
 use git_pack::{Objects, ReadError};
 use git_serve::RefSnapshot;
 use git_services::{ArchiveError, CachedServices};
 
 use crate::cache::{CacheError, Entry};
-use crate::error_chain;
-use crate::limits::LONGEST_WORK;
-use crate::{GitStore, PackCache};
+use crate::limits::READ_TIMEOUT;
+use crate::{GitStore, PackCache, error_chain};
 
-/// A repository at one moment, to look into.
+/// A read-only snapshot of a repository.
 #[derive(Debug)]
 pub struct View {
     refs: Arc<RefSnapshot>,
@@ -24,24 +23,25 @@ pub struct View {
     results: git_services::Cache,
 }
 
-/// Why a repository could not be looked into.
+/// An error while reading a repository.
 #[derive(Debug, thiserror::Error)]
 pub enum ViewError {
-    /// Its refs or packs are not at hand.
+    /// The refs or packs could not be loaded.
     #[error(transparent)]
     Cache(#[from] CacheError),
     /// An object could not be read.
     #[error("read objects")]
     Read(#[from] ReadError),
-    /// It was broken off.
+    /// The time limit was exceeded.
     #[error("this takes too long: ask for less at a time")]
     TooLong,
-    /// What was asked for cannot be archived.
+    /// The requested archive could not be created.
     #[error(transparent)]
     Archive(#[from] ArchiveError),
 }
 
 impl ViewError {
+    /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
             Self::Cache(error) => error.failure(),
@@ -59,10 +59,9 @@ impl ViewError {
 }
 
 impl View {
-    /// The repository with its present refs. Packs are fetched only by
-    /// [`View::read`].
-    pub async fn open(store: &GitStore, row: &Row) -> Result<Self, ViewError> {
-        let entry = store.cache.entry(row.storage, row.hash);
+    /// Opens the repository at its current refs. Packs are downloaded only when objects are read.
+    pub async fn open(store: &GitStore, repository: &Repository) -> Result<Self, ViewError> {
+        let entry = store.cache.entry(repository.storage, repository.hash);
         let refs = store.cache.refs(&entry).await?;
         Ok(Self {
             refs: Arc::clone(&refs.snapshot),
@@ -73,21 +72,22 @@ impl View {
         })
     }
 
+    /// Returns the refs.
     pub fn refs(&self) -> &RefSnapshot {
         &self.refs
     }
 
-    /// The same, to be kept.
+    /// Returns a shared handle to the refs.
     pub fn snapshot(&self) -> Arc<RefSnapshot> {
         Arc::clone(&self.refs)
     }
 
-    /// The objects, with all packs at hand.
+    /// Returns the objects, once all packs are cached.
     pub async fn objects(&self) -> Result<Objects, ViewError> {
         Ok(self.cache.objects(&self.entry, self.version).await?)
     }
 
-    /// Reads objects, away from the asynchronous threads.
+    /// Reads objects on a blocking thread.
     pub async fn read<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Objects) -> Result<T, ReadError> + Send + 'static,
@@ -95,40 +95,40 @@ impl View {
         self.work(move |services| work(services.objects)).await
     }
 
-    /// As [`View::read`], with the services: they end when nobody waits any more.
+    /// Like [`View::read`], with the git services. They are cancelled if the future is dropped.
     pub async fn work<T: Send + 'static>(
         &self,
         work: impl FnOnce(&CachedServices<'_>) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, ViewError> {
-        self.work_for(LONGEST_WORK, work).await
+        self.work_for(READ_TIMEOUT, work).await
     }
 
-    /// The same with another limit in time.
+    /// Like [`View::work`], with a custom time limit.
     pub async fn work_for<T: Send + 'static>(
         &self,
-        longest: Duration,
+        timeout: Duration,
         work: impl FnOnce(&CachedServices<'_>) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, ViewError> {
         let objects = self.objects().await?;
-        let waiting = Waiting::default();
-        let cancel = Arc::clone(&waiting.cancel);
+        let guard = CancelOnDrop::default();
+        let cancel = Arc::clone(&guard.cancel);
         let cache = self.results.clone();
-        let look = move || {
+        let task = move || {
             work(&CachedServices {
                 objects: &objects,
                 cache: &cache,
                 cancel: &cancel,
             })
         };
-        let mut reading = pin!(self.cache.blocking("read objects", look));
-        let patience = self.cache.runtime.clock.sleep(longest);
-        let read = match select(reading.as_mut(), patience).await {
+        let mut reading = pin!(self.cache.blocking("read objects", task));
+        let timer = self.cache.runtime.clock.sleep(timeout);
+        let read = match select(reading.as_mut(), timer).await {
             Either::Left((read, _)) => read?,
             Either::Right(_) => {
-                waiting.cancel.store(true, Ordering::Relaxed);
-                // Whoever asked keeps the turn for as long as there is work.
+                guard.cancel.store(true, Ordering::Relaxed);
+                // Wait for the thread, so that the caller holds its permit until the work stops.
                 match reading.await {
-                    Ok(Ok(found)) => return Ok(found),
+                    Ok(Ok(value)) => return Ok(value),
                     _ => return Err(ViewError::TooLong),
                 }
             }
@@ -140,13 +140,13 @@ impl View {
     }
 }
 
-/// Somebody who waits for work; when dropped, the work is told to end.
+/// Sets the cancellation flag when dropped.
 #[derive(Debug, Default)]
-struct Waiting {
+struct CancelOnDrop {
     cancel: Arc<AtomicBool>,
 }
 
-impl Drop for Waiting {
+impl Drop for CancelOnDrop {
     fn drop(&mut self) {
         self.cancel.store(true, Ordering::Relaxed);
     }

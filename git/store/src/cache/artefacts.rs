@@ -1,3 +1,5 @@
+//! Derived files (artefacts) such as commit-graphs and bitmaps. They only speed up reads.
+
 use std::collections::HashSet;
 use std::fs;
 use std::io;
@@ -12,148 +14,153 @@ use storage_node_api::order::{Answer, Query};
 use super::verify::verify;
 use super::{CacheError, Entry, PackCache};
 use crate::error_chain;
-use crate::limits::ARTEFACTS_AGE;
+use crate::limits::ARTEFACTS_REFRESH_INTERVAL;
 
-/// What is derived from a repository's packs, as the storage lists it.
+/// The cached list of a repository's derived files.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct CachedName {
-    /// The list, if there is one.
+pub(crate) struct CachedArtefacts {
+    /// The list in storage, if there is one.
     pub(crate) listed: Option<Arc<Artefacts>>,
-    /// When it was last asked for, by the clock of this process; `None` if it never was.
-    asked: Option<Duration>,
+    /// The monotonic time of the last query; `None` before the first.
+    queried_at: Option<Duration>,
 }
 
-/// A file that was derived from packs.
+/// A file derived from packs.
 #[derive(Clone, Debug)]
 pub(crate) struct DerivedFile {
-    /// What it is listed as.
+    /// Its name in the list.
     pub(crate) name: String,
-    /// Where it is.
+    /// Its path on disk.
     pub(crate) path: PathBuf,
 }
 
-impl CachedName {
-    /// Whether the storage was ever asked: without, nothing is known to be missing.
+impl CachedArtefacts {
+    /// Returns whether the list was ever queried. Until then, no file is known to be missing.
     pub(crate) const fn is_known(&self) -> bool {
-        self.asked.is_some()
+        self.queried_at.is_some()
     }
 }
 
 impl PackCache {
-    /// Brings what is derived from the packs here, if it is not what is known. Nobody needs it:
-    /// whatever fails leaves what there was.
+    /// Queries the list of derived files and downloads them if it differs from `cached`. The files
+    /// are optional, so any failure keeps the previous state.
     pub(super) async fn fetch_artefacts(
         &self,
         entry: &Entry,
-        known: &CachedName,
+        cached: &CachedArtefacts,
         point: ReadPoint,
-    ) -> CachedName {
-        if !self.knows_artefacts().await {
-            return known.clone();
+    ) -> CachedArtefacts {
+        if !self.supports_artefacts().await {
+            return cached.clone();
         }
-        let asked = Some(self.runtime.clock.monotonic());
+        let queried_at = Some(self.runtime.clock.monotonic());
         let query = Query::Artefacts(entry.id);
         let listed = match self.storage.read(entry.id.slot(), point, query).await {
             Ok(Answer::Artefacts(listed)) => listed,
-            Ok(_) => return known.clone(),
+            Ok(_) => return cached.clone(),
             Err(error) => {
-                tracing::debug!(repo.id = %entry.id, %error, "derived files are not asked for");
-                return known.clone();
+                tracing::debug!(repo.id = %entry.id, %error, "cannot list derived files");
+                return cached.clone();
             }
         };
-        let listed = match (&known.listed, listed) {
-            // A replica that is behind takes nothing away.
-            (Some(held), Some(listed)) if **held == listed || listed.version < held.version => {
-                Some(Arc::clone(held))
+        let listed = match (&cached.listed, listed) {
+            // Ignore an older list from a lagging replica.
+            (Some(current), Some(listed))
+                if **current == listed || listed.version < current.version =>
+            {
+                Some(Arc::clone(current))
             }
             (None, None) => None,
-            (_, listed) => match self.take_artefacts(entry, known, listed.as_ref()).await {
+            (_, listed) => match self.sync_artefacts(entry, cached, listed.as_ref()).await {
                 Ok(()) => listed.map(Arc::new),
                 Err(error) => {
                     let error = error_chain(&error);
-                    tracing::debug!(repo.id = %entry.id, %error, "derived files are not fetched");
-                    known.listed.clone()
+                    tracing::debug!(repo.id = %entry.id, %error, "cannot download derived files");
+                    cached.listed.clone()
                 }
             },
         };
-        CachedName { listed, asked }
+        CachedArtefacts { listed, queried_at }
     }
 
-    /// Has the files of a list here, and those of the last no more.
-    async fn take_artefacts(
+    /// Downloads the files of the new list and deletes those that only the old list has.
+    async fn sync_artefacts(
         &self,
         entry: &Entry,
-        known: &CachedName,
+        cached: &CachedArtefacts,
         listed: Option<&Artefacts>,
     ) -> Result<(), CacheError> {
         let files = listed.map_or(&[][..], |listed| &listed.files);
         let domain = self.domain(entry).await?;
         let mut bytes = 0;
-        // In their order: what says that others are there comes last.
+        // Keep the list's order: a file that references others comes after them.
         for file in files {
-            let Some(path) = self.path_of(entry, &file.name) else {
+            let Some(path) = self.artefact_path(entry, &file.name) else {
                 continue;
             };
             let (checked, blob) = (path.clone(), file.blob);
-            let there = self.blocking("check a derived file", move || verify(&checked, blob));
-            if there.await?.map_err(CacheError::io(&path))?.is_none() {
+            let verified = self.blocking("check a derived file", move || verify(&checked, blob));
+            if verified.await?.map_err(CacheError::io(&path))?.is_none() {
                 bytes += self.download(entry, domain, file.blob, &path).await?;
             }
         }
-        let before = known.listed.iter().flat_map(|listed| &listed.files);
-        let gone: Vec<&Artefact> = before.filter(|file| !files.contains(file)).collect();
+        let previous = cached.listed.iter().flat_map(|listed| &listed.files);
+        let obsolete: Vec<&Artefact> = previous.filter(|file| !files.contains(file)).collect();
         let names: HashSet<&str> = files.iter().map(|file| file.name.as_str()).collect();
-        let paths: Vec<PathBuf> = (gone.iter())
+        let paths: Vec<PathBuf> = (obsolete.iter())
             .filter(|file| !names.contains(file.name.as_str()))
-            .filter_map(|file| self.path_of(entry, &file.name))
+            .filter_map(|file| self.artefact_path(entry, &file.name))
             .collect();
         let removed = self.blocking("delete derived files", move || {
             paths.iter().try_for_each(|path| remove(path))
         });
         let directory = self.layout.objects(entry.id);
         removed.await?.map_err(CacheError::io(directory))?;
-        let gone: u64 = gone.iter().map(|file| file.bytes).sum();
-        self.count_derived(entry, bytes, gone);
+        let removed_bytes: u64 = obsolete.iter().map(|file| file.bytes).sum();
+        self.update_disk_usage(entry, bytes, removed_bytes);
         Ok(())
     }
 
-    fn count_derived(&self, entry: &Entry, came: u64, gone: u64) {
+    fn update_disk_usage(&self, entry: &Entry, added: u64, removed: u64) {
         let mut state = self.state();
-        let disk = state.on_disk(entry.id);
-        disk.bytes = (disk.bytes + came).saturating_sub(gone);
-        self.report(&state);
+        let disk = state.disk_usage(entry.id);
+        disk.bytes = (disk.bytes + added).saturating_sub(removed);
+        self.update_gauges(&state);
     }
 
-    /// Looks again whether more is derived by now, if it is long ago that somebody did. Nobody waits
-    /// for it.
-    pub(super) fn renew_artefacts(self: &Arc<Self>, entry: &Arc<Entry>, known: &mut CachedName) {
+    /// Checks for new derived files in the background if the last check is too old.
+    pub(super) fn refresh_artefacts(
+        self: &Arc<Self>,
+        entry: &Arc<Entry>,
+        cached: &mut CachedArtefacts,
+    ) {
         let now = self.runtime.clock.monotonic();
-        let is_new = |asked: Duration| now.saturating_sub(asked) < ARTEFACTS_AGE;
-        if known.asked.is_none_or(is_new) {
+        let is_recent =
+            |queried_at: Duration| now.saturating_sub(queried_at) < ARTEFACTS_REFRESH_INTERVAL;
+        if cached.queried_at.is_none_or(is_recent) {
             return;
         }
-        known.asked = Some(now);
-        let (cache, entry, before) = (Arc::clone(self), Arc::clone(entry), known.clone());
-        let renew = async move {
-            let known = cache
-                .fetch_artefacts(&entry, &before, ReadPoint::Stale)
+        cached.queried_at = Some(now);
+        let (cache, entry, previous) = (Arc::clone(self), Arc::clone(entry), cached.clone());
+        let refresh = async move {
+            let cached = cache
+                .fetch_artefacts(&entry, &previous, ReadPoint::Stale)
                 .await;
-            cache.put_artefacts(&entry, known).await;
+            cache.set_artefacts(&entry, cached).await;
         };
         self.runtime
             .tasks
-            .spawn("look for derived files", Box::pin(renew));
+            .spawn("look for derived files", Box::pin(refresh));
     }
 
-    /// Moves derived files that were just listed to where they are looked for, and uses them from now
-    /// on.
-    pub(crate) async fn keep_artefacts(
+    /// Moves newly published derived files into the cache and starts using them.
+    pub(crate) async fn install_artefacts(
         &self,
         entry: &Entry,
         files: &[DerivedFile],
     ) -> Result<(), CacheError> {
         let moves: Vec<(PathBuf, PathBuf)> = (files.iter())
-            .filter_map(|file| Some((file.path.clone(), self.path_of(entry, &file.name)?)))
+            .filter_map(|file| Some((file.path.clone(), self.artefact_path(entry, &file.name)?)))
             .collect();
         let moved = self.blocking("keep derived files", move || {
             let mut bytes = 0;
@@ -164,48 +171,50 @@ impl PackCache {
             Ok::<_, CacheError>(bytes)
         });
         let bytes = moved.await??;
-        self.count_derived(entry, bytes, 0);
-        let held = entry.open.lock().await.clone();
-        let before = held.map_or_else(CachedName::default, |held| held.artefacts);
-        let known = self
-            .fetch_artefacts(entry, &before, ReadPoint::Linearizable)
+        self.update_disk_usage(entry, bytes, 0);
+        let current = entry.open.lock().await.clone();
+        let previous = current.map_or_else(CachedArtefacts::default, |current| current.artefacts);
+        let cached = self
+            .fetch_artefacts(entry, &previous, ReadPoint::Linearizable)
             .await;
-        self.put_artefacts(entry, known).await;
+        self.set_artefacts(entry, cached).await;
         Ok(())
     }
 
-    /// Has the open packs use what is here by now.
-    async fn put_artefacts(&self, entry: &Entry, known: CachedName) {
+    /// Makes the open packs use the derived files that are now on disk.
+    async fn set_artefacts(&self, entry: &Entry, cached: CachedArtefacts) {
         let mut open = entry.open.lock().await;
-        let Some(held) = &mut *open else { return };
-        if held.artefacts.listed != known.listed {
+        let Some(current) = &mut *open else { return };
+        if current.artefacts.listed != cached.listed {
             let directory = self.layout.objects(entry.id);
-            held.objects = held.objects.with_artefacts(&directory);
+            current.objects = current.objects.with_artefacts(&directory);
         }
-        held.artefacts = known;
+        current.artefacts = cached;
     }
 
-    /// Where a derived file of that name is, if it is one that is of use here.
-    pub(crate) fn path_of(&self, entry: &Entry, name: &str) -> Option<PathBuf> {
+    /// Returns the cache path for a derived file, or `None` if the name is not a supported one.
+    pub(crate) fn artefact_path(&self, entry: &Entry, name: &str) -> Option<PathBuf> {
         let objects = self.layout.objects(entry.id);
-        let is_of_packs = name == PACK_INDEX || BESIDE_PACKS.iter().any(|end| name.ends_with(end));
+        let is_pack_sidecar = name == MULTI_PACK_INDEX
+            || PACK_SIDECAR_SUFFIXES
+                .iter()
+                .any(|suffix| name.ends_with(suffix));
         match name {
-            name if BESIDE_HISTORY.contains(&name) => Some(objects.join("info").join(name)),
-            name if is_name(name) && is_of_packs => Some(objects.join("pack").join(name)),
+            name if INFO_FILES.contains(&name) => Some(objects.join("info").join(name)),
+            name if is_name(name) && is_pack_sidecar => Some(objects.join("pack").join(name)),
             _ => None,
         }
     }
 }
 
-/// The derived files that are not among the packs.
-pub(crate) const BESIDE_HISTORY: [&str; 4] =
-    ["updates.pack", "updates.idx", "changes", "commit-graph"];
+/// The derived files in `objects/info`.
+pub(crate) const INFO_FILES: [&str; 4] = ["updates.pack", "updates.idx", "changes", "commit-graph"];
 
-/// The one that says which packs others are of.
-pub(crate) const PACK_INDEX: &str = "multi-pack-index";
+/// The index over several packs, which some other derived files depend on.
+pub(crate) const MULTI_PACK_INDEX: &str = "multi-pack-index";
 
-/// How the names of all others end.
-pub(crate) const BESIDE_PACKS: [&str; 3] = [".rev", ".mtimes", ".bitmap"];
+/// The suffixes of the other derived files in `objects/pack`.
+pub(crate) const PACK_SIDECAR_SUFFIXES: [&str; 3] = [".rev", ".mtimes", ".bitmap"];
 
 fn remove(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {

@@ -13,20 +13,21 @@ use storage_node_api::{Content, DedupDomain, ReadPoint, RepositoryId, UploadId};
 
 use super::{CacheError, Entry, PackCache};
 
-/// The last bytes of a file are shown to nobody before all of it was held against its hash, so that
-/// whoever is sent a pack early is sent a whole one only if it is right. More than any checksum has.
+/// The number of trailing bytes hidden from readers until the whole file is verified. It exceeds
+/// any checksum's length, so a client that is served during the download never receives a complete
+/// pack that is corrupt.
 const HELD_BACK_BYTES: u64 = 64;
 
-/// A blob that is on its way into a file.
+/// A blob that is being downloaded into a file.
 #[derive(Debug)]
-pub(super) struct Coming {
+pub(super) struct ActiveDownload {
     download: Download,
-    incoming: Incoming,
+    temp: TempDownload,
 }
 
-/// A file that is being written aside; removed unless it is kept.
+/// The temporary file of a download. It is deleted on drop unless it was persisted.
 #[derive(Debug)]
-struct Incoming {
+struct TempDownload {
     path: PathBuf,
     file: File,
     blob: BlobId,
@@ -34,23 +35,23 @@ struct Incoming {
     length: u64,
     written: u64,
     arrival: Arc<Arrival>,
-    kept: bool,
+    persisted: bool,
 }
 
-impl Coming {
-    /// Where it is written to. The file has its full length from the beginning on.
+impl ActiveDownload {
+    /// Returns the temporary path. The file has its full length from the start.
     pub(super) fn path(&self) -> &Path {
-        &self.incoming.path
+        &self.temp.path
     }
 
-    /// How much of it is there.
+    /// Returns the progress that readers wait on.
     pub(super) const fn arrival(&self) -> &Arc<Arrival> {
-        &self.incoming.arrival
+        &self.temp.arrival
     }
 }
 
 impl PackCache {
-    /// Fetches a blob, checks it, and gives it that name. Returns its length.
+    /// Downloads a blob, verifies it and moves it to `target`. Returns its length.
     pub(crate) async fn download(
         &self,
         entry: &Entry,
@@ -58,17 +59,17 @@ impl PackCache {
         blob: BlobId,
         target: &Path,
     ) -> Result<u64, CacheError> {
-        let coming = self.begin_download(entry, domain, blob).await?;
-        self.end_download(coming, target).await
+        let active = self.begin_download(entry, domain, blob).await?;
+        self.finish_download(active, target).await
     }
 
-    /// Begins to fetch a blob; its first bytes are there afterwards, if it has any.
+    /// Starts a download and waits for its first bytes, if it has any.
     pub(super) async fn begin_download(
         &self,
         entry: &Entry,
         domain: DedupDomain,
         blob: BlobId,
-    ) -> Result<Coming, CacheError> {
+    ) -> Result<ActiveDownload, CacheError> {
         let manifest = self.manifest(entry.id, domain, blob).await?;
         let content: Arc<dyn Content> = self.storage.clone();
         let range = 0..manifest.length;
@@ -76,31 +77,31 @@ impl PackCache {
         let download = Download::new(content, runtime, domain, &manifest, range);
         let name = UploadId::random(&*self.runtime.random).to_string();
         let path = self.layout.incoming().join(name);
-        let aside = path.clone();
-        let incoming = self.blocking("make a file", move || {
-            Incoming::create(aside, blob, manifest.length)
+        let temp_path = path.clone();
+        let temp = self.blocking("make a file", move || {
+            TempDownload::create(temp_path, blob, manifest.length)
         });
-        let incoming = incoming.await?.map_err(CacheError::io(&path))?;
-        let coming = Coming { download, incoming };
-        let (coming, _) = self.fetch_more(coming).await?;
-        Ok(coming)
+        let temp = temp.await?.map_err(CacheError::io(&path))?;
+        let active = ActiveDownload { download, temp };
+        let (active, _) = self.download_next(active).await?;
+        Ok(active)
     }
 
-    /// Fetches the rest, checks all of it, and gives it that name. Returns its length.
-    pub(super) async fn end_download(
+    /// Downloads the rest, verifies the file and moves it to `target`. Returns its length.
+    pub(super) async fn finish_download(
         &self,
-        coming: Coming,
+        active: ActiveDownload,
         target: &Path,
     ) -> Result<u64, CacheError> {
-        let (mut coming, mut is_more) = (coming, true);
-        while is_more {
-            (coming, is_more) = self.fetch_more(coming).await?;
+        let (mut active, mut has_more) = (active, true);
+        while has_more {
+            (active, has_more) = self.download_next(active).await?;
         }
-        let Coming { incoming, .. } = coming;
-        let (blob, length) = (incoming.blob, incoming.length);
-        let (path, target) = (incoming.path.clone(), target.to_owned());
-        let kept = self.blocking("keep a pack", move || incoming.keep(&target));
-        if !kept.await?.map_err(CacheError::io(&path))? {
+        let ActiveDownload { temp, .. } = active;
+        let (blob, length) = (temp.blob, temp.length);
+        let (path, target) = (temp.path.clone(), target.to_owned());
+        let persisted = self.blocking("keep a pack", move || temp.persist(&target));
+        if !persisted.await?.map_err(CacheError::io(&path))? {
             self.metrics.corrupt.inc();
             return Err(CacheError::Mismatch(blob));
         }
@@ -108,19 +109,19 @@ impl PackCache {
         Ok(length)
     }
 
-    /// Writes what comes next; whether anything did.
-    async fn fetch_more(&self, coming: Coming) -> Result<(Coming, bool), CacheError> {
-        let Coming {
-            mut download,
-            incoming,
-        } = coming;
+    /// Writes the next bytes. The flag is false at the end of the blob.
+    async fn download_next(
+        &self,
+        active: ActiveDownload,
+    ) -> Result<(ActiveDownload, bool), CacheError> {
+        let ActiveDownload { mut download, temp } = active;
         let Some(bytes) = download.next().await? else {
-            return Ok((Coming { download, incoming }, false));
+            return Ok((ActiveDownload { download, temp }, false));
         };
-        let path = incoming.path.clone();
-        let written = self.blocking("write a pack", move || incoming.write(&bytes));
-        let incoming = written.await?.map_err(CacheError::io(&path))?;
-        Ok((Coming { download, incoming }, true))
+        let path = temp.path.clone();
+        let written = self.blocking("write a pack", move || temp.write(&bytes));
+        let temp = written.await?.map_err(CacheError::io(&path))?;
+        Ok((ActiveDownload { download, temp }, true))
     }
 
     async fn manifest(
@@ -134,7 +135,7 @@ impl PackCache {
             domain,
             blob,
         };
-        // Manifests never change: any replica's will do, if it has it.
+        // Manifests are immutable, so any replica that has it will do.
         for point in [ReadPoint::Stale, ReadPoint::Linearizable] {
             match self.storage.read(id.slot(), point, query.clone()).await? {
                 Answer::Manifest(Some(manifest)) => return Ok(manifest),
@@ -146,14 +147,14 @@ impl PackCache {
     }
 }
 
-impl Incoming {
+impl TempDownload {
     fn create(path: PathBuf, blob: BlobId, length: u64) -> io::Result<Self> {
         let file = File::options()
             .read(true)
             .write(true)
             .create_new(true)
             .open(&path)?;
-        let incoming = Self {
+        let temp = Self {
             path,
             file,
             blob,
@@ -161,42 +162,42 @@ impl Incoming {
             length,
             written: 0,
             arrival: Arc::new(Arrival::new(length)),
-            kept: false,
+            persisted: false,
         };
-        // Who maps it early maps all of it.
-        incoming.file.set_len(length)?;
-        Ok(incoming)
+        // A reader that maps the file during the download maps its full length.
+        temp.file.set_len(length)?;
+        Ok(temp)
     }
 
     fn write(mut self, bytes: &Bytes) -> io::Result<Self> {
         self.hasher.update(bytes);
         self.file.write_all(bytes)?;
         self.written += bytes.len() as u64;
-        let shown = self.length.saturating_sub(HELD_BACK_BYTES);
-        self.arrival.advance(self.written.min(shown));
+        let visible = self.length.saturating_sub(HELD_BACK_BYTES);
+        self.arrival.advance(self.written.min(visible));
         Ok(self)
     }
 
-    /// Renames the file if its bytes are the blob's. No sync: what a crash
-    /// leaves is checked again before its next use.
-    fn keep(mut self, target: &Path) -> io::Result<bool> {
-        let found: [u8; 32] = std::mem::take(&mut self.hasher).finalize().into();
-        if found != *self.blob.as_bytes() || self.written != self.length {
+    /// Renames the file if it matches the blob, and returns whether it did. There is no fsync,
+    /// because files left by a crash are verified before their next use.
+    fn persist(mut self, target: &Path) -> io::Result<bool> {
+        let digest: [u8; 32] = std::mem::take(&mut self.hasher).finalize().into();
+        if digest != *self.blob.as_bytes() || self.written != self.length {
             return Ok(false);
         }
         fs::rename(&self.path, target)?;
-        self.kept = true;
+        self.persisted = true;
         self.arrival.advance(self.length);
         Ok(true)
     }
 }
 
-impl Drop for Incoming {
+impl Drop for TempDownload {
     fn drop(&mut self) {
-        if !self.kept {
+        if !self.persisted {
             self.arrival.give_up();
-            // What stays is removed at the next start.
-            let _gone = fs::remove_file(&self.path);
+            // A leftover file is removed at the next start.
+            let _ = fs::remove_file(&self.path);
         }
     }
 }

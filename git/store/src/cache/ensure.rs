@@ -6,69 +6,73 @@ use git_id::ObjectId;
 use storage_node_api::repository::Pack;
 use storage_node_api::{DedupDomain, RepositoryId};
 
-use super::arriving::Early;
+use super::pack_cache::{DiskUsage, State};
+use super::partial::PartialPack;
 use super::verify::verify;
 use super::{CacheError, Entry, PackCache};
-use crate::limits::EARLY_PACK_BYTES;
+use crate::limits::MIN_STREAMED_PACK_BYTES;
 
 impl PackCache {
-    pub(super) fn is_checked(&self, id: RepositoryId, checksum: &ObjectId) -> bool {
+    pub(super) fn is_verified(&self, id: RepositoryId, checksum: &ObjectId) -> bool {
         self.state()
             .disk
             .get(&id)
-            .is_some_and(|disk| disk.checked.contains_key(checksum))
+            .is_some_and(|disk| disk.verified.contains_key(checksum))
     }
 
-    /// Has one more pack and its index on disk, checked. Of a long pack that has to be fetched, the
-    /// beginning is enough: the caller sees to the rest.
-    pub(super) async fn ensure(
+    /// Ensures that a pack and its index are on disk and verified. For a large pack, only starts
+    /// the download and returns it for the caller to finish.
+    pub(super) async fn ensure_pack(
         &self,
         entry: &Entry,
         domain: DedupDomain,
         pack: Pack,
-    ) -> Result<Option<Early>, CacheError> {
+    ) -> Result<Option<PartialPack>, CacheError> {
         let path = self.layout.file(entry.id, &pack.checksum, "pack");
         let index = self.layout.file(entry.id, &pack.checksum, "idx");
-        if self.take_from_disk(entry.id, &pack, &path, &index).await? {
+        if self
+            .reuse_local_files(entry.id, &pack, &path, &index)
+            .await?
+        {
             self.metrics.hits.inc();
             return Ok(None);
         }
-        if pack.bytes >= EARLY_PACK_BYTES {
-            let (coming, index_bytes) = tokio::try_join!(
+        if pack.bytes >= MIN_STREAMED_PACK_BYTES {
+            let (download, index_bytes) = tokio::try_join!(
                 self.begin_download(entry, domain, pack.pack),
                 self.download(entry, domain, pack.index, &index),
             )?;
-            return Ok(Some(Early::new(coming, pack, path, index_bytes)));
+            return Ok(Some(PartialPack::new(download, pack, path, index_bytes)));
         }
         let bytes = self.download(entry, domain, pack.pack, &path).await?
             + self.download(entry, domain, pack.index, &index).await?;
         self.metrics.fetched.inc();
-        self.note(entry.id, &pack, bytes);
+        self.record_pack(entry.id, &pack, bytes);
         Ok(None)
     }
 
-    /// Takes what an earlier process left, or another repository of the same
-    /// network of forks has, if its bytes are right.
-    async fn take_from_disk(
+    /// Reuses files left by an earlier process, or hard-links those of another repository in the
+    /// same fork network. Returns whether they exist and pass verification.
+    async fn reuse_local_files(
         &self,
         id: RepositoryId,
         pack: &Pack,
         path: &Path,
         index: &Path,
     ) -> Result<bool, CacheError> {
-        let twin = self.state().twin(id, pack);
-        let twin = twin.map(|twin| {
+        let source = self.state().find_copy(id, pack);
+        let source = source.map(|source| {
             ["pack", "edges", "idx"].map(|extension| {
-                let from = self.layout.file(twin, &pack.checksum, extension);
+                let from = self.layout.file(source, &pack.checksum, extension);
                 (from, self.layout.file(id, &pack.checksum, extension))
             })
         });
         let (pack_blob, index_blob) = (pack.pack, pack.index);
         let (path, index) = (path.to_owned(), index.to_owned());
-        let failed = path.clone();
-        let taken = self
+        let error_path = path.clone();
+        let verified_bytes = self
             .blocking("check a pack", move || -> io::Result<Option<u64>> {
-                for (from, to) in twin.iter().flatten() {
+                for (from, to) in source.iter().flatten() {
                     link(from, to)?;
                 }
                 match (verify(&path, pack_blob)?, verify(&index, index_blob)?) {
@@ -77,28 +81,29 @@ impl PackCache {
                 }
             })
             .await?
-            .map_err(CacheError::io(failed))?;
-        if let Some(bytes) = taken {
-            self.note(id, pack, bytes);
+            .map_err(CacheError::io(error_path))?;
+        if let Some(bytes) = verified_bytes {
+            self.record_pack(id, pack, bytes);
         }
-        Ok(taken.is_some())
+        Ok(verified_bytes.is_some())
     }
 
-    pub(super) fn note(&self, id: RepositoryId, pack: &Pack, bytes: u64) {
+    /// Records a pack as verified and counts its bytes.
+    pub(super) fn record_pack(&self, id: RepositoryId, pack: &Pack, bytes: u64) {
         let mut state = self.state();
-        let disk = state.on_disk(id);
-        if disk.checked.insert(pack.checksum, pack.pack).is_none() {
+        let disk = state.disk_usage(id);
+        if disk.verified.insert(pack.checksum, pack.pack).is_none() {
             disk.bytes += bytes;
         }
-        self.report(&state);
+        self.update_gauges(&state);
     }
 }
 
-impl super::pack_cache::State {
-    /// Another repository of the slot that has the same pack, checked.
-    fn twin(&self, id: RepositoryId, pack: &Pack) -> Option<RepositoryId> {
-        let has = |disk: &super::pack_cache::OnDisk| {
-            disk.checked
+impl State {
+    /// Finds another repository in the same slot that has a verified copy of the pack.
+    fn find_copy(&self, id: RepositoryId, pack: &Pack) -> Option<RepositoryId> {
+        let has_pack = |disk: &DiskUsage| {
+            disk.verified
                 .get(&pack.checksum)
                 .is_some_and(|blob| *blob == pack.pack)
         };
@@ -107,7 +112,7 @@ impl super::pack_cache::State {
             .iter()
             .filter(|(other, _)| other.slot() == id.slot());
         others
-            .find(|(other, disk)| **other != id && has(disk))
+            .find(|(other, disk)| **other != id && has_pack(disk))
             .map(|(other, _)| *other)
     }
 }
@@ -115,7 +120,7 @@ impl super::pack_cache::State {
 fn link(from: &Path, to: &Path) -> io::Result<()> {
     match fs::hard_link(from, to) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
-        // It was evicted meanwhile: then it is fetched.
+        // The source was evicted in the meantime, so the pack is downloaded instead.
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         linked => linked,
     }

@@ -9,46 +9,45 @@ use storage_node_api::refs::RefCommand;
 use storage_node_api::repository::Pushed;
 use storage_node_api::{DedupDomain, RepositoryId, Timestamp};
 
-use super::arriving::Arriving;
-use super::artefacts::CachedName;
-use crate::in_order::InOrder;
-use crate::limits::{FOLLOWED_COMMANDS, UNCOVERED_OBJECTS};
+use super::artefacts::CachedArtefacts;
+use super::partial::DownloadStatus;
+use crate::limits::{MAX_CACHED_REF_UPDATES, MIN_UNCOVERED_OBJECTS};
 use crate::maintenance::Extent;
 use crate::refs::VersionedRefs;
+use crate::reorder_buffer::ReorderBuffer;
 
-/// A repository that is kept open. Whoever works with the repository holds the
-/// entry: its files stay as long as anyone does.
+/// An open repository. Its files are not evicted while a request holds the entry.
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) id: RepositoryId,
     pub(crate) hash: HashKind,
-    /// The open packs. Locked while they are asked for, so that each is fetched
-    /// once however many ask.
+    /// The open packs. The lock is held during loading, so concurrent requests download each pack
+    /// only once.
     pub(crate) open: tokio::sync::Mutex<Option<OpenPacks>>,
-    /// What was open when that last changed.
-    at_hand: Mutex<Option<OpenPacks>>,
+    /// A copy of `open` as of its last change, readable without waiting for that lock.
+    published: Mutex<Option<OpenPacks>>,
     refs: Mutex<Option<Arc<VersionedRefs>>>,
-    /// Pushes through this frontend that the refs have not followed yet, and what they brought.
-    pushes: Mutex<InOrder<(Vec<RefCommand>, Pushed)>>,
-    packs: Mutex<InOrder<Option<PathBuf>>>,
-    /// Where its chunks are shared, once that was read. It never changes.
+    /// The ref updates and packs of pushes through this frontend that are not applied yet.
+    pushes: Mutex<ReorderBuffer<(Vec<RefCommand>, Pushed)>>,
+    packs: Mutex<ReorderBuffer<Option<PathBuf>>>,
+    /// The deduplication domain, once it has been read. It never changes.
     pub(crate) domain: OnceLock<DedupDomain>,
 }
 
-/// The packs of a repository at a version.
+/// The packs of a repository at one version.
 #[derive(Clone, Debug)]
 pub(crate) struct OpenPacks {
     pub(crate) version: u64,
     pub(crate) objects: Objects,
-    /// Those that are being fetched while they are read, if any are.
-    pub(super) arriving: Vec<Arriving>,
-    /// What is derived from them.
-    pub(crate) artefacts: CachedName,
+    /// The downloads of packs that were opened before they were complete.
+    pub(super) downloads: Vec<DownloadStatus>,
+    /// The derived files.
+    pub(crate) artefacts: CachedArtefacts,
 }
 
 impl OpenPacks {
-    /// What maintenance the repository needs, its many packs apart.
-    pub(super) fn need(&self, now: Timestamp) -> Option<Extent> {
+    /// Returns the maintenance that the repository needs, regardless of its pack count.
+    pub(super) fn needed_maintenance(&self, now: Timestamp) -> Option<Extent> {
         if !self.artefacts.is_known() {
             return None;
         }
@@ -64,19 +63,19 @@ impl OpenPacks {
             return Some(Extent::Full);
         }
         let covered = listed.map_or(0, |listed| listed.objects);
-        let more = u64::from(self.objects.packed_objects()).saturating_sub(covered);
-        (more >= UNCOVERED_OBJECTS.max(covered / 4)).then_some(Extent::Derive)
+        let uncovered = u64::from(self.objects.packed_objects()).saturating_sub(covered);
+        (uncovered >= MIN_UNCOVERED_OBJECTS.max(covered / 4)).then_some(Extent::Derive)
     }
 
-    /// Whether some pack will not be there whole: who reads it fails.
-    pub(super) fn is_cut_off(&self) -> bool {
-        self.arriving.iter().any(Arriving::has_failed)
+    /// Returns whether a download failed, in which case reading that pack fails.
+    pub(super) fn has_failed_download(&self) -> bool {
+        self.downloads.iter().any(DownloadStatus::has_failed)
     }
 
-    /// Waits for all packs to be there whole; whether they are.
-    pub(super) async fn have_arrived(&mut self) -> bool {
-        for arriving in &mut self.arriving {
-            if !arriving.has_arrived().await {
+    /// Waits for all downloads and returns whether they succeeded.
+    pub(super) async fn wait_for_downloads(&mut self) -> bool {
+        for download in &mut self.downloads {
+            if !download.wait().await {
                 return false;
             }
         }
@@ -90,7 +89,7 @@ impl Entry {
             id,
             hash,
             open: tokio::sync::Mutex::new(None),
-            at_hand: Mutex::new(None),
+            published: Mutex::new(None),
             refs: Mutex::new(None),
             pushes: Mutex::default(),
             packs: Mutex::default(),
@@ -98,31 +97,36 @@ impl Entry {
         }
     }
 
-    /// Refs that were read and objects that were open a moment ago, without waiting for anybody; with
-    /// the older of their versions.
-    pub(crate) fn at_hand(&self) -> Option<(u64, AtHand)> {
+    /// Returns the cached refs and objects without waiting, and the older of their two versions.
+    pub(crate) fn cached(&self) -> Option<(u64, AtHand)> {
         let refs = self.refs()?;
         let (version, objects) = self.open_objects()?;
-        let at_hand = AtHand {
+        let cached = AtHand {
             snapshot: Arc::clone(&refs.snapshot),
             objects,
         };
-        Some((version.min(refs.version), at_hand))
+        Some((version.min(refs.version), cached))
     }
 
     fn open_objects(&self) -> Option<(u64, Objects)> {
-        let at_hand = self.at_hand.lock().unwrap_or_else(PoisonError::into_inner);
-        let open = at_hand.as_ref()?;
-        let is_there = open.arriving.iter().all(Arriving::is_there);
-        is_there.then(|| (open.version, open.objects.clone()))
+        let published = self
+            .published
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let open = published.as_ref()?;
+        let is_complete = open.downloads.iter().all(DownloadStatus::is_complete);
+        is_complete.then(|| (open.version, open.objects.clone()))
     }
 
-    /// Has those at hand that are open now.
-    pub(super) fn show(&self, open: Option<&OpenPacks>) {
-        *self.at_hand.lock().unwrap_or_else(PoisonError::into_inner) = open.cloned();
+    /// Publishes the open packs to [`Entry::cached`].
+    pub(super) fn publish(&self, open: Option<&OpenPacks>) {
+        *self
+            .published
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = open.cloned();
     }
 
-    /// The newest refs that were read.
+    /// Returns the newest cached refs.
     pub(crate) fn refs(&self) -> Option<Arc<VersionedRefs>> {
         self.refs
             .lock()
@@ -130,47 +134,50 @@ impl Entry {
             .clone()
     }
 
-    /// Keeps refs, unless newer ones are there.
+    /// Caches the refs unless newer ones are cached.
     pub(crate) fn set_refs(&self, new: Arc<VersionedRefs>) {
         let mut refs = self.refs.lock().unwrap_or_else(PoisonError::into_inner);
-        if refs.as_ref().is_none_or(|held| held.version < new.version) {
+        if refs
+            .as_ref()
+            .is_none_or(|current| current.version < new.version)
+        {
             *refs = Some(new);
         }
     }
 
-    /// Lets the refs follow a push through this frontend that changed them, so that the next who
-    /// asks for them is only told that they are the newest.
-    pub(crate) fn follow_refs(&self, commands: &[RefCommand], pushed: &Pushed) {
-        if commands.len() > FOLLOWED_COMMANDS {
+    /// Applies a push through this frontend to the cached refs, so that the next read only needs to
+    /// confirm the version.
+    pub(crate) fn apply_ref_updates(&self, commands: &[RefCommand], pushed: &Pushed) {
+        if commands.len() > MAX_CACHED_REF_UPDATES {
             return;
         }
         let mut pushes = self.pushes.lock().unwrap_or_else(PoisonError::into_inner);
-        pushes.put(pushed.version, (commands.to_vec(), pushed.clone()));
+        pushes.insert(pushed.version, (commands.to_vec(), pushed.clone()));
         let Some(mut refs) = self.refs() else {
             return;
         };
-        while let Some((commands, pushed)) = pushes.after(refs.version) {
-            refs = Arc::new(refs.after(&commands, &pushed));
+        while let Some((commands, pushed)) = pushes.take_next(refs.version) {
+            refs = Arc::new(refs.apply(&commands, &pushed));
         }
         self.set_refs(refs);
     }
 
-    /// The same for packs: takes down what a push brought that led to that version, and gives the
-    /// version that is reached from the known one, with the packs that came on the way.
-    pub(super) fn follow_packs(
+    /// Records the pack of the push that produced `version`. Returns the newest version that
+    /// consecutive recorded pushes reach from `known`, and the packs that they added.
+    pub(super) fn apply_pushed_pack(
         &self,
         known: Option<u64>,
         version: u64,
-        brought: Option<PathBuf>,
+        pack: Option<PathBuf>,
     ) -> (u64, Vec<PathBuf>) {
-        let mut steps = self.packs.lock().unwrap_or_else(PoisonError::into_inner);
-        steps.put(version, brought);
+        let mut pending = self.packs.lock().unwrap_or_else(PoisonError::into_inner);
+        pending.insert(version, pack);
         let (mut reached, mut packs) = (known.unwrap_or(0), Vec::new());
         while known.is_some()
-            && let Some(brought) = steps.after(reached)
+            && let Some(pack) = pending.take_next(reached)
         {
             reached += 1;
-            packs.extend(brought);
+            packs.extend(pack);
         }
         (reached, packs)
     }

@@ -7,37 +7,37 @@ use storage_node_api::RepositoryId;
 use storage_node_api::blob::DownloadError;
 use storage_node_api::order::ReadError;
 
-/// Why the refs or packs of a repository are not at hand.
+/// An error while loading a repository's refs or packs.
 #[derive(Debug, thiserror::Error)]
 pub enum CacheError {
-    /// Its group has no such repository: it was deleted meanwhile.
+    /// The repository was deleted from its Raft group.
     #[error("repository {0} does not exist")]
     Gone(RepositoryId),
-    /// Its group could not be read.
+    /// The repository's Raft group could not be read.
     #[error("read the repository's refs or packs: the storage is unavailable; try again")]
     Read(#[from] ReadError),
-    /// An answer of another kind than the query's.
+    /// The response type does not match the query.
     #[error("read a repository: the storage's answer is of another kind than the query")]
     UnexpectedAnswer,
-    /// The pack list names a blob that the group does not have.
+    /// The pack list references a blob that has no manifest.
     #[error("fetch blob {0}: the storage does not know it")]
     NoManifest(BlobId),
-    /// A pack could not be fetched.
+    /// A pack could not be downloaded.
     #[error("fetch a pack: the storage is unavailable; try again")]
     Download(#[from] DownloadError),
-    /// A pack that was fetched has other bytes than its name says.
+    /// A downloaded file failed hash verification.
     #[error("fetch blob {0}: its bytes have another hash")]
     Mismatch(BlobId),
     /// The cache directory could not be read or written.
     #[error("use the cache at {path}")]
     Io {
-        /// Which file or directory.
+        /// The file or directory.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         #[source]
         source: io::Error,
     },
-    /// Packs broke off on their way, more than once.
+    /// Pack downloads were interrupted repeatedly.
     #[error("fetch the packs of repository {0}: they did not arrive whole; try again")]
     CutOff(RepositoryId),
     /// Another frontend uses the directory.
@@ -46,9 +46,9 @@ pub enum CacheError {
     /// The packs could not be opened.
     #[error("open the packs of repository {id}")]
     Open {
-        /// Whose.
+        /// The repository.
         id: RepositoryId,
-        /// Why.
+        /// The cause.
         #[source]
         source: git_pack::OpenError,
     },
@@ -58,6 +58,7 @@ pub enum CacheError {
 }
 
 impl CacheError {
+    /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
             Self::Gone(_) => Failure::NotFound,
@@ -74,7 +75,7 @@ impl CacheError {
         }
     }
 
-    /// For `map_err` of an operation on a file or directory.
+    /// Returns a function for `map_err` that attaches the path to an I/O error.
     pub fn io(path: impl Into<PathBuf>) -> impl FnOnce(io::Error) -> Self {
         let path = path.into();
         move |source| Self::Io { path, source }

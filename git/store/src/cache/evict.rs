@@ -8,47 +8,45 @@ use super::PackCache;
 use super::pack_cache::State;
 
 impl PackCache {
-    /// Removes the least recently used repositories that nobody works with,
-    /// until the cache is within its limit.
+    /// Evicts the least recently used idle repositories until the cache is within its limit.
     pub(crate) async fn evict(&self) {
-        let doomed = self.set_aside();
-        if doomed.is_empty() {
+        let evicted_paths = self.move_out_evicted();
+        if evicted_paths.is_empty() {
             return;
         }
         let removal = self.blocking("evict repositories", move || {
-            for path in doomed {
-                // What stays is removed at the next start.
+            for path in evicted_paths {
+                // Leftovers are removed at the next start.
                 if let Err(error) = fs::remove_dir_all(&path) {
-                    tracing::warn!(path = %path.display(), %error, "an evicted repository stays");
+                    tracing::warn!(path = %path.display(), %error, "cannot delete an evicted repository");
                 }
             }
         });
-        // At shutdown what was set aside is left to the next start.
-        let _done = removal.await;
+        // During shutdown, the deletion is left to the next start.
+        let _ = removal.await;
     }
 
-    /// Renames the directories of repositories that have to go, out of the way
-    /// of whoever asks for them next.
-    fn set_aside(&self) -> Vec<PathBuf> {
+    /// Chooses the repositories to evict and moves their directories away, so that the next request
+    /// for one starts from an empty directory.
+    fn move_out_evicted(&self) -> Vec<PathBuf> {
         let mut state = self.state();
-        let mut doomed = Vec::new();
+        let mut evicted_paths = Vec::new();
         while state.bytes() > self.limit
-            && let Some(id) = state.least_recent()
+            && let Some(id) = state.least_recently_used()
         {
             state.open.remove(&id);
             state.disk.remove(&id);
             self.metrics.evicted.inc();
             let name = UploadId::random(&*self.runtime.random).to_string();
-            let aside = self.layout.evicted().join(name);
-            // Under the lock, so that nobody opens it between the choice and
-            // the renaming.
-            match fs::rename(self.layout.repository(id), &aside) {
-                Ok(()) => doomed.push(aside),
+            let target = self.layout.evicted().join(name);
+            // Rename under the lock, so that no request opens it after it was chosen.
+            match fs::rename(self.layout.repository(id), &target) {
+                Ok(()) => evicted_paths.push(target),
                 Err(error) => tracing::warn!(repo.id = %id, %error, "cannot evict a repository"),
             }
         }
-        self.report(&state);
-        doomed
+        self.update_gauges(&state);
+        evicted_paths
     }
 }
 
@@ -57,7 +55,7 @@ impl State {
         self.disk.values().map(|disk| disk.bytes).sum()
     }
 
-    fn least_recent(&self) -> Option<RepositoryId> {
+    fn least_recently_used(&self) -> Option<RepositoryId> {
         let is_idle = |id: &RepositoryId| {
             self.open
                 .get(id)

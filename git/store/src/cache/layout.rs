@@ -7,13 +7,13 @@ use tempfile::TempDir;
 
 use super::CacheError;
 
-/// Where things are in the cache directory.
+/// The paths in the cache directory.
 #[derive(Clone, Debug)]
 pub(crate) struct Layout {
     root: PathBuf,
 }
 
-/// A directory for one push; removed when dropped.
+/// A temporary directory for one push or maintenance run. It is deleted on drop.
 #[derive(Debug)]
 pub(crate) struct Quarantine(TempDir);
 
@@ -28,8 +28,7 @@ impl Layout {
         Self { root }
     }
 
-    /// Makes the directories, and removes what pushes and downloads of an
-    /// earlier process left.
+    /// Creates the directories and removes the temporary files of an earlier process.
     pub(crate) fn prepare(&self) -> Result<(), CacheError> {
         for stale in [
             self.answers(),
@@ -58,17 +57,17 @@ impl Layout {
         self.root.join("quarantine")
     }
 
-    /// Where downloads are until they are checked.
+    /// Returns the directory of downloads that are not verified yet.
     pub(crate) fn incoming(&self) -> PathBuf {
         self.root.join("incoming")
     }
 
-    /// Where answers are made that several clients are sent, in files without names.
+    /// Returns the directory of shared generated packs, which are unnamed files.
     pub(crate) fn answers(&self) -> PathBuf {
         self.root.join("answers")
     }
 
-    /// Where directories are on their way to deletion.
+    /// Returns the directory of evicted repositories that await deletion.
     pub(crate) fn evicted(&self) -> PathBuf {
         self.root.join("evicted")
     }
@@ -77,7 +76,7 @@ impl Layout {
         self.repositories().join(id.to_string())
     }
 
-    /// The `objects` directory of a repository.
+    /// Returns a repository's `objects` directory.
     pub(crate) fn objects(&self, id: RepositoryId) -> PathBuf {
         self.repository(id).join("objects")
     }
@@ -86,13 +85,13 @@ impl Layout {
         self.objects(id).join("pack")
     }
 
-    /// The path of a pack's file with that extension.
+    /// Returns the path of a pack's file with the given extension.
     pub(crate) fn file(&self, id: RepositoryId, checksum: &ObjectId, extension: &str) -> PathBuf {
         self.packs(id).join(format!("pack-{checksum}.{extension}"))
     }
 
-    /// Makes what git looks for in a repository.
-    pub(crate) fn make_repository(
+    /// Creates the files and directories that git expects in a bare repository.
+    pub(crate) fn init_repository(
         &self,
         id: RepositoryId,
         hash: HashKind,
@@ -118,7 +117,7 @@ impl Layout {
         Ok(())
     }
 
-    /// A new directory for a push.
+    /// Creates a quarantine directory.
     pub(crate) fn quarantine(&self) -> Result<Quarantine, CacheError> {
         let parent = self.quarantines();
         let directory = tempfile::Builder::new().prefix("push-").tempdir_in(&parent);

@@ -1,31 +1,31 @@
-//! Packs on this machine's disk, refs in its memory.
+//! The local cache: packs on disk, refs in memory.
 //!
-//! A repository's packs lie in `repositories/<id>/objects/pack`, beside a `HEAD`
-//! and an empty `refs`, so that git tools take the directory for a repository.
-//! A file has its final name only once its bytes are known to be those that
-//! the pack list names: it is written aside and checked before it is renamed,
-//! and what an earlier process left is checked before its first use.
+//! A repository's packs are in `repositories/<id>/objects/pack`, next to a `HEAD` and an empty
+//! `refs`, so git tools recognize the directory as a repository. A download is written to a
+//! temporary file and gets its final name only after it is verified against the hash in the pack
+//! list. Files left by an earlier process are verified before their first use.
 //!
-//! All of it can be deleted while no frontend runs. While one runs, files go
-//! only when nobody works with their repository.
+//! The whole directory can be deleted while no frontend runs. A running frontend evicts only
+//! repositories that are not in use.
 
-mod arriving;
 mod artefacts;
 mod download;
 mod ensure;
 mod entry;
 mod error;
 mod evict;
-mod fill;
-mod keep;
 mod layout;
+mod load;
 mod pack_cache;
+mod partial;
+mod replace;
 mod verify;
 
-pub(crate) use artefacts::CachedName;
-pub(crate) use artefacts::{BESIDE_HISTORY, BESIDE_PACKS, DerivedFile, PACK_INDEX};
+pub(crate) use artefacts::{
+    CachedArtefacts, DerivedFile, INFO_FILES, MULTI_PACK_INDEX, PACK_SIDECAR_SUFFIXES,
+};
 pub(crate) use entry::Entry;
 pub use error::CacheError;
-pub(crate) use keep::PACK_FILES;
 pub(crate) use layout::Quarantine;
 pub use pack_cache::PackCache;
+pub(crate) use replace::PACK_EXTENSIONS;

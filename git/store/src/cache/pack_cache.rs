@@ -17,12 +17,12 @@ use super::entry::OpenPacks;
 use super::layout::Layout;
 use super::{CacheError, Entry, Quarantine};
 use crate::Config;
-use crate::limits::{CACHED_REFS, EARLY_READERS, OPEN_REPOSITORIES};
+use crate::limits::{CACHED_REFS, MAX_STREAMING_FETCHES, OPEN_REPOSITORIES};
 use crate::maintenance::{Extent, MaintenanceQueue, MaintenanceRequest};
 use crate::metrics::{CacheMetrics, Metrics};
 use crate::refs::VersionedRefs;
 
-/// The cache of a frontend.
+/// A frontend's cache of packs and refs.
 #[derive(Debug)]
 pub struct PackCache {
     pub(crate) layout: Layout,
@@ -30,42 +30,42 @@ pub struct PackCache {
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) runtime: Runtime,
     pub(crate) metrics: CacheMetrics,
-    /// Packs that several clients are sent.
+    /// Generated packs that several clients share.
     pub(crate) answers: Arc<Answers>,
-    /// Repositories that were seen to need maintenance.
-    pub(crate) wanted: MaintenanceQueue,
-    /// Whether packs may be read while they are fetched.
-    reads_early: bool,
-    /// With how many packs they do; 0 for never.
-    maintained_packs: u32,
+    /// Repositories that need maintenance.
+    pub(crate) maintenance_queue: MaintenanceQueue,
+    /// Whether packs may be served while they are downloading.
+    streams_downloads: bool,
+    /// The pack count that triggers maintenance; 0 disables it.
+    maintenance_threshold: u32,
     state: Mutex<State>,
-    /// Held as long as the process lives.
+    /// The lock on the cache directory, held for the life of the process.
     _lock: File,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct State {
-    /// Counts uses, to tell which was the least recent.
+    /// A logical clock for least-recently-used ordering.
     uses: u64,
-    /// Repositories kept open, and their last use.
+    /// Open repositories and the time of their last use.
     pub(crate) open: HashMap<RepositoryId, (Arc<Entry>, u64)>,
     /// Repositories on disk.
-    pub(crate) disk: HashMap<RepositoryId, OnDisk>,
+    pub(crate) disk: HashMap<RepositoryId, DiskUsage>,
 }
 
-/// What is on disk of a repository.
+/// The files that a repository has on disk.
 #[derive(Debug, Default)]
-pub(crate) struct OnDisk {
-    /// The bytes of its files.
+pub(crate) struct DiskUsage {
+    /// Their total size.
     pub(crate) bytes: u64,
-    /// When it was last used.
+    /// The logical time of the last use.
     pub(crate) last_use: u64,
-    /// The packs whose files were checked by this process, with their blobs.
-    pub(crate) checked: HashMap<ObjectId, BlobId>,
+    /// The packs that this process has verified, by checksum.
+    pub(crate) verified: HashMap<ObjectId, BlobId>,
 }
 
 impl PackCache {
-    /// Opens the cache in that directory, which this process then has to itself.
+    /// Opens the cache directory and locks it for this process.
     pub(crate) fn open(
         config: &Config,
         storage: Arc<dyn Storage>,
@@ -98,44 +98,46 @@ impl PackCache {
             storage,
             runtime,
             metrics: metrics.cache.clone(),
-            wanted: MaintenanceQueue::default(),
-            reads_early: config.concurrent_fetches <= EARLY_READERS,
-            maintained_packs: config.maintenance_packs,
+            maintenance_queue: MaintenanceQueue::default(),
+            streams_downloads: config.concurrent_fetches <= MAX_STREAMING_FETCHES,
+            maintenance_threshold: config.maintenance_packs,
             state: Mutex::new(state),
             _lock: lock,
         };
-        cache.report(&cache.state());
+        cache.update_gauges(&cache.state());
         Ok(cache)
     }
 
-    /// What the disk has left for this process.
+    /// Returns the free space on the cache's file system.
     pub fn available_bytes(&self) -> io::Result<u64> {
         let disk = rustix::fs::statvfs(self.layout.incoming())?;
         Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
-    /// The objects for who only sends them: long packs may still be on their way.
+    /// Returns the objects for a caller that only sends them. Large packs may still be downloading.
     pub(crate) async fn objects_to_send(
         self: &Arc<Self>,
         entry: &Arc<Entry>,
         at_least: u64,
     ) -> Result<Objects, CacheError> {
-        match self.reads_early {
-            true => Ok(self.open_early(entry, at_least).await?.objects),
+        match self.streams_downloads {
+            true => Ok(self.open_streaming(entry, at_least).await?.objects),
             false => self.objects(entry, at_least).await,
         }
     }
 
-    /// Asks for maintenance of a repository that was opened, if it needs any.
-    pub(super) fn note_need(&self, entry: &Entry, open: &OpenPacks) {
-        if self.maintained_packs == 0 {
+    /// Queues maintenance of a repository if it needs any.
+    pub(super) fn schedule_maintenance(&self, entry: &Entry, open: &OpenPacks) {
+        if self.maintenance_threshold == 0 {
             return;
         }
-        let is_many = open.objects.pack_count() >= self.maintained_packs as usize;
-        let many = is_many.then_some(Extent::Geometric);
-        let need = open.need(self.runtime.clock.now()).max(many);
-        if let Some(extent) = need {
-            self.wanted.ask(MaintenanceRequest {
+        let has_many_packs = open.objects.pack_count() >= self.maintenance_threshold as usize;
+        let repack = has_many_packs.then_some(Extent::Geometric);
+        let needed = open
+            .needed_maintenance(self.runtime.clock.now())
+            .max(repack);
+        if let Some(extent) = needed {
+            self.maintenance_queue.enqueue(MaintenanceRequest {
                 id: entry.id,
                 hash: entry.hash,
                 extent,
@@ -147,7 +149,7 @@ impl PackCache {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Opens a repository, whose files stay while the entry is held.
+    /// Opens a repository. It is not evicted while the entry is held.
     pub(crate) fn entry(&self, id: RepositoryId, hash: HashKind) -> Arc<Entry> {
         let mut state = self.state();
         state.uses += 1;
@@ -159,66 +161,64 @@ impl PackCache {
         let (entry, last_use) = state.open.entry(id).or_insert_with(fresh);
         *last_use = now;
         let entry = Arc::clone(entry);
-        state.close_surplus();
+        state.close_excess();
         entry
     }
 
-    /// All refs, as new as everything acknowledged before. An unchanged
-    /// repository costs one small question.
+    /// Reads all refs linearizably. For an unchanged repository this is one small query.
     pub(crate) async fn refs(&self, entry: &Entry) -> Result<Arc<VersionedRefs>, CacheError> {
         self.refs_at(entry, ReadPoint::Linearizable).await
     }
 
-    /// All refs, at least as new as that.
+    /// Reads all refs at the given consistency level.
     pub(crate) async fn refs_at(
         &self,
         entry: &Entry,
         point: ReadPoint,
     ) -> Result<Arc<VersionedRefs>, CacheError> {
-        let held = entry.refs();
-        let known = held.as_ref().map(|refs| refs.version);
+        let cached = entry.refs();
+        let known = cached.as_ref().map(|refs| refs.version);
         let query = Query::Refs {
             repository: entry.id,
             known,
         };
         let slot = entry.id.slot();
-        match (self.storage.read(slot, point, query).await?, held) {
-            // The replica may not have what was read before.
-            (Answer::Refs(Some(list)), Some(held)) if list.version < held.version => Ok(held),
+        match (self.storage.read(slot, point, query).await?, cached) {
+            // The replica is behind the cached refs.
+            (Answer::Refs(Some(list)), Some(cached)) if list.version < cached.version => Ok(cached),
             (Answer::Refs(Some(list)), _) => {
                 let refs = Arc::new(VersionedRefs::from(list));
                 entry.set_refs(Arc::clone(&refs));
-                self.state().forget_surplus_refs(entry.id);
+                self.state().drop_excess_refs(entry.id);
                 Ok(refs)
             }
-            (Answer::Unchanged, Some(held)) => Ok(held),
+            (Answer::Unchanged, Some(cached)) => Ok(cached),
             (Answer::Refs(None), _) => Err(CacheError::Gone(entry.id)),
             _ => Err(CacheError::UnexpectedAnswer),
         }
     }
 
-    /// Whether every node knows entries that replace packs, and pushes that name what they were
-    /// checked with.
-    pub(crate) async fn knows_replacements(&self) -> bool {
-        self.knows(REPLACEMENT_VERSION).await
+    /// Returns whether every node supports the `ReplacePacks` and `CheckedPush` commands.
+    pub(crate) async fn supports_replacements(&self) -> bool {
+        self.supports(REPLACEMENT_VERSION).await
     }
 
-    /// Whether every node knows of files that are derived from packs.
-    pub(crate) async fn knows_artefacts(&self) -> bool {
-        self.knows(ARTEFACTS_VERSION).await
+    /// Returns whether every node supports derived files.
+    pub(crate) async fn supports_artefacts(&self) -> bool {
+        self.supports(ARTEFACTS_VERSION).await
     }
 
-    async fn knows(&self, machine_version: u32) -> bool {
+    async fn supports(&self, machine_version: u32) -> bool {
         let map = self.storage.map().await;
         map.is_ok_and(|map| map.machine_version >= machine_version)
     }
 
-    /// The bytes of what is cached of a repository, if anything is.
+    /// Returns the size of a repository's cached files, if it has any.
     pub fn stored_bytes(&self, id: RepositoryId) -> Option<u64> {
         self.state().disk.get(&id).map(|disk| disk.bytes)
     }
 
-    /// A new directory for a push.
+    /// Creates a quarantine directory.
     pub(crate) async fn quarantine(&self) -> Result<Quarantine, CacheError> {
         let layout = self.layout.clone();
         self.blocking("make a quarantine", move || layout.quarantine())
@@ -230,12 +230,11 @@ impl PackCache {
         name: &'static str,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, CacheError> {
-        let done = run_blocking(&*self.runtime.tasks, name, work).await;
-        done.map_err(|_| CacheError::ShuttingDown)
+        let result = run_blocking(&*self.runtime.tasks, name, work).await;
+        result.map_err(|_| CacheError::ShuttingDown)
     }
 
-    /// Brings the gauges up to date.
-    pub(crate) fn report(&self, state: &State) {
+    pub(crate) fn update_gauges(&self, state: &State) {
         let bytes = state.disk.values().map(|disk| disk.bytes).sum::<u64>();
         self.metrics
             .bytes
@@ -247,16 +246,16 @@ impl PackCache {
 }
 
 impl State {
-    /// The record of what is on disk, which counts as used now.
-    pub(crate) fn on_disk(&mut self, id: RepositoryId) -> &mut OnDisk {
+    /// Returns a repository's disk usage record and marks it as just used.
+    pub(crate) fn disk_usage(&mut self, id: RepositoryId) -> &mut DiskUsage {
         self.uses += 1;
         let disk = self.disk.entry(id).or_default();
         disk.last_use = self.uses;
         disk
     }
 
-    /// Closes the least recently used repositories that nobody works with.
-    fn close_surplus(&mut self) {
+    /// Closes the least recently used idle repositories beyond the limit.
+    fn close_excess(&mut self) {
         while self.open.len() > OPEN_REPOSITORIES {
             let idle = self
                 .open
@@ -272,17 +271,17 @@ impl State {
         }
     }
 
-    /// Forgets the refs of the least recently used repositories beyond the
-    /// limit, but not of `keep`.
-    fn forget_surplus_refs(&mut self, keep: RepositoryId) {
+    /// Drops the cached refs of the least recently used repositories beyond the limit, except those
+    /// of `keep`.
+    fn drop_excess_refs(&mut self, keep: RepositoryId) {
         let count = |entry: &Entry| entry.refs().map_or(0, |refs| refs.snapshot.refs().len());
-        let mut held: Vec<_> = self.open.values().collect();
-        let mut total: usize = held.iter().map(|(entry, _)| count(entry)).sum();
+        let mut entries: Vec<_> = self.open.values().collect();
+        let mut total: usize = entries.iter().map(|(entry, _)| count(entry)).sum();
         if total <= CACHED_REFS {
             return;
         }
-        held.sort_unstable_by_key(|(_, last_use)| *last_use);
-        for (entry, _) in held.into_iter().filter(|(entry, _)| entry.id != keep) {
+        entries.sort_unstable_by_key(|(_, last_use)| *last_use);
+        for (entry, _) in entries.into_iter().filter(|(entry, _)| entry.id != keep) {
             if total <= CACHED_REFS {
                 return;
             }
@@ -292,8 +291,8 @@ impl State {
     }
 }
 
-/// What an earlier process left, none of it checked.
-fn scan(repositories: &Path) -> Result<HashMap<RepositoryId, OnDisk>, CacheError> {
+/// Lists the repositories left by an earlier process. Their files are not verified yet.
+fn scan(repositories: &Path) -> Result<HashMap<RepositoryId, DiskUsage>, CacheError> {
     let mut disk = HashMap::new();
     for entry in fs::read_dir(repositories).map_err(CacheError::io(repositories))? {
         let path = entry.map_err(CacheError::io(repositories))?.path();
@@ -311,9 +310,9 @@ fn scan(repositories: &Path) -> Result<HashMap<RepositoryId, OnDisk>, CacheError
             .sum();
         disk.insert(
             id,
-            OnDisk {
+            DiskUsage {
                 bytes,
-                ..OnDisk::default()
+                ..DiskUsage::default()
             },
         );
     }

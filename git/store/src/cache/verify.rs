@@ -5,11 +5,11 @@ use std::path::Path;
 use chunking::BlobId;
 use sha2::{Digest, Sha256};
 
-/// Bytes that are read and hashed at a time.
-const PIECE_BYTES: usize = 256 << 10;
+/// The read buffer size.
+const BUFFER_BYTES: usize = 256 << 10;
 
-/// The length of the file if its bytes are those of the blob; `None` if they
-/// are not, or if there is no such file.
+/// Hashes a file and returns its length if it matches the blob. Returns `None` if it does not match
+/// or does not exist.
 pub(super) fn verify(path: &Path, blob: BlobId) -> io::Result<Option<u64>> {
     let mut file = match File::open(path) {
         Ok(file) => file,
@@ -17,16 +17,16 @@ pub(super) fn verify(path: &Path, blob: BlobId) -> io::Result<Option<u64>> {
         Err(error) => return Err(error),
     };
     let mut hasher = Sha256::new();
-    let mut piece = vec![0; PIECE_BYTES];
+    let mut buffer = vec![0; BUFFER_BYTES];
     let mut length = 0;
     loop {
-        let read = file.read(&mut piece)?;
+        let read = file.read(&mut buffer)?;
         if read == 0 {
             break;
         }
-        hasher.update(&piece[..read]);
+        hasher.update(&buffer[..read]);
         length += read as u64;
     }
-    let found: [u8; 32] = hasher.finalize().into();
-    Ok((found == *blob.as_bytes()).then_some(length))
+    let digest: [u8; 32] = hasher.finalize().into();
+    Ok((digest == *blob.as_bytes()).then_some(length))
 }

@@ -9,8 +9,8 @@ use storage_node_api::order::Refusal;
 use crate::CacheError;
 use crate::pack_store::StoreError;
 
-/// Why a repository was not maintained. It is as it was, unless it cannot be told whether the
-/// commit was applied, which is as good.
+/// An error during maintenance. The repository is unchanged, unless the commit's outcome is
+/// unknown; both outcomes are valid states.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum MaintenanceError {
     #[error(transparent)]
@@ -20,7 +20,7 @@ pub(super) enum MaintenanceError {
     #[error(transparent)]
     Commit(#[from] domain::CommitError),
     #[error(transparent)]
-    Facts(#[from] domain::DbError),
+    Db(#[from] domain::DbError),
     #[error(transparent)]
     Maintain(#[from] MaintainError),
     #[error("copy {path} to be maintained")]
@@ -34,8 +34,8 @@ pub(super) enum MaintenanceError {
 }
 
 impl MaintenanceError {
-    /// Whether it may succeed with what is there by now.
-    pub(super) fn is_passing(&self) -> bool {
+    /// Returns whether a retry on the current state may succeed.
+    pub(super) fn is_retryable(&self) -> bool {
         match self {
             Self::Commit(domain::CommitError::Refused(refusal)) => matches!(
                 refusal,
@@ -45,7 +45,7 @@ impl MaintenanceError {
                     | Refusal::NotDurable { .. }
                     | Refusal::NotStaged { .. }
             ),
-            // After a cycle of the collector the first session of a frontend is mostly too old.
+            // After a garbage collection cycle, a frontend's first session has usually expired.
             Self::Store(StoreError::Upload(UploadError::Put(error))) => {
                 error.retry() != Retry::Never
             }

@@ -12,38 +12,38 @@ use super::scratch::{self, Outcome, Source};
 use super::{Extent, MaintenanceRequest};
 use crate::cache::PackCache;
 use crate::error_chain;
-use crate::limits::{MAINTENANCE_ATTEMPTS, MAINTENANCE_LEASE, PUSH_PAUSE};
+use crate::limits::{MAINTENANCE_ATTEMPTS, MAINTENANCE_LEASE, RETRY_DELAY};
 
-/// Maintains repositories, one after another.
+/// Maintains repositories one at a time.
 #[derive(Clone, Debug)]
 pub(super) struct Maintainer {
     pub(super) cache: Arc<PackCache>,
     pub(super) commits: Commits,
     pub(super) leases: Leases,
-    /// How many may work on one repository.
+    /// The number of threads per repository.
     pub(super) threads: usize,
-    /// For how long what nothing reaches is kept; `None` for ever.
+    /// How long unreachable objects are kept; `None` keeps them forever.
     pub(super) unreachable_kept: Option<Duration>,
 }
 
-/// What became of a wish.
+/// The result of a maintenance request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Done {
+pub(super) enum MaintenanceStatus {
     /// Packs were replaced.
     Replaced { packs: usize, dropped: u32 },
-    /// The packs are as they were, and what is derived from them is new.
+    /// Only the derived files were rebuilt.
     Derived,
     /// There was nothing to do.
     Nothing,
-    /// Another frontend is at it.
+    /// Another frontend holds the lease.
     Busy,
     /// The cache has no room for a second copy.
     TooLarge,
-    /// Some node does not know the entry yet.
+    /// A node does not support pack replacement yet.
     TooEarly,
 }
 
-/// Tells work on another thread to stop when nobody waits for it any more.
+/// Cancels work on another thread when dropped.
 struct CancelOnDrop(Arc<AtomicBool>);
 
 impl Drop for CancelOnDrop {
@@ -55,53 +55,56 @@ impl Drop for CancelOnDrop {
 impl Maintainer {
     pub(super) async fn maintain(
         &self,
-        wish: MaintenanceRequest,
-    ) -> Result<Done, MaintenanceError> {
-        if !self.cache.knows_replacements().await {
-            return Ok(Done::TooEarly);
+        request: MaintenanceRequest,
+    ) -> Result<MaintenanceStatus, MaintenanceError> {
+        if !self.cache.supports_replacements().await {
+            return Ok(MaintenanceStatus::TooEarly);
         }
-        let lease = format!("maintenance/{}", wish.id);
+        let lease = format!("maintenance/{}", request.id);
         if !self.leases.take(&lease, MAINTENANCE_LEASE).await? {
-            return match wish.extent {
-                // Whoever is at it drops nothing, and somebody was promised that it would be.
-                Extent::Drop => self.try_often(wish).await,
-                _ => Ok(Done::Busy),
+            return match request.extent {
+                // The lease holder may not be pruning, and this request promised to.
+                Extent::Drop => self.run_with_retries(request).await,
+                _ => Ok(MaintenanceStatus::Busy),
             };
         }
-        let done = self.try_often(wish).await;
+        let status = self.run_with_retries(request).await;
         if let Err(error) = self.leases.give_back(&lease).await {
-            tracing::debug!(error = %error_chain(&error), "a lease ends by itself");
+            tracing::debug!(error = %error_chain(&error), "cannot release the maintenance lease; it will expire");
         }
-        done
+        status
     }
 
-    async fn try_often(&self, wish: MaintenanceRequest) -> Result<Done, MaintenanceError> {
+    async fn run_with_retries(
+        &self,
+        request: MaintenanceRequest,
+    ) -> Result<MaintenanceStatus, MaintenanceError> {
         let mut attempt = 0;
         loop {
             attempt += 1;
-            // What is pushed to all the time is maintained too: the last time nothing is dropped.
-            let may_drop = attempt < MAINTENANCE_ATTEMPTS;
-            match self.once(wish, may_drop).await {
-                Err(error) if error.is_passing() && attempt < MAINTENANCE_ATTEMPTS => {
-                    tracing::debug!(repo.id = %wish.id, error = %error_chain(&error), "maintained again");
-                    self.cache.runtime.clock.sleep(PUSH_PAUSE).await;
+            // The last attempt prunes nothing, so it succeeds even under constant pushes.
+            let may_prune = attempt < MAINTENANCE_ATTEMPTS;
+            match self.run_once(request, may_prune).await {
+                Err(error) if error.is_retryable() && attempt < MAINTENANCE_ATTEMPTS => {
+                    tracing::debug!(repo.id = %request.id, error = %error_chain(&error), "retrying maintenance");
+                    self.cache.runtime.clock.sleep(RETRY_DELAY).await;
                 }
-                done => return done,
+                status => return status,
             }
         }
     }
 
-    async fn once(
+    async fn run_once(
         &self,
-        wish: MaintenanceRequest,
-        may_drop: bool,
-    ) -> Result<Done, MaintenanceError> {
-        let entry = self.cache.entry(wish.id, wish.hash);
+        request: MaintenanceRequest,
+        may_prune: bool,
+    ) -> Result<MaintenanceStatus, MaintenanceError> {
+        let entry = self.cache.entry(request.id, request.hash);
         let refs = self.cache.refs(&entry).await?;
         let open = self.cache.open_packs(&entry, refs.version).await?;
-        let is_of_one_moment = open.version == refs.version;
-        if wish.extent == Extent::Drop && !is_of_one_moment {
-            // What nothing reaches can be told only of refs and packs of one moment.
+        let is_same_version = open.version == refs.version;
+        if request.extent == Extent::Drop && !is_same_version {
+            // Reachability can only be decided from refs and packs of the same version.
             let (seen, actual) = (refs.version, open.version);
             let changed = Refusal::VersionChanged { seen, actual };
             return Err(domain::CommitError::from(changed).into());
@@ -109,51 +112,51 @@ impl Maintainer {
         let mut tips: Vec<ObjectId> = refs.snapshot.head_id().into_iter().collect();
         tips.extend(refs.snapshot.tips());
         let now = self.cache.runtime.clock.now();
-        let kept = self
+        let retention = self
             .unreachable_kept
-            .filter(|_| may_drop && is_of_one_moment);
-        let before = |kept: Duration| now.seconds().saturating_sub(kept.as_secs());
+            .filter(|_| may_prune && is_same_version);
+        let cutoff = |retention: Duration| now.seconds().saturating_sub(retention.as_secs());
         let source = Source {
-            hash: wish.hash,
+            hash: request.hash,
             packs: open.objects.packs(),
             tips,
             now,
-            expire_before: kept.map(|kept| Timestamp(before(kept) * 1000)),
+            expire_before: retention.map(|retention| Timestamp(cutoff(retention) * 1000)),
         };
         if open.objects.stored_bytes() > self.cache.limit / 2 {
-            return Ok(Done::TooLarge);
+            return Ok(MaintenanceStatus::TooLarge);
         }
-        let outcome = self.make(source, wish.extent).await?;
-        let done = match outcome.replaced.len() {
-            0 if wish.extent == Extent::Derive => Done::Derived,
-            0 => Done::Nothing,
-            packs => Done::Replaced {
+        let outcome = self.repack(source, request.extent).await?;
+        let status = match outcome.replaced.len() {
+            0 if request.extent == Extent::Derive => MaintenanceStatus::Derived,
+            0 => MaintenanceStatus::Nothing,
+            packs => MaintenanceStatus::Replaced {
                 packs,
                 dropped: outcome.dropped,
             },
         };
-        if matches!(done, Done::Replaced { .. }) {
+        if matches!(status, MaintenanceStatus::Replaced { .. }) {
             self.replace(&entry, open.version, &outcome).await?;
         }
-        if self.cache.knows_artefacts().await {
-            let due = self.due(wish.extent, &outcome, &open.artefacts, now);
-            if let Err(error) = self.share(&entry, &outcome, due).await {
+        if self.cache.supports_artefacts().await {
+            let due = self.next_full_run(request.extent, &outcome, &open.artefacts, now);
+            if let Err(error) = self.publish_derived(&entry, &outcome, due).await {
                 let error = error_chain(&error);
-                tracing::warn!(repo.id = %wish.id, %error, "what maintenance derived is not shared");
+                tracing::warn!(repo.id = %request.id, %error, "cannot publish derived files");
             }
         }
-        Ok(done)
+        Ok(status)
     }
 
-    /// Makes the packs, away from the asynchronous threads.
-    async fn make(&self, source: Source, extent: Extent) -> Result<Outcome, MaintenanceError> {
+    /// Repacks on a blocking thread.
+    async fn repack(&self, source: Source, extent: Extent) -> Result<Outcome, MaintenanceError> {
         let scratch = self.cache.quarantine().await?;
         let cancel = Arc::new(AtomicBool::new(false));
         let _cancel = CancelOnDrop(Arc::clone(&cancel));
         let threads = self.threads;
-        let made = self.cache.blocking("maintain a repository", move || {
+        let result = self.cache.blocking("maintain a repository", move || {
             scratch::run(&source, extent, scratch, threads, &cancel)
         });
-        made.await?
+        result.await?
     }
 }

@@ -1,27 +1,26 @@
-//! Maintenance of repositories of the storage tier: many small packs become few.
+//! Repository maintenance: consolidates many small packs into a few.
 //!
-//! Whoever opens a repository with many packs asks for it, so nothing has to look for work: what
-//! nobody opens costs nobody anything. Any frontend may do it. It works on a copy of the cached
-//! packs (hard links), makes what comes durable, and commits one entry that puts it in the place of
-//! what goes. Until then nothing is visible, and whatever is left of it goes with the process.
+//! Maintenance is queued when a repository with many packs is opened, so there is no scan and
+//! unused repositories cost nothing. Any frontend may run it. It works on hard links to the cached
+//! packs, makes the new packs durable, and commits one Raft entry that swaps them for the old ones.
+//! Nothing is visible before that, and an interrupted run leaves only temporary files.
 //!
-//! What makes answers cheaper (commit-graph, bitmaps) is made anew each time and listed beside the
-//! packs for all frontends, and also where the packs are well as they are and it covers too little.
+//! Each run rebuilds the derived files (commit-graph, bitmaps) and publishes them for all
+//! frontends. They are also rebuilt without repacking when they cover too few objects.
 //!
-//! A lease keeps two frontends from doing the same, unless something is to be dropped; what keeps them from harm is the entry's own
-//! guard. Objects are dropped when nothing has reached them for as long as the configuration says, or
-//! at once when somebody asks for it.
+//! A lease prevents duplicate work, except for requests to prune objects. Safety does not depend on
+//! it but on the entry's own precondition. Objects are pruned once they have been unreachable for
+//! the configured time, or immediately on request.
 //!
-//! Not here: which packs to take, how they are made (`git-pack`), and what guards the entry
-//! (`storage-node-machine`).
+//! Pack selection and repacking are in `git-pack`; the precondition is in `storage-node-machine`.
 
 mod derived;
 mod error;
 mod maintainer;
+mod publish;
 mod queue;
 mod replace;
 mod scratch;
-mod share;
 mod task;
 
 pub(crate) use queue::MaintenanceQueue;

@@ -5,67 +5,70 @@ use git_id::HashKind;
 use storage_node_api::RepositoryId;
 use tokio::sync::Notify;
 
-use crate::limits::MAINTENANCE_WAITING;
+use crate::limits::MAINTENANCE_QUEUE_LENGTH;
 
-/// How much to do.
+/// The scope of a maintenance run, from least to most thorough.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Extent {
-    /// The packs as they are, with commit-graph and bitmaps anew.
+    /// Rebuilds commit-graph and bitmaps without repacking.
     Derive,
-    /// As many of the smallest packs as it takes for few to be left; keeps every object.
+    /// Merges the smallest packs until few remain. Keeps every object.
     Geometric,
-    /// All packs. What no reference reaches goes into a pack of its own, and is dropped when it has
-    /// been there for as long as the configuration says.
+    /// Repacks everything. Unreachable objects go into a cruft pack and are pruned after the
+    /// configured time.
     Full,
-    /// All packs. What no reference reaches is dropped.
+    /// Repacks everything and prunes unreachable objects immediately.
     Drop,
 }
 
-/// One repository to maintain.
+/// A request to maintain one repository.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MaintenanceRequest {
+    /// The repository.
     pub id: RepositoryId,
+    /// Its hash function.
     pub hash: HashKind,
+    /// The scope of the run.
     pub extent: Extent,
 }
 
-/// Repositories that wait for maintenance by this frontend, each once.
+/// This frontend's maintenance queue, with at most one request per repository.
 #[derive(Debug, Default)]
 pub(crate) struct MaintenanceQueue {
-    waiting: Mutex<VecDeque<MaintenanceRequest>>,
-    came: Notify,
+    requests: Mutex<VecDeque<MaintenanceRequest>>,
+    notify: Notify,
 }
 
 impl MaintenanceQueue {
-    /// Has a repository maintained in its turn, as thoroughly as anybody asked; not if too many
-    /// wait.
-    pub(crate) fn ask(&self, wish: MaintenanceRequest) -> bool {
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(other) = waiting.iter_mut().find(|other| other.id == wish.id) {
-            other.extent = other.extent.max(wish.extent);
+    /// Queues a request, or raises the extent of the one already queued for the repository. Returns
+    /// false if the queue is full.
+    pub(crate) fn enqueue(&self, request: MaintenanceRequest) -> bool {
+        let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(queued) = requests.iter_mut().find(|queued| queued.id == request.id) {
+            queued.extent = queued.extent.max(request.extent);
             return true;
         }
-        if waiting.len() >= MAINTENANCE_WAITING {
+        if requests.len() >= MAINTENANCE_QUEUE_LENGTH {
             return false;
         }
-        waiting.push_back(wish);
-        self.came.notify_one();
+        requests.push_back(request);
+        self.notify.notify_one();
         true
     }
 
-    /// The next one, as soon as there is one.
+    /// Waits for the next request.
     pub(crate) async fn next(&self) -> MaintenanceRequest {
         loop {
-            if let Some(wish) = self.take() {
-                return wish;
+            if let Some(request) = self.pop() {
+                return request;
             }
-            self.came.notified().await;
+            self.notify.notified().await;
         }
     }
 
-    fn take(&self) -> Option<MaintenanceRequest> {
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        waiting.pop_front()
+    fn pop(&self) -> Option<MaintenanceRequest> {
+        let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
+        requests.pop_front()
     }
 }
 
@@ -75,9 +78,9 @@ mod tests {
     use storage_node_api::RepositoryId;
 
     use super::{Extent, MaintenanceQueue, MaintenanceRequest};
-    use crate::limits::MAINTENANCE_WAITING;
+    use crate::limits::MAINTENANCE_QUEUE_LENGTH;
 
-    fn wish(number: usize, extent: Extent) -> MaintenanceRequest {
+    fn request(number: usize, extent: Extent) -> MaintenanceRequest {
         let mut id = [0; 16];
         id[8..].copy_from_slice(&(number as u64).to_be_bytes());
         MaintenanceRequest {
@@ -88,15 +91,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_waits_once_for_the_most_that_anybody_asked() {
-        let wanted = MaintenanceQueue::default();
-        for number in 0..MAINTENANCE_WAITING {
-            assert!(wanted.ask(wish(number, Extent::Geometric)));
+    async fn queue_is_bounded_and_merges_requests_to_the_largest_extent() {
+        let queue = MaintenanceQueue::default();
+        for number in 0..MAINTENANCE_QUEUE_LENGTH {
+            assert!(queue.enqueue(request(number, Extent::Geometric)));
         }
-        assert!(!wanted.ask(wish(MAINTENANCE_WAITING, Extent::Geometric)));
-        assert!(wanted.ask(wish(0, Extent::Drop)));
-        assert!(wanted.ask(wish(0, Extent::Full)));
-        assert_eq!(wanted.next().await, wish(0, Extent::Drop));
-        assert_eq!(wanted.next().await, wish(1, Extent::Geometric));
+        assert!(!queue.enqueue(request(MAINTENANCE_QUEUE_LENGTH, Extent::Geometric)));
+        assert!(queue.enqueue(request(0, Extent::Drop)));
+        assert!(queue.enqueue(request(0, Extent::Full)));
+        assert_eq!(queue.next().await, request(0, Extent::Drop));
+        assert_eq!(queue.next().await, request(1, Extent::Geometric));
     }
 }

@@ -13,8 +13,8 @@ use crate::pack_store::PackStore;
 use crate::stage::stage;
 
 impl Maintainer {
-    /// Makes what was made durable and commits it in the place of what it replaces, of the list of
-    /// that version. Then the cache has it too.
+    /// Makes the new packs durable, commits them in place of the packs that they replace in the
+    /// list at `seen`, and moves them into the cache.
     pub(super) async fn replace(
         &self,
         entry: &Arc<Entry>,
@@ -27,12 +27,12 @@ impl Maintainer {
             threads: self.threads,
         };
         let (mut new, mut staged, mut listed) = (Vec::new(), Vec::new(), Vec::new());
-        for made in &outcome.made {
-            let index = made.path.with_extension("idx");
-            let stored = store.store_files(&made.path, &index).await?;
-            listed.push(stored.listed(made.checksum, made.objects));
+        for output in &outcome.new_packs {
+            let index = output.path.with_extension("idx");
+            let stored = store.store_files(&output.path, &index).await?;
+            listed.push(stored.to_pack(output.checksum, output.objects));
             let upload = UploadId::random(&*self.cache.runtime.random);
-            let (pack, parts) = stored.staged(made.checksum, made.objects, upload);
+            let (pack, parts) = stored.into_new_pack(output.checksum, output.objects, upload);
             new.push(pack);
             staged.extend(parts);
         }
@@ -47,12 +47,12 @@ impl Maintainer {
         stage(&self.commits, slot, staged).await?;
         let replace = Command::ReplacePacks(replacement);
         self.commits.commit(slot, replace).await?;
-        for (made, pack) in outcome.made.iter().zip(&listed) {
-            if let Err(error) = self.cache.keep(entry, &made.path, pack).await {
+        for (output, pack) in outcome.new_packs.iter().zip(&listed) {
+            if let Err(error) = self.cache.install_pack(entry, &output.path, pack).await {
                 tracing::warn!(
                     repo.id = %entry.id,
                     error = %error_chain(&error),
-                    "a pack that maintenance made is not kept in the cache"
+                    "cannot cache a repacked pack"
                 );
             }
         }

@@ -13,45 +13,45 @@ use storage_node_api::Timestamp;
 
 use super::error::MaintenanceError;
 use super::{Extent, derived};
-use crate::cache::{BESIDE_HISTORY, DerivedFile, PACK_FILES, Quarantine};
-use crate::limits::{GEOMETRIC_FACTOR, REPLACED_PACKS};
+use crate::cache::{DerivedFile, INFO_FILES, PACK_EXTENSIONS, Quarantine};
+use crate::limits::{GEOMETRIC_FACTOR, MAX_REPLACED_PACKS};
 
-/// What is to be maintained: packs of the cache, the one with most objects first.
+/// The input of a run: cached packs, ordered by object count, largest first.
 #[derive(Debug)]
 pub(super) struct Source {
     pub(super) hash: HashKind,
     pub(super) packs: Vec<PathBuf>,
-    /// What refs name, what HEAD names first.
+    /// The targets of all refs, HEAD's first.
     pub(super) tips: Vec<ObjectId>,
-    /// The present time: what nothing reaches, and was not known for that before, has been so since.
+    /// The current time. Newly unreachable objects count as unreachable from now.
     pub(super) now: Timestamp,
-    /// What nothing has reached since before then is dropped.
+    /// Objects that became unreachable before this time are pruned.
     pub(super) expire_before: Option<Timestamp>,
 }
 
-/// A pack that was made.
+/// A pack that the run produced.
 #[derive(Debug)]
-pub(super) struct Made {
+pub(super) struct OutputPack {
     pub(super) path: PathBuf,
     pub(super) checksum: ObjectId,
     pub(super) objects: u32,
 }
 
-/// What maintenance led to, in a directory that goes when this is dropped.
+/// The output of a run. Its files are in a directory that is deleted on drop.
 #[derive(Debug)]
 pub(super) struct Outcome {
-    pub(super) made: Vec<Made>,
+    pub(super) new_packs: Vec<OutputPack>,
     pub(super) replaced: Vec<ObjectId>,
-    /// How many objects are in none of the packs that were made.
+    /// The number of pruned objects.
     pub(super) dropped: u32,
-    /// Since when nothing has reached the first of the objects that nothing reaches.
+    /// When the oldest remaining unreachable object became unreachable.
     pub(super) unreached_since: Option<Timestamp>,
-    /// What makes answers cheaper, in the order in which it is to appear.
+    /// The derived files, in publication order.
     pub(super) derived: Vec<DerivedFile>,
     pub(super) _scratch: Quarantine,
 }
 
-/// Maintains a copy of the packs in a directory of its own. Blocks.
+/// Runs maintenance on links to the packs in a scratch directory. Blocks.
 pub(super) fn run(
     source: &Source,
     extent: Extent,
@@ -60,8 +60,8 @@ pub(super) fn run(
     cancel: &AtomicBool,
 ) -> Result<Outcome, MaintenanceError> {
     let directory = scratch.path().join("objects");
-    copy(source, &directory.join("pack"))?;
-    copy_derived(source, &directory.join("info"))?;
+    link_packs(source, &directory.join("pack"))?;
+    link_derived(source, &directory.join("info"))?;
     let maintenance = Maintenance {
         hash: source.hash,
         directory: &directory,
@@ -71,23 +71,23 @@ pub(super) fn run(
     };
     let options = options(source, extent, threads);
     let maintained = match maintenance.run(&options) {
-        // A commit with a time that no commit-graph can hold does without.
+        // Skip the commit-graph if it cannot represent a commit's timestamp.
         Err(MaintainError::UnstorableTime { .. }) => maintenance.run(&MaintainOptions {
             commit_graph: false,
             ..options
         })?,
-        done => done?,
+        result => result?,
     };
-    let made = maintained.repacked.iter().chain(&maintained.cruft);
-    let made: Result<Vec<Made>, _> = made.map(name).collect();
+    let new_packs = maintained.repacked.iter().chain(&maintained.cruft);
+    let new_packs: Result<Vec<OutputPack>, _> = new_packs.map(output_pack).collect();
     let replaced = maintained.replaced.iter().map(|path| checksum(path));
     let since = maintained.unreached_since;
     Ok(Outcome {
-        made: made?,
+        new_packs: new_packs?,
         replaced: replaced.collect::<Result<_, _>>()?,
         dropped: maintained.dropped,
         unreached_since: since.map(|seconds| Timestamp(u64::from(seconds) * 1000)),
-        derived: derived::gather(scratch.path()).map_err(failed(scratch.path()))?,
+        derived: derived::select_files(scratch.path()).map_err(copy_error(scratch.path()))?,
         _scratch: scratch,
     })
 }
@@ -114,76 +114,78 @@ fn options(source: &Source, extent: Extent, threads: usize) -> MaintainOptions {
             threads,
             ..DeltaOptions::default()
         },
-        // A pack has the objects of one repository alone: what a fork brings is in packs of its own.
+        // No delta islands: a pack holds objects of one repository only, and a fork's own objects
+        // are in its own packs.
         islands: Islands::default(),
         threads,
     }
 }
 
-/// Links the packs into a directory, where those that are too many for one entry are kept.
-fn copy(source: &Source, directory: &Path) -> Result<(), MaintenanceError> {
-    fs::create_dir_all(directory).map_err(failed(directory))?;
-    let staying = source.packs.len().saturating_sub(REPLACED_PACKS);
-    for (at, pack) in source.packs.iter().enumerate() {
-        for extension in PACK_FILES {
+/// Links the packs into a directory. Those beyond what one Raft entry can replace get a `.keep`
+/// file.
+fn link_packs(source: &Source, directory: &Path) -> Result<(), MaintenanceError> {
+    fs::create_dir_all(directory).map_err(copy_error(directory))?;
+    let kept_count = source.packs.len().saturating_sub(MAX_REPLACED_PACKS);
+    for (position, pack) in source.packs.iter().enumerate() {
+        for extension in PACK_EXTENSIONS {
             let from = pack.with_extension(extension);
             let Some(name) = from.file_name() else {
                 return Err(MaintenanceError::Name(from));
             };
             link(&from, &directory.join(name))?;
         }
-        // It counts by the time of its file, which is no other than the cache's, where it counts for
-        // nothing.
+        // Without an `.mtimes` file, objects take their age from the pack's modification time. The
+        // hard link shares that time with the cached file, where it is unused.
         if !pack.with_extension("mtimes").exists() {
             let now = UNIX_EPOCH + Duration::from_millis(source.now.millis());
             let touched = File::open(pack).and_then(|file| file.set_modified(now));
-            touched.map_err(failed(pack))?;
+            touched.map_err(copy_error(pack))?;
         }
-        if at < staying
+        if position < kept_count
             && let Some(name) = pack.with_extension("keep").file_name()
         {
             let keep = directory.join(name);
-            fs::write(&keep, "").map_err(failed(&keep))?;
+            fs::write(&keep, "").map_err(copy_error(&keep))?;
         }
     }
     Ok(())
 }
 
-/// Links what was derived before, from which what is derived now takes what still holds.
-fn copy_derived(source: &Source, directory: &Path) -> Result<(), MaintenanceError> {
-    fs::create_dir_all(directory).map_err(failed(directory))?;
+/// Links the previous derived files, so that the run can reuse their valid parts.
+fn link_derived(source: &Source, directory: &Path) -> Result<(), MaintenanceError> {
+    fs::create_dir_all(directory).map_err(copy_error(directory))?;
     let pack = source.packs.first();
     let Some(objects) = pack.and_then(|pack| pack.ancestors().nth(2)) else {
         return Ok(());
     };
     let info = objects.join("info");
-    BESIDE_HISTORY
+    INFO_FILES
         .iter()
         .try_for_each(|name| link(&info.join(name), &directory.join(name)))
 }
 
-/// Links a file that may not be there.
+/// Hard-links a file, if it exists.
 fn link(from: &Path, to: &Path) -> Result<(), MaintenanceError> {
     match fs::hard_link(from, to) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        linked => linked.map_err(failed(from)),
+        linked => linked.map_err(copy_error(from)),
     }
 }
 
-fn failed(path: &Path) -> impl FnOnce(io::Error) -> MaintenanceError {
+fn copy_error(path: &Path) -> impl FnOnce(io::Error) -> MaintenanceError {
     let path = path.to_owned();
     move |source| MaintenanceError::Copy { path, source }
 }
 
-fn name(repacked: &Repacked) -> Result<Made, MaintenanceError> {
-    Ok(Made {
+fn output_pack(repacked: &Repacked) -> Result<OutputPack, MaintenanceError> {
+    Ok(OutputPack {
         path: repacked.pack.clone(),
         checksum: checksum(&repacked.pack)?,
         objects: repacked.objects,
     })
 }
 
-/// The trailer of a pack, by its file's name.
+/// Parses a pack's checksum from its file name.
 fn checksum(path: &Path) -> Result<ObjectId, MaintenanceError> {
     let stem = path.file_stem().and_then(|stem| stem.to_str());
     let hex = stem.and_then(|stem| stem.strip_prefix("pack-"));

@@ -1,8 +1,7 @@
 use std::sync::Arc;
 
-use super::maintainer::{Done, Maintainer};
-use crate::GitStore;
-use crate::error_chain;
+use super::maintainer::{Maintainer, MaintenanceStatus};
+use crate::{GitStore, error_chain};
 
 impl GitStore {
     /// Maintains queued repositories one at a time, until the future is dropped.
@@ -15,33 +14,33 @@ impl GitStore {
             unreachable_kept: self.config.unreachable_kept,
         };
         loop {
-            let wish = self.cache.wanted.next().await;
-            let outcome = match maintainer.maintain(wish).await {
+            let request = self.cache.maintenance_queue.next().await;
+            let outcome = match maintainer.maintain(request).await {
                 Ok(done) => {
-                    tracing::info!(repo.id = %wish.id, extent = ?wish.extent, ?done, "maintenance");
-                    name(done)
+                    tracing::info!(repo.id = %request.id, extent = ?request.extent, ?done, "maintenance");
+                    outcome_label(done)
                 }
                 Err(error) => {
                     tracing::warn!(
-                        repo.id = %wish.id,
+                        repo.id = %request.id,
                         error = %error_chain(&error),
-                        "a repository is not maintained; ask again, or it is when it is next opened with many packs"
+                        "maintenance failed; it is retried on request, or when the repository is next opened with many packs"
                     );
                     "failed"
                 }
             };
-            self.metrics.maintained(outcome);
+            self.metrics.record_maintenance(outcome);
         }
     }
 }
 
-fn name(done: Done) -> &'static str {
-    match done {
-        Done::Replaced { .. } => "replaced",
-        Done::Derived => "derived",
-        Done::Nothing => "nothing",
-        Done::Busy => "busy",
-        Done::TooLarge => "too_large",
-        Done::TooEarly => "too_early",
+fn outcome_label(status: MaintenanceStatus) -> &'static str {
+    match status {
+        MaintenanceStatus::Replaced { .. } => "replaced",
+        MaintenanceStatus::Derived => "derived",
+        MaintenanceStatus::Nothing => "nothing",
+        MaintenanceStatus::Busy => "busy",
+        MaintenanceStatus::TooLarge => "too_large",
+        MaintenanceStatus::TooEarly => "too_early",
     }
 }

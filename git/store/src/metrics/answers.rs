@@ -7,7 +7,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
-/// Shows what git-serve counts of packs that several clients are sent.
+/// Exports git-serve's counters for generated packs that several clients share.
 #[derive(Debug)]
 pub(super) struct AnswerCollector(pub(super) AnswerCounts);
 
@@ -16,15 +16,15 @@ impl Collector for AnswerCollector {
         let read = |count: &AtomicU64| count.load(Ordering::Relaxed);
         let counts = &self.0;
         let counters = [
-            ("answers_made", "Packs made for whoever asks", &counts.made),
+            ("answers_made", "Shareable packs generated", &counts.made),
             (
                 "answers_shared",
-                "Clients sent a pack that was made for another",
+                "Fetches served with a pack generated for another client",
                 &counts.shared,
             ),
             (
                 "answers_alone",
-                "Packs made for one client, for want of room",
+                "Packs generated for one client because the response cache was full",
                 &counts.alone,
             ),
         ];
@@ -34,7 +34,7 @@ impl Collector for AnswerCollector {
             counter.encode(metric)?;
         }
         let kept = ConstGauge::new(i64::try_from(read(&counts.kept_bytes)).unwrap_or(i64::MAX));
-        let help = "Bytes of packs that are kept since they were asked for again";
+        let help = "Bytes of generated packs cached because they were requested again";
         let metric =
             encoder.encode_descriptor("answers_kept_bytes", help, None, kept.metric_type())?;
         kept.encode(metric)

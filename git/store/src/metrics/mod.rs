@@ -18,26 +18,25 @@ pub struct Metrics {
     maintained: Family<OutcomeLabel, Counter>,
 }
 
-/// What the pack cache counts.
+/// Metrics of the pack cache.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CacheMetrics {
     /// Bytes of packs and indexes in the directory.
     pub(crate) bytes: Gauge,
     /// Repositories in the directory.
     pub(crate) repositories: Gauge,
-    /// Packs that were there when needed.
+    /// Packs that were already cached.
     pub(crate) hits: Counter,
-    /// Packs that were fetched from the storage.
+    /// Packs downloaded from storage.
     pub(crate) fetched: Counter,
-    /// Bytes that were fetched from the storage.
+    /// Bytes downloaded from storage.
     pub(crate) fetched_bytes: Counter,
-    /// Repositories that had to go for others.
+    /// Repositories evicted to free space.
     pub(crate) evicted: Counter,
-    /// Files whose bytes were not those that their name says.
+    /// Files that failed hash verification.
     pub(crate) corrupt: Counter,
 }
 
-/// How something ended.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct OutcomeLabel {
     outcome: &'static str,
@@ -55,7 +54,7 @@ impl Metrics {
         registry.register_collector(Box::new(AnswerCollector(self.answers.clone())));
         registry.register(
             "maintained",
-            "Repositories that were to be maintained, by outcome",
+            "Repository maintenance runs, by outcome",
             self.maintained.clone(),
         );
         let cache = &self.cache;
@@ -88,8 +87,8 @@ impl Metrics {
         );
     }
 
-    /// Counts a repository that was to be maintained.
-    pub(crate) fn maintained(&self, outcome: &'static str) {
+    /// Counts a maintenance run.
+    pub(crate) fn record_maintenance(&self, outcome: &'static str) {
         let label = OutcomeLabel { outcome };
         self.maintained.get_or_create(&label).inc();
     }

@@ -7,26 +7,29 @@ use storage_node_api::ReadPoint;
 use super::confirmation::Confirmation;
 use crate::limits::AUTHORIZATION_MAX_AGE;
 
-/// By what right a push is made, or a long conversation held.
+/// The permission under which a push or a stateful fetch runs, with the means to recheck it.
 #[derive(Clone, Debug)]
 pub struct Authorization {
+    /// The source of accounts and permissions.
     pub forge: Forge,
+    /// The authenticated client.
     pub viewer: Viewer,
+    /// The repository.
     pub repository: RepositoryKey,
-    /// What it takes the right to.
+    /// The action that was granted.
     pub action: Action,
-    /// When it was begun to be read, as new as everything acknowledged before.
+    /// The monotonic time at which the linearizable permission check started.
     pub read_at: Duration,
-    /// That reading, if it is not known yet what came of it.
+    /// That check, if its result is still pending.
     pub confirmation: Option<Confirmation>,
 }
 
 impl Authorization {
-    /// Whether the right still stands.
+    /// Rechecks the permission.
     ///
-    /// It is read anew: from the nearest replica where it was read as new as can be a moment ago, since a
-    /// push that is over so soon may as well have come before whatever that replica has not heard of; as
-    /// new as can be after longer, and before it is denied.
+    /// If the last linearizable check is younger than [`AUTHORIZATION_MAX_AGE`], a stale read may
+    /// confirm it: so short a push can be ordered before any change that the replica has not seen.
+    /// Otherwise, and before any denial, reads linearizably.
     pub(crate) async fn is_still_granted(&self, clock: &dyn Clock) -> Result<bool, DbError> {
         let confirmed = match &self.confirmation {
             Some(confirmation) => confirmation.clone().wait().await?,
@@ -36,19 +39,19 @@ impl Authorization {
             return Ok(false);
         }
         let is_fresh = clock.monotonic().saturating_sub(self.read_at) < AUTHORIZATION_MAX_AGE;
-        if is_fresh && matches!(self.stands(ReadPoint::Stale).await, Ok(true)) {
+        if is_fresh && matches!(self.is_granted_at(ReadPoint::Stale).await, Ok(true)) {
             return Ok(true);
         }
-        self.stands(ReadPoint::Linearizable).await
+        self.is_granted_at(ReadPoint::Linearizable).await
     }
 
-    async fn stands(&self, point: ReadPoint) -> Result<bool, DbError> {
-        let present = self.forge.refresh(&self.viewer, self.repository, point);
-        let (viewer, repository) = present.await?;
+    async fn is_granted_at(&self, point: ReadPoint) -> Result<bool, DbError> {
+        let current = self.forge.refresh(&self.viewer, self.repository, point);
+        let (viewer, repository) = current.await?;
         Ok(authorize(&viewer, self.action, repository.as_ref()) == Access::Granted)
     }
 
-    /// Who pushes, as the event names them.
+    /// Returns the pusher's account id for the push event, or 0 if there is no account.
     pub(super) fn actor(&self) -> u64 {
         self.viewer
             .account()

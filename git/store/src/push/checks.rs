@@ -8,7 +8,7 @@ use domain::{Repository, Viewer};
 use git_pack::Objects;
 use git_serve::{CommitError, Push, RefCommand, RefOutcome, RefRejection};
 
-use super::session::{Streaming, Target};
+use super::session::{PushContext, UploadState};
 
 /// A rule for ref updates, such as branch protection, secret scanning or a quota.
 #[async_trait]
@@ -41,7 +41,7 @@ pub struct IncomingPush<'a> {
     pub updates: &'a [RefCommand],
     /// The values of `git push --push-option`.
     pub options: &'a [String],
-    target: &'a Target,
+    target: &'a PushContext,
     push: &'a Push,
 }
 
@@ -53,8 +53,8 @@ impl IncomingPush<'_> {
 
     /// Opens the repository's objects together with the quarantined ones. Reading them blocks.
     pub async fn objects(&self) -> Result<Objects, CheckError> {
-        let Target { cache, entry, .. } = self.target;
-        let objects = cache.objects(entry, self.target.seen()).await?;
+        let PushContext { cache, entry, .. } = self.target;
+        let objects = cache.objects(entry, self.target.seen_version()).await?;
         let Some(pack) = self.push.pack.as_ref().map(|pack| pack.pack.clone()) else {
             return Ok(objects);
         };
@@ -63,12 +63,12 @@ impl IncomingPush<'_> {
     }
 }
 
-impl Target {
+impl PushContext {
     /// Runs the push checks and commits the updates that all of them allow.
     pub(super) async fn check_and_commit(
         &self,
         mut push: Push,
-        streamed: Streaming,
+        upload: UploadState,
     ) -> Result<Vec<RefOutcome>, CommitError> {
         let rejections = self.run_checks(&push).await;
         let rejections = rejections.map_err(|source| CommitError::NotStored { source })?;
@@ -78,7 +78,7 @@ impl Target {
         } else {
             let mut is_allowed = rejections.iter().map(Option::is_none);
             push.commands.retain(|_| is_allowed.next() == Some(true));
-            self.commit(push, streamed).await?.into_iter()
+            self.commit(push, upload).await?.into_iter()
         };
         let outcome = |rejection: Option<RefRejection>| match rejection {
             Some(rejection) => Err(rejection),

@@ -8,13 +8,13 @@ use storage_node_api::repository::{Pack, Pushed};
 use storage_node_api::{Effect, RequestId};
 
 use super::propose::{Proposal, outcome};
-use super::recheck::DROPPED;
-use super::session::{Streaming, Target, not_stored};
-use super::signed::Record;
-use crate::limits::{PUSH_ATTEMPTS, PUSH_OPTION_BYTES, PUSH_PAUSE};
-use crate::pack_store::{StoreError, Stored};
+use super::recheck::OBJECTS_PRUNED_MESSAGE;
+use super::session::{PushContext, UploadState, not_stored};
+use super::signed::CertificateLog;
+use crate::limits::{PUSH_ATTEMPTS, PUSH_OPTION_BYTES, RETRY_DELAY};
+use crate::pack_store::{DurablePack, StoreError};
 
-/// Why the objects that refs will name could not be looked at.
+/// An error while reading the new targets of refs.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PeelError {
     #[error("open the quarantined pack")]
@@ -23,27 +23,29 @@ pub(super) enum PeelError {
     Read(#[from] ReadError),
 }
 
-impl Target {
+impl PushContext {
     /// Commits ref updates that have passed the push checks.
     pub(super) async fn commit(
         &self,
         push: Push,
-        streamed: Streaming,
+        upload: UploadState,
     ) -> Result<Vec<RefOutcome>, CommitError> {
-        let mut record = match self.record(push.signed.as_ref()).await? {
-            Ok(record) => record,
-            Err(unproven) => return Ok(decline(&push, &unproven.to_string())),
+        let mut certificate = match self.verify_certificate(push.signed.as_ref()).await? {
+            Ok(certificate) => certificate,
+            Err(invalid) => return Ok(decline(&push, &invalid.to_string())),
         };
-        let committed = self.commit_recorded(push, streamed, &mut record).await;
-        record.end(&committed).await;
+        let committed = self
+            .commit_with_retries(push, upload, &mut certificate)
+            .await;
+        certificate.finish(&committed).await;
         committed
     }
 
-    async fn commit_recorded(
+    async fn commit_with_retries(
         &self,
         push: Push,
-        mut streamed: Streaming,
-        record: &mut Record,
+        mut upload: UploadState,
+        certificate: &mut CertificateLog,
     ) -> Result<Vec<RefOutcome>, CommitError> {
         if push.options.iter().map(String::len).sum::<usize>() > PUSH_OPTION_BYTES {
             let message = format!("push options have at most {PUSH_OPTION_BYTES} bytes");
@@ -51,28 +53,30 @@ impl Target {
         }
         let proposal = self.proposal(&push).await?;
         let mut attempt = 0;
-        let mut checked = self.seen();
+        let mut checked_version = self.seen_version();
         let (pushed, pack) = loop {
             attempt += 1;
             let stored = match &push.pack {
                 Some(pack) => {
-                    let streamed = std::mem::replace(&mut streamed, Streaming::GivenUp);
-                    Some(self.store(pack, streamed).await?)
+                    let upload = std::mem::replace(&mut upload, UploadState::Abandoned);
+                    Some(self.store(pack, upload).await?)
                 }
                 None => None,
             };
             let pack = push.pack.as_ref().zip(stored.as_ref());
-            let pack = pack.map(|(pack, stored)| stored.listed(pack.checksum, pack.objects));
-            // As late as possible: what is committed after this was allowed
-            // when everything before it was done.
+            let pack = pack.map(|(pack, stored)| stored.to_pack(pack.checksum, pack.objects));
+            // Recheck as late as possible, so that only the commit itself follows the check.
             let clock = &*self.cache.runtime.clock;
             let allowed = self.pusher.authorization.is_still_granted(clock).await;
             if !allowed.map_err(not_stored)? {
                 return Ok(decline(&push, "you may no longer push to this repository"));
             }
             let request = RequestId::random(&*self.cache.runtime.random);
-            record.begin(request).await?;
-            let error = match self.propose(request, &proposal, stored, checked).await {
+            certificate.begin(request).await?;
+            let error = match self
+                .propose(request, &proposal, stored, checked_version)
+                .await
+            {
                 Ok(pushed) => break (pushed, pack),
                 Err(error) if attempt == PUSH_ATTEMPTS => return Err(commit_error(error)),
                 Err(error) => error,
@@ -83,95 +87,102 @@ impl Target {
                     | Refusal::NotDurable { .. }
                     | Refusal::NotStaged { .. },
                 ) => {
-                    tracing::debug!(repo.id = %self.entry.id, attempt, "a push is stored again");
-                    self.pause().await;
+                    tracing::debug!(repo.id = %self.entry.id, attempt, "retrying the upload of a push");
+                    self.wait_before_retry().await;
                 }
                 domain::CommitError::Refused(Refusal::DroppedSince { .. }) => {
-                    tracing::debug!(repo.id = %self.entry.id, attempt, "a push is checked again");
-                    match self.check_again(&push).await? {
-                        Some(version) => checked = version,
-                        None => return Ok(decline(&push, DROPPED)),
+                    tracing::debug!(repo.id = %self.entry.id, attempt, "objects were pruned, rechecking a push");
+                    match self.recheck(&push).await? {
+                        Some(version) => checked_version = version,
+                        None => return Ok(decline(&push, OBJECTS_PRUNED_MESSAGE)),
                     }
                 }
                 error => return Err(commit_error(error)),
             }
         };
-        self.follow(&push, pack, &proposal.commands, &pushed).await;
+        self.update_cache(&push, pack, &proposal.commands, &pushed)
+            .await;
         let outcomes = proposal.commands.iter().zip(pushed.outcomes);
         Ok(outcomes
             .map(|(command, result)| outcome(command, result))
             .collect())
     }
 
-    /// What was pushed through this frontend is in its cache for the next who fetch or push.
-    async fn follow(
+    /// Applies a committed push to this frontend's cache, for the next fetch or push.
+    async fn update_cache(
         &self,
         push: &Push,
         pack: Option<Pack>,
         commands: &[RefCommand],
         pushed: &Pushed,
     ) {
-        let mut judged = commands.iter().zip(&pushed.outcomes);
+        let mut results = commands.iter().zip(&pushed.outcomes);
         let has_moved = |(command, outcome): (&RefCommand, &Outcome)| {
             *outcome == Outcome::Updated && command.old != command.new.map(|new| new.id)
         };
-        // The version is another push's if this one changed nothing.
-        if !judged.any(has_moved) {
+        // If this push changed nothing, the version belongs to another push.
+        if !results.any(has_moved) {
             return;
         }
-        self.entry.follow_refs(commands, pushed);
-        let brought = push.pack.as_ref().zip(pack);
-        let adopted = self.cache.adopt(&self.entry, brought, pushed.version);
-        if let Err(error) = adopted.await {
+        self.entry.apply_ref_updates(commands, pushed);
+        let received = push.pack.as_ref().zip(pack);
+        let applied = self.cache.apply_push(&self.entry, received, pushed.version);
+        if let Err(error) = applied.await {
             tracing::warn!(
                 repo.id = %self.entry.id,
                 error = &error as &dyn std::error::Error,
-                "a pushed pack is not kept in the cache"
+                "cannot cache a pushed pack"
             );
         }
     }
 
-    /// Makes pack and index durable: the bytes that were sent as they arrived,
-    /// or those in quarantine if they are others or their sending failed.
-    async fn store(&self, pack: &ReceivedPack, streamed: Streaming) -> Result<Stored, CommitError> {
-        if let Streaming::Ending(ending) = streamed
-            && ending.checksum == pack.checksum
+    /// Makes the pack and its index durable. Uses the streamed upload, unless it failed or its
+    /// bytes differ from the quarantined pack.
+    async fn store(
+        &self,
+        pack: &ReceivedPack,
+        upload: UploadState,
+    ) -> Result<DurablePack, CommitError> {
+        if let UploadState::Finishing(finishing) = upload
+            && finishing.checksum == pack.checksum
         {
-            let stored = ending.stored.await;
+            let stored = finishing.stored.await;
             match stored.unwrap_or(Err(StoreError::Upload(UploadError::ShuttingDown))) {
                 Ok(stored) if stored.pack.manifest.length == pack.bytes => return Ok(stored),
                 Ok(stored) => tracing::warn!(
                     arrived = stored.pack.manifest.length,
                     indexed = pack.bytes,
-                    "a pack arrived with another length than it was indexed with"
+                    "the uploaded pack and the indexed pack differ in length"
                 ),
-                Err(error) if error.is_final() => return Err(not_stored(error)),
-                Err(error) => tracing::debug!(%error, "a push is stored from quarantine"),
+                Err(error) if error.is_permanent() => return Err(not_stored(error)),
+                Err(error) => {
+                    tracing::debug!(%error, "streamed upload failed, storing the push from quarantine")
+                }
             }
         }
         let mut attempt = 0;
         loop {
             attempt += 1;
-            match self.packs().store_files(&pack.pack, &pack.index).await {
+            match self.pack_store().store_files(&pack.pack, &pack.index).await {
                 Ok(stored) => return Ok(stored),
-                Err(error) if error.is_final() || attempt == PUSH_ATTEMPTS => {
+                Err(error) if error.is_permanent() || attempt == PUSH_ATTEMPTS => {
                     return Err(not_stored(error));
                 }
                 Err(error) => {
-                    tracing::debug!(%error, attempt, "a push is stored again");
-                    self.pause().await;
+                    tracing::debug!(%error, attempt, "retrying the upload of a push");
+                    self.wait_before_retry().await;
                 }
             }
         }
     }
 
-    async fn pause(&self) {
-        self.cache.runtime.clock.sleep(PUSH_PAUSE).await;
+    async fn wait_before_retry(&self) {
+        self.cache.runtime.clock.sleep(RETRY_DELAY).await;
     }
 
-    /// The push in the group's words: with what each new tag names in the end.
+    /// Converts the push to the storage tier's form, with the peeled target of each new tag.
     async fn proposal(&self, push: &Push) -> Result<Proposal, CommitError> {
-        // Branches were checked to name commits, which peel to nothing.
+        // Branches are already verified to point to commits, which need no peeling.
         let is_commit = |command: &git_serve::RefCommand| command.name.as_branch().is_some();
         let commit = |id| refs::Target { id, peeled: None };
         let targets = match push.commands.iter().all(is_commit) {
@@ -199,7 +210,7 @@ impl Target {
     }
 
     async fn peel(&self, push: &Push) -> Result<Vec<Option<refs::Target>>, CommitError> {
-        let objects = self.cache.objects(&self.entry, self.seen()).await;
+        let objects = self.cache.objects(&self.entry, self.seen_version()).await;
         let objects = objects.map_err(not_stored)?;
         let pack = push.pack.as_ref().map(|pack| pack.pack.clone());
         let new: Vec<ObjectId> = push.commands.iter().map(|command| command.new).collect();
@@ -208,14 +219,14 @@ impl Target {
                 Some(pack) => objects.with_pack(&pack)?,
                 None => objects,
             };
-            new.iter().map(|id| target(&objects, id)).collect()
+            new.iter().map(|id| peel_target(&objects, id)).collect()
         };
         let targets = self.cache.blocking("peel tags", peel).await;
         targets.map_err(not_stored)?.map_err(not_stored)
     }
 }
 
-fn target(objects: &Objects, id: &ObjectId) -> Result<Option<refs::Target>, PeelError> {
+fn peel_target(objects: &Objects, id: &ObjectId) -> Result<Option<refs::Target>, PeelError> {
     if id.is_null() {
         return Ok(None);
     }

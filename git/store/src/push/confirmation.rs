@@ -4,14 +4,14 @@ use storage_node_api::ReadPoint;
 use storage_node_api::metadata::QueryError;
 use tokio::sync::watch;
 
-/// Whether a push that was let in by the nearest replica's word may go on: read as new as can be while
-/// its pack arrives, since the answer may come from another region.
+/// A linearizable permission check for a push that was admitted on a stale read. It runs while the
+/// pack is received, because it may need a round trip to another region.
 #[derive(Clone, Debug)]
 pub struct Confirmation(watch::Receiver<Option<Result<bool, DbError>>>);
 
 impl Confirmation {
-    /// Begins to read whether the viewer may write to what the path names, and whether that is this
-    /// repository.
+    /// Starts checking that the path still names this repository and that the viewer may write to
+    /// it.
     pub fn begin(
         runtime: &Runtime,
         forge: &Forge,
@@ -19,23 +19,23 @@ impl Confirmation {
         repository: &Repository,
         (owner, name): (&str, &str),
     ) -> Self {
-        let (answer, confirmed) = watch::channel(None);
+        let (sender, receiver) = watch::channel(None);
         let (forge, viewer, key) = (forge.clone(), viewer.clone(), repository.key);
         let (owner, name) = (owner.to_owned(), name.to_owned());
         let read = async move {
-            let present = forge.present(&viewer, ReadPoint::Linearizable);
+            let current = forge.present(&viewer, ReadPoint::Linearizable);
             let found = forge.repositories.find(&owner, &name);
-            let read = tokio::try_join!(present, found).map(|(viewer, found)| {
+            let read = tokio::try_join!(current, found).map(|(viewer, found)| {
                 let found = found.filter(|found| found.key == key);
                 authorize(&viewer, Action::Write, found.as_ref()) == Access::Granted
             });
-            answer.send_replace(Some(read));
+            sender.send_replace(Some(read));
         };
         runtime.tasks.spawn("confirm a right", Box::pin(read));
-        Self(confirmed)
+        Self(receiver)
     }
 
-    /// Whether it does.
+    /// Waits for the check and returns whether it granted the permission.
     pub(super) async fn wait(mut self) -> Result<bool, DbError> {
         let read = self.0.wait_for(Option::is_some).await;
         let read = read.ok().and_then(|read| read.clone());

@@ -1,12 +1,13 @@
-//! A push on its way into the storage.
+//! Storing and committing a push.
 //!
-//! The pack's bytes go to the storage while they are being indexed in
-//! quarantine. The commit comes last: with everything durable, one entry makes
-//! pack, refs and event visible. If the storage's collector or map has moved
-//! on, what is in quarantine is stored again and committed again; if it is
-//! unknown whether an entry was applied, it is proposed again under its id. If
-//! maintenance has dropped objects since the push was checked, it is checked again.
-//! Whoever pushes must still be allowed to right before the commit.
+//! The pack streams to storage while it is indexed in quarantine. Once everything is durable and
+//! the pusher's permission has been rechecked, one Raft entry makes the pack, the refs and the
+//! event visible.
+//!
+//! If a garbage collection cycle or a cluster map change invalidated the upload, the quarantined
+//! files are stored and committed again. If a proposal's outcome is unknown, it is repeated under
+//! the same request id. If maintenance pruned objects since the connectivity check, the check is
+//! repeated.
 
 mod authorization;
 mod checks;

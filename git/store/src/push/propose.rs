@@ -6,34 +6,34 @@ use storage_node_api::refs::{RefCommand, RefOutcome as Outcome};
 use storage_node_api::repository::{Actor, Commands, NewPack, Push, Pushed};
 use storage_node_api::{RequestId, UploadId};
 
-use super::session::Target;
+use super::session::PushContext;
 use crate::limits::COMMAND_PART_BYTES;
-use crate::pack_store::Stored;
+use crate::pack_store::DurablePack;
 use crate::stage::stage;
 
-/// A push in the words of the repository's group.
+/// A push in the storage tier's form.
 #[derive(Clone, Debug)]
 pub(super) struct Proposal {
     pub(super) commands: Vec<RefCommand>,
     pub(super) atomic: bool,
     pub(super) options: Vec<String>,
-    /// The pack's trailer and how many objects it has.
+    /// The pack's checksum and object count.
     pub(super) pack: Option<(ObjectId, u32)>,
 }
 
-impl Target {
-    /// Stages what one entry is too small for, then commits the push under that id. Its objects were
-    /// found connected at the version `checked`.
+impl PushContext {
+    /// Stages whatever does not fit into one Raft entry, then commits the push under `request`.
+    /// `checked` is the version at which its objects passed the connectivity check.
     pub(super) async fn propose(
         &self,
         request: RequestId,
         proposal: &Proposal,
-        stored: Option<Stored>,
+        stored: Option<DurablePack>,
         checked: u64,
     ) -> Result<Pushed, domain::CommitError> {
         let random = &*self.cache.runtime.random;
         let (blobs, commands) = (UploadId::random(random), UploadId::random(random));
-        let (pack, mut staged) = name_pack(proposal, stored, blobs);
+        let (pack, mut staged) = new_pack(proposal, stored, blobs);
         let (commands, parts) = split_commands(proposal.commands.clone(), commands);
         staged.extend(parts);
         let slot = self.entry.id.slot();
@@ -49,11 +49,11 @@ impl Target {
         let commits = &self.pusher.commits;
         let committed = async {
             stage(commits, slot, staged).await?;
-            if self.cache.knows_replacements().await {
+            if self.cache.supports_replacements().await {
                 let push = push.clone();
                 let checked = Command::CheckedPush { push, checked };
                 match commits.commit_as(request, slot, checked).await {
-                    // The leader has yet to hear that all know it.
+                    // The leader has not learned yet that all nodes support this command.
                     Err(domain::CommitError::Propose(ProposeError::TooEarly { .. })) => {}
                     committed => return committed,
                 }
@@ -70,8 +70,8 @@ impl Target {
         match committed.reply {
             Reply::Pushed(pushed) => Ok(pushed),
             Reply::Refused(refusal) => Err(refusal.into()),
-            // A group that answers a push with something else is of another
-            // version; whether the push took effect cannot be told.
+            // Any other reply comes from a different software version, so the outcome of the push
+            // is unknown.
             _ => Err(ProposeError::Interrupted {
                 group: committed.token.group,
             }
@@ -79,22 +79,22 @@ impl Target {
         }
     }
 
-    /// Forgets the parts of a push that was refused. Of one that may yet be
-    /// applied they stay, to be dropped by the group's own limits.
+    /// Discards the staged parts of a refused push. If the push may still be applied, they are left
+    /// for the group to expire.
     async fn unstage(&self, mut uploads: Vec<UploadId>, error: &domain::CommitError) {
         if !matches!(error, domain::CommitError::Refused(_)) {
             return;
         }
         uploads.dedup();
         for upload in uploads {
-            let forget = Command::Unstage(upload);
+            let command = Command::Unstage(upload);
             if let Err(error) = self
                 .pusher
                 .commits
-                .commit(self.entry.id.slot(), forget)
+                .commit(self.entry.id.slot(), command)
                 .await
             {
-                tracing::debug!(%error, "parts of a refused push stay staged");
+                tracing::debug!(%error, "cannot unstage the parts of a refused push");
             }
         }
     }
@@ -107,19 +107,19 @@ fn upload_of(command: &Command) -> Option<UploadId> {
     }
 }
 
-fn name_pack(
+fn new_pack(
     proposal: &Proposal,
-    stored: Option<Stored>,
+    stored: Option<DurablePack>,
     upload: UploadId,
 ) -> (Option<NewPack>, Vec<Command>) {
     let (Some(stored), Some((checksum, objects))) = (stored, proposal.pack) else {
         return (None, Vec::new());
     };
-    let (pack, staged) = stored.staged(checksum, objects, upload);
+    let (pack, staged) = stored.into_new_pack(checksum, objects, upload);
     (Some(pack), staged)
 }
 
-/// The commands as the entry carries them, and the parts to stage before it.
+/// Returns the ref commands as the entry carries them, and the parts to stage first.
 fn split_commands(commands: Vec<RefCommand>, upload: UploadId) -> (Commands, Vec<Command>) {
     let mut parts = vec![Vec::new()];
     let mut bytes = 0;
@@ -153,7 +153,7 @@ fn split_commands(commands: Vec<RefCommand>, upload: UploadId) -> (Commands, Vec
     )
 }
 
-/// What became of a command, in git's words.
+/// Converts the storage tier's outcome of a ref command to git's.
 pub(super) fn outcome(command: &RefCommand, outcome: Outcome) -> RefOutcome {
     match outcome {
         Outcome::Updated => Ok(()),
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn few_commands_ride_in_the_entry_and_many_are_staged() {
+    fn few_commands_are_inline_and_many_are_staged() {
         let upload = UploadId([1; 16]);
         for (count, name_bytes, parts) in [
             (0, 1, 0),
@@ -207,7 +207,7 @@ mod tests {
             let all = commands(count, name_bytes);
             let (carried, staged) = split_commands(all.clone(), upload);
             assert_eq!(staged.len(), parts, "{count} of {name_bytes}");
-            let again: Vec<RefCommand> = match carried {
+            let reassembled: Vec<RefCommand> = match carried {
                 Commands::Inline(commands) => commands,
                 Commands::Staged { parts: count, .. } => {
                     assert_eq!(usize::try_from(count).unwrap(), parts);
@@ -224,7 +224,7 @@ mod tests {
                         .collect()
                 }
             };
-            assert_eq!(again, all);
+            assert_eq!(reassembled, all);
         }
     }
 

@@ -14,55 +14,53 @@ use storage_node_api::content::PutError;
 use tokio::sync::oneshot;
 
 use crate::cache::{Entry, PackCache, Quarantine};
-use crate::pack_store::{PackStore, StoreError, Stored, Streamed};
+use crate::pack_store::{DurablePack, PackStore, PackUpload, StoreError};
 use crate::storage_repository::Pusher;
 
 /// One push into the storage tier.
 #[derive(Debug)]
 pub(crate) struct StoragePush {
-    pub(super) target: Target,
-    pub(super) streamed: Streaming,
+    pub(super) context: PushContext,
+    pub(super) upload: UploadState,
     quarantine: Quarantine,
 }
 
-/// What is pushed to, and how.
+/// The destination of a push and the pusher's authorization.
 #[derive(Debug)]
-pub(super) struct Target {
+pub(super) struct PushContext {
     pub(super) cache: Arc<PackCache>,
     pub(super) entry: Arc<Entry>,
     pub(super) pusher: Pusher,
-    /// The newest version of the refs that the push was judged by.
-    pub(super) seen: Arc<AtomicU64>,
+    /// The newest version of the refs that the push was validated against.
+    pub(super) seen_version: Arc<AtomicU64>,
 }
 
-/// What has been sent of the pack while it arrived.
+/// The state of the upload that runs while the pack is received.
 #[derive(Debug)]
-pub(super) enum Streaming {
-    /// No byte has come.
-    NotBegun,
-    /// All bytes so far.
-    Going(Box<Streamed>),
-    /// The whole pack and its index, while the pack is checked.
-    Ending(Ending),
-    /// Something failed: the pack is stored from quarantine later.
-    GivenUp,
+pub(super) enum UploadState {
+    /// No bytes have been received.
+    NotStarted,
+    /// All bytes received so far were passed to the upload.
+    Uploading(Box<PackUpload>),
+    /// The pack is complete. It and its index become durable while its objects are checked.
+    Finishing(Finishing),
+    /// The upload failed. The pack is stored from quarantine later.
+    Abandoned,
 }
 
-/// A pack that is being made durable.
+/// A complete pack that is being made durable.
 #[derive(Debug)]
-pub(super) struct Ending {
+pub(super) struct Finishing {
     pub(super) checksum: ObjectId,
-    pub(super) stored: oneshot::Receiver<Result<Stored, StoreError>>,
+    pub(super) stored: oneshot::Receiver<Result<DurablePack, StoreError>>,
 }
 
-impl Target {
-    /// By which version of the refs the push was judged.
-    pub(super) fn seen(&self) -> u64 {
-        self.seen.load(Ordering::Relaxed)
+impl PushContext {
+    pub(super) fn seen_version(&self) -> u64 {
+        self.seen_version.load(Ordering::Relaxed)
     }
 
-    /// What makes packs of the repository durable.
-    pub(super) fn packs(&self) -> PackStore {
+    pub(super) fn pack_store(&self) -> PackStore {
         PackStore {
             cache: Arc::clone(&self.cache),
             entry: Arc::clone(&self.entry),
@@ -77,41 +75,41 @@ impl StoragePush {
         entry: Arc<Entry>,
         pusher: Pusher,
         quarantine: Quarantine,
-        seen: Arc<AtomicU64>,
+        seen_version: Arc<AtomicU64>,
     ) -> Self {
-        let target = Target {
+        let context = PushContext {
             cache,
             entry,
             pusher,
-            seen,
+            seen_version,
         };
         Self {
-            target,
-            streamed: Streaming::NotBegun,
+            context,
+            upload: UploadState::NotStarted,
             quarantine,
         }
     }
 
-    /// Sends bytes on. What fails is mended at the commit, except for a full
-    /// storage, which should end the push now.
-    async fn send_on(&mut self, bytes: Bytes) -> Result<(), UploadError> {
-        if matches!(self.streamed, Streaming::NotBegun) {
-            self.streamed = match self.target.packs().begin().await {
-                Ok(streamed) => Streaming::Going(Box::new(streamed)),
+    /// Forwards received bytes to storage. A failed upload is repeated at commit time, except that
+    /// full storage fails the push immediately.
+    async fn forward(&mut self, bytes: Bytes) -> Result<(), UploadError> {
+        if matches!(self.upload, UploadState::NotStarted) {
+            self.upload = match self.context.pack_store().begin().await {
+                Ok(upload) => UploadState::Uploading(Box::new(upload)),
                 Err(error) => {
-                    tracing::debug!(%error, "cannot store a pack while it arrives");
-                    Streaming::GivenUp
+                    tracing::debug!(%error, "cannot stream a pushed pack to storage");
+                    UploadState::Abandoned
                 }
             };
         }
-        let Streaming::Going(streamed) = &mut self.streamed else {
+        let UploadState::Uploading(active) = &mut self.upload else {
             return Ok(());
         };
-        match streamed.upload.push(bytes).await {
+        match active.upload.push(bytes).await {
             Err(UploadError::Put(PutError::Full)) => Err(PutError::Full.into()),
             Err(error) => {
-                tracing::debug!(%error, "cannot store a pack while it arrives");
-                self.streamed = Streaming::GivenUp;
+                tracing::debug!(%error, "cannot stream a pushed pack to storage");
+                self.upload = UploadState::Abandoned;
                 Ok(())
             }
             Ok(()) => Ok(()),
@@ -126,7 +124,7 @@ impl PushSession for StoragePush {
     }
 
     async fn received(&mut self, bytes: Bytes) -> Result<(), RepositoryError> {
-        self.send_on(bytes)
+        self.forward(bytes)
             .await
             .map_err(|error| RepositoryError::Unavailable {
                 action: "store a pack",
@@ -135,39 +133,40 @@ impl PushSession for StoragePush {
     }
 
     fn indexed(&mut self, pack: &ReceivedPack) {
-        if pack.completed_bases > 0 || !matches!(self.streamed, Streaming::Going(_)) {
+        if pack.completed_bases > 0 || !matches!(self.upload, UploadState::Uploading(_)) {
             return;
         }
-        let Streaming::Going(streamed) = mem::replace(&mut self.streamed, Streaming::GivenUp)
+        let UploadState::Uploading(upload) = mem::replace(&mut self.upload, UploadState::Abandoned)
         else {
             return;
         };
-        let (answer, stored) = oneshot::channel();
-        let (packs, index, objects) = (self.target.packs(), pack.index.clone(), pack.objects);
+        let (sender, stored) = oneshot::channel();
+        let (pack_store, index, objects) =
+            (self.context.pack_store(), pack.index.clone(), pack.objects);
         let store = async move {
-            // Nobody waits for a pack that was refused.
-            drop(answer.send(packs.store_index(*streamed, &index, objects).await));
+            // The receiver is gone if the push was rejected.
+            drop(sender.send(pack_store.store_index(*upload, &index, objects).await));
         };
-        let tasks = &self.target.cache.runtime.tasks;
+        let tasks = &self.context.cache.runtime.tasks;
         tasks.spawn("store a pushed pack", Box::pin(store));
-        self.streamed = Streaming::Ending(Ending {
+        self.upload = UploadState::Finishing(Finishing {
             checksum: pack.checksum,
             stored,
         });
     }
 
     async fn commit(self: Box<Self>, push: Push) -> Result<Vec<RefOutcome>, CommitError> {
-        // The quarantine stays until all is done.
+        // Keep the quarantine directory until the commit has finished.
         let Self {
-            target,
-            streamed,
+            context,
+            upload,
             quarantine: _quarantine,
         } = *self;
-        target.check_and_commit(push, streamed).await
+        context.check_and_commit(push, upload).await
     }
 }
 
-/// An error after which nothing was changed.
+/// Wraps an error that left the repository unchanged.
 pub(super) fn not_stored(error: impl Error + Send + Sync + 'static) -> CommitError {
     CommitError::NotStored {
         source: Box::new(error),

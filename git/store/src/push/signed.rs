@@ -1,3 +1,5 @@
+//! Verifying and recording the certificates of signed pushes.
+
 use domain::keys::Holder;
 use domain::limits::CERTIFICATE_BYTES;
 use domain::{DbError, NewPushCertificate, PushCertificates};
@@ -5,27 +7,27 @@ use frontend_ssh::check_signature;
 use git_serve::{CommitError, NonceStatus, RefOutcome, SignedPush};
 use storage_node_api::RequestId;
 
-use super::session::{Target, not_stored};
+use super::session::{PushContext, not_stored};
 use crate::error_chain;
 
-/// For what git signs.
+/// The SSH signature namespace that git uses.
 const NAMESPACE: &str = "git";
 
-/// What the forge writes down of a push that is signed; nothing of any other.
+/// Records a signed push's certificate in the database. Does nothing for an unsigned push.
 #[derive(Debug)]
-pub(super) struct Record(Option<Kept>);
+pub(super) struct CertificateLog(Option<PendingCertificate>);
 
 #[derive(Debug)]
-struct Kept {
+struct PendingCertificate {
     certificates: PushCertificates,
     certificate: NewPushCertificate,
-    /// Under which id it was last written.
+    /// The request id under which it was last written.
     written: Option<RequestId>,
 }
 
-/// Why a signed push is not taken. The text is what the pushing person reads.
+/// The reason for rejecting a signed push. The pusher sees the message.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Unproven {
+pub(super) enum InvalidCertificate {
     #[error("the push certificate is not for this push: push again")]
     Nonce,
     #[error("the push was signed {seconds} seconds too early or too late: push again")]
@@ -42,21 +44,21 @@ pub(super) enum Unproven {
     NotText,
 }
 
-impl Target {
-    /// Checks what a push was signed with, if it was.
+impl PushContext {
+    /// Verifies the push certificate, if there is one.
     ///
-    /// Signatures by SSH keys are checked; whose the key is, is written down, and need not be who
-    /// pushes. Signatures of other kinds are kept for those who have the keys.
-    pub(super) async fn record(
+    /// SSH signatures are verified, and the key's owner is recorded; it need not be the pusher.
+    /// Other signatures are stored unverified, for those who have the keys.
+    pub(super) async fn verify_certificate(
         &self,
         signed: Option<&SignedPush>,
-    ) -> Result<Result<Record, Unproven>, CommitError> {
+    ) -> Result<Result<CertificateLog, InvalidCertificate>, CommitError> {
         let Some(signed) = signed else {
-            return Ok(Ok(Record(None)));
+            return Ok(Ok(CertificateLog(None)));
         };
-        let (text, fingerprint) = match prove(signed) {
-            Ok(proven) => proven,
-            Err(unproven) => return Ok(Err(unproven)),
+        let (text, fingerprint) = match validate(signed) {
+            Ok(valid) => valid,
+            Err(invalid) => return Ok(Err(invalid)),
         };
         let authorization = &self.pusher.authorization;
         let holder = match &fingerprint {
@@ -68,9 +70,9 @@ impl Target {
             Some(Holder::Repository(_)) | None => None,
         };
         let Some(pusher) = authorization.viewer.account() else {
-            return Ok(Ok(Record(None)));
+            return Ok(Ok(CertificateLog(None)));
         };
-        Ok(Ok(Record(Some(Kept {
+        Ok(Ok(CertificateLog(Some(PendingCertificate {
             certificates: authorization.forge.push_certificates.clone(),
             certificate: NewPushCertificate {
                 repository: authorization.repository,
@@ -84,23 +86,26 @@ impl Target {
     }
 }
 
-/// The certificate's text, and the fingerprint of the SSH key that signed it.
-fn prove(signed: &SignedPush) -> Result<(String, Option<String>), Unproven> {
+/// Validates a certificate. Returns its text and, for an SSH signature, the key's fingerprint.
+fn validate(signed: &SignedPush) -> Result<(String, Option<String>), InvalidCertificate> {
     let SignedPush { certificate, nonce } = signed;
     match nonce {
         NonceStatus::Good => {}
-        NonceStatus::Late { seconds } => return Err(Unproven::Late { seconds: *seconds }),
+        NonceStatus::Late { seconds } => {
+            return Err(InvalidCertificate::Late { seconds: *seconds });
+        }
         NonceStatus::Bad | NonceStatus::Missing | NonceStatus::Unsolicited => {
-            return Err(Unproven::Nonce);
+            return Err(InvalidCertificate::Nonce);
         }
     }
     if certificate.text().len() > CERTIFICATE_BYTES {
-        return Err(Unproven::TooLong);
+        return Err(InvalidCertificate::TooLong);
     }
-    let text = String::from_utf8(certificate.text().to_vec()).map_err(|_| Unproven::NotText)?;
+    let text =
+        String::from_utf8(certificate.text().to_vec()).map_err(|_| InvalidCertificate::NotText)?;
     let signature = certificate.signature();
     if signature.is_empty() {
-        return Err(Unproven::Unsigned);
+        return Err(InvalidCertificate::Unsigned);
     }
     let is_ssh = signature.starts_with(b"-----BEGIN SSH SIGNATURE-----");
     let fingerprint = is_ssh
@@ -109,38 +114,41 @@ fn prove(signed: &SignedPush) -> Result<(String, Option<String>), Unproven> {
     Ok((text, fingerprint))
 }
 
-impl Record {
-    /// The push is about to be proposed under that id.
+impl CertificateLog {
+    /// Writes the certificate before the push is proposed under `request`.
     pub(super) async fn begin(&mut self, request: RequestId) -> Result<(), CommitError> {
-        let Some(kept) = &mut self.0 else {
+        let Some(pending) = &mut self.0 else {
             return Ok(());
         };
-        let before = kept.written.replace(request);
-        let written = kept
+        let previous = pending.written.replace(request);
+        let written = pending
             .certificates
-            .begin(&kept.certificate, request, before)
+            .begin(&pending.certificate, request, previous)
             .await;
         written.map_err(not_stored)
     }
 
-    /// What became of the push. If this fails, the certificate says that its push may not have
-    /// happened.
-    pub(super) async fn end(self, result: &Result<Vec<RefOutcome>, CommitError>) {
-        let Some((request, kept)) = self.0.and_then(|kept| Some((kept.written?, kept))) else {
+    /// Confirms or deletes the certificate according to the push's result. If this fails, the
+    /// certificate stays marked as possibly not applied.
+    pub(super) async fn finish(self, result: &Result<Vec<RefOutcome>, CommitError>) {
+        let Some((request, pending)) = self.0.and_then(|pending| Some((pending.written?, pending)))
+        else {
             return;
         };
-        let ended: Result<(), DbError> = match result {
+        let recorded: Result<(), DbError> = match result {
             Ok(outcomes) if outcomes.iter().any(Result::is_ok) => {
-                kept.certificates.confirm(request).await
+                pending.certificates.confirm(request).await
             }
-            Ok(_) | Err(CommitError::NotStored { .. }) => kept.certificates.forget(request).await,
+            Ok(_) | Err(CommitError::NotStored { .. }) => {
+                pending.certificates.forget(request).await
+            }
             Err(CommitError::Unknown { .. }) => Ok(()),
         };
-        if let Err(error) = ended {
+        if let Err(error) = recorded {
             tracing::warn!(
                 request.id = %request,
                 error = %error_chain(&error),
-                "a push certificate stays unconfirmed"
+                "cannot record the result of a signed push; its certificate stays unconfirmed"
             );
         }
     }

@@ -1,3 +1,5 @@
+//! Loading a repository's packs from storage, and adding pushed packs.
+
 use std::collections::HashSet;
 use std::fs;
 use std::io;
@@ -10,14 +12,14 @@ use storage_node_api::order::{Answer, Query};
 use storage_node_api::repository::{Pack, PackList};
 use storage_node_api::{DedupDomain, ReadPoint};
 
-use super::arriving::Early;
-use super::artefacts::CachedName;
+use super::artefacts::CachedArtefacts;
 use super::entry::OpenPacks;
+use super::partial::PartialPack;
 use super::{CacheError, Entry, PackCache};
-use crate::limits::{LIST_ATTEMPTS, PACKS_FETCHED};
+use crate::limits::{CONCURRENT_PACK_DOWNLOADS, LIST_ATTEMPTS};
 
 impl PackCache {
-    /// The objects, at least everything that refs of that version reach.
+    /// Returns the objects, including everything reachable from the refs at version `at_least`.
     pub(crate) async fn objects(
         self: &Arc<Self>,
         entry: &Arc<Entry>,
@@ -26,82 +28,82 @@ impl PackCache {
         Ok(self.open_packs(entry, at_least).await?.objects)
     }
 
-    /// The same, with the version of the list that they are of.
+    /// Like [`PackCache::objects`], with the version of the pack list.
     pub(crate) async fn open_packs(
         self: &Arc<Self>,
         entry: &Arc<Entry>,
         at_least: u64,
     ) -> Result<OpenPacks, CacheError> {
         for _ in 0..LIST_ATTEMPTS {
-            let mut open = self.open_early(entry, at_least).await?;
-            if open.have_arrived().await {
+            let mut open = self.open_streaming(entry, at_least).await?;
+            if open.wait_for_downloads().await {
                 return Ok(open);
             }
         }
         Err(CacheError::CutOff(entry.id))
     }
 
-    /// The same while long packs are still on their way: who needs what is not there yet waits for
-    /// it on its thread.
-    pub(super) async fn open_early(
+    /// Like [`PackCache::open_packs`], but large packs may still be downloading. A read of missing
+    /// bytes blocks its thread until they arrive.
+    pub(super) async fn open_streaming(
         self: &Arc<Self>,
         entry: &Arc<Entry>,
         at_least: u64,
     ) -> Result<OpenPacks, CacheError> {
         let mut open = entry.open.lock().await;
-        // What broke off is fetched again.
-        drop(open.take_if(|held| held.is_cut_off()));
-        if let Some(held) = &mut *open
-            && held.version >= at_least
+        // Retry failed downloads.
+        drop(open.take_if(|current| current.has_failed_download()));
+        if let Some(current) = &mut *open
+            && current.version >= at_least
         {
             self.metrics.hits.inc();
-            self.renew_artefacts(entry, &mut held.artefacts);
-            return Ok(held.clone());
+            self.refresh_artefacts(entry, &mut current.artefacts);
+            return Ok(current.clone());
         }
-        let known = open.as_ref().map(|held| held.version);
-        let list = match (self.list(entry, known, at_least).await?, &*open) {
+        let known = open.as_ref().map(|current| current.version);
+        let list = match (self.pack_list(entry, known, at_least).await?, &*open) {
             (Some(list), _) => list,
-            (None, Some(held)) => return Ok(held.clone()),
+            (None, Some(current)) => return Ok(current.clone()),
             (None, None) => return Err(CacheError::UnexpectedAnswer),
         };
-        let held = open.clone();
-        let fresh = self.fill_newest(entry, held.clone(), list).await?;
-        if let Some(held) = &held {
-            self.drop_replaced(entry, &held.objects, &fresh.objects)
+        let current = open.clone();
+        let loaded = self.load_latest(entry, current.clone(), list).await?;
+        if let Some(current) = &current {
+            self.delete_replaced(entry, &current.objects, &loaded.objects)
                 .await?;
         }
-        self.note_need(entry, &fresh);
-        *open = Some(fresh.clone());
-        entry.show(open.as_ref());
+        self.schedule_maintenance(entry, &loaded);
+        *open = Some(loaded.clone());
+        entry.publish(open.as_ref());
         drop(open);
         self.evict().await;
-        Ok(fresh)
+        Ok(loaded)
     }
 
-    /// Brings the packs of a list here, or of the newest list if those were replaced meanwhile.
-    async fn fill_newest(
+    /// Loads the packs of a list, or those of a newer list if they were replaced in the meantime.
+    async fn load_latest(
         self: &Arc<Self>,
         entry: &Arc<Entry>,
-        mut held: Option<OpenPacks>,
+        mut current: Option<OpenPacks>,
         mut list: PackList,
     ) -> Result<OpenPacks, CacheError> {
         let mut attempt = 0;
         loop {
             attempt += 1;
-            let error = match self.fill(entry, held.clone(), &list).await {
+            let error = match self.load(entry, current.clone(), &list).await {
                 Ok(open) => return Ok(open),
                 Err(error) if attempt == LIST_ATTEMPTS => return Err(error),
                 Err(error) => error,
             };
             match error {
-                // Someone emptied the directory: fetch everything again.
+                // The directory was emptied externally: download everything again.
                 CacheError::Open { .. } => {
-                    self.state().on_disk(entry.id).checked.clear();
-                    held = None;
+                    self.state().disk_usage(entry.id).verified.clear();
+                    current = None;
                 }
                 CacheError::NoManifest(_) | CacheError::Download(_) => {
-                    let before = Some(list.version);
-                    match self.list(entry, before, list.version + 1).await? {
+                    let previous = Some(list.version);
+                    match self.pack_list(entry, previous, list.version + 1).await? {
                         Some(newer) => list = newer,
                         None => return Err(error),
                     }
@@ -111,8 +113,8 @@ impl PackCache {
         }
     }
 
-    /// The packs as they are now.
-    pub(crate) async fn newest_list(&self, entry: &Entry) -> Result<PackList, CacheError> {
+    /// Reads the pack list linearizably.
+    pub(crate) async fn latest_pack_list(&self, entry: &Entry) -> Result<PackList, CacheError> {
         let query = Query::Packs {
             repository: entry.id,
             known: None,
@@ -125,10 +127,10 @@ impl PackCache {
         }
     }
 
-    /// The packs at that version or a later one; nothing if the known version is
-    /// the last. The replica that is nearest mostly has what the refs were just
-    /// read from.
-    async fn list(
+    /// Reads the pack list at version `at_least` or later. Returns `None` if `known` is the latest.
+    /// Tries the nearest replica first, which usually has the version that the refs were just read
+    /// at.
+    async fn pack_list(
         &self,
         entry: &Entry,
         known: Option<u64>,
@@ -157,12 +159,12 @@ impl PackCache {
         Err(CacheError::UnexpectedAnswer)
     }
 
-    /// The domain in which the repository's chunks are shared.
+    /// Returns the repository's deduplication domain.
     pub(crate) async fn domain(&self, entry: &Entry) -> Result<DedupDomain, CacheError> {
         if let Some(known) = entry.domain.get() {
             return Ok(*known);
         }
-        // It never changes: any replica's will do, if it has the repository.
+        // It never changes, so any replica that has the repository will do.
         for point in [ReadPoint::Stale, ReadPoint::Linearizable] {
             let query = Query::Repository(entry.id);
             match self.storage.read(entry.id.slot(), point, query).await? {
@@ -176,33 +178,33 @@ impl PackCache {
         Err(CacheError::Gone(entry.id))
     }
 
-    /// Brings all packs of the list to this disk, the beginning of long ones at least, and opens
-    /// those that are not open already, with what is derived from them.
-    async fn fill(
+    /// Downloads the missing packs of a list (only the start of large ones) and the derived files,
+    /// and opens the packs that are not open yet.
+    async fn load(
         self: &Arc<Self>,
         entry: &Arc<Entry>,
-        held: Option<OpenPacks>,
+        current: Option<OpenPacks>,
         list: &PackList,
     ) -> Result<OpenPacks, CacheError> {
         let (id, hash, layout) = (entry.id, entry.hash, self.layout.clone());
         self.blocking("make a repository", move || {
-            layout.make_repository(id, hash)
+            layout.init_repository(id, hash)
         })
         .await??;
-        let (before, mut arriving, known) = match held {
-            Some(held) => (held.objects, held.arriving, held.artefacts),
-            None => (Objects::empty(hash), Vec::new(), CachedName::default()),
+        let (previous, mut downloads, known) = match current {
+            Some(current) => (current.objects, current.downloads, current.artefacts),
+            None => (Objects::empty(hash), Vec::new(), CachedArtefacts::default()),
         };
-        let early = self.fetch_missing(entry, &before, list);
+        let partial = self.fetch_missing(entry, &previous, list);
         let derived = self.fetch_artefacts(entry, &known, ReadPoint::Stale);
-        let (early, artefacts) = tokio::join!(early, derived);
-        let early = early?;
+        let (partial, artefacts) = tokio::join!(partial, derived);
+        let partial = partial?;
         let file = |pack: &Pack| self.layout.file(id, &pack.checksum, "pack");
         let paths: Vec<PathBuf> = list.packs.iter().map(file).collect();
-        let begun: Vec<_> = early.iter().map(Early::pack).collect();
+        let arriving_packs: Vec<_> = partial.iter().map(PartialPack::pack).collect();
         let directory = (artefacts.listed != known.listed).then(|| self.layout.objects(id));
         let opened = self.blocking("open packs", move || {
-            let objects = before.reopen_early(&paths, &begun)?;
+            let objects = previous.reopen_early(&paths, &arriving_packs)?;
             Ok(match directory {
                 Some(directory) => objects.with_artefacts(&directory),
                 None => objects,
@@ -210,29 +212,29 @@ impl PackCache {
         });
         let opened = opened.await?;
         let objects = opened.map_err(|source| CacheError::Open { id, source })?;
-        if !early.is_empty() {
-            arriving.push(self.fetch_rest(entry, early));
+        if !partial.is_empty() {
+            downloads.push(self.finish_in_background(entry, partial));
         }
         Ok(OpenPacks {
             version: list.version,
             objects,
-            arriving,
+            downloads,
             artefacts,
         })
     }
 
-    /// Fetches the packs of a list that are neither open nor on disk; gives those of which only the
-    /// beginning is here.
+    /// Downloads the packs that are neither open nor on disk. Returns those whose download is
+    /// unfinished.
     async fn fetch_missing(
         &self,
         entry: &Entry,
         open: &Objects,
         list: &PackList,
-    ) -> Result<Vec<Early>, CacheError> {
-        // One that is open and not checked is on its way.
+    ) -> Result<Vec<PartialPack>, CacheError> {
+        // A pack that is open but not verified is still downloading.
         let open: HashSet<PathBuf> = open.packs().into_iter().collect();
         let is_missing = |pack: &&Pack| {
-            !self.is_checked(entry.id, &pack.checksum)
+            !self.is_verified(entry.id, &pack.checksum)
                 && !open.contains(&self.layout.file(entry.id, &pack.checksum, "pack"))
         };
         let missing: Vec<Pack> = list.packs.iter().filter(is_missing).cloned().collect();
@@ -243,16 +245,16 @@ impl PackCache {
         }
         let domain = self.domain(entry).await?;
         let ensured = stream::iter(missing)
-            .map(|pack| self.ensure(entry, domain, pack))
-            .buffer_unordered(PACKS_FETCHED);
+            .map(|pack| self.ensure_pack(entry, domain, pack))
+            .buffer_unordered(CONCURRENT_PACK_DOWNLOADS);
         ensured
-            .try_filter_map(|early| async move { Ok(early) })
+            .try_filter_map(|partial| async move { Ok(partial) })
             .try_collect()
             .await
     }
 
-    /// Moves the files of a pushed pack to where they stay; tells their bytes.
-    async fn take(
+    /// Moves a pushed pack's files from quarantine into the cache and returns their size.
+    async fn move_pushed_pack(
         &self,
         entry: &Entry,
         pushed: &ReceivedPack,
@@ -263,7 +265,7 @@ impl PackCache {
         let mut moves = vec![(pushed.pack.clone(), file("pack"))];
         moves.extend(pushed.edges.clone().map(|edges| (edges, file("edges"))));
         moves.push((pushed.index.clone(), file("idx")));
-        let take = move || {
+        let move_files = move || {
             let mut bytes = 0;
             for (from, to) in &moves {
                 bytes += fs::metadata(from)?.len();
@@ -272,63 +274,62 @@ impl PackCache {
             Ok::<u64, io::Error>(bytes)
         };
         let moved = self.blocking("take a pushed pack", move || {
-            let taken = match take() {
-                // The first that is brought here.
+            let result = match move_files() {
+                // This is the repository's first cached pack.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                    layout.make_repository(id, hash)?;
-                    take()
+                    layout.init_repository(id, hash)?;
+                    move_files()
                 }
-                taken => taken,
+                result => result,
             };
-            taken.map_err(CacheError::io(layout.repository(id)))
+            result.map_err(CacheError::io(layout.repository(id)))
         });
         moved.await?
     }
 
-    /// Lets the open packs follow a push through this frontend that led to that version. A pack that
-    /// it brought, and that the storage has, is moved to where the next fetch looks for it. What
-    /// fails here only makes that fetch slower.
-    pub(crate) async fn adopt(
+    /// Advances the open packs past the push that produced `version`, and moves its pack, which is
+    /// already durable, into the cache. A failure only slows down the next fetch.
+    pub(crate) async fn apply_push(
         &self,
         entry: &Entry,
-        brought: Option<(&ReceivedPack, Pack)>,
+        received: Option<(&ReceivedPack, Pack)>,
         version: u64,
     ) -> Result<(), CacheError> {
         let id = entry.id;
         let mut target = None;
-        if let Some((pushed, pack)) = brought {
+        if let Some((pushed, pack)) = received {
             target = Some(self.layout.file(id, &pack.checksum, "pack"));
-            let bytes = self.take(entry, pushed, &pack).await?;
-            self.note(id, &pack, bytes);
+            let bytes = self.move_pushed_pack(entry, pushed, &pack).await?;
+            self.record_pack(id, &pack, bytes);
         }
         let mut open = entry.open.lock().await;
-        let held = open.clone();
-        let known = held.as_ref().map(|held| held.version);
-        let (reached, new) = entry.follow_packs(known, version, target);
-        let before = held.clone().filter(|held| held.version < reached);
-        let adopted = match before {
-            Some(before) if new.is_empty() => Some(OpenPacks {
+        let current = open.clone();
+        let known = current.as_ref().map(|current| current.version);
+        let (reached, new) = entry.apply_pushed_pack(known, version, target);
+        let previous = current.clone().filter(|current| current.version < reached);
+        let adopted = match previous {
+            Some(previous) if new.is_empty() => Some(OpenPacks {
                 version: reached,
-                ..before
+                ..previous
             }),
-            Some(before) => {
-                let objects = before.objects.clone();
+            Some(previous) => {
+                let objects = previous.objects.clone();
                 let opened = self.blocking("adopt a pack", move || objects.with_packs(&new));
                 let opened = opened.await?;
                 Some(OpenPacks {
                     version: reached,
                     objects: opened.map_err(|source| CacheError::Open { id, source })?,
-                    ..before
+                    ..previous
                 })
             }
             None => None,
         };
         if let Some(adopted) = &adopted {
-            self.note_need(entry, adopted);
+            self.schedule_maintenance(entry, adopted);
         }
-        // What was open spares opening it again, if a push through another frontend came between.
-        *open = adopted.or(held);
-        entry.show(open.as_ref());
+        // If a push through another frontend came in between, keep the open packs for reuse.
+        *open = adopted.or(current);
+        entry.publish(open.as_ref());
         drop(open);
         self.evict().await;
         Ok(())

@@ -1,3 +1,5 @@
+//! Updating the cache after maintenance has replaced packs.
+
 use std::collections::HashSet;
 use std::fs;
 use std::io;
@@ -9,22 +11,23 @@ use storage_node_api::repository::Pack;
 
 use super::{CacheError, Entry, PackCache};
 
-/// The files of a pack in the order in which they come: the index last, which makes it visible.
-pub(crate) const PACK_FILES: [&str; 6] = ["pack", "rev", "bitmap", "mtimes", "edges", "idx"];
+/// The extensions of a pack's files, in installation order. The index is last because it makes the
+/// pack visible.
+pub(crate) const PACK_EXTENSIONS: [&str; 6] = ["pack", "rev", "bitmap", "mtimes", "edges", "idx"];
 
 impl PackCache {
-    /// Moves a pack that maintenance made, and that the storage has, to where the next fetch looks
-    /// for it, with what is derived from it.
-    pub(crate) async fn keep(
+    /// Moves a pack that maintenance produced, and that is already durable, into the cache together
+    /// with its derived files.
+    pub(crate) async fn install_pack(
         &self,
         entry: &Entry,
-        made: &Path,
+        source: &Path,
         pack: &Pack,
     ) -> Result<(), CacheError> {
-        let moves: Vec<(PathBuf, PathBuf)> = (PACK_FILES.iter())
+        let moves: Vec<(PathBuf, PathBuf)> = (PACK_EXTENSIONS.iter())
             .map(|extension| {
                 let to = self.layout.file(entry.id, &pack.checksum, extension);
-                (made.with_extension(extension), to)
+                (source.with_extension(extension), to)
             })
             .collect();
         let moved = self.blocking("keep a pack", move || {
@@ -40,52 +43,52 @@ impl PackCache {
             Ok::<_, CacheError>(bytes)
         });
         let bytes = moved.await??;
-        self.note(entry.id, pack, bytes);
+        self.record_pack(entry.id, pack, bytes);
         Ok(())
     }
 
-    /// Deletes the files of packs that were open and are in the list no more. Whoever still reads
-    /// them has them mapped.
-    pub(super) async fn drop_replaced(
+    /// Deletes the files of previously open packs that are no longer listed. Current readers keep
+    /// their memory maps.
+    pub(super) async fn delete_replaced(
         &self,
         entry: &Entry,
-        held: &Objects,
-        now: &Objects,
+        previous: &Objects,
+        current: &Objects,
     ) -> Result<(), CacheError> {
-        let stays: HashSet<PathBuf> = now.packs().into_iter().collect();
-        let mut gone = held.packs();
-        gone.retain(|path| !stays.contains(path));
-        if gone.is_empty() {
+        let listed: HashSet<PathBuf> = current.packs().into_iter().collect();
+        let mut replaced = previous.packs();
+        replaced.retain(|path| !listed.contains(path));
+        if replaced.is_empty() {
             return Ok(());
         }
-        let checksums: Vec<ObjectId> = gone.iter().filter_map(|path| checksum(path)).collect();
+        let checksums: Vec<ObjectId> = replaced.iter().filter_map(|path| checksum(path)).collect();
         let deleted = self.blocking("delete replaced packs", move || {
-            let files = gone.iter().flat_map(|path| {
-                let extensions = PACK_FILES.iter().rev();
+            let files = replaced.iter().flat_map(|path| {
+                let extensions = PACK_EXTENSIONS.iter().rev();
                 extensions.map(|extension| path.with_extension(extension))
             });
             files.map(|path| delete(&path)).sum::<u64>()
         });
         let bytes = deleted.await?;
         let mut state = self.state();
-        let disk = state.on_disk(entry.id);
+        let disk = state.disk_usage(entry.id);
         checksums.iter().for_each(|checksum| {
-            disk.checked.remove(checksum);
+            disk.verified.remove(checksum);
         });
         disk.bytes = disk.bytes.saturating_sub(bytes);
-        self.report(&state);
+        self.update_gauges(&state);
         Ok(())
     }
 }
 
-/// Deletes a file; its length, if it was there and is gone.
+/// Deletes a file and returns the number of bytes freed.
 fn delete(path: &Path) -> u64 {
     let length = fs::metadata(path).map_or(0, |data| data.len());
     match fs::remove_file(path) {
         Ok(()) => length,
         Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
         Err(error) => {
-            tracing::warn!(path = %path.display(), %error, "a replaced pack stays in the cache");
+            tracing::warn!(path = %path.display(), %error, "cannot delete a replaced pack");
             0
         }
     }

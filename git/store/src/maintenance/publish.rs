@@ -10,13 +10,13 @@ use super::Extent;
 use super::error::MaintenanceError;
 use super::maintainer::Maintainer;
 use super::scratch::Outcome;
-use crate::cache::{CachedName, Entry};
+use crate::cache::{CachedArtefacts, Entry};
 use crate::pack_store::PackStore;
 use crate::stage::stage;
 
 impl Maintainer {
-    /// Lists what was derived beside the packs, so that every frontend has it. Nothing needs it.
-    pub(super) async fn share(
+    /// Stores the derived files and publishes their list for all frontends. They are optional.
+    pub(super) async fn publish_derived(
         &self,
         entry: &Arc<Entry>,
         outcome: &Outcome,
@@ -38,8 +38,8 @@ impl Maintainer {
                 blob,
             });
         }
-        // With the packs as they are by now: what a push has added meanwhile is walked over.
-        let packs = self.cache.newest_list(entry).await?;
+        // Use the latest pack list; readers walk any objects pushed in the meantime.
+        let packs = self.cache.latest_pack_list(entry).await?;
         let new = NewArtefacts {
             repository: entry.id,
             version: packs.version,
@@ -51,28 +51,30 @@ impl Maintainer {
         stage(&self.commits, slot, staged).await?;
         let put = Command::PutArtefacts(new);
         self.commits.commit(slot, put).await?;
-        self.cache.keep_artefacts(entry, &outcome.derived).await?;
+        self.cache
+            .install_artefacts(entry, &outcome.derived)
+            .await?;
         Ok(())
     }
 
-    /// From when on the repository is worth being maintained in full again.
-    pub(super) fn due(
+    /// Returns the time from which another full run is worthwhile.
+    pub(super) fn next_full_run(
         &self,
         extent: Extent,
         outcome: &Outcome,
-        known: &CachedName,
+        cached: &CachedArtefacts,
         now: Timestamp,
     ) -> Timestamp {
-        let Some(kept) = self.unreachable_kept else {
+        let Some(retention) = self.unreachable_kept else {
             return Timestamp(u64::MAX);
         };
-        let looked = match extent {
-            // What nothing reaches was looked for now.
+        let scheduled = match extent {
+            // This run has just determined reachability.
             Extent::Full | Extent::Drop => None,
-            Extent::Derive | Extent::Geometric => known.listed.as_ref().map(|listed| listed.due),
+            Extent::Derive | Extent::Geometric => cached.listed.as_ref().map(|listed| listed.due),
         };
-        // A second more, so that it is not asked for when the last of it is still too young.
+        // Add a second, so that the objects have expired by the time of the next run.
         let since = outcome.unreached_since.unwrap_or(now);
-        looked.unwrap_or_else(|| since.plus(kept + Duration::from_secs(1)))
+        scheduled.unwrap_or_else(|| since.plus(retention + Duration::from_secs(1)))
     }
 }
