@@ -24,11 +24,11 @@ pub struct GitModule {
     state: Arc<GitState>,
 }
 
-/// The shared state, with what only this module needs.
+/// The application state plus this module's own.
 #[derive(Debug)]
 pub(crate) struct GitState {
     app: Arc<AppState>,
-    /// Packs whose URIs were given to clients.
+    /// Packs whose URIs were issued to clients.
     pack_pins: smart_http::PackUriPins,
     /// Resumable LFS uploads that this frontend is receiving.
     uploads: lfs::UnderWay,

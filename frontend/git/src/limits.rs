@@ -1,4 +1,4 @@
-//! Fixed limits. Those that an operator may change are settings.
+//! Fixed limits. Limits that an operator may change are settings instead.
 
 use std::time::Duration;
 
@@ -19,31 +19,31 @@ pub const LFS_PARTS: u64 = 100;
 /// Lines of a request of LFS over SSH, before what follows it.
 pub const LFS_ARGUMENTS: usize = 32;
 
-/// How long the address of a stored pack lasts at most; half of it at least.
-pub const PACK_LINK_LIFE: Duration = Duration::from_secs(3600);
+/// The maximum lifetime of a pack URI. Each is valid for at least half of it.
+pub const PACK_URI_LIFETIME: Duration = Duration::from_secs(3600);
 
-/// How long a pack whose address was given out stays readable after another took its place.
-pub const PACK_HELD: Duration = Duration::from_secs(600);
+/// How long a pack stays readable after its URI was issued, even if it is replaced.
+pub const PACK_PIN_DURATION: Duration = Duration::from_secs(600);
 
-/// Packs that are held so.
-pub const PACKS_HELD: usize = 32;
+/// The maximum number of packs pinned for their URIs.
+pub const MAX_PINNED_PACKS: usize = 32;
 
-/// How long caches on the way may keep what is there.
-pub const PACK_LINK_CACHED: Duration = Duration::from_secs(600);
+/// How long HTTP caches may keep the response for a pack URI.
+pub const PACK_URI_MAX_AGE: Duration = Duration::from_secs(600);
 
 /// Locks on one page.
 pub const LFS_LOCK_PAGE: u32 = 100;
 
-/// So much of a refused push is read away over SSH, so that the client gets to
-/// reading the report.
+/// The number of bytes of a rejected SSH push that are read and discarded, so that the client
+/// finishes sending and reads the report.
 pub const DRAINED_PACK_BYTES: u64 = 256 << 20;
 
-/// How long after a server told what is to be signed a signed push may come: time to find the key,
-/// and to type its passphrase.
-pub const NONCE_LIFE: Duration = Duration::from_secs(600);
+/// How long the nonce for a signed push is valid: long enough to find the key and type its
+/// passphrase.
+pub const NONCE_LIFETIME: Duration = Duration::from_secs(600);
 
-/// Words of `git archive --remote`.
+/// The maximum number of arguments of `git archive --remote`.
 pub const ARCHIVE_ARGUMENTS: usize = 256;
 
-/// Their bytes.
+/// The maximum total size of those arguments.
 pub const ARCHIVE_ARGUMENT_BYTES: usize = 64 << 10;

@@ -1,45 +1,45 @@
 use std::time::Duration;
 
 use domain::{Access, Action, Forge, Repository, Viewer, authorize};
+use frontend_core::StaleReads;
+use frontend_core::auth::{authenticate, holder};
+use frontend_core::request::Peer;
 use git_serve::{ProtocolVersion, Service};
+use git_store::{CachedName, Confirmation, RefsPrefetch};
 use http::{HeaderMap, header};
 use storage_node_api::ReadPoint;
 
 use crate::GitState;
 use crate::smart_http::GitError;
-use frontend_core::StaleReads;
-use frontend_core::auth::{authenticate, holder};
-use frontend_core::request::Peer;
-use git_store::{CachedName, Confirmation, RefsPrefetch};
 
-/// Who asks, and what the path names: read at once, since each answer may come
-/// from another region. Nothing of it may be shown before
-/// [`resolve`](super::resolve::resolve) has said so.
+/// The viewer and the repository of a git request. They are read concurrently, because each read
+/// may go to another region. Nothing in it may be revealed before
+/// [`resolve`](super::resolve::resolve) has granted access.
 pub(crate) struct GitRequestContext {
     pub(crate) viewer: Viewer,
-    /// Whatever the path names, whether the viewer may know of it or not.
+    /// The repository at the path, whether or not the viewer may see it.
     pub(crate) found: Option<Repository>,
-    /// Its refs on their way, if it was known what the path would name.
+    /// A prefetch of its refs, if the repository's id was known early enough.
     pub(crate) refs: Option<RefsPrefetch>,
-    /// When the reading began.
-    pub(crate) at: Duration,
-    /// That reading, if all of this is only the nearest replica's word.
+    /// The monotonic time at which the reads started.
+    pub(crate) read_at: Duration,
+    /// The pending linearizable check, if the other fields come from a stale read.
     pub(crate) confirmation: Option<Confirmation>,
 }
 
-/// What a request needs beside the viewer and the repository.
+/// The data to prefetch in addition to the viewer and the repository.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Needs {
-    /// Nothing: it is answered without a look into the repository.
+    /// The request does not read the refs.
     Nothing,
-    /// Its refs.
+    /// The request reads the refs.
     Refs,
 }
 
 impl Needs {
-    /// What the advertisement needs: protocol v2 advertises no refs, and there
-    /// are no pushes in it.
-    pub(super) fn of_advertisement(service: Service, version: ProtocolVersion) -> Self {
+    /// Returns what an advertisement needs. Protocol v2 advertises no refs, but covers only
+    /// fetches.
+    pub(super) fn for_advertisement(service: Service, version: ProtocolVersion) -> Self {
         match (service, version) {
             (Service::UploadPack, ProtocolVersion::V2) => Self::Nothing,
             _ => Self::Refs,
@@ -48,7 +48,7 @@ impl Needs {
 }
 
 impl GitRequestContext {
-    /// Reads all of it for a request over HTTP.
+    /// Authenticates an HTTP request and looks up its repository.
     pub(crate) async fn read(
         state: &GitState,
         headers: &HeaderMap,
@@ -56,21 +56,21 @@ impl GitRequestContext {
         path: (&str, &str),
         (service, needs): (Service, Needs),
     ) -> Result<Self, GitError> {
-        // Nobody in particular pushes, whatever the path names. Git asks so first.
+        // An anonymous push is never allowed, so skip the lookup. Git always tries one first.
         if service == Service::ReceivePack && !headers.contains_key(header::AUTHORIZATION) {
             return Err(GitError::sign_in());
         }
         if service == Service::UploadPack
-            && let Some(behind) = &state.stale_fetches
-            && let Some(asked) = Self::behind(state, behind, headers, path, needs).await
+            && let Some(stale) = &state.stale_fetches
+            && let Some(context) = Self::try_stale_fetch(state, stale, headers, path, needs).await
         {
-            return Ok(asked);
+            return Ok(context);
         }
         let viewer = async { Ok(authenticate(state, headers, peer).await?) };
         Self::with(state, viewer, path, needs).await
     }
 
-    /// Reads what the path names while it is found out who asks.
+    /// Looks up the repository while `viewer` authenticates the client.
     pub(crate) async fn with(
         state: &GitState,
         viewer: impl Future<Output = Result<Viewer, GitError>>,
@@ -78,11 +78,11 @@ impl GitRequestContext {
         needs: Needs,
     ) -> Result<Self, GitError> {
         let name = name.strip_suffix(".git").unwrap_or(name);
-        let at = state.runtime.clock.monotonic();
-        let known = state.git.names.get(owner, name);
-        let known = known.filter(|_| needs == Needs::Refs);
-        let newest = ReadPoint::Linearizable;
-        let refs = known.map(|known| RefsPrefetch::begin(&state.git.cache, known, newest));
+        let read_at = state.runtime.clock.monotonic();
+        let cached = state.git.names.get(owner, name);
+        let cached = cached.filter(|_| needs == Needs::Refs);
+        let point = ReadPoint::Linearizable;
+        let refs = cached.map(|cached| RefsPrefetch::begin(&state.git.cache, cached, point));
         let found = async { Ok(state.forge.repositories.find(owner, name).await?) };
         let (viewer, found) = tokio::try_join!(viewer, found)?;
         state.git.names.learn(owner, name, found.as_ref());
@@ -90,71 +90,72 @@ impl GitRequestContext {
             viewer,
             found,
             refs,
-            at,
+            read_at,
             confirmation: None,
         })
     }
 
-    /// What may be behind says of a fetch, if that lets it in: who is refused may have got the right
-    /// since.
-    async fn behind(
+    /// Authorizes a fetch from bounded-stale reads. Returns `None` instead of denying, because the
+    /// permission may have been granted since.
+    async fn try_stale_fetch(
         state: &GitState,
-        behind: &StaleReads,
+        stale: &StaleReads,
         headers: &HeaderMap,
         path: (&str, &str),
         needs: Needs,
     ) -> Option<Self> {
-        let at = state.runtime.clock.monotonic();
-        let (viewer, found) = granted(&behind.forge, headers, path, Action::Read).await?;
-        let known = CachedName {
+        let read_at = state.runtime.clock.monotonic();
+        let (viewer, found) = try_authorize(&stale.forge, headers, path, Action::Read).await?;
+        let cached = CachedName {
             id: found.storage,
             hash: found.hash,
         };
         let refs = (needs == Needs::Refs)
-            .then(|| RefsPrefetch::begin(&state.git.cache, known, behind.point));
+            .then(|| RefsPrefetch::begin(&state.git.cache, cached, stale.point));
         Some(Self {
             viewer,
             refs,
             found: Some(found),
-            at,
+            read_at,
             confirmation: None,
         })
     }
 
-    /// What the nearest replica says of a push, if that lets it in: its pack can arrive while all of it
-    /// is read as new as can be, for which it waits before it takes effect.
-    pub(super) async fn nearby(
+    /// Authorizes a push from the nearest replica, so that its pack can be received during the
+    /// linearizable check. The commit waits for that check.
+    pub(super) async fn try_stale_push(
         state: &GitState,
         headers: &HeaderMap,
         (owner, name): (&str, &str),
     ) -> Option<Self> {
         let name = name.strip_suffix(".git").unwrap_or(name);
-        let at = state.runtime.clock.monotonic();
+        let read_at = state.runtime.clock.monotonic();
         let path = (owner, name);
-        let (viewer, found) = granted(&state.stale_forge, headers, path, Action::Write).await?;
+        let (viewer, found) =
+            try_authorize(&state.stale_forge, headers, path, Action::Write).await?;
         let (runtime, forge) = (&state.runtime, &state.forge);
         let confirmation = Confirmation::begin(runtime, forge, &viewer, &found, (owner, name));
-        // What is at hand mostly does; see `git_serve::Repository::at_hand`.
+        // Cached refs are usually enough; see `git_serve::Repository::at_hand`.
         let refs = (!state.git.is_open(&found)).then(|| {
-            let known = CachedName {
+            let cached = CachedName {
                 id: found.storage,
                 hash: found.hash,
             };
-            RefsPrefetch::begin(&state.git.cache, known, ReadPoint::Linearizable)
+            RefsPrefetch::begin(&state.git.cache, cached, ReadPoint::Linearizable)
         });
         Some(Self {
             viewer,
             refs,
             found: Some(found),
-            at,
+            read_at,
             confirmation: Some(confirmation),
         })
     }
 }
 
-/// Who asks, and what the path names, if `forge`, which may be behind, grants them the action. Passwords are
-/// not checked twice.
-async fn granted(
+/// Returns the viewer and the repository if `forge`, which may be stale, grants the action.
+/// Passwords are not checked here, to avoid hashing them twice.
+async fn try_authorize(
     forge: &Forge,
     headers: &HeaderMap,
     (owner, name): (&str, &str),

@@ -1,13 +1,12 @@
 use axum::response::{IntoResponse, Response};
 use domain::permissions::Reason;
-use http::{HeaderValue, StatusCode, header};
-
 use frontend_core::error::{ToFailure, public_message, set_retry_after};
+use http::{HeaderValue, StatusCode, header};
 
 const NOT_FOUND: &str = "repository not found";
 
-/// What a git client is told instead of an answer. The client shows the text
-/// to its user, but for the 401 with which it asks for credentials.
+/// An error response for a git client. Git shows the message to the user, except for a 401, on
+/// which it prompts for credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct GitError {
     status: StatusCode,
@@ -26,13 +25,12 @@ impl GitError {
         self.status
     }
 
-    /// What a person reads.
+    /// Returns the message for the user.
     pub(crate) fn message(&self) -> &str {
         &self.message
     }
 
-    /// The same, for someone who is signed in: there, what asks a stranger to
-    /// sign in does not exist.
+    /// Returns the message for an authenticated user, for whom a 401 means "not found".
     pub(crate) fn message_when_signed_in(&self) -> &str {
         match self.status {
             StatusCode::UNAUTHORIZED => NOT_FOUND,
@@ -40,12 +38,12 @@ impl GitError {
         }
     }
 
-    /// For what does not exist, or does not as far as the viewer may know.
+    /// Returns the error for a repository that does not exist or is hidden from the viewer.
     pub(crate) fn not_found() -> Self {
         Self::new(StatusCode::NOT_FOUND, NOT_FOUND)
     }
 
-    /// For nobody in particular, where someone with an account is needed.
+    /// Returns the error for an anonymous request that needs authentication.
     pub(crate) fn sign_in() -> Self {
         let message = "authentication required: use your user name and password or access token";
         Self::new(StatusCode::UNAUTHORIZED, message)

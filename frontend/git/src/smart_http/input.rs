@@ -2,6 +2,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use axum::body::Body;
+use frontend_core::request::{BodyError, BodyStream, Fault};
 use git_serve::{Gunzip, Service};
 use http::{HeaderMap, StatusCode, header};
 use tokio::io::{AsyncRead, ReadBuf};
@@ -9,15 +10,13 @@ use tokio_util::io::StreamReader;
 
 use crate::GitState;
 use crate::smart_http::GitError;
-use frontend_core::request::{BodyError, BodyStream, Fault};
 
-/// A request's body as git-serve reads it.
+/// A request body as git-serve reads it.
 pub(super) type Input = Box<dyn AsyncRead + Send + Unpin>;
 
-/// Unpacks a body if it is compressed, and bounds it: the body of a fetch, and
-/// any compressed one. The pack of a push has its own limit, of which git-serve
-/// tells the client in a better way.
-pub(super) fn input(
+/// Decompresses a request body and limits its size. An uncompressed push is not limited here,
+/// because git-serve enforces the pack limit with a better error message.
+pub(super) fn decode_body(
     state: &GitState,
     service: Service,
     headers: &HeaderMap,
@@ -32,11 +31,11 @@ pub(super) fn input(
         .map(|value| value.as_bytes());
     let input: Input = match encoding {
         None | Some(b"identity") if service == Service::ReceivePack => Box::new(reader),
-        None | Some(b"identity") => Box::new(Capped::new(reader, limit, fault.clone())),
+        None | Some(b"identity") => Box::new(LimitedReader::new(reader, limit, fault.clone())),
         Some(b"gzip" | b"x-gzip") => {
-            // The cap notices first, and says so.
-            let unpacked = Gunzip::new(reader, limit.saturating_mul(2));
-            Box::new(Capped::new(unpacked, limit, fault.clone()))
+            // Twice the limit, so that `LimitedReader` fails first and reports the cause.
+            let decompressed = Gunzip::new(reader, limit.saturating_mul(2));
+            Box::new(LimitedReader::new(decompressed, limit, fault.clone()))
         }
         Some(_) => {
             let message = "the request's Content-Encoding is not supported: use gzip or none";
@@ -46,39 +45,39 @@ pub(super) fn input(
     Ok((input, fault))
 }
 
-/// Fails once more than a limit was read.
-struct Capped<R> {
+/// A reader that fails once more than `limit` bytes were read.
+struct LimitedReader<R> {
     inner: R,
-    left: u64,
+    remaining: u64,
     limit: u64,
     fault: Fault,
 }
 
-impl<R> Capped<R> {
+impl<R> LimitedReader<R> {
     fn new(inner: R, limit: u64, fault: Fault) -> Self {
         Self {
             inner,
-            left: limit,
+            remaining: limit,
             limit,
             fault,
         }
     }
 }
 
-impl<R: AsyncRead + Unpin> AsyncRead for Capped<R> {
+impl<R: AsyncRead + Unpin> AsyncRead for LimitedReader<R> {
     fn poll_read(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
-        target: &mut ReadBuf<'_>,
+        buffer: &mut ReadBuf<'_>,
     ) -> Poll<std::io::Result<()>> {
         let this = self.get_mut();
-        let before = target.filled().len();
-        ready!(Pin::new(&mut this.inner).poll_read(context, target))
+        let before = buffer.filled().len();
+        ready!(Pin::new(&mut this.inner).poll_read(context, buffer))
             .map_err(|_| this.fault.note(BodyError::Broken))?;
-        let read = (target.filled().len() - before) as u64;
-        match this.left.checked_sub(read) {
-            Some(left) => {
-                this.left = left;
+        let read = (buffer.filled().len() - before) as u64;
+        match this.remaining.checked_sub(read) {
+            Some(remaining) => {
+                this.remaining = remaining;
                 Poll::Ready(Ok(()))
             }
             None => Poll::Ready(Err(this

@@ -5,43 +5,45 @@ use std::time::Duration;
 use git_id::ObjectId;
 use git_pack::StoredPack;
 
-use crate::limits::{PACK_HELD, PACKS_HELD};
+use crate::limits::{MAX_PINNED_PACKS, PACK_PIN_DURATION};
 
-/// Packs whose addresses were given out lately. They stay readable when others take their place in the
-/// repository, so that a clone that was sent to one does not fail for the maintenance. Clones share them.
+/// Packs whose URIs were issued recently. They stay readable after maintenance replaces them, so
+/// that a clone in progress does not fail. Clones of this value share the pins.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PackUriPins(Arc<Mutex<VecDeque<Given>>>);
+pub(crate) struct PackUriPins(Arc<Mutex<VecDeque<PinnedPack>>>);
 
 #[derive(Debug)]
-struct Given {
+struct PinnedPack {
     pack: StoredPack,
-    /// By the clock of this process.
-    at: Duration,
+    /// The monotonic time at which the URI was issued.
+    issued_at: Duration,
 }
 
 impl PackUriPins {
-    /// Holds a pack for [`PACK_HELD`] from now on.
-    pub(super) fn hold(&self, pack: &StoredPack, now: Duration) {
+    /// Pins a pack for [`PACK_PIN_DURATION`].
+    pub(super) fn pin(&self, pack: &StoredPack, now: Duration) {
         let checksum = pack.checksum();
-        let mut given = self.lock();
-        given.retain(|given| given.at + PACK_HELD > now && given.pack.checksum() != checksum);
-        if given.len() == PACKS_HELD {
-            given.pop_front();
+        let mut pins = self.lock();
+        pins.retain(|pin| {
+            pin.issued_at + PACK_PIN_DURATION > now && pin.pack.checksum() != checksum
+        });
+        if pins.len() == MAX_PINNED_PACKS {
+            pins.pop_front();
         }
-        given.push_back(Given {
+        pins.push_back(PinnedPack {
             pack: pack.clone(),
-            at: now,
+            issued_at: now,
         });
     }
 
-    /// A pack that is still held.
+    /// Returns a pinned pack.
     pub(super) fn find(&self, checksum: &ObjectId) -> Option<StoredPack> {
-        let given = self.lock();
-        let mut packs = given.iter().map(|given| &given.pack);
+        let pins = self.lock();
+        let mut packs = pins.iter().map(|pin| &pin.pack);
         packs.find(|pack| pack.checksum() == *checksum).cloned()
     }
 
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Given>> {
+    fn lock(&self) -> MutexGuard<'_, VecDeque<PinnedPack>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

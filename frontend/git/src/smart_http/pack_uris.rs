@@ -1,7 +1,11 @@
+//! Signed URIs of stored packs, for git's `packfile-uris` and `bundle-uri` features.
+
 use std::sync::Arc;
 use std::time::Duration;
 
-use domain::Repository as Row;
+use domain::Repository;
+use frontend_core::auth::Proof;
+use frontend_core::signed_token::{Purpose, SigningKey};
 use git_id::ObjectId;
 use git_pack::StoredPack;
 use git_serve::{PackLinks, Policy, ProtocolVersion};
@@ -9,28 +13,26 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::Timestamp;
 
 use crate::GitState;
-use crate::limits::PACK_LINK_LIFE;
+use crate::limits::PACK_URI_LIFETIME;
 use crate::smart_http::PackUriPins;
-use frontend_core::auth::Proof;
-use frontend_core::signed_token::{Purpose, SigningKey};
 
-/// What the address of a stored pack lets its holder have, for a while: as long as whoever was given it
-/// may read the repository.
+/// The signed token in a pack URI. It grants access to one pack until it expires, and only while
+/// the viewer that it was issued to may read the repository.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Pass {
+pub(super) struct PackToken {
     /// The repository's key.
     pub(super) repository: i64,
     /// The pack's checksum.
     pub(super) pack: String,
-    /// For a bundle, the commits that it names.
+    /// The tips of a bundle; empty for a plain pack.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) ends: Vec<String>,
-    /// Whose it is.
+    /// Identifies the viewer that it was issued to.
     pub(super) proof: Proof,
 }
 
-impl Pass {
-    /// The last part of the address.
+impl PackToken {
+    /// Returns the last path segment of the URI.
     pub(super) fn file_name(&self) -> String {
         let extension = match self.ends.is_empty() {
             true => "pack",
@@ -40,38 +42,41 @@ impl Pass {
     }
 }
 
-/// Addresses of one repository's packs, for one viewer.
+/// Issues pack URIs of one repository to one viewer.
 #[derive(Debug)]
-struct Links {
-    /// None before the secret was read, which no fetch waits for.
+struct PackUriSigner {
+    /// `None` until the key is cached; a fetch never waits for it.
     key: Option<SigningKey>,
-    /// What they begin with.
-    directory: String,
+    /// The common prefix of the URIs.
+    prefix: String,
     repository: i64,
     proof: Proof,
-    until: Timestamp,
+    expires_at: Timestamp,
     least_bytes: u64,
-    given: PackUriPins,
-    /// When the request began, by the clock of this process.
+    pins: PackUriPins,
+    /// The monotonic time at which the request started.
     now: Duration,
 }
 
-impl Links {
-    fn address(&self, pack: &StoredPack, ends: &[ObjectId]) -> String {
-        self.given.hold(pack, self.now);
-        let pass = Pass {
+impl PackUriSigner {
+    fn uri(&self, pack: &StoredPack, ends: &[ObjectId]) -> String {
+        self.pins.pin(pack, self.now);
+        let token = PackToken {
             repository: self.repository,
             pack: pack.checksum().to_string(),
             ends: ends.iter().map(ToString::to_string).collect(),
             proof: self.proof,
         };
-        let sealed = self.key.as_ref().map(|key| key.sign(&pass, self.until));
-        let (directory, file) = (&self.directory, pass.file_name());
-        format!("{directory}/{file}?pass={}", sealed.unwrap_or_default())
+        let signed = self
+            .key
+            .as_ref()
+            .map(|key| key.sign(&token, self.expires_at));
+        let (prefix, file) = (&self.prefix, token.file_name());
+        format!("{prefix}/{file}?pass={}", signed.unwrap_or_default())
     }
 }
 
-impl PackLinks for Links {
+impl PackLinks for PackUriSigner {
     fn least_bytes(&self) -> u64 {
         match self.key {
             Some(_) => self.least_bytes,
@@ -80,21 +85,21 @@ impl PackLinks for Links {
     }
 
     fn pack(&self, pack: &StoredPack) -> String {
-        self.address(pack, &[])
+        self.uri(pack, &[])
     }
 
     fn bundle(&self, pack: &StoredPack, ends: &[ObjectId]) -> String {
-        self.address(pack, ends)
+        self.uri(pack, ends)
     }
 }
 
-/// The policy for a fetch by whoever has that proof. Its client may be sent to stored packs below `base`,
-/// the address at which it reaches this server. Only protocol v2 can tell of them.
-pub(crate) fn with_links(
+/// Enables pack URIs in the policy of a fetch by the viewer that `proof` identifies. `base` is the
+/// URL at which the client reaches this server. Only protocol v2 supports them.
+pub(crate) fn with_pack_uris(
     mut policy: Policy,
     state: &GitState,
     proof: Proof,
-    row: &Row,
+    repository: &Repository,
     version: ProtocolVersion,
     base: Option<&str>,
 ) -> Policy {
@@ -102,23 +107,23 @@ pub(crate) fn with_links(
     let Some(base) = base.filter(|_| version == ProtocolVersion::V2 && least_bytes > 0) else {
         return policy;
     };
-    policy.upload.links = Some(Arc::new(Links {
+    policy.upload.links = Some(Arc::new(PackUriSigner {
         key: SigningKey::known(state, Purpose::Pack),
-        directory: format!("{base}/{}.git/git-packs", row.full_name()),
-        repository: row.key.0,
+        prefix: format!("{base}/{}.git/git-packs", repository.full_name()),
+        repository: repository.key.0,
         proof,
-        until: until(state.runtime.clock.now()),
+        expires_at: expiry(state.runtime.clock.now()),
         least_bytes,
-        given: state.pack_pins.clone(),
+        pins: state.pack_pins.clone(),
         now: state.runtime.clock.monotonic(),
     }));
     policy
 }
 
-/// For at least half of their life from now on. All that are given within half of it end together, so that who
-/// asks twice gets the same address, and a cache on the way can answer.
-fn until(now: Timestamp) -> Timestamp {
-    let half = u64::try_from(PACK_LINK_LIFE.as_millis() / 2).unwrap_or(u64::MAX);
+/// Returns an expiry time at least half a lifetime away. It is rounded to half lifetimes, so
+/// repeated requests get the same URI and HTTP caches can serve it.
+fn expiry(now: Timestamp) -> Timestamp {
+    let half = u64::try_from(PACK_URI_LIFETIME.as_millis() / 2).unwrap_or(u64::MAX);
     Timestamp((now.millis() / half + 2).saturating_mul(half))
 }
 
@@ -126,16 +131,19 @@ fn until(now: Timestamp) -> Timestamp {
 mod tests {
     use storage_node_api::Timestamp;
 
-    use super::until;
-    use crate::limits::PACK_LINK_LIFE;
+    use super::expiry;
+    use crate::limits::PACK_URI_LIFETIME;
 
     #[test]
-    fn addresses_last_and_stay_the_same_for_a_while() {
-        let life = PACK_LINK_LIFE.as_millis() as u64;
-        for now in [0, 1, life / 2 - 1, life / 2, life * 7 + 5] {
-            let left = until(Timestamp(now)).millis() - now;
-            assert!(left > life / 2 && left <= life, "{now}: {left}");
+    fn uris_are_stable_and_valid_for_at_least_half_their_lifetime() {
+        let lifetime = PACK_URI_LIFETIME.as_millis() as u64;
+        for now in [0, 1, lifetime / 2 - 1, lifetime / 2, lifetime * 7 + 5] {
+            let remaining = expiry(Timestamp(now)).millis() - now;
+            assert!(
+                remaining > lifetime / 2 && remaining <= lifetime,
+                "{now}: {remaining}"
+            );
         }
-        assert_eq!(until(Timestamp(0)), until(Timestamp(life / 2 - 1)));
+        assert_eq!(expiry(Timestamp(0)), expiry(Timestamp(lifetime / 2 - 1)));
     }
 }

@@ -6,91 +6,97 @@ use axum::body::Body;
 use axum::extract::{Path, Query, Request, State};
 use axum::response::{IntoResponse, Response};
 use domain::{Access, Action, authorize};
+use frontend_core::admission::{Cost, Permit, Tenant};
+use frontend_core::error::error_chain;
+use frontend_core::limits::ARCHIVE_PIECES;
+use frontend_core::request::{NEVER, Peer, Pipe, part, streaming_body};
+use frontend_core::signed_token::{Purpose, SigningKey};
 use git_id::ObjectId;
 use git_pack::{StoredPack, WriteError, bundle_header};
+use git_store::View;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use serde::Deserialize;
 use tokio::sync::{mpsc, oneshot};
 
-use super::links::Pass;
 use crate::GitState;
-use crate::limits::PACK_LINK_CACHED;
+use crate::limits::PACK_URI_MAX_AGE;
 use crate::smart_http::GitError;
 use crate::smart_http::context::{GitRequestContext, Needs};
-use frontend_core::admission::{Cost, Permit, Tenant};
-use frontend_core::error::error_chain;
-use frontend_core::limits::ARCHIVE_PIECES;
-use frontend_core::request::{NEVER, Pipe};
-use frontend_core::request::{Peer, part, streaming_body};
-use frontend_core::signed_token::{Purpose, SigningKey};
-use git_store::View;
+use crate::smart_http::pack_uris::PackToken;
 
 #[derive(Debug, Deserialize)]
-pub(super) struct Shown {
+pub(super) struct PackQuery {
     pass: Option<String>,
 }
 
-/// `GET` and `HEAD git-packs/{file}`: a stored pack, or a bundle of it, for who was given its
-/// address and may still read the repository.
-pub(super) async fn stored(
+/// Handles `GET` and `HEAD git-packs/{file}`: serves a stored pack, or a bundle of it, if the token
+/// is valid and its viewer may still read the repository.
+pub(super) async fn get_pack(
     State(state): State<Arc<GitState>>,
     Path((owner, name, file)): Path<(String, String, String)>,
-    Query(shown): Query<Shown>,
+    Query(query): Query<PackQuery>,
     request: Request,
 ) -> Result<Response, GitError> {
     let (parts, _) = request.into_parts();
     let key = SigningKey::of(&state, Purpose::Pack).await?;
-    let pass = shown.pass.unwrap_or_default();
-    let pass: Option<Pass> = key.verify(&pass, state.runtime.clock.now());
-    let pass = pass.filter(|pass| pass.file_name() == file);
-    let pass = pass.ok_or_else(refused)?;
-    let viewer = async { Ok(pass.proof.viewer(&state).await?) };
-    let asked = GitRequestContext::with(&state, viewer, (&owner, &name), Needs::Nothing).await?;
-    let row = asked.found.filter(|row| row.key.0 == pass.repository);
-    let access = authorize(&asked.viewer, Action::Read, row.as_ref());
-    let row = row.filter(|_| access == Access::Granted);
-    let row = row.ok_or_else(refused)?;
-    let view = View::open(&state.git, &row).await?;
+    let token = query.pass.unwrap_or_default();
+    let token: Option<PackToken> = key.verify(&token, state.runtime.clock.now());
+    let token = token.filter(|token| token.file_name() == file);
+    let token = token.ok_or_else(invalid_token)?;
+    let viewer = async { Ok(token.proof.viewer(&state).await?) };
+    let context = GitRequestContext::with(&state, viewer, (&owner, &name), Needs::Nothing).await?;
+    let repository = context
+        .found
+        .filter(|repository| repository.key.0 == token.repository);
+    let access = authorize(&context.viewer, Action::Read, repository.as_ref());
+    let repository = repository.filter(|_| access == Access::Granted);
+    let repository = repository.ok_or_else(invalid_token)?;
+    let view = View::open(&state.git, &repository).await?;
     let objects = view.objects().await?;
-    let checksum: Option<ObjectId> = pass.pack.parse().ok();
+    let checksum: Option<ObjectId> = token.pack.parse().ok();
     let find = |checksum| {
         objects
             .stored_pack(&checksum)
             .or_else(|| state.pack_pins.find(&checksum))
     };
-    let pack = checksum.and_then(find).ok_or_else(gone)?;
-    let ends: Vec<ObjectId> = pass
+    let pack = checksum.and_then(find).ok_or_else(pack_replaced)?;
+    let ends: Vec<ObjectId> = token
         .ends
         .iter()
         .filter_map(|end| end.parse().ok())
         .collect();
     let header = match ends.is_empty() {
         true => Vec::new(),
-        false => bundle_header(row.hash, &ends),
+        false => bundle_header(repository.hash, &ends),
     };
     let mut headers = HeaderMap::new();
     let bytes = header.len() as u64 + pack.bytes();
-    // Two bundles of a pack differ in what stands before it.
-    let content = format!("{}-{}", pass.pack, blake3::hash(&header).to_hex());
-    let (status, range) = part(&parts.headers, &content, bytes, &mut headers);
-    note(&mut headers, row.is_private, &file, range.as_ref());
+    // Bundles of the same pack differ in their header, so the ETag covers it.
+    let etag = format!("{}-{}", token.pack, blake3::hash(&header).to_hex());
+    let (status, range) = part(&parts.headers, &etag, bytes, &mut headers);
+    set_content_headers(&mut headers, repository.is_private, &file, range.as_ref());
     let body = match range {
         Some(range) if parts.method == Method::GET => {
-            let tenant = Tenant::of(&asked.viewer, Peer::of(&parts.extensions));
+            let tenant = Tenant::of(&context.viewer, Peer::of(&parts.extensions));
             let cost = Cost::of_fetch(Some(range.end - range.start));
             let permit = state.fetches.enter(tenant, cost).await?;
-            let stored = Stored { header, pack };
-            send(&state, stored, range, permit).await?
+            let pack_file = PackFile { header, pack };
+            send(&state, pack_file, range, permit).await?
         }
         _ => Body::empty(),
     };
     Ok((status, headers, body).into_response())
 }
 
-fn note(headers: &mut HeaderMap, is_private: bool, file: &str, range: Option<&Range<u64>>) {
-    let seconds = PACK_LINK_CACHED.as_secs();
-    let who = if is_private { "private" } else { "public" };
-    let control = HeaderValue::from_str(&format!("{who}, max-age={seconds}, immutable"));
+fn set_content_headers(
+    headers: &mut HeaderMap,
+    is_private: bool,
+    file: &str,
+    range: Option<&Range<u64>>,
+) {
+    let seconds = PACK_URI_MAX_AGE.as_secs();
+    let scope = if is_private { "private" } else { "public" };
+    let control = HeaderValue::from_str(&format!("{scope}, max-age={seconds}, immutable"));
     if let Ok(control) = control {
         headers.insert(header::CACHE_CONTROL, control);
     }
@@ -103,61 +109,60 @@ fn note(headers: &mut HeaderMap, is_private: bool, file: &str, range: Option<&Ra
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
 }
 
-/// A pack and what stands before it.
-struct Stored {
+/// A pack, preceded by a bundle header if it is served as a bundle.
+struct PackFile {
     header: Vec<u8>,
     pack: StoredPack,
 }
 
-impl Stored {
+impl PackFile {
     fn write(&self, range: Range<u64>, out: &mut Pipe) -> Result<(), WriteError> {
-        let before = self.header.len() as u64;
-        let head = range.start.min(before)..range.end.min(before);
+        let header_bytes = self.header.len() as u64;
+        let head = range.start.min(header_bytes)..range.end.min(header_bytes);
         let head = usize::try_from(head.start)
             .ok()
             .zip(usize::try_from(head.end).ok());
         let head = head.and_then(|(start, end)| self.header.get(start..end));
         out.write_all(head.unwrap_or_default())
             .map_err(WriteError::Output)?;
-        let rest = range.start.saturating_sub(before)..range.end.saturating_sub(before);
+        let rest = range.start.saturating_sub(header_bytes)..range.end.saturating_sub(header_bytes);
         self.pack.write(rest, out, &NEVER)
     }
 }
 
-/// Sends bytes as fast as they are taken. The turn lasts as long as that.
+/// Streams a byte range at the client's pace, holding the permit until the end.
 async fn send(
     state: &GitState,
-    stored: Stored,
+    pack_file: PackFile,
     range: Range<u64>,
     permit: Permit,
 ) -> Result<Body, GitError> {
     let (sender, mut pieces) = mpsc::channel(ARCHIVE_PIECES);
     let (done, end) = oneshot::channel();
     let write = move || {
-        let result = stored.write(range, &mut Pipe(sender));
+        let result = pack_file.write(range, &mut Pipe(sender));
         if let Err(error) = &result {
-            tracing::info!(error = %error_chain(error), "a stored pack was not sent whole");
+            tracing::info!(error = %error_chain(error), "transfer of a stored pack was interrupted");
         }
-        // Nobody waits if the client is gone.
-        let _gone = done.send(result.is_ok());
+        // The receiver is gone if the client disconnected.
+        let _ = done.send(result.is_ok());
     };
     state.runtime.tasks.blocking("send a pack", Box::new(write));
     let first = pieces.recv().await.ok_or_else(|| {
         let message = "the pack cannot be read; try again";
         GitError::new(StatusCode::SERVICE_UNAVAILABLE, message)
     })?;
-    let whole = async move { end.await.unwrap_or_default() };
-    Ok(permit.hold_while_streaming(&state.runtime, streaming_body(first, pieces, whole)))
+    let is_complete = async move { end.await.unwrap_or_default() };
+    Ok(permit.hold_while_streaming(&state.runtime, streaming_body(first, pieces, is_complete)))
 }
 
-/// The same for an address that is over, was never given, or is for what its holder may not read any
-/// more.
-fn refused() -> GitError {
+/// Returns the one error for a token that is expired or invalid, or whose viewer lost access.
+fn invalid_token() -> GitError {
     let message = "this address is not valid, or not any more: clone or fetch again";
     GitError::new(StatusCode::FORBIDDEN, message)
 }
 
-fn gone() -> GitError {
+fn pack_replaced() -> GitError {
     let message = "the pack was replaced by another meanwhile: clone or fetch again";
     GitError::new(StatusCode::GONE, message)
 }

@@ -1,81 +1,80 @@
-//! What a fetch asks for, by the beginning of its request.
+//! Classifies a fetch by the start of its request.
 
 use std::io::{self, Cursor};
 
+use frontend_core::admission::FetchKind;
+use frontend_core::limits::DRAINED_BYTES;
 use tokio::io::{AsyncReadExt, sink};
 
 use crate::smart_http::input::Input;
-use frontend_core::admission::FetchKind;
-use frontend_core::limits::DRAINED_BYTES;
 
-/// So much of a request is looked at: the few lines before the first objects
-/// that are wanted, and many of those.
-pub(crate) const LOOKED_BYTES: usize = 16 << 10;
+/// The number of request bytes inspected: enough for the lines before the first `want` and for many
+/// `want` lines.
+pub(crate) const PEEK_BYTES: usize = 16 << 10;
 
-/// As many commits as are asked for by who wants the latest only. Who asks for
-/// more, such as `git fetch --unshallow` with all that there can be, wants
-/// everything.
-const FEW_COMMITS: u64 = 1000;
+/// The greatest depth that still counts as a shallow fetch. A greater one, as from `git fetch
+/// --unshallow`, counts as a full fetch.
+const MAX_SHALLOW_DEPTH: u64 = 1000;
 
-/// Reads the beginning of a request, and gives it back in front of the rest.
-/// Whoever sends it slowly keeps nobody waiting meanwhile.
-pub(super) async fn look(mut input: Input) -> io::Result<(FetchKind, Input)> {
-    let mut beginning = Vec::new();
-    let mut looked = (&mut input).take(LOOKED_BYTES as u64);
-    looked.read_to_end(&mut beginning).await?;
-    let asks = asks(&beginning);
-    Ok((asks, Box::new(Cursor::new(beginning).chain(input))))
+/// Classifies a request and returns the input with nothing consumed. It runs before admission, so a
+/// slow sender holds no permit.
+pub(super) async fn peek(mut input: Input) -> io::Result<(FetchKind, Input)> {
+    let mut prefix = Vec::new();
+    let mut limited = (&mut input).take(PEEK_BYTES as u64);
+    limited.read_to_end(&mut prefix).await?;
+    let kind = classify_fetch(&prefix);
+    Ok((kind, Box::new(Cursor::new(prefix).chain(input))))
 }
 
-/// Reads some of what is not served away, so that the client gets to reading why.
-pub(super) async fn pass_over(input: Input) {
+/// Discards part of a rejected request, so that the client finishes sending and reads the error.
+pub(super) async fn drain(input: Input) {
     let mut rest = input.take(DRAINED_BYTES as u64);
-    // It may be gone already.
-    let _read = tokio::io::copy(&mut rest, &mut sink()).await;
+    // The client may have disconnected.
+    let _ = tokio::io::copy(&mut rest, &mut sink()).await;
 }
 
-/// What the beginning of a request asks for.
-pub(crate) fn asks(request: &[u8]) -> FetchKind {
-    let mut asks = FetchKind::Refs;
+/// Classifies a fetch by the start of its request.
+pub(crate) fn classify_fetch(request: &[u8]) -> FetchKind {
+    let mut kind = FetchKind::Refs;
     for line in lines(request) {
         if line.starts_with(b"have ") {
             return FetchKind::News;
         }
         let wants = line.starts_with(b"want ") || line.starts_with(b"want-ref ");
-        if wants && asks == FetchKind::Refs {
-            asks = FetchKind::Everything;
+        if wants && kind == FetchKind::Refs {
+            kind = FetchKind::Everything;
         }
         if line.starts_with(b"filter ") || is_shallow(line) {
-            asks = FetchKind::Part;
+            kind = FetchKind::Part;
         }
     }
-    // What is wanted may come behind what was seen.
-    if asks == FetchKind::Refs && request.len() >= LOOKED_BYTES {
-        asks = FetchKind::Everything;
+    // The `want` lines may come after the inspected part.
+    if kind == FetchKind::Refs && request.len() >= PEEK_BYTES {
+        kind = FetchKind::Everything;
     }
-    asks
+    kind
 }
 
-/// Whether the line asks for commits up to some depth or age.
+/// Returns whether the line limits the history by depth or age.
 fn is_shallow(line: &[u8]) -> bool {
     let Some(rest) = line.strip_prefix(b"deepen") else {
         return false;
     };
     let text = std::str::from_utf8(rest).unwrap_or_default();
     match text.strip_prefix(' ').map(str::parse::<u64>) {
-        Some(depth) => depth.is_ok_and(|depth| depth <= FEW_COMMITS),
-        // deepen-since and deepen-not; deepen-relative says how the depth counts.
+        Some(depth) => depth.is_ok_and(|depth| depth <= MAX_SHALLOW_DEPTH),
+        // deepen-since and deepen-not do; deepen-relative only changes how depth is counted.
         None => !text.starts_with("-relative"),
     }
 }
 
-/// The packet lines that are whole, without their ends, as far as they are some.
+/// Iterates over complete pkt-lines without their newlines, up to the first malformed one.
 fn lines(mut request: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         loop {
             let (length, rest) = request.split_at_checked(4)?;
             let length = usize::from_str_radix(std::str::from_utf8(length).ok()?, 16).ok()?;
-            // Flush, delimiter and end of answer.
+            // Skip flush, delimiter and response-end packets.
             let Some(length) = length.checked_sub(4) else {
                 request = rest;
                 continue;
@@ -89,10 +88,10 @@ fn lines(mut request: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 #[cfg(test)]
 mod tests {
+    use frontend_core::admission::FetchKind;
     use tokio::io::AsyncReadExt;
 
-    use super::{asks, look};
-    use frontend_core::admission::FetchKind;
+    use super::{classify_fetch, peek};
 
     fn request(lines: &[&str]) -> Vec<u8> {
         let packet = |line: &&str| match *line {
@@ -103,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_for_is_seen_in_every_version() {
+    fn classifies_fetches_of_every_protocol_version() {
         let fetch = ["command=fetch", "agent=git/2.54.0", "0001", "thin-pack"];
         let then = |rest: &[&str]| request(&[&fetch[..], rest, &["done", "0000"]].concat());
         for (request, expected) in [
@@ -146,20 +145,20 @@ mod tests {
             ),
         ] {
             let text = String::from_utf8_lossy(&request).into_owned();
-            assert_eq!(asks(&request), expected, "{text}");
+            assert_eq!(classify_fetch(&request), expected, "{text}");
         }
     }
 
     #[tokio::test]
-    async fn nothing_is_lost_by_looking() {
+    async fn peeking_consumes_no_input() {
         let mut sent = request(&["want 1"]);
         sent.resize(100_000, b'x');
-        let (asks, mut input) = look(Box::new(std::io::Cursor::new(sent.clone())))
+        let (kind, mut input) = peek(Box::new(std::io::Cursor::new(sent.clone())))
             .await
             .unwrap();
         let mut read = Vec::new();
         input.read_to_end(&mut read).await.unwrap();
         assert!(read == sent);
-        assert_eq!(asks, FetchKind::Everything);
+        assert_eq!(kind, FetchKind::Everything);
     }
 }

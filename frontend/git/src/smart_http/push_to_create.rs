@@ -7,29 +7,29 @@ use domain::{User, Viewer};
 use git_id::HashKind;
 use git_pack::Objects;
 use git_serve::{PushSession, RefSnapshot, Repository, RepositoryError};
+use git_store::EmptyRepository;
 
 use crate::GitState;
 use crate::smart_http::context::GitRequestContext;
 use crate::smart_http::resolve::create;
-use crate::smart_http::service::for_push;
-use git_store::EmptyRepository;
+use crate::smart_http::service::open_existing_for_push;
 
-/// A repository that is made once something is pushed to it, not by looking. The push says by
-/// which hash function its objects are named.
+/// A repository that is created when a push to it begins, rather than by the advertisement. The
+/// push chooses its hash function.
 pub(crate) struct PushToCreate<'a> {
     pub(crate) state: &'a GitState,
     pub(crate) viewer: Viewer,
-    /// When the viewer's right was read.
-    pub(crate) asked_at: Duration,
+    /// The monotonic time at which the viewer's permission was read.
+    pub(crate) read_at: Duration,
     pub(crate) owner: Box<User>,
     pub(crate) name: String,
-    /// What it looks like until then.
-    pub(crate) absent: EmptyRepository,
+    /// Stands in for the repository until it exists.
+    pub(crate) placeholder: EmptyRepository,
 }
 
-/// It could not be made.
+/// An error while creating the repository.
 #[derive(Debug, thiserror::Error)]
-enum NotMade {
+enum CreateError {
     #[error("make the repository: {0}")]
     Refused(String),
     #[error("another push made the repository meanwhile, with objects that are named by {0}")]
@@ -38,7 +38,7 @@ enum NotMade {
 
 impl fmt::Debug for PushToCreate<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Unmade")
+        f.debug_struct("PushToCreate")
             .field("name", &self.name)
             .finish_non_exhaustive()
     }
@@ -47,39 +47,42 @@ impl fmt::Debug for PushToCreate<'_> {
 #[async_trait]
 impl Repository for PushToCreate<'_> {
     fn hash(&self) -> HashKind {
-        self.absent.hash()
+        self.placeholder.hash()
     }
 
     fn open_hash(&self) -> Option<&OnceLock<HashKind>> {
-        self.absent.open_hash()
+        self.placeholder.open_hash()
     }
 
     async fn refs(&self) -> Result<Arc<RefSnapshot>, RepositoryError> {
-        self.absent.refs().await
+        self.placeholder.refs().await
     }
 
     async fn objects(&self) -> Result<Objects, RepositoryError> {
-        self.absent.objects().await
+        self.placeholder.objects().await
     }
 
     async fn begin_push(&self) -> Result<Box<dyn PushSession>, RepositoryError> {
-        let not_made = |source: NotMade| RepositoryError::Unavailable {
+        let unavailable = |source: CreateError| RepositoryError::Unavailable {
             action: "make the repository",
             source: source.into(),
         };
         let hash = self.hash();
-        let made = create(self.state, &self.viewer, &self.owner, &self.name, hash).await;
-        let row = made.map_err(|error| not_made(NotMade::Refused(error.message().to_owned())))?;
-        if row.hash != hash {
-            return Err(not_made(NotMade::OtherHash(row.hash)));
+        let created = create(self.state, &self.viewer, &self.owner, &self.name, hash).await;
+        let repository = created
+            .map_err(|error| unavailable(CreateError::Refused(error.message().to_owned())))?;
+        if repository.hash != hash {
+            return Err(unavailable(CreateError::OtherHash(repository.hash)));
         }
-        let asked = GitRequestContext {
+        let context = GitRequestContext {
             viewer: self.viewer.clone(),
             found: None,
             refs: None,
             confirmation: None,
-            at: self.asked_at,
+            read_at: self.read_at,
         };
-        for_push(self.state, asked, &row).begin_push().await
+        open_existing_for_push(self.state, context, &repository)
+            .begin_push()
+            .await
     }
 }

@@ -7,14 +7,14 @@ use git_serve::Service;
 use crate::GitState;
 use crate::smart_http::GitError;
 
-/// What a git request is about.
+/// The repository that an authorized git request operates on.
 #[derive(Clone, Debug)]
 pub(crate) enum Target {
-    /// A repository that the viewer may use so.
+    /// An existing repository.
     Existing(Box<Repository>),
-    /// One that the viewer's push would make.
+    /// A repository that the viewer's push would create.
     New {
-        /// Who would own it.
+        /// Its future owner.
         owner: Box<User>,
         /// Its name.
         name: String,
@@ -22,7 +22,7 @@ pub(crate) enum Target {
 }
 
 impl Target {
-    /// The repository, made now if a push would make it.
+    /// Returns the repository, creating it first if it is new.
     pub(crate) async fn made(
         self,
         state: &GitState,
@@ -32,13 +32,13 @@ impl Target {
             Self::Existing(repository) => Ok(repository),
             Self::New { owner, name } => {
                 let hash = HashKind::default();
-                let made = create(state, viewer, &owner, &name, hash).await?;
-                Ok(Box::new(made))
+                let created = create(state, viewer, &owner, &name, hash).await?;
+                Ok(Box::new(created))
             }
         }
     }
 
-    /// Owner and name, with a slash between.
+    /// Returns `owner/name`.
     pub(crate) fn full_name(&self) -> String {
         match self {
             Self::Existing(repository) => repository.full_name(),
@@ -47,7 +47,7 @@ impl Target {
     }
 }
 
-/// What the service does with a repository.
+/// Returns the permission that a service needs.
 pub(super) fn action(service: Service) -> Action {
     match service {
         Service::UploadPack => Action::Read,
@@ -55,8 +55,7 @@ pub(super) fn action(service: Service) -> Action {
     }
 }
 
-/// The repository that the path names, with or without `.git`, if the viewer
-/// may use it for the service.
+/// Authorizes the viewer to use the service on the repository at a path, with or without `.git`.
 pub(crate) fn resolve(
     state: &GitState,
     viewer: &Viewer,
@@ -78,15 +77,15 @@ pub(crate) fn resolve(
             };
             let is_push = service == Service::ReceivePack && state.config.push_to_create;
             if is_push && found.is_none() && user.name.eq_ignore_ascii_case(owner) {
-                return would_create(viewer, user, name);
+                return authorize_create(viewer, user, name);
             }
             Err(GitError::not_found())
         }
     }
 }
 
-/// Checks all that can be checked before the first byte is pushed.
-fn would_create(viewer: &Viewer, user: &User, name: &str) -> Result<Target, GitError> {
+/// Checks as much as possible about a push-to-create before any data is received.
+fn authorize_create(viewer: &Viewer, user: &User, name: &str) -> Result<Target, GitError> {
     match authorize_namespace(viewer, user.id) {
         Access::Granted => {}
         Access::Forbidden(reason) => return Err(GitError::forbidden(reason)),
@@ -100,8 +99,7 @@ fn would_create(viewer: &Viewer, user: &User, name: &str) -> Result<Target, GitE
     })
 }
 
-/// Makes the repository that a push is for. If another push was faster, it is
-/// that one's.
+/// Creates the repository for a push. If a concurrent push created it first, returns that one.
 pub(super) async fn create(
     state: &GitState,
     viewer: &Viewer,

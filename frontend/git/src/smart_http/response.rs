@@ -1,5 +1,8 @@
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
+use frontend_core::error::error_chain;
+use frontend_core::metrics::Metrics;
+use frontend_core::request::{Fault, streaming_body};
 use futures_util::future::BoxFuture;
 use git_serve::{Output, RepositoryError, ServeError};
 use http::{HeaderValue, StatusCode, header};
@@ -8,13 +11,10 @@ use tracing::Instrument;
 
 use crate::GitState;
 use crate::smart_http::GitError;
-use frontend_core::error::error_chain;
-use frontend_core::metrics::Metrics;
-use frontend_core::request::{Fault, streaming_body};
 
-/// Runs a service in a task of its own and streams what it says. The status is
-/// decided by what comes first: bytes, the end, or an error.
-pub(super) async fn answer(
+/// Runs a service in its own task and streams its output. The status depends on what comes first:
+/// output, completion or an error.
+pub(super) async fn run_service(
     state: &GitState,
     service: &'static str,
     content_type: &'static str,
@@ -28,8 +28,8 @@ pub(super) async fn answer(
     let task = async move {
         let result = running.await;
         note(&metrics, service, &result);
-        // Nobody waits if the client is gone.
-        let _gone = done.send(result);
+        // The receiver is gone if the client disconnected.
+        let _ = done.send(result);
     };
     state
         .runtime
@@ -38,27 +38,27 @@ pub(super) async fn answer(
     let Some(first) = pieces.recv().await else {
         return match end.await {
             Ok(Ok(())) => stream_response(content_type, Body::empty()),
-            Ok(Err(error)) => unsaid(error, fault).into_response(),
+            Ok(Err(error)) => error_response(error, fault).into_response(),
             Err(_) => unavailable().into_response(),
         };
     };
-    let whole = async move {
+    let is_complete = async move {
         let result = end.await;
-        result.is_ok_and(|result| result.as_ref().err().is_none_or(was_told))
+        result.is_ok_and(|result| result.as_ref().err().is_none_or(is_reported))
     };
-    stream_response(content_type, streaming_body(first, pieces, whole))
+    stream_response(content_type, streaming_body(first, pieces, is_complete))
 }
 
 fn stream_response(content_type: &'static str, body: Body) -> Response {
     let mut response = body.into_response();
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
-    no_cache(headers);
+    set_no_cache(headers);
     response
 }
 
-/// The headers that git's own server sends.
-pub(super) fn no_cache(headers: &mut http::HeaderMap) {
+/// Sets the same no-cache headers as git's own server.
+pub(super) fn set_no_cache(headers: &mut http::HeaderMap) {
     let expires = HeaderValue::from_static("Fri, 01 Jan 1980 00:00:00 GMT");
     headers.insert(header::EXPIRES, expires);
     headers.insert(header::PRAGMA, HeaderValue::from_static("no-cache"));
@@ -66,21 +66,21 @@ pub(super) fn no_cache(headers: &mut http::HeaderMap) {
     headers.insert(header::CACHE_CONTROL, control);
 }
 
-/// Whether the client knows of the error from what it was sent.
-fn was_told(error: &ServeError) -> bool {
+/// Returns whether the service has already reported the error in its output.
+fn is_reported(error: &ServeError) -> bool {
     matches!(
         error,
         ServeError::Refused(_)
             | ServeError::Repository(_)
             | ServeError::Receive(_)
             | ServeError::Commit(_)
-            // Its pack was cut off, as the report says.
+            // The report says that the pack was truncated.
             | ServeError::Input(_)
     )
 }
 
-/// What a client gets if the service ended without a word.
-fn unsaid(error: ServeError, fault: Option<Fault>) -> GitError {
+/// Returns the response for a service that failed before it wrote any output.
+fn error_response(error: ServeError, fault: Option<Fault>) -> GitError {
     if let Some(fault) = fault.and_then(|fault| fault.get()) {
         return fault.into();
     }
@@ -106,7 +106,7 @@ fn unavailable() -> GitError {
     )
 }
 
-/// Counts and logs how a service ended.
+/// Records a service's outcome in metrics and logs.
 pub(crate) fn note(metrics: &Metrics, service: &'static str, result: &Result<(), ServeError>) {
     metrics.service(service, outcome(result));
     log(service, result);
@@ -126,8 +126,8 @@ fn log(service: &'static str, result: &Result<(), ServeError>) {
     let Err(error) = result else { return };
     match outcome(result) {
         "refused" | "client_gone" => {
-            tracing::info!(service, error = %error_chain(error), "not served")
+            tracing::info!(service, error = %error_chain(error), "git request rejected or aborted")
         }
-        _ => tracing::warn!(service, error = %error_chain(error), "not served"),
+        _ => tracing::warn!(service, error = %error_chain(error), "git request failed"),
     }
 }

@@ -3,28 +3,28 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
-use domain::{Action, Repository as Row};
-use git_serve::{Mode, ProtocolVersion, Repository, Service, receive_pack, upload_pack};
+use domain::{Action, Repository};
+use frontend_core::admission::{AdmissionError, Cost, FetchKind, Permit, Tenant};
+use frontend_core::auth::Proof;
+use frontend_core::request::{BaseUrl, BodyError, Peer, RequestId, drain_body};
+use git_serve::{Mode, ProtocolVersion, Service, receive_pack, upload_pack};
+use git_store::{Authorization, EmptyRepository, StorageRepository};
 use http::request::Parts;
 use http::{HeaderMap, StatusCode, header};
 
 use crate::GitState;
 use crate::smart_http::GitError;
-use crate::smart_http::announced;
+use crate::smart_http::content_length::{announced_length, check_push_size};
 use crate::smart_http::context::{GitRequestContext, Needs};
-use crate::smart_http::input::input;
-use crate::smart_http::links::with_links;
-use crate::smart_http::peek::{look, pass_over};
+use crate::smart_http::input::decode_body;
+use crate::smart_http::pack_uris::with_pack_uris;
+use crate::smart_http::peek::{drain, peek};
 use crate::smart_http::push_to_create::PushToCreate;
 use crate::smart_http::resolve::{Target, resolve};
-use crate::smart_http::response::answer;
+use crate::smart_http::response::run_service;
 use crate::smart_http::signing::with_nonces;
-use frontend_core::admission::{AdmissionError, Cost, FetchKind, Permit, Tenant};
-use frontend_core::auth::Proof;
-use frontend_core::request::{BaseUrl, BodyError, Peer, RequestId, drain_body};
-use git_store::{Authorization, EmptyRepository, StorageRepository};
 
-/// The protocol version that a request asks for.
+/// Returns the protocol version from the `Git-Protocol` header.
 pub(super) fn version(headers: &HeaderMap) -> ProtocolVersion {
     let value = headers
         .get("git-protocol")
@@ -32,7 +32,7 @@ pub(super) fn version(headers: &HeaderMap) -> ProtocolVersion {
     value.map(ProtocolVersion::from_header).unwrap_or_default()
 }
 
-/// `POST git-upload-pack`: fetches and clones.
+/// Handles `POST git-upload-pack`: fetches and clones.
 pub(super) async fn fetch(
     State(state): State<Arc<GitState>>,
     Extension(id): Extension<RequestId>,
@@ -41,36 +41,36 @@ pub(super) async fn fetch(
 ) -> Result<Response, GitError> {
     let service = Service::UploadPack;
     let (parts, body) = request.into_parts();
-    let entered = enter_fetch(&state, &parts, (&owner, &name)).await;
-    let (repository, row, tenant, proof) = match entered {
-        Ok(entered) => entered,
+    let checked = authorize_fetch(&state, &parts, (&owner, &name)).await;
+    let (repository, row, tenant, proof) = match checked {
+        Ok(checked) => checked,
         Err(error) => {
             drain_body(&parts.headers, body, &state.runtime).await;
             return Err(error);
         }
     };
-    let (input, fault) = input(&state, service, &parts.headers, body)?;
-    let (asks, input) = look(input)
+    let (input, fault) = decode_body(&state, service, &parts.headers, body)?;
+    let (kind, input) = peek(input)
         .await
         .map_err(|_| fault.get().unwrap_or(BodyError::Broken))?;
-    let repository = match asks {
+    let repository = match kind {
         FetchKind::Refs => repository,
         _ => repository.with_newest_refs(),
     };
-    let permit = match admit_fetch(&state, tenant, asks, &row).await {
+    let permit = match admit_fetch(&state, tenant, kind, &row).await {
         Ok(permit) => permit,
-        Err(refused) => {
-            pass_over(input).await;
-            return Err(refused.into());
+        Err(error) => {
+            drain(input).await;
+            return Err(error.into());
         }
     };
     let policy = state.git.config.policy(id.to_string());
     let version = version(&parts.headers);
     let base = BaseUrl::from_parts(&parts);
-    let policy = with_links(policy, &state, proof, &row, version, Some(base.as_str()));
-    tracing::debug!(?repository, ?version, ?asks, "fetch");
+    let policy = with_pack_uris(policy, &state, proof, &row, version, Some(base.as_str()));
+    tracing::debug!(?repository, ?version, ?kind, "fetch");
     let content_type = service.result_content_type();
-    let answered = answer(
+    let response = run_service(
         &state,
         "upload-pack",
         content_type,
@@ -90,10 +90,10 @@ pub(super) async fn fetch(
             })
         },
     );
-    Ok(answered.await)
+    Ok(response.await)
 }
 
-/// `POST git-receive-pack`: pushes.
+/// Handles `POST git-receive-pack`: pushes.
 pub(super) async fn push(
     State(state): State<Arc<GitState>>,
     Extension(id): Extension<RequestId>,
@@ -102,28 +102,28 @@ pub(super) async fn push(
 ) -> Result<Response, GitError> {
     let service = Service::ReceivePack;
     let (parts, body) = request.into_parts();
-    let (asked, target, permit) = match enter_push(&state, &parts, (&owner, &name)).await {
-        Ok(entered) => entered,
+    let (context, target, permit) = match admit_push(&state, &parts, (&owner, &name)).await {
+        Ok(checked) => checked,
         Err(error) => {
             drain_body(&parts.headers, body, &state.runtime).await;
             return Err(error);
         }
     };
-    let (input, fault) = input(&state, service, &parts.headers, body)?;
-    let awaited = fault.clone();
+    let (input, fault) = decode_body(&state, service, &parts.headers, body)?;
+    let body_state = fault.clone();
     let policy = state.git.config.policy(id.to_string());
-    let policy = with_nonces(policy, &state, &asked.viewer, &target).await?;
+    let policy = with_nonces(policy, &state, &context.viewer, &target).await?;
     let version = version(&parts.headers);
     let content_type = service.result_content_type();
-    let served = Arc::clone(&state);
-    let answered = answer(
+    let task_state = Arc::clone(&state);
+    let response = run_service(
         &state,
         "receive-pack",
         content_type,
         Some(fault),
         move |output| {
             Box::pin(async move {
-                let repository = to_push_to(&served, asked, target);
+                let repository = open_push_target(&task_state, context, target);
                 let serving = receive_pack(
                     &*repository,
                     &policy,
@@ -132,30 +132,32 @@ pub(super) async fn push(
                     input,
                     output,
                 );
-                permit.during(serving, move || awaited.is_awaited()).await
+                permit
+                    .during(serving, move || body_state.is_awaited())
+                    .await
             })
         },
     );
-    Ok(answered.await)
+    Ok(response.await)
 }
 
-/// Checks a fetch before its body is looked at.
-async fn enter_fetch(
+/// Authorizes a fetch before its body is read.
+async fn authorize_fetch(
     state: &GitState,
     parts: &Parts,
     path: (&str, &str),
-) -> Result<(StorageRepository, Box<Row>, Tenant, Proof), GitError> {
+) -> Result<(StorageRepository, Box<Repository>, Tenant, Proof), GitError> {
     let (peer, service) = (Peer::of(&parts.extensions), Service::UploadPack);
-    let wanted = (service, Needs::Refs);
-    let asked = GitRequestContext::read(state, &parts.headers, peer, path, wanted).await?;
+    let operation = (service, Needs::Refs);
+    let context = GitRequestContext::read(state, &parts.headers, peer, path, operation).await?;
     check_content_type(&parts.headers, service)?;
-    match resolve(state, &asked.viewer, service, path, asked.found)? {
+    match resolve(state, &context.viewer, service, path, context.found)? {
         Target::Existing(row) => {
-            let tenant = Tenant::of(&asked.viewer, peer).named(&parts.headers);
+            let tenant = Tenant::of(&context.viewer, peer).named(&parts.headers);
             let repository = StorageRepository::new(state.git.cache.clone(), &row);
-            let proof = Proof::of(&asked.viewer);
+            let proof = Proof::of(&context.viewer);
             Ok((
-                repository.with_prefetched_refs(asked.refs),
+                repository.with_prefetched_refs(context.refs),
                 row,
                 tenant,
                 proof,
@@ -165,84 +167,83 @@ async fn enter_fetch(
     }
 }
 
-/// Waits for the turn of a fetch that asks for so much. One that only asks for
-/// refs is no more than any small request.
+/// Waits for a permit for a fetch. One that only lists refs counts as an ordinary small request.
 pub(crate) async fn admit_fetch(
     state: &GitState,
     tenant: Tenant,
-    asks: FetchKind,
-    row: &Row,
+    kind: FetchKind,
+    row: &Repository,
 ) -> Result<Permit, AdmissionError> {
-    let cost = Cost::of(asks, state.git.cache.stored_bytes(row.storage));
-    match asks {
+    let cost = Cost::of(kind, state.git.cache.stored_bytes(row.storage));
+    match kind {
         FetchKind::Refs => state.requests.enter(tenant, cost).await,
         _ => state.fetches.admit(tenant.asks(cost).on(row.storage)).await,
     }
 }
 
-/// Checks a push before its body is looked at, and waits for its turn.
-async fn enter_push(
+/// Authorizes a push before its body is read, and waits for a permit.
+async fn admit_push(
     state: &GitState,
     parts: &Parts,
     path: (&str, &str),
 ) -> Result<(GitRequestContext, Target, Permit), GitError> {
     let (peer, service) = (Peer::of(&parts.extensions), Service::ReceivePack);
-    let mut asked = match GitRequestContext::nearby(state, &parts.headers, path).await {
-        Some(asked) => asked,
+    let mut context = match GitRequestContext::try_stale_push(state, &parts.headers, path).await {
+        Some(context) => context,
         None => {
-            let wanted = (service, Needs::Refs);
-            GitRequestContext::read(state, &parts.headers, peer, path, wanted).await?
+            let operation = (service, Needs::Refs);
+            GitRequestContext::read(state, &parts.headers, peer, path, operation).await?
         }
     };
     check_content_type(&parts.headers, service)?;
-    let target = resolve(state, &asked.viewer, service, path, asked.found.take())?;
-    let announced = announced::length(&parts.headers);
-    announced::check(state, announced)?;
-    let tenant = Tenant::of(&asked.viewer, peer).named(&parts.headers);
+    let target = resolve(state, &context.viewer, service, path, context.found.take())?;
+    let announced = announced_length(&parts.headers);
+    check_push_size(state, announced)?;
+    let tenant = Tenant::of(&context.viewer, peer).named(&parts.headers);
     let mut claim = tenant.asks(Cost::of_push(announced));
     if let Target::Existing(row) = &target {
         claim = claim.on(row.storage);
     }
     let permit = state.pushes.admit(claim).await?;
-    Ok((asked, target, permit))
+    Ok((context, target, permit))
 }
 
-/// What a push is about, by the right of who asked.
-pub(crate) fn to_push_to<'a>(
+/// Opens the target of a push under the request's authorization.
+pub(crate) fn open_push_target<'a>(
     state: &'a GitState,
-    asked: GitRequestContext,
+    context: GitRequestContext,
     target: Target,
-) -> Box<dyn Repository + 'a> {
+) -> Box<dyn git_serve::Repository + 'a> {
     match target {
-        Target::Existing(row) => for_push(state, asked, &row),
+        Target::Existing(row) => open_existing_for_push(state, context, &row),
         Target::New { owner, name } => Box::new(PushToCreate {
             state,
-            viewer: asked.viewer,
-            asked_at: asked.at,
+            viewer: context.viewer,
+            read_at: context.read_at,
             owner,
             name,
-            absent: EmptyRepository::default(),
+            placeholder: EmptyRepository::default(),
         }),
     }
 }
 
-/// A repository to push to by the right of who asked.
-pub(super) fn for_push(
+/// Opens an existing repository for a push under the request's authorization.
+pub(super) fn open_existing_for_push(
     state: &GitState,
-    asked: GitRequestContext,
-    row: &Row,
-) -> Box<dyn Repository> {
+    context: GitRequestContext,
+    row: &Repository,
+) -> Box<dyn git_serve::Repository> {
     tracing::debug!(repo.id = %row.storage, "push");
     let authorization = Authorization {
         forge: state.forge.clone(),
-        viewer: asked.viewer,
+        viewer: context.viewer,
         repository: row.key,
         action: Action::Write,
-        read_at: asked.at,
-        confirmation: asked.confirmation,
+        read_at: context.read_at,
+        confirmation: context.confirmation,
     };
     let repository = state.git.open_for_push(row, authorization);
-    Box::new(repository.with_prefetched_refs(asked.refs))
+    Box::new(repository.with_prefetched_refs(context.refs))
 }
 
 fn check_content_type(headers: &HeaderMap, service: Service) -> Result<(), GitError> {

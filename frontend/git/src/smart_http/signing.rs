@@ -1,13 +1,13 @@
 use domain::{DbError, Viewer};
+use frontend_core::signed_token::{Purpose, SigningKey};
 use git_serve::{Nonces, Policy};
 
 use crate::GitState;
-use crate::limits::NONCE_LIFE;
+use crate::limits::NONCE_LIFETIME;
 use crate::smart_http::Target;
-use frontend_core::signed_token::{Purpose, SigningKey};
 
-/// The policy for a push by that viewer, which asks those who sign their pushes to sign this one
-/// too. What they are to show is good for them and this repository alone, at any frontend.
+/// Enables signed pushes in the policy. The nonce is valid only for this viewer and this
+/// repository, at any frontend.
 pub(crate) async fn with_nonces(
     mut policy: Policy,
     state: &GitState,
@@ -18,6 +18,6 @@ pub(crate) async fn with_nonces(
     let account = viewer.account().map_or(0, |account| account.0);
     let scope = format!("{account} {}", target.full_name().to_lowercase());
     let now = state.runtime.clock.now().seconds();
-    policy.receive.nonces = Some(Nonces::new(key.bytes(), &scope, now, NONCE_LIFE));
+    policy.receive.nonces = Some(Nonces::new(key.bytes(), &scope, now, NONCE_LIFETIME));
     Ok(policy)
 }

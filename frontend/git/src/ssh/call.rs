@@ -1,4 +1,6 @@
 use domain::Viewer;
+use frontend_core::admission::Tenant;
+use frontend_core::request::Peer;
 use frontend_ssh::{Call, Command, Operation, Status, Verb};
 use git_serve::{ProtocolVersion, ServeError, Service};
 use http::StatusCode;
@@ -13,23 +15,21 @@ use crate::ssh::fetch::fetch;
 use crate::ssh::lfs;
 use crate::ssh::push::push;
 use crate::ssh::shell::Caller;
-use frontend_core::admission::Tenant;
-use frontend_core::request::Peer;
 
-/// What a service is run with.
+/// An authorized SSH command and its streams.
 pub(super) struct Served<'a> {
     pub(super) state: &'a GitState,
     pub(super) asked: GitRequestContext,
     pub(super) tenant: Tenant,
     pub(super) target: Target,
     pub(super) version: ProtocolVersion,
-    /// What joins the log lines of this command.
+    /// The request id in this command's log lines.
     pub(super) id: String,
     pub(super) input: Box<dyn AsyncRead + Send + Unpin + 'a>,
     pub(super) output: Box<dyn AsyncWrite + Send + Unpin + 'a>,
 }
 
-/// Runs a command, and tells of what stood against it.
+/// Runs a command. A rejection is reported on the client's standard error.
 pub(super) async fn serve(state: &GitState, call: Call<'_, Caller>) -> Status {
     let Call {
         caller,
@@ -38,7 +38,7 @@ pub(super) async fn serve(state: &GitState, call: Call<'_, Caller>) -> Status {
         protocol,
         input,
         output,
-        mut complaints,
+        complaints: mut stderr,
     } = call;
     let id = format!("{:016x}", state.runtime.random.u64());
     let span = tracing::info_span!(
@@ -53,7 +53,7 @@ pub(super) async fn serve(state: &GitState, call: Call<'_, Caller>) -> Status {
     );
     let running = async {
         let service = service(&command);
-        let (asked, target) = admit(state, &caller.viewer, service, &command).await?;
+        let (asked, target) = authorize(state, &caller.viewer, service, &command).await?;
         let served = Served {
             state,
             tenant: Tenant::of(&asked.viewer, Peer(address)),
@@ -74,20 +74,20 @@ pub(super) async fn serve(state: &GitState, call: Call<'_, Caller>) -> Status {
     };
     match running.instrument(span.clone()).await {
         Ok(Ok(())) => Status::Success,
-        // The service has told the client.
+        // The service has already reported the error to the client.
         Ok(Err(ServeError::Refused(_) | ServeError::Receive(_))) => Status::Refused,
         Ok(Err(_)) => Status::Failed,
-        Err(refused) => {
-            let message = format!("devflow: {}\n", refused.message_when_signed_in());
-            if let Err(error) = complaints.write_all(message.as_bytes()).await {
-                span.in_scope(|| tracing::debug!(%error, "a client did not wait for its answer"));
+        Err(rejection) => {
+            let message = format!("devflow: {}\n", rejection.message_when_signed_in());
+            if let Err(error) = stderr.write_all(message.as_bytes()).await {
+                span.in_scope(|| tracing::debug!(%error, "cannot send the error to the client"));
             }
             Status::Refused
         }
     }
 }
 
-/// The service of git whose rights a command takes.
+/// Returns the git service whose permission a command needs.
 fn service(command: &Command) -> Service {
     match command.verb {
         Verb::UploadPack | Verb::UploadArchive => Service::UploadPack,
@@ -99,22 +99,22 @@ fn service(command: &Command) -> Service {
     }
 }
 
-/// What LFS is asked for; whoever does not say may only read.
+/// Returns the requested LFS operation. The default is read-only.
 fn operation(command: &Command) -> Operation {
     command.operation.unwrap_or(Operation::Download)
 }
 
-/// What the command is about, if the caller may do that now. Who was let in
-/// longer ago may have lost the right since.
-async fn admit(
+/// Authorizes a command against the current permissions, which may have changed since the
+/// connection was authenticated.
+async fn authorize(
     state: &GitState,
     viewer: &Viewer,
     service: Service,
     command: &Command,
 ) -> Result<(GitRequestContext, Target), GitError> {
     let path = (command.owner.as_str(), command.name.as_str());
-    let now = async { Ok(state.forge.present(viewer, ReadPoint::Linearizable).await?) };
-    let mut asked = GitRequestContext::with(state, now, path, Needs::Refs).await?;
+    let current = async { Ok(state.forge.present(viewer, ReadPoint::Linearizable).await?) };
+    let mut asked = GitRequestContext::with(state, current, path, Needs::Refs).await?;
     if asked.viewer == Viewer::Anonymous {
         return Err(GitError::new(
             StatusCode::FORBIDDEN,

@@ -1,13 +1,13 @@
 use domain::Action;
+use frontend_core::auth::Proof;
 use git_serve::{Mode, Output, ServeError, pour, upload_pack};
+use git_store::{Authorization, StorageRepository};
 use tokio::io::{AsyncReadExt, duplex};
 
-use crate::smart_http::{GitError, LOOKED_BYTES, Target, note, with_links};
-use crate::ssh::awaited::Awaited;
+use crate::smart_http::{GitError, PEEK_BYTES, Target, note, with_pack_uris};
 use crate::ssh::call::Served;
-use crate::ssh::gate::pass;
-use frontend_core::auth::Proof;
-use git_store::{Authorization, StorageRepository};
+use crate::ssh::gate::forward;
+use crate::ssh::idle_reader::IdleReader;
 
 /// Serves fetches and clones.
 pub(super) async fn fetch(served: Served<'_>) -> Result<Result<(), ServeError>, GitError> {
@@ -31,23 +31,23 @@ pub(super) async fn fetch(served: Served<'_>) -> Result<Result<(), ServeError>, 
         viewer: asked.viewer,
         repository: row.key,
         action: Action::Read,
-        read_at: asked.at,
+        read_at: asked.read_at,
         confirmation: asked.confirmation,
     };
     let repository = StorageRepository::new(state.git.cache.clone(), &row)
         .with_prefetched_refs(asked.refs)
         .for_reader(authorization);
     let policy = state.git.config.policy(id);
-    let policy = with_links(policy, state, proof, &row, version, base);
+    let policy = with_pack_uris(policy, state, proof, &row, version, base);
     tracing::debug!(repo.id = %row.storage, ?version, "fetch");
     let input = input.take(state.config.max_negotiation_bytes);
     let (sender, pieces) = Output::channel();
     let backlog = sender.backlog();
-    let (passed, asking) = duplex(LOOKED_BYTES);
-    let asking = Awaited::new(asking);
-    let is_awaited = asking.watch();
-    let passing = pass(state, tenant, &row, (input, passed), move || {
-        backlog.is_full() || is_awaited()
+    let (to_service, service_input) = duplex(PEEK_BYTES);
+    let service_input = IdleReader::new(service_input);
+    let is_idle = service_input.idle_probe();
+    let forwarding = forward(state, tenant, &row, (input, to_service), move || {
+        backlog.is_full() || is_idle()
     });
     let serving = async {
         tokio::join!(
@@ -56,7 +56,7 @@ pub(super) async fn fetch(served: Served<'_>) -> Result<Result<(), ServeError>, 
                 &policy,
                 version,
                 Mode::Stateful,
-                asking,
+                service_input,
                 sender
             ),
             pour(pieces, output),
@@ -64,7 +64,7 @@ pub(super) async fn fetch(served: Served<'_>) -> Result<Result<(), ServeError>, 
     };
     let (result, poured) = tokio::select! {
         served = serving => served,
-        refused = passing => return Err(refused.into()),
+        error = forwarding => return Err(error.into()),
     };
     let result = result.and(poured.map_err(|_| ServeError::ClientGone));
     note(&state.metrics, "upload-pack", &result);

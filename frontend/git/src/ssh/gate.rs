@@ -1,74 +1,75 @@
-//! What stands between a client and git's conversation about a fetch: who asks for refs is
-//! answered, who asks for objects waits for a turn.
+//! Admission control for a fetch over SSH. Ref listings pass as small requests; a request for
+//! objects waits for a fetch permit.
 //!
-//! A conversation lasts for as many round trips as git likes, most of which cost nothing, and ends
-//! often before anything is fetched.
+//! A session has any number of round trips, most of them cheap, and often ends without fetching
+//! anything.
 
 use std::future::pending;
 use std::io;
 
-use domain::Repository as Row;
+use domain::Repository;
+use frontend_core::admission::{AdmissionError, Cost, FetchKind, Tenant};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 use crate::GitState;
-use crate::smart_http::{LOOKED_BYTES, admit_fetch, asks};
-use frontend_core::admission::{AdmissionError, Cost, FetchKind, Tenant};
+use crate::smart_http::{PEEK_BYTES, admit_fetch, classify_fetch};
 
-/// Hands on what a client says, once it is its turn. Never ends unless the client is refused: it is
-/// to be dropped when the conversation is over. While `is_behind` says that the client is slower
-/// than the server, or is waited for, others are served as well.
-pub(super) async fn pass(
+/// Forwards the client's requests once they are admitted.
+///
+/// Returns only if admission fails; drop the future when the session ends. While `is_client_slow`
+/// is true (the client is slow to read or to send), other requests may use the permit's capacity.
+pub(super) async fn forward(
     state: &GitState,
     tenant: Tenant,
-    row: &Row,
+    repository: &Repository,
     (mut from, mut to): (impl AsyncRead + Send + Unpin, DuplexStream),
-    is_behind: impl Fn() -> bool + Send + Sync,
+    is_client_slow: impl Fn() -> bool + Send + Sync,
 ) -> AdmissionError {
-    let small = match state.requests.enter(tenant, Cost::ONE).await {
+    let request_permit = match state.requests.enter(tenant, Cost::ONE).await {
         Ok(permit) => permit,
-        Err(refused) => return refused,
+        Err(error) => return error,
     };
-    let asking = async {
+    let listing_refs = async {
         loop {
-            let request = request(&mut from).await.unwrap_or_default();
-            if request.is_empty() || asks(&request) != FetchKind::Refs {
+            let request = read_request(&mut from).await.unwrap_or_default();
+            if request.is_empty() || classify_fetch(&request) != FetchKind::Refs {
                 return request;
             }
-            // The conversation may be over, and this about to be dropped.
-            let _over = to.write_all(&request).await;
+            // The session may have ended, in which case this future is about to be dropped.
+            let _ = to.write_all(&request).await;
         }
     };
-    let asked = small.during(asking, &is_behind).await;
-    if asked.is_empty() {
+    let fetch_request = request_permit.during(listing_refs, &is_client_slow).await;
+    if fetch_request.is_empty() {
         drop(to);
         return pending().await;
     }
-    let permit = match admit_fetch(state, tenant, asks(&asked), row).await {
+    let permit = match admit_fetch(state, tenant, classify_fetch(&fetch_request), repository).await
+    {
         Ok(permit) => permit,
-        Err(refused) => return refused,
+        Err(error) => return error,
     };
-    let passing = async {
-        if to.write_all(&asked).await.is_ok() {
-            let _over = tokio::io::copy(&mut from, &mut to).await;
+    let forwarding = async {
+        if to.write_all(&fetch_request).await.is_ok() {
+            let _ = tokio::io::copy(&mut from, &mut to).await;
         }
         drop(to);
         pending::<AdmissionError>().await
     };
-    permit.during(passing, is_behind).await
+    permit.during(forwarding, is_client_slow).await
 }
 
-/// Reads one request, up to its end or as far as tells what it asks for. Nothing, if the client
-/// says no more.
-async fn request(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
+/// Reads one request, or enough of it to classify it. Returns no bytes at the end of the input.
+async fn read_request(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
     let mut request = Vec::new();
-    while request.len() < LOOKED_BYTES {
+    while request.len() < PEEK_BYTES {
         let start = request.len();
         from.take(4).read_to_end(&mut request).await?;
         let length = request.get(start..start + 4);
         let length = length.and_then(|length| std::str::from_utf8(length).ok());
         let length = length.and_then(|length| u64::from_str_radix(length, 16).ok());
         match length {
-            // The end of the request, of the conversation, or of sense.
+            // A flush packet, the end of the input, or a malformed length.
             Some(0) | None => break,
             Some(length) => {
                 let line = length.saturating_sub(4);
@@ -81,12 +82,12 @@ async fn request(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use super::request;
+    use super::read_request;
 
     #[tokio::test]
     async fn requests_are_read_one_by_one() {
-        let said = b"0014command=ls-refs\n00010000000ecommand=x\n00000000garbage";
-        let mut from = &said[..];
+        let sent = b"0014command=ls-refs\n00010000000ecommand=x\n00000000garbage";
+        let mut from = &sent[..];
         for expected in [
             "0014command=ls-refs\n00010000",
             "000ecommand=x\n0000",
@@ -95,7 +96,7 @@ mod tests {
             "age",
             "",
         ] {
-            let request = request(&mut from).await.unwrap();
+            let request = read_request(&mut from).await.unwrap();
             assert_eq!(String::from_utf8(request).unwrap(), expected);
         }
     }

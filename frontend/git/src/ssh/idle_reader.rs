@@ -6,28 +6,28 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, ReadBuf};
 
-/// What a client sends, and whether the server waits for it.
-pub(super) struct Awaited<R> {
+/// A reader that records whether it is currently waiting for the client.
+pub(super) struct IdleReader<R> {
     inner: R,
-    is_awaited: Arc<AtomicBool>,
+    is_idle: Arc<AtomicBool>,
 }
 
-impl<R> Awaited<R> {
+impl<R> IdleReader<R> {
     pub(super) fn new(inner: R) -> Self {
         Self {
             inner,
-            is_awaited: Arc::default(),
+            is_idle: Arc::default(),
         }
     }
 
-    /// By which it is seen from elsewhere whether the server waits.
-    pub(super) fn watch(&self) -> impl Fn() -> bool + Send + Sync + use<R> {
-        let is_awaited = Arc::clone(&self.is_awaited);
-        move || is_awaited.load(Ordering::Relaxed)
+    /// Returns a function that reports whether the reader is waiting.
+    pub(super) fn idle_probe(&self) -> impl Fn() -> bool + Send + Sync + use<R> {
+        let is_idle = Arc::clone(&self.is_idle);
+        move || is_idle.load(Ordering::Relaxed)
     }
 }
 
-impl<R: AsyncRead + Unpin> AsyncRead for Awaited<R> {
+impl<R: AsyncRead + Unpin> AsyncRead for IdleReader<R> {
     fn poll_read(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -35,7 +35,7 @@ impl<R: AsyncRead + Unpin> AsyncRead for Awaited<R> {
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         let read = Pin::new(&mut this.inner).poll_read(context, target);
-        this.is_awaited.store(read.is_pending(), Ordering::Relaxed);
+        this.is_idle.store(read.is_pending(), Ordering::Relaxed);
         read
     }
 }

@@ -3,6 +3,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use domain::{DbError, Viewer};
+use frontend_core::admission::Tenant;
+use frontend_core::auth::Throttle;
+use frontend_core::connections::{ConnectionLimiter, ConnectionLimits, ConnectionSlot};
+use frontend_core::limits::SHUTDOWN_TIMEOUT;
+use frontend_core::request::Peer;
 use frontend_ssh::{HOST_KEY_KINDS, HostKey, HostKeyError, Server, ServerError};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
@@ -10,16 +15,11 @@ use tokio_util::task::TaskTracker;
 
 use crate::GitState;
 use crate::ssh::shell::ForgeShell;
-use frontend_core::admission::Tenant;
-use frontend_core::auth::Throttle;
-use frontend_core::connections::{ConnectionLimiter, ConnectionLimits, ConnectionSlot};
-use frontend_core::limits::SHUTDOWN_TIMEOUT;
-use frontend_core::request::Peer;
 
-/// How long accepting pauses when the system refuses.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The delay after a failed `accept`.
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Where SSH comes in.
+/// The SSH listening socket and server.
 #[derive(Debug)]
 pub struct SshListener {
     listener: TcpListener,
@@ -27,22 +27,22 @@ pub struct SshListener {
     fingerprints: Vec<String>,
 }
 
-/// Why SSH cannot be served.
+/// An error while starting the SSH server.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenSshError {
-    /// The host keys could not be read or kept.
+    /// The host keys could not be read or stored.
     #[error("read the host keys")]
     Facts(#[from] DbError),
-    /// A kept host key is damaged, or none could be made.
+    /// A stored host key is damaged, or a new one could not be generated.
     #[error(transparent)]
     HostKey(#[from] HostKeyError),
-    /// There is none.
+    /// There is no host key.
     #[error(transparent)]
     Server(#[from] ServerError),
 }
 
 impl SshListener {
-    /// Reads the host keys, which the first frontend of all makes.
+    /// Loads the host keys. The first frontend to start generates them.
     pub(crate) async fn open(
         state: &Arc<GitState>,
         listener: TcpListener,
@@ -69,27 +69,27 @@ impl SshListener {
         })
     }
 
-    /// By what clients know this forge: `SHA256:…` of each host key.
+    /// Returns the `SHA256:…` fingerprint of each host key.
     pub fn fingerprints(&self) -> &[String] {
         &self.fingerprints
     }
 
-    /// Accepts connections until `closing` is cancelled, then lets commands end.
+    /// Accepts connections until `closing` is cancelled, then waits for running commands.
     pub(crate) async fn serve(self, state: &Arc<GitState>, closing: &CancellationToken) {
-        let cut = CancellationToken::new();
+        let abort = CancellationToken::new();
         let config = &state.config.ssh;
-        let room = Room {
+        let connections = Connections {
             server: self.server,
             state: Arc::clone(state),
-            places: ConnectionLimiter::new(ConnectionLimits {
+            limiter: ConnectionLimiter::new(ConnectionLimits {
                 all: config.max_connections,
                 of_address: config.max_connections_of_address,
                 strangers: config.max_strangers,
             }),
             failures: Arc::default(),
             closing: closing.clone(),
-            cut: cut.clone(),
-            open: TaskTracker::new(),
+            abort: abort.clone(),
+            tracker: TaskTracker::new(),
         };
         loop {
             let accepted = tokio::select! {
@@ -97,20 +97,20 @@ impl SshListener {
                 () = closing.cancelled() => break,
             };
             match accepted {
-                Ok((stream, peer)) => room.enter(stream, peer),
+                Ok((stream, peer)) => connections.admit(stream, peer),
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection");
-                    state.runtime.clock.sleep(ACCEPT_PAUSE).await;
+                    state.runtime.clock.sleep(ACCEPT_RETRY_DELAY).await;
                 }
             }
         }
         drop(self.listener);
-        room.open.close();
+        connections.tracker.close();
         tokio::select! {
-            () = room.open.wait() => {}
+            () = connections.tracker.wait() => {}
             () = state.runtime.clock.sleep(SHUTDOWN_TIMEOUT) => {
-                tracing::warn!("connections of SSH were cut at shutdown");
-                cut.cancel();
+                tracing::warn!("shutdown timed out, aborting SSH connections");
+                abort.cancel();
             }
         }
     }
@@ -118,56 +118,56 @@ impl SshListener {
 
 async fn host_key(state: &GitState, kind: &str) -> Result<HostKey, OpenSshError> {
     let generate = || {
-        let made = HostKey::generate(kind, &*state.runtime.random);
-        let made = made.ok_or(OpenSshError::Server(ServerError::NoHostKey))??;
-        Ok::<_, OpenSshError>(made.to_text()?)
+        let key = HostKey::generate(kind, &*state.runtime.random);
+        let key = key.ok_or(OpenSshError::Server(ServerError::NoHostKey))??;
+        Ok::<_, OpenSshError>(key.to_text()?)
     };
     let text = state.forge.keys.host_key(kind, generate).await?;
     Ok(HostKey::parse(&text)?)
 }
 
-/// Where connections are, once they are through the door.
-struct Room {
+/// Admits and runs accepted connections.
+struct Connections {
     server: Server<ForgeShell>,
     state: Arc<GitState>,
-    places: ConnectionLimiter,
-    /// Connections that tried keys in vain, per address.
+    limiter: ConnectionLimiter,
+    /// Counts connections that failed to authenticate, per address.
     failures: Arc<Throttle>,
     closing: CancellationToken,
-    cut: CancellationToken,
-    open: TaskTracker,
+    abort: CancellationToken,
+    tracker: TaskTracker,
 }
 
-impl Room {
-    fn enter(&self, stream: TcpStream, peer: SocketAddr) {
+impl Connections {
+    fn admit(&self, stream: TcpStream, peer: SocketAddr) {
         let peer = Peer(peer.ip().to_canonical());
-        let refused = |reason| {
+        let reject = |reason| {
             self.state.metrics.ssh.refused(reason);
-            tracing::debug!(peer = %peer.0, reason, "a connection is turned away");
+            tracing::debug!(peer = %peer.0, reason, "connection rejected");
         };
         let now = self.state.runtime.clock.monotonic();
         if !self.failures.allows_address(peer, now) {
-            return refused("throttled");
+            return reject("throttled");
         }
-        match self.places.take(Tenant::of(&Viewer::Anonymous, peer)) {
-            Ok(place) => self.spawn(stream, peer, place),
-            Err(reason) => refused(reason),
+        match self.limiter.take(Tenant::of(&Viewer::Anonymous, peer)) {
+            Ok(slot) => self.spawn(stream, peer, slot),
+            Err(reason) => reject(reason),
         }
     }
 
-    fn spawn(&self, stream: TcpStream, peer: Peer, mut place: ConnectionSlot) {
-        // Packets are written whole; waiting to fill more only delays them.
-        let _refused = stream.set_nodelay(true);
+    fn spawn(&self, stream: TcpStream, peer: Peer, mut slot: ConnectionSlot) {
+        // Packets are written whole, so Nagle's algorithm would only delay them.
+        let _ = stream.set_nodelay(true);
         let (server, runtime) = (self.server.clone(), self.state.runtime.clone());
         let (failures, closing) = (Arc::clone(&self.failures), self.closing.clone());
-        let (cut, open) = (self.cut.clone(), self.open.token());
+        let (abort, token) = (self.abort.clone(), self.tracker.token());
         let task = async move {
-            let _open = open;
-            let known = || place.is_known();
-            let connection = server.connection(stream, peer.0, &closing, known);
+            let _token = token;
+            let on_authenticated = || slot.is_known();
+            let connection = server.connection(stream, peer.0, &closing, on_authenticated);
             let ended = tokio::select! {
                 ended = connection => ended,
-                () = cut.cancelled() => return,
+                () = abort.cancelled() => return,
             };
             if !ended.is_authenticated && ended.refused_keys > 0 {
                 failures.record_address_failure(peer, runtime.clock.monotonic());

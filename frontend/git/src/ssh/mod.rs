@@ -1,19 +1,18 @@
-//! Git over SSH: the same services as over HTTP, spoken as one conversation.
+//! Git over SSH: the same services as over HTTP, as stateful sessions.
 //!
-//! Who holds a key or a certificate is let in; what may be done is asked anew
-//! for each command, so that a removed key ends with its next command and a push
-//! under way with it is not stored. Host keys are facts: every frontend shows
-//! the same. There are no strangers here: a public repository is cloned without
-//! an account over HTTP.
+//! Clients authenticate with a key or a certificate. Permissions are checked again for each
+//! command, so a removed key stops working with its next command, and a push in progress is not
+//! committed. Host keys are stored in the database, so all frontends present the same ones. There
+//! is no anonymous access; a public repository can be cloned anonymously over HTTP.
 //!
-//! Not here: the protocol, its limits for one connection and the commands' words
-//! (`frontend-ssh`), and the limits of work (`admission`).
+//! The SSH protocol, its per-connection limits and command parsing are in `frontend-ssh`. Load
+//! limits are in `frontend_core::admission`.
 
 mod archive;
-mod awaited;
 mod call;
 mod fetch;
 mod gate;
+mod idle_reader;
 mod lfs;
 mod listener;
 mod push;

@@ -1,14 +1,13 @@
+use frontend_core::admission::Cost;
 use git_serve::{Mode, Output, ServeError, pour, receive_pack};
 use tokio::io::{AsyncReadExt, sink};
 
 use crate::limits::DRAINED_PACK_BYTES;
-use crate::smart_http::{GitError, note, to_push_to, with_nonces};
-use crate::ssh::awaited::Awaited;
+use crate::smart_http::{GitError, note, open_push_target, with_nonces};
 use crate::ssh::call::Served;
-use frontend_core::admission::Cost;
+use crate::ssh::idle_reader::IdleReader;
 
-/// Serves a push. Once it is being stored it runs to its end, even if the
-/// client leaves.
+/// Serves a push. Once its commit has started, it completes even if the client disconnects.
 pub(super) async fn push(served: Served<'_>) -> Result<Result<(), ServeError>, GitError> {
     let Served {
         state,
@@ -20,15 +19,16 @@ pub(super) async fn push(served: Served<'_>) -> Result<Result<(), ServeError>, G
         input,
         output,
     } = served;
-    // How long it will be is not known before it comes.
+    // The size is not known in advance.
     let permit = state.pushes.enter(tenant, Cost::SSH_PUSH).await?;
     let policy = state.git.config.policy(id);
     let policy = with_nonces(policy, state, &asked.viewer, &target).await?;
-    let repository = to_push_to(state, asked, target);
+    let repository = open_push_target(state, asked, target);
     let (sender, pieces) = Output::channel();
-    // Before it pushes, git sends large files, which take turns of their own.
-    let mut input = Awaited::new(input);
-    let awaited = input.watch();
+    // Git uploads LFS objects before it sends the push. They need permits of their own, so this one
+    // must not block them while it is idle.
+    let mut input = IdleReader::new(input);
+    let is_idle = input.idle_probe();
     let serving = async {
         let result = receive_pack(
             &*repository,
@@ -40,14 +40,14 @@ pub(super) async fn push(served: Served<'_>) -> Result<Result<(), ServeError>, G
         )
         .await;
         if result.is_err() {
-            // The client reads the report when it has sent all.
+            // The client reads the report only after it has sent everything.
             let mut rest = (&mut input).take(DRAINED_PACK_BYTES);
-            let _gone = tokio::io::copy(&mut rest, &mut sink()).await;
+            let _ = tokio::io::copy(&mut rest, &mut sink()).await;
         }
         result
     };
-    // A client that left does not hear of what became of its push.
-    let (result, _poured) = tokio::join!(permit.during(serving, awaited), pour(pieces, output));
+    // A failure to send the report does not change the result of the push.
+    let (result, _poured) = tokio::join!(permit.during(serving, is_idle), pour(pieces, output));
     note(&state.metrics, "receive-pack", &result);
     Ok(result)
 }

@@ -3,29 +3,29 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use domain::keys::Holder;
 use domain::{DbError, Viewer};
+use frontend_core::error::error_chain;
 use frontend_ssh::{Call, Claim, Shell, Status, Unavailable};
 
 use crate::GitState;
 use crate::ssh::call::serve;
-use frontend_core::error::error_chain;
 
-/// The name that everybody may sign in under: the key says who it is.
+/// The login name that any user may use; the key identifies the account.
 const LOGIN: &str = "git";
 
-/// Names of a certificate that are looked up.
-const PRINCIPALS: usize = 16;
+/// The maximum number of a certificate's principals that are looked up.
+const MAX_PRINCIPALS: usize = 16;
 
-/// Who may get in, and what they get.
+/// Authenticates SSH clients and runs their commands.
 #[derive(Debug)]
 pub(super) struct ForgeShell {
     pub(super) state: Arc<GitState>,
 }
 
-/// Someone who was let in.
+/// An authenticated SSH client.
 #[derive(Clone, Debug)]
 pub(super) struct Caller {
     pub(super) viewer: Viewer,
-    /// How people and logs call them.
+    /// The name shown in greetings and logs.
     pub(super) name: String,
 }
 
@@ -40,8 +40,8 @@ impl Shell for ForgeShell {
         };
         Ok(match holder {
             Holder::Account { user, key } => {
-                let is_theirs = login == LOGIN || user.name.eq_ignore_ascii_case(login);
-                is_theirs.then(|| Caller {
+                let matches_login = login == LOGIN || user.name.eq_ignore_ascii_case(login);
+                matches_login.then(|| Caller {
                     name: user.name.clone(),
                     viewer: Viewer::with_key(user, key.id),
                 })
@@ -54,8 +54,13 @@ impl Shell for ForgeShell {
     }
 
     async fn certified(&self, login: &str, claim: &Claim) -> Result<Option<Caller>, Unavailable> {
-        let is_meant = |name: &&String| login == LOGIN || name.eq_ignore_ascii_case(login);
-        for name in claim.principals.iter().filter(is_meant).take(PRINCIPALS) {
+        let matches_login = |name: &&String| login == LOGIN || name.eq_ignore_ascii_case(login);
+        for name in claim
+            .principals
+            .iter()
+            .filter(matches_login)
+            .take(MAX_PRINCIPALS)
+        {
             let found = self.state.forge.accounts.by_name(name).await;
             if let Some(user) = found.map_err(unavailable)? {
                 return Ok(Some(Caller {
@@ -80,6 +85,6 @@ impl Shell for ForgeShell {
 }
 
 fn unavailable(error: DbError) -> Unavailable {
-    tracing::warn!(error = %error_chain(&error), "whose a key is cannot be told");
+    tracing::warn!(error = %error_chain(&error), "cannot look up the owner of an SSH key");
     Unavailable
 }

@@ -1,54 +1,55 @@
+use frontend_core::limits::ARCHIVE_LEVEL;
 use git_services::ArchiveOptions;
 
-use super::format;
-use frontend_core::limits::ARCHIVE_LEVEL;
+use super::parse_format;
 
-/// What a command line asks for.
+/// A parsed `git archive` command line.
 #[derive(Debug)]
-pub(super) enum Wanted {
-    /// The names of the formats.
-    Formats,
-    /// An archive.
+pub(super) enum ArchiveRequest {
+    /// List the supported formats.
+    ListFormats,
+    /// Create an archive.
     Archive(Arguments),
 }
 
-/// An archive as a command line asks for it (git-archive(1)).
+/// The arguments for creating an archive (git-archive(1)).
 #[derive(Debug)]
 pub(super) struct Arguments {
     /// The name of a ref.
     pub(super) revision: String,
-    /// The directory in it that is archived as if it were all.
+    /// The subdirectory to use as the archive's root.
     pub(super) directory: Option<String>,
     pub(super) options: ArchiveOptions,
 }
 
-/// Reads a command line without the command. An error is words for whoever wrote it.
-pub(super) fn parse(words: &[String]) -> Result<Wanted, String> {
+/// Parses the arguments. An error is a message for the user.
+pub(super) fn parse(words: &[String]) -> Result<ArchiveRequest, String> {
     let mut options = ArchiveOptions::new(git_services::Format::Tar);
     options.level = ARCHIVE_LEVEL;
     let mut words = words.iter().map(String::as_str);
-    let mut rest: Vec<&str> = Vec::new();
-    let mut only_rest = false;
+    let mut positional: Vec<&str> = Vec::new();
+    let mut options_ended = false;
     while let Some(word) = words.next() {
-        if only_rest || !word.starts_with('-') {
-            rest.push(word);
+        if options_ended || !word.starts_with('-') {
+            positional.push(word);
             continue;
         }
-        let (name, given) = match word.split_once('=') {
+        let (name, inline_value) = match word.split_once('=') {
             Some((name, value)) => (name, Some(value)),
             None => (word, None),
         };
         let mut value = || {
-            let value = given.or_else(|| words.next());
+            let value = inline_value.or_else(|| words.next());
             value.ok_or_else(|| format!("option '{name}' takes a value"))
         };
         match name {
-            "--" => only_rest = true,
-            "-l" | "--list" => return Ok(Wanted::Formats),
+            "--" => options_ended = true,
+            "-l" | "--list" => return Ok(ArchiveRequest::ListFormats),
             "-v" | "--verbose" => {}
             "--format" => {
                 let name = value()?;
-                let known = format(name).ok_or_else(|| format!("unknown archive format '{name}'"));
+                let known =
+                    parse_format(name).ok_or_else(|| format!("unknown archive format '{name}'"));
                 options.format = known?;
             }
             "--prefix" => options.prefix = value()?.as_bytes().to_vec(),
@@ -58,7 +59,7 @@ pub(super) fn parse(words: &[String]) -> Result<Wanted, String> {
             },
         }
     }
-    let (revision, paths) = rest
+    let (revision, paths) = positional
         .split_first()
         .ok_or("name a branch or a tag to archive")?;
     options.paths = paths.iter().map(|path| path.as_bytes().to_vec()).collect();
@@ -66,7 +67,7 @@ pub(super) fn parse(words: &[String]) -> Result<Wanted, String> {
         Some((revision, directory)) => (revision, Some(directory.to_owned())),
         None => (*revision, None),
     };
-    Ok(Wanted::Archive(Arguments {
+    Ok(ArchiveRequest::Archive(Arguments {
         revision: revision.to_owned(),
         directory,
         options,
@@ -77,41 +78,44 @@ pub(super) fn parse(words: &[String]) -> Result<Wanted, String> {
 mod tests {
     use git_services::Format;
 
-    use super::{Arguments, Wanted, parse};
+    use super::{ArchiveRequest, Arguments, parse};
 
     fn archive(line: &str) -> Result<Arguments, String> {
         let words: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
         match parse(&words)? {
-            Wanted::Archive(arguments) => Ok(arguments),
-            Wanted::Formats => Err("formats".to_owned()),
+            ArchiveRequest::Archive(arguments) => Ok(arguments),
+            ArchiveRequest::ListFormats => Err("formats".to_owned()),
         }
     }
 
     #[test]
-    fn the_words_of_git_archive_are_read() {
-        let asked = archive("--format=zip --prefix=a/ -9 main:docs x y").unwrap();
-        assert_eq!(asked.revision, "main");
-        assert_eq!(asked.directory.as_deref(), Some("docs"));
-        assert_eq!(asked.options.format, Format::Zip);
+    fn parses_git_archive_arguments() {
+        let parsed = archive("--format=zip --prefix=a/ -9 main:docs x y").unwrap();
+        assert_eq!(parsed.revision, "main");
+        assert_eq!(parsed.directory.as_deref(), Some("docs"));
+        assert_eq!(parsed.options.format, Format::Zip);
         assert_eq!(
-            (asked.options.prefix, asked.options.level),
+            (parsed.options.prefix, parsed.options.level),
             (b"a/".to_vec(), 9)
         );
-        assert_eq!(asked.options.paths, [b"x".to_vec(), b"y".to_vec()]);
-        let asked = archive("--format tar.gz --prefix b -- -odd").unwrap();
+        assert_eq!(parsed.options.paths, [b"x".to_vec(), b"y".to_vec()]);
+        let parsed = archive("--format tar.gz --prefix b -- -odd").unwrap();
         assert_eq!(
-            (asked.revision.as_str(), asked.options.format),
+            (parsed.revision.as_str(), parsed.options.format),
             ("-odd", Format::TarGz)
         );
-        assert!(matches!(parse(&["--list".to_owned()]), Ok(Wanted::Formats)));
-        for (line, said) in [
+        assert!(matches!(
+            parse(&["--list".to_owned()]),
+            Ok(ArchiveRequest::ListFormats)
+        ));
+        for (line, expected) in [
             ("", "name a branch"),
             ("--format=rar main", "unknown archive format 'rar'"),
             ("--add-file=x main", "not served"),
             ("--prefix", "takes a value"),
         ] {
-            let refused = archive(line).unwrap_err();
-            assert!(refused.contains(said), "{line}: {refused}");
+            let error = archive(line).unwrap_err();
+            assert!(error.contains(expected), "{line}: {error}");
         }
     }
 }

@@ -1,15 +1,20 @@
 //! `git archive --remote`: git-upload-archive(1).
 //!
-//! As in git without `uploadarchive.allowUnreachable`, what can be archived is what a ref names
-//! now, or a directory in it.
+//! As in git without `uploadarchive.allowUnreachable`, only the current target of a ref, or a
+//! directory in it, can be archived.
 
 mod arguments;
 
 use bytes::BytesMut;
+use frontend_core::admission::Cost;
+use frontend_core::error::{error_chain, public_message};
+use frontend_core::limits::ARCHIVE_PIECES;
+use frontend_core::request::{NEVER, Pipe};
 use git_id::{ObjectId, RefName};
 use git_pack::{Objects, ReadError};
 use git_serve::{Packets, RefSnapshot, ServeError};
 use git_services::{ArchiveError, Format};
+use git_store::{View, ViewError};
 use git_wire::pkt::{Packet, put_data, put_flush};
 use git_wire::sideband::{Band, Sideband};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
@@ -18,36 +23,33 @@ use tokio::sync::{mpsc, oneshot};
 use crate::limits::{ARCHIVE_ARGUMENT_BYTES, ARCHIVE_ARGUMENTS};
 use crate::smart_http::{GitError, Target, note};
 use crate::ssh::call::Served;
-use arguments::{Arguments, Wanted};
-use frontend_core::admission::Cost;
-use frontend_core::error::{error_chain, public_message};
-use frontend_core::limits::ARCHIVE_PIECES;
-use frontend_core::request::{NEVER, Pipe};
-use git_store::{View, ViewError};
+use arguments::{ArchiveRequest, Arguments};
 
-/// What is written where git reads archives.
+/// The sideband that git-upload-archive uses.
 const SIDEBAND: Sideband = Sideband::Large;
 
-/// Why there is no archive, in words for whoever asked.
+/// The reason why no complete archive was sent.
 #[derive(Debug)]
-enum Refused {
-    Told(String),
-    Over(ServeError),
+enum ArchiveFailure {
+    /// An error message to send to the client.
+    Message(String),
+    /// The session cannot continue.
+    Aborted(ServeError),
 }
 
-impl From<ServeError> for Refused {
+impl From<ServeError> for ArchiveFailure {
     fn from(error: ServeError) -> Self {
-        Self::Over(error)
+        Self::Aborted(error)
     }
 }
 
 /// Serves one archive.
 pub(super) async fn archive(served: Served<'_>) -> Result<Result<(), ServeError>, GitError> {
-    let Target::Existing(row) = &served.target else {
+    let Target::Existing(repository) = &served.target else {
         return Err(GitError::not_found());
     };
-    let cost = Cost::of_fetch(served.state.git.cache.stored_bytes(row.storage));
-    let view = View::open(&served.state.git, row).await?;
+    let cost = Cost::of_fetch(served.state.git.cache.stored_bytes(repository.storage));
+    let view = View::open(&served.state.git, repository).await?;
     let Served {
         state,
         tenant,
@@ -56,8 +58,8 @@ pub(super) async fn archive(served: Served<'_>) -> Result<Result<(), ServeError>
         ..
     } = served;
     let mut packets = Packets::new(input);
-    let words = read_words(&mut packets).await;
-    // Not before: who says nothing keeps nobody waiting.
+    let words = read_arguments(&mut packets).await;
+    // Take the permit only after reading the arguments, so that a silent client holds none.
     let _permit = state.fetches.enter(tenant, cost).await?;
     let sending = async {
         let words = words?;
@@ -65,38 +67,38 @@ pub(super) async fn archive(served: Served<'_>) -> Result<Result<(), ServeError>
         put_data(&mut out, b"ACK\n");
         put_flush(&mut out);
         write(&mut output, &mut out).await?;
-        let wanted = arguments::parse(&words).map_err(Refused::Told)?;
-        match wanted {
-            Wanted::Formats => {
+        let request = arguments::parse(&words).map_err(ArchiveFailure::Message)?;
+        match request {
+            ArchiveRequest::ListFormats => {
                 SIDEBAND.put(&mut out, Band::Data, b"tar\ntgz\ntar.gz\nzip\n");
                 Ok(write(&mut output, &mut out).await?)
             }
-            Wanted::Archive(arguments) => send(state, &view, arguments, &mut output).await,
+            ArchiveRequest::Archive(arguments) => send(state, &view, arguments, &mut output).await,
         }
     };
-    let sent: Result<(), Refused> = sending.await;
+    let sent: Result<(), ArchiveFailure> = sending.await;
     let mut out = BytesMut::new();
     let result = match sent {
         Ok(()) => {
             put_flush(&mut out);
             write(&mut output, &mut out).await
         }
-        Err(Refused::Told(message)) => {
+        Err(ArchiveFailure::Message(message)) => {
             let text = format!("git upload-archive: {message}\n");
             SIDEBAND.put(&mut out, Band::Error, text.as_bytes());
             put_flush(&mut out);
             write(&mut output, &mut out).await
         }
-        Err(Refused::Over(error)) => Err(error),
+        Err(ArchiveFailure::Aborted(error)) => Err(error),
     };
     note(&state.metrics, "upload-archive", &result);
     Ok(result)
 }
 
-/// The words of the client's command line, one a packet.
-async fn read_words<R: tokio::io::AsyncRead + Unpin>(
+/// Reads the client's arguments, one per packet.
+async fn read_arguments<R: tokio::io::AsyncRead + Unpin>(
     packets: &mut Packets<R>,
-) -> Result<Vec<String>, Refused> {
+) -> Result<Vec<String>, ArchiveFailure> {
     let (mut words, mut bytes) = (Vec::new(), 0);
     loop {
         let packet = packets.next().await?;
@@ -108,13 +110,14 @@ async fn read_words<R: tokio::io::AsyncRead + Unpin>(
         };
         let line = packet.line().and_then(|line| str::from_utf8(line).ok());
         let word = line.and_then(|line| line.strip_prefix("argument "));
-        let word = word.ok_or_else(|| Refused::Told("send 'argument' packets in UTF-8".into()))?;
+        let word =
+            word.ok_or_else(|| ArchiveFailure::Message("send 'argument' packets in UTF-8".into()))?;
         bytes += word.len();
         if words.len() == ARCHIVE_ARGUMENTS || bytes > ARCHIVE_ARGUMENT_BYTES {
             let message = format!(
                 "at most {ARCHIVE_ARGUMENTS} arguments of {ARCHIVE_ARGUMENT_BYTES} bytes in all"
             );
-            return Err(Refused::Told(message));
+            return Err(ArchiveFailure::Message(message));
         }
         words.push(word.to_owned());
     }
@@ -131,31 +134,32 @@ async fn write<W: AsyncWrite + Unpin>(
     written.await.map_err(|_| ServeError::ClientGone)
 }
 
-/// Makes the archive and sends it as it grows.
+/// Streams the archive while it is generated.
 async fn send<W: AsyncWrite + Unpin>(
     state: &crate::GitState,
     view: &View,
     arguments: Arguments,
     output: &mut W,
-) -> Result<(), Refused> {
-    let tip = named(view.refs(), &arguments.revision);
-    let tip = tip.ok_or_else(|| Refused::Told(format!("no such ref: {}", arguments.revision)))?;
+) -> Result<(), ArchiveFailure> {
+    let tip = resolve_ref(view.refs(), &arguments.revision);
+    let tip =
+        tip.ok_or_else(|| ArchiveFailure::Message(format!("no such ref: {}", arguments.revision)))?;
     let objects = view.objects().await;
-    let objects = objects.map_err(|error| Refused::Told(public_message(&error)))?;
+    let objects = objects.map_err(|error| ArchiveFailure::Message(public_message(&error)))?;
     let (sender, mut pieces) = mpsc::channel(ARCHIVE_PIECES);
     let (done, end) = oneshot::channel();
     let Arguments {
         directory, options, ..
     } = arguments;
-    let make = move || {
-        let made = (|| {
-            let root = below(&objects, tip, directory.as_deref())?;
+    let generate = move || {
+        let result = (|| {
+            let root = archive_root(&objects, tip, directory.as_deref())?;
             git_services::archive(&objects, &root, &options, &mut Pipe(sender), &NEVER)
         })();
-        // Nobody waits if the client is gone.
-        let _gone = done.send(made);
+        // The receiver is gone if the client disconnected.
+        let _ = done.send(result);
     };
-    state.runtime.tasks.blocking("archive", Box::new(make));
+    state.runtime.tasks.blocking("archive", Box::new(generate));
     let mut out = BytesMut::new();
     while let Some(piece) = pieces.recv().await {
         SIDEBAND.put(&mut out, Band::Data, &piece);
@@ -164,15 +168,19 @@ async fn send<W: AsyncWrite + Unpin>(
     match end.await {
         Ok(Ok(())) => Ok(()),
         Ok(Err(error)) => {
-            tracing::info!(error = %error_chain(&error), "an archive was not sent");
-            Err(Refused::Told(public_message(&ViewError::Archive(error))))
+            tracing::info!(error = %error_chain(&error), "cannot generate an archive");
+            Err(ArchiveFailure::Message(public_message(
+                &ViewError::Archive(error),
+            )))
         }
-        Err(_) => Err(Refused::Told("the server is shutting down".to_owned())),
+        Err(_) => Err(ArchiveFailure::Message(
+            "the server is shutting down".to_owned(),
+        )),
     }
 }
 
-/// What a name means among the refs, in git's order (gitrevisions(7)).
-fn named(refs: &RefSnapshot, name: &str) -> Option<ObjectId> {
+/// Resolves a short ref name in git's order of precedence (gitrevisions(7)).
+fn resolve_ref(refs: &RefSnapshot, name: &str) -> Option<ObjectId> {
     if name == "HEAD" {
         return refs.head_id();
     }
@@ -183,8 +191,8 @@ fn named(refs: &RefSnapshot, name: &str) -> Option<ObjectId> {
     })
 }
 
-/// The directory in what a ref names.
-fn below(
+/// Returns the object to archive: `tip` itself, or the given directory in it.
+fn archive_root(
     objects: &Objects,
     tip: ObjectId,
     directory: Option<&str>,
@@ -206,8 +214,8 @@ fn below(
     Ok(entry.ok_or(ArchiveError::NoSuchPath { path })?.id)
 }
 
-/// The formats, by the names that git has for them.
-fn format(name: &str) -> Option<Format> {
+/// Parses git's name of an archive format.
+fn parse_format(name: &str) -> Option<Format> {
     match name {
         "tar" => Some(Format::Tar),
         "tgz" | "tar.gz" => Some(Format::TarGz),
