@@ -19,6 +19,7 @@ mod links;
 mod maintenance;
 mod merging;
 mod modules;
+mod openapi;
 mod pages;
 mod partial;
 mod parts;

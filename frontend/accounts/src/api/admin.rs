@@ -4,19 +4,18 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use domain::Viewer;
 use domain::accounts::{AccountEdit, NewUser};
-use domain::permissions::authorize_administration;
-use http::StatusCode;
-use serde::Deserialize;
-
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::user::User;
+use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::request::BaseUrl;
+use http::StatusCode;
+use serde::Deserialize;
+use utoipa::ToSchema;
 
-/// What an account is to be.
-#[derive(Debug, Deserialize)]
-pub(super) struct CreateUser {
+/// Options for creating a user.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(super) struct CreateUserOption {
     username: String,
     email: String,
     #[serde(default)]
@@ -25,45 +24,53 @@ pub(super) struct CreateUser {
     password: String,
 }
 
-/// `POST /admin/users`.
+/// Creates a user.
+#[utoipa::path(
+    post,
+    path = "/admin/users",
+    tag = "admin",
+    operation_id = "adminCreateUser",
+    request_body = CreateUserOption,
+    responses((status = 201, body = User)),
+)]
 pub(super) async fn create_user(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Body(asked): Body<CreateUser>,
+    _: SiteAdmin,
+    Body(body): Body<CreateUserOption>,
 ) -> Result<(StatusCode, Json<User>), ApiError> {
-    ApiError::require(authorize_administration(&viewer))?;
     let new = NewUser {
-        name: &asked.username,
-        email: &asked.email,
-        full_name: &asked.full_name,
-        password: &asked.password,
+        name: &body.username,
+        email: &body.email,
+        full_name: &body.full_name,
+        password: &body.password,
         is_admin: false,
     };
     let user = state.forge.accounts.create(new).await?;
     Ok((StatusCode::CREATED, Json(User::of(&user, &viewer, &base))))
 }
 
-/// What of an account is to change. Gitea's clients send `login_name` and `source_id` too, which say
-/// nothing here: every account signs in at the forge itself.
-#[derive(Deserialize)]
-pub(super) struct EditUser {
+/// The account settings to change. Gitea's clients also send `login_name` and `source_id`, which
+/// have no effect because every account is local.
+#[derive(Deserialize, ToSchema)]
+pub(super) struct EditUserOption {
     password: Option<String>,
     active: Option<bool>,
-    /// Here the same as not being active.
+    /// The inverse of `active`.
     prohibit_login: Option<bool>,
     admin: Option<bool>,
 }
 
-impl EditUser {
-    fn edit(&self) -> AccountEdit<'_> {
+impl EditUserOption {
+    fn to_edit(&self) -> AccountEdit<'_> {
         let is_allowed = self.prohibit_login.map(|is_prohibited| !is_prohibited);
         let is_active = match (self.active, is_allowed) {
             (Some(active), Some(allowed)) => Some(active && allowed),
             (active, allowed) => active.or(allowed),
         };
         AccountEdit {
-            // Clients that change something else send an empty one, as to Gitea.
+            // Gitea's clients send an empty password to leave it unchanged.
             password: self.password.as_deref().filter(|text| !text.is_empty()),
             is_active,
             is_admin: self.admin,
@@ -71,18 +78,27 @@ impl EditUser {
     }
 }
 
-/// `PATCH /admin/users/{name}`.
+/// Changes a user's password, status or administrator rights.
+#[utoipa::path(
+    patch,
+    path = "/admin/users/{name}",
+    tag = "admin",
+    operation_id = "adminEditUser",
+    params(("name" = String, Path, description = "The user name")),
+    request_body = EditUserOption,
+    responses((status = 200, body = User)),
+)]
 pub(super) async fn edit_user(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
     Path(name): Path<String>,
-    Body(asked): Body<EditUser>,
+    _: SiteAdmin,
+    Body(body): Body<EditUserOption>,
 ) -> Result<Json<User>, ApiError> {
-    ApiError::require(authorize_administration(&viewer))?;
     let accounts = &state.forge.accounts;
-    let found = accounts.by_name_even_disabled(&name).await?;
-    let user = found.ok_or_else(ApiError::not_found)?;
-    let user = accounts.edit(&user, asked.edit()).await?;
+    let user = accounts.by_name_even_disabled(&name).await?;
+    let user = user.ok_or_else(ApiError::not_found)?;
+    let user = accounts.edit(&user, body.to_edit()).await?;
     Ok(Json(User::of(&user, &viewer, &base)))
 }

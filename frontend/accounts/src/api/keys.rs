@@ -7,31 +7,33 @@ use axum::Json;
 use axum::extract::{FromRequestParts, Path, Query};
 use axum::response::Response;
 use domain::keys::{Key, KeyOwner, NewKey};
-use domain::permissions::authorize_administration;
 use domain::tokens::{Category, Level};
 use domain::{KeyId, Page, User as Account, Viewer};
-use http::StatusCode;
-use http::request::Parts;
-use serde::Deserialize;
-
-use crate::api::model::PublicKey;
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
-use frontend_core::api::paging::Paging;
-use frontend_core::api::{ApiError, lookup};
+use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, SiteAdmin, lookup};
 use frontend_core::request::BaseUrl;
+use http::StatusCode;
+use http::request::Parts;
+use serde::Deserialize;
+use utoipa::ToSchema;
 
-/// What a key is to be.
-#[derive(Debug, Deserialize)]
-pub struct CreateKey {
+use crate::api::model::PublicKey;
+
+/// Options for adding an SSH key.
+#[derive(Debug, Deserialize, ToSchema)]
+pub struct CreateKeyOption {
     title: String,
+    /// The public key, in OpenSSH format.
     key: String,
+    /// Whether the key may only fetch.
     #[serde(default)]
     read_only: bool,
 }
 
-impl CreateKey {
+impl CreateKeyOption {
     /// Returns the key to add.
     pub fn new_key(&self) -> NewKey<'_> {
         NewKey {
@@ -42,22 +44,25 @@ impl CreateKey {
     }
 }
 
-/// Which keys a listing is to have.
-#[derive(Debug, Deserialize)]
-pub struct Wanted {
+/// The filters of a key list.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct KeyQuery {
+    /// Only the key with this fingerprint.
     pub(super) fingerprint: Option<String>,
+    /// Only the key with this id. Ignored if `fingerprint` is present.
     pub(super) key_id: Option<i64>,
 }
 
-/// Who asks, where, and at what address.
+/// The state, viewer and base URL that all key handlers need.
 #[derive(Debug)]
-pub(super) struct Asker {
+pub(super) struct KeyContext {
     state: Arc<AppState>,
     viewer: Viewer,
     base: BaseUrl,
 }
 
-impl FromRequestParts<Arc<AppState>> for Asker {
+impl FromRequestParts<Arc<AppState>> for KeyContext {
     type Rejection = Infallible;
 
     async fn from_request_parts(
@@ -73,36 +78,31 @@ impl FromRequestParts<Arc<AppState>> for Asker {
     }
 }
 
-impl Asker {
-    fn own(&self, level: Level) -> Result<Account, ApiError> {
+impl KeyContext {
+    fn current_user(&self, level: Level) -> Result<Account, ApiError> {
         signed_in(&self.viewer, level, Category::User).cloned()
     }
 
-    async fn of_user(&self, name: &str) -> Result<Account, ApiError> {
+    async fn find_user(&self, name: &str) -> Result<Account, ApiError> {
         lookup::user(&self.state, name).await
     }
 
-    async fn administered(&self, name: &str) -> Result<Account, ApiError> {
-        ApiError::require(authorize_administration(&self.viewer))?;
-        self.of_user(name).await
-    }
-
-    fn shape(&self, key: &Key, account: &Account) -> PublicKey {
-        PublicKey::of(key, account, &self.viewer, &self.base)
+    fn to_model(&self, key: &Key, account: &Account) -> PublicKey {
+        PublicKey::new(key, account, &self.viewer, &self.base)
     }
 
     async fn list(
         &self,
         account: &Account,
         paging: &Paging,
-        wanted: &Wanted,
+        query: &KeyQuery,
     ) -> Result<Response, ApiError> {
         let owner = KeyOwner::Account(account.id);
-        let page = listed(&self.state, owner, paging, wanted).await?;
+        let page = list_keys(&self.state, owner, paging, query).await?;
         let items: Vec<_> = page
             .items
             .iter()
-            .map(|key| self.shape(key, account))
+            .map(|key| self.to_model(key, account))
             .collect();
         Ok(paging.answer(&items, page.total))
     }
@@ -110,16 +110,16 @@ impl Asker {
     async fn add(
         &self,
         account: &Account,
-        asked: &CreateKey,
+        body: &CreateKeyOption,
     ) -> Result<(StatusCode, Json<PublicKey>), ApiError> {
-        let someone = self.viewer.signed_in();
-        if !someone.is_some_and(|someone| someone.scopes.is_all()) {
+        let signed_in = self.viewer.signed_in();
+        if !signed_in.is_some_and(|signed_in| signed_in.scopes.is_all()) {
             let message = "a key may do all that its account may: add it with the password, or with a token of scope \"all\"";
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
         let owner = KeyOwner::Account(account.id);
-        let key = self.state.forge.keys.add(owner, asked.new_key()).await?;
-        Ok((StatusCode::CREATED, Json(self.shape(&key, account))))
+        let key = self.state.forge.keys.add(owner, body.new_key()).await?;
+        Ok((StatusCode::CREATED, Json(self.to_model(&key, account))))
     }
 
     async fn remove(&self, account: &Account, id: i64) -> Result<StatusCode, ApiError> {
@@ -129,84 +129,155 @@ impl Asker {
     }
 }
 
-/// A page of keys, or the one that is asked for.
-pub async fn listed(
+/// Returns a page of the owner's keys, or the one key that the query selects.
+pub async fn list_keys(
     state: &AppState,
     owner: KeyOwner,
     paging: &Paging,
-    wanted: &Wanted,
+    query: &KeyQuery,
 ) -> Result<Page<Key>, ApiError> {
     let keys = &state.forge.keys;
-    let one = match (&wanted.fingerprint, wanted.key_id) {
+    let key = match (&query.fingerprint, query.key_id) {
         (None, None) => return Ok(keys.list(owner, paging.slice()).await?),
         (Some(fingerprint), _) => keys.find(owner, fingerprint).await?,
         (None, Some(id)) => keys.get(owner, KeyId(id)).await?,
     };
     Ok(Page {
-        total: one.iter().count() as u64,
-        items: one.into_iter().collect(),
+        total: key.iter().count() as u64,
+        items: key.into_iter().collect(),
     })
 }
 
-/// `GET /user/keys`.
+/// Lists the signed-in user's SSH keys.
+#[utoipa::path(
+    get,
+    path = "/user/keys",
+    tag = "user",
+    operation_id = "userCurrentListKeys",
+    params(KeyQuery, PageQuery),
+    responses((status = 200, body = [PublicKey])),
+)]
 pub(super) async fn list_own(
-    asker: Asker,
-    Query(wanted): Query<Wanted>,
+    context: KeyContext,
+    Query(query): Query<KeyQuery>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let account = asker.own(Level::Read)?;
-    asker.list(&account, &paging, &wanted).await
+    let account = context.current_user(Level::Read)?;
+    context.list(&account, &paging, &query).await
 }
 
-/// `GET /users/{name}/keys`: public keys are public.
+/// Lists a user's SSH keys, which are public.
+#[utoipa::path(
+    get,
+    path = "/users/{name}/keys",
+    tag = "user",
+    operation_id = "userListKeys",
+    params(("name" = String, Path, description = "The user name"), KeyQuery, PageQuery),
+    responses((status = 200, body = [PublicKey])),
+)]
 pub(super) async fn list_of_user(
-    asker: Asker,
+    context: KeyContext,
     Path(name): Path<String>,
-    Query(wanted): Query<Wanted>,
+    Query(query): Query<KeyQuery>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let account = asker.of_user(&name).await?;
-    asker.list(&account, &paging, &wanted).await
+    let account = context.find_user(&name).await?;
+    context.list(&account, &paging, &query).await
 }
 
-/// `GET /user/keys/{id}`.
+/// Gets one of the signed-in user's SSH keys.
+#[utoipa::path(
+    get,
+    path = "/user/keys/{id}",
+    tag = "user",
+    operation_id = "userCurrentGetKey",
+    params(("id" = i64, Path, description = "The key id")),
+    responses((status = 200, body = PublicKey)),
+)]
 pub(super) async fn get_own(
-    asker: Asker,
+    context: KeyContext,
     Path(id): Path<i64>,
 ) -> Result<Json<PublicKey>, ApiError> {
-    let account = asker.own(Level::Read)?;
+    let account = context.current_user(Level::Read)?;
     let owner = KeyOwner::Account(account.id);
-    let found = asker.state.forge.keys.get(owner, KeyId(id)).await?;
-    let key = found.ok_or_else(ApiError::not_found)?;
-    Ok(Json(asker.shape(&key, &account)))
+    let key = context.state.forge.keys.get(owner, KeyId(id)).await?;
+    let key = key.ok_or_else(ApiError::not_found)?;
+    Ok(Json(context.to_model(&key, &account)))
 }
 
-/// `POST /user/keys`.
+/// Adds an SSH key for the signed-in user.
+///
+/// Needs the password or a token with the scope `all`.
+#[utoipa::path(
+    post,
+    path = "/user/keys",
+    tag = "user",
+    operation_id = "userCurrentPostKey",
+    request_body = CreateKeyOption,
+    responses((status = 201, body = PublicKey)),
+)]
 pub(super) async fn add_own(
-    asker: Asker,
-    Body(asked): Body<CreateKey>,
+    context: KeyContext,
+    Body(body): Body<CreateKeyOption>,
 ) -> Result<(StatusCode, Json<PublicKey>), ApiError> {
-    asker.add(&asker.own(Level::Write)?, &asked).await
+    context
+        .add(&context.current_user(Level::Write)?, &body)
+        .await
 }
 
-/// `DELETE /user/keys/{id}`.
-pub(super) async fn remove_own(asker: Asker, Path(id): Path<i64>) -> Result<StatusCode, ApiError> {
-    asker.remove(&asker.own(Level::Write)?, id).await
-}
-
-/// `POST /admin/users/{name}/keys`.
-pub(super) async fn add_for(
-    asker: Asker,
-    Path(name): Path<String>,
-    Body(asked): Body<CreateKey>,
-) -> Result<(StatusCode, Json<PublicKey>), ApiError> {
-    asker.add(&asker.administered(&name).await?, &asked).await
-}
-
-/// `DELETE /admin/users/{name}/keys/{id}`.
-pub(super) async fn remove_for(
-    asker: Asker,
-    Path((name, id)): Path<(String, i64)>,
+/// Removes one of the signed-in user's SSH keys.
+#[utoipa::path(
+    delete,
+    path = "/user/keys/{id}",
+    tag = "user",
+    operation_id = "userCurrentDeleteKey",
+    params(("id" = i64, Path, description = "The key id")),
+    responses((status = 204)),
+)]
+pub(super) async fn remove_own(
+    context: KeyContext,
+    Path(id): Path<i64>,
 ) -> Result<StatusCode, ApiError> {
-    asker.remove(&asker.administered(&name).await?, id).await
+    context
+        .remove(&context.current_user(Level::Write)?, id)
+        .await
+}
+
+/// Adds an SSH key for a user.
+#[utoipa::path(
+    post,
+    path = "/admin/users/{name}/keys",
+    tag = "admin",
+    operation_id = "adminCreatePublicKey",
+    params(("name" = String, Path, description = "The user name")),
+    request_body = CreateKeyOption,
+    responses((status = 201, body = PublicKey)),
+)]
+pub(super) async fn add_for_user(
+    context: KeyContext,
+    Path(name): Path<String>,
+    _: SiteAdmin,
+    Body(body): Body<CreateKeyOption>,
+) -> Result<(StatusCode, Json<PublicKey>), ApiError> {
+    context.add(&context.find_user(&name).await?, &body).await
+}
+
+/// Removes a user's SSH key.
+#[utoipa::path(
+    delete,
+    path = "/admin/users/{name}/keys/{id}",
+    tag = "admin",
+    operation_id = "adminDeleteUserPublicKey",
+    params(
+        ("name" = String, Path, description = "The user name"),
+        ("id" = i64, Path, description = "The key id"),
+    ),
+    responses((status = 204)),
+)]
+pub(super) async fn remove_for_user(
+    context: KeyContext,
+    Path((name, id)): Path<(String, i64)>,
+    _: SiteAdmin,
+) -> Result<StatusCode, ApiError> {
+    context.remove(&context.find_user(&name).await?, id).await
 }

@@ -3,95 +3,117 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::permissions::Means;
+use domain::permissions::{Means, Reason};
 use domain::tokens::{NewToken, Scopes};
 use domain::{User, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::json::Body;
+use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, lookup};
+use frontend_core::time::parse_rfc3339;
 use http::StatusCode;
 use serde::Deserialize;
 use storage_node_api::Timestamp;
+use utoipa::ToSchema;
 
 use crate::api::model::AccessToken;
-use frontend_core::AppState;
-use frontend_core::api::json::Body;
-use frontend_core::api::paging::Paging;
-use frontend_core::api::{ApiError, lookup};
-use frontend_core::time::parse_rfc3339;
 
-/// What a token is to be.
-#[derive(Debug, Deserialize)]
-pub(super) struct CreateAccessToken {
+/// Options for creating an access token.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(super) struct CreateAccessTokenOption {
     name: String,
+    /// The token's scopes, such as `read:repository` or `all`.
     #[serde(default)]
     scopes: Vec<String>,
+    /// The expiry time in RFC 3339 format; by default the token does not expire.
     expires_at: Option<String>,
 }
 
-/// The account whose tokens these are. Only who gives the password may touch
-/// them: a token must not make further tokens.
-async fn owner(state: &AppState, viewer: &Viewer, name: &str) -> Result<User, ApiError> {
-    let someone = viewer
+/// Returns the named account if the viewer may manage its tokens. That needs password
+/// authentication, so that a token cannot create further tokens.
+async fn token_owner(state: &AppState, viewer: &Viewer, name: &str) -> Result<User, ApiError> {
+    let signed_in = viewer
         .signed_in()
-        .filter(|someone| someone.means == Means::Password);
-    let Some(someone) = someone else {
+        .filter(|signed_in| signed_in.means == Means::Password);
+    let Some(signed_in) = signed_in else {
         let message = "access tokens are managed with user name and password, not with a token";
         return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
     };
-    if someone.user.name.eq_ignore_ascii_case(name) {
-        return Ok(someone.user.clone());
+    if signed_in.user.name.eq_ignore_ascii_case(name) {
+        return Ok(signed_in.user.clone());
     }
-    if someone.user.is_admin {
+    if signed_in.user.is_admin {
         return lookup::user(state, name).await;
     }
-    Err(ApiError::forbidden(
-        domain::permissions::Reason::NotPermitted,
-    ))
+    Err(ApiError::forbidden(Reason::NotPermitted))
 }
 
-/// `GET /users/{name}/tokens`.
+/// Lists a user's access tokens.
+///
+/// Needs password authentication.
+#[utoipa::path(
+    get,
+    path = "/users/{name}/tokens",
+    tag = "user",
+    operation_id = "userGetTokens",
+    params(("name" = String, Path, description = "The user name"), PageQuery),
+    responses((status = 200, body = [AccessToken])),
+)]
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Path(name): Path<String>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let owner = owner(&state, &viewer, &name).await?;
+    let owner = token_owner(&state, &viewer, &name).await?;
     let page = state.forge.tokens.list(owner.id, paging.slice()).await?;
     let items: Vec<_> = page
         .items
         .iter()
-        .map(|token| AccessToken::of(token, None))
+        .map(|token| AccessToken::new(token, None))
         .collect();
     Ok(paging.answer(&items, page.total))
 }
 
-/// `POST /users/{name}/tokens`.
+/// Creates an access token.
+///
+/// Needs password authentication.
+#[utoipa::path(
+    post,
+    path = "/users/{name}/tokens",
+    tag = "user",
+    operation_id = "userCreateToken",
+    params(("name" = String, Path, description = "The user name")),
+    request_body = CreateAccessTokenOption,
+    responses((status = 201, body = AccessToken)),
+)]
 pub(super) async fn create(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Path(name): Path<String>,
-    Body(asked): Body<CreateAccessToken>,
+    Body(body): Body<CreateAccessTokenOption>,
 ) -> Result<(StatusCode, Json<AccessToken>), ApiError> {
-    let owner = owner(&state, &viewer, &name).await?;
-    let scopes = Scopes::parse(asked.scopes.iter().map(String::as_str));
+    let owner = token_owner(&state, &viewer, &name).await?;
+    let scopes = Scopes::parse(body.scopes.iter().map(String::as_str));
     let scopes = scopes.map_err(|error| ApiError::invalid(error.to_string()))?;
-    let expires = match asked.expires_at.as_deref() {
+    let expires = match body.expires_at.as_deref() {
         None | Some("") => None,
-        Some(text) => Some(later(text, state.runtime.clock.now())?),
+        Some(text) => Some(parse_expiry(text, state.runtime.clock.now())?),
     };
     let new = NewToken {
-        name: &asked.name,
+        name: &body.name,
         scopes,
         expires,
     };
     let (token, secret) = state.forge.tokens.create(owner.id, new).await?;
     Ok((
         StatusCode::CREATED,
-        Json(AccessToken::of(&token, Some(&secret))),
+        Json(AccessToken::new(&token, Some(&secret))),
     ))
 }
 
-/// A time that is still to come.
-fn later(text: &str, now: Timestamp) -> Result<Timestamp, ApiError> {
+/// Parses an RFC 3339 time that must be in the future.
+fn parse_expiry(text: &str, now: Timestamp) -> Result<Timestamp, ApiError> {
     let time = parse_rfc3339(text).and_then(|(seconds, _)| u64::try_from(seconds).ok());
     let time = time.map(|seconds| Timestamp(seconds.saturating_mul(1000)));
     time.filter(|time| *time > now).ok_or_else(|| {
@@ -99,13 +121,26 @@ fn later(text: &str, now: Timestamp) -> Result<Timestamp, ApiError> {
     })
 }
 
-/// `DELETE /users/{name}/tokens/{token}`, by id or name.
+/// Revokes an access token.
+///
+/// Needs password authentication.
+#[utoipa::path(
+    delete,
+    path = "/users/{name}/tokens/{token}",
+    tag = "user",
+    operation_id = "userDeleteAccessToken",
+    params(
+        ("name" = String, Path, description = "The user name"),
+        ("token" = String, Path, description = "The token's id or name"),
+    ),
+    responses((status = 204)),
+)]
 pub(super) async fn revoke(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Path((name, token)): Path<(String, String)>,
 ) -> Result<StatusCode, ApiError> {
-    let owner = owner(&state, &viewer, &name).await?;
+    let owner = token_owner(&state, &viewer, &name).await?;
     state.forge.tokens.revoke(owner.id, &token).await?;
     Ok(StatusCode::NO_CONTENT)
 }

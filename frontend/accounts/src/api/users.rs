@@ -4,14 +4,20 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use domain::Viewer;
 use domain::tokens::{Category, Level};
-use frontend_core::api::lookup::signed_in;
-
 use frontend_core::AppState;
+use frontend_core::api::lookup::signed_in;
 use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, lookup};
 use frontend_core::request::BaseUrl;
 
-/// `GET /user`.
+/// Gets the signed-in user.
+#[utoipa::path(
+    get,
+    path = "/user",
+    tag = "user",
+    operation_id = "userGetCurrent",
+    responses((status = 200, body = User)),
+)]
 pub(super) async fn current(
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
@@ -20,7 +26,15 @@ pub(super) async fn current(
     Ok(Json(User::of(user, &viewer, &base)))
 }
 
-/// `GET /users/{name}`.
+/// Gets a user.
+#[utoipa::path(
+    get,
+    path = "/users/{name}",
+    tag = "user",
+    operation_id = "userGet",
+    params(("name" = String, Path, description = "The user name")),
+    responses((status = 200, body = User)),
+)]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,

@@ -5,10 +5,6 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use domain::keys::{Key, KeyOwner, NewKey};
 use domain::{KeyId, Slice, User};
-use http::StatusCode;
-use maud::{Markup, html};
-use serde::Deserialize;
-
 use frontend_core::AppState;
 use frontend_core::error::{ToFailure, public_message};
 use frontend_core::time::day;
@@ -16,12 +12,16 @@ use frontend_ui::error::PageError;
 use frontend_ui::form::{check_own, read_form};
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
+use http::StatusCode;
+use maud::{Markup, html};
+use serde::Deserialize;
+use storage_node_api::Timestamp;
 
-/// Where the page is, as Gitea has it.
+/// The page's path, as in Gitea.
 pub(crate) const KEYS_PATH: &str = "/user/settings/keys";
 
-/// All that an account can have fit one page.
-const ALL: Slice = Slice {
+/// A slice large enough for all keys that an account can have.
+const ALL_KEYS: Slice = Slice {
     limit: 1_000,
     offset: 0,
 };
@@ -42,7 +42,7 @@ struct RemoveForm {
     token: String,
 }
 
-/// `GET /user/settings/keys`: one's keys, and a form to add one.
+/// `GET /user/settings/keys`: lists the user's keys, with a form to add one.
 pub(super) async fn show(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
@@ -53,14 +53,14 @@ pub(super) async fn show(
     page(&state, &visitor, user, None).await
 }
 
-/// `POST /user/settings/keys`.
+/// `POST /user/settings/keys`: adds a key.
 pub(super) async fn add(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
     request: Request,
 ) -> Result<Response, PageError> {
     let form: AddForm = read_form(&state, request).await?;
-    let user = owner(&visitor, &form.token)?;
+    let user = form_user(&visitor, &form.token)?;
     let new = NewKey {
         title: &form.title,
         text: &form.key,
@@ -81,20 +81,20 @@ pub(super) async fn add(
     }
 }
 
-/// `POST /user/settings/keys/remove`.
+/// `POST /user/settings/keys/remove`: removes a key.
 pub(super) async fn remove(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
     request: Request,
 ) -> Result<Response, PageError> {
     let form: RemoveForm = read_form(&state, request).await?;
-    let owner = KeyOwner::Account(owner(&visitor, &form.token)?.id);
+    let owner = KeyOwner::Account(form_user(&visitor, &form.token)?.id);
     state.forge.keys.remove(owner, KeyId(form.id)).await?;
     Ok(Redirect::to(KEYS_PATH).into_response())
 }
 
-/// Who sent a form of this page.
-fn owner<'a>(visitor: &'a Visitor, token: &str) -> Result<&'a User, PageError> {
+/// Checks a form's CSRF token and returns the signed-in user.
+fn form_user<'a>(visitor: &'a Visitor, token: &str) -> Result<&'a User, PageError> {
     check_own(visitor.form_token.as_deref(), token)?;
     visitor.user().ok_or_else(PageError::not_found)
 }
@@ -103,20 +103,20 @@ async fn page(
     state: &AppState,
     visitor: &Visitor,
     user: &User,
-    refused: Option<(StatusCode, &str, &AddForm)>,
+    rejection: Option<(StatusCode, &str, &AddForm)>,
 ) -> Result<Response, PageError> {
     let keys = state
         .forge
         .keys
-        .list(KeyOwner::Account(user.id), ALL)
+        .list(KeyOwner::Account(user.id), ALL_KEYS)
         .await?;
     let token = visitor.form_token.as_deref().unwrap_or_default();
-    let (title, text) = refused.map_or(("", ""), |(_, _, form)| {
+    let (title, text) = rejection.map_or(("", ""), |(_, _, form)| {
         (form.title.as_str(), form.key.as_str())
     });
     let content = html! {
         h1 { "SSH keys" }
-        p.lead { "Whoever holds one of these keys clones and pushes as you." }
+        p.lead { "Anyone who holds one of these keys can clone and push as you." }
         @if keys.items.is_empty() { p { "You have added no key yet." } }
         @else {
             table {
@@ -128,7 +128,7 @@ async fn page(
         }
         form.form method="post" action=(KEYS_PATH) {
             h2 { "Add a key" }
-            @if let Some((_, message, _)) = refused { p.notice role="alert" { (message) } }
+            @if let Some((_, message, _)) = rejection { p.notice role="alert" { (message) } }
             input type="hidden" name="token" value=(token);
             label for="title" { "Title (if empty, the comment of the key)" }
             input #title name="title" type="text" value=(title);
@@ -142,20 +142,20 @@ async fn page(
         content,
     }
     .render(visitor);
-    if let Some((status, _, _)) = refused {
+    if let Some((status, _, _)) = rejection {
         *response.status_mut() = status;
     }
     Ok(response)
 }
 
 fn row(key: &Key, token: &str) -> Markup {
-    let shown = |time: storage_node_api::Timestamp| day(time.seconds().cast_signed());
+    let format_day = |time: Timestamp| day(time.seconds().cast_signed());
     html! {
         tr {
             td { (key.title) }
             td { code { (key.kind()) " " (key.fingerprint) } }
-            td { (shown(key.created)) }
-            td { (key.last_used.map_or_else(|| "never".to_owned(), shown)) }
+            td { (format_day(key.created)) }
+            td { (key.last_used.map_or_else(|| "never".to_owned(), format_day)) }
             td {
                 form method="post" action={ (KEYS_PATH) "/remove" } {
                     input type="hidden" name="token" value=(token);

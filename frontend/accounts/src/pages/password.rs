@@ -5,10 +5,6 @@ use axum::extract::{Query, Request, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use domain::User;
 use domain::accounts::AccountEdit;
-use http::{StatusCode, header};
-use maud::html;
-use serde::Deserialize;
-
 use frontend_core::AppState;
 use frontend_core::auth::{AuthError, session_cookie, sign_in};
 use frontend_core::error::{ToFailure, error_chain};
@@ -17,14 +13,17 @@ use frontend_ui::error::PageError;
 use frontend_ui::form::{check_own, read_form};
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
+use http::{StatusCode, header};
+use maud::html;
+use serde::Deserialize;
 
-/// Where the page is, as Gitea has it.
+/// The page's path, as in Gitea.
 pub(crate) const PASSWORD_PATH: &str = "/user/settings/account";
 
-/// What the page says above its form.
+/// The query parameters of the password page.
 #[derive(Deserialize)]
-pub(super) struct Said {
-    /// That the password was changed.
+pub(super) struct PasswordQuery {
+    /// Whether to confirm that the password was changed.
     #[serde(default)]
     changed: bool,
 }
@@ -33,24 +32,25 @@ pub(super) struct Said {
 struct PasswordForm {
     old_password: String,
     password: String,
-    /// The new password once more: nobody sees what they type.
+    /// The new password again, to catch typing errors in the masked field.
     retype: String,
     #[serde(default)]
     token: String,
 }
 
-/// `GET /user/settings/account`: a form to change one's password.
+/// `GET /user/settings/account`: shows the form to change the password.
 pub(super) async fn show(
     Extension(visitor): Extension<Visitor>,
-    Query(said): Query<Said>,
+    Query(query): Query<PasswordQuery>,
 ) -> Response {
     if visitor.user().is_none() {
         return Redirect::to("/login").into_response();
     }
-    page(&visitor, said.changed, None)
+    page(&visitor, query.changed, None)
 }
 
-/// `POST /user/settings/account`. All sessions end; the browser that asks gets a new one.
+/// `POST /user/settings/account`: changes the password. All sessions end, and the requesting
+/// browser gets a new one.
 pub(super) async fn change(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
@@ -61,27 +61,27 @@ pub(super) async fn change(
     let form: PasswordForm = read_form(&state, request).await?;
     check_own(visitor.form_token.as_deref(), &form.token)?;
     let user = visitor.user().ok_or_else(PageError::not_found)?;
-    let changed = match replace(&state, user, &form, peer).await {
+    let changed = match change_password(&state, user, &form, peer).await {
         Ok(changed) => changed,
-        Err(refusal) => return Ok(page(&visitor, false, Some(&refusal))),
+        Err(rejection) => return Ok(page(&visitor, false, Some(&rejection))),
     };
     let secret = match state.forge.tokens.open_session(&changed).await {
         Ok(secret) => secret,
-        // The password is changed all the same: they sign in with the new one.
+        // The password has changed anyway, so the user can sign in with the new one.
         Err(error) => {
-            tracing::warn!(error = %error_chain(&error), "no session after a change of a password");
+            tracing::warn!(error = %error_chain(&error), "no session after password change");
             return Ok(Redirect::to("/login").into_response());
         }
     };
-    let shown = format!("{PASSWORD_PATH}?changed=true");
-    let mut response = Redirect::to(&shown).into_response();
+    let url = format!("{PASSWORD_PATH}?changed=true");
+    let mut response = Redirect::to(&url).into_response();
     let cookie = session_cookie(&secret, base.is_secure());
     response.headers_mut().append(header::SET_COOKIE, cookie);
     Ok(response)
 }
 
-/// Puts the new password in the place of the old one, which is tried and counted as at a sign-in.
-async fn replace(
+/// Replaces the password. The old one is verified and throttled as in a sign-in.
+async fn change_password(
     state: &AppState,
     user: &User,
     form: &PasswordForm,
@@ -102,19 +102,20 @@ async fn replace(
         password: Some(&form.password),
         ..AccountEdit::default()
     };
-    // As it was when the old password was right: whoever changes it meanwhile wins.
+    // Edit the account as it was when the old password was verified, so that a concurrent password
+    // change wins.
     let user = viewer.user().ok_or_else(PageError::not_found)?;
     Ok(state.forge.accounts.edit(user, edit).await?)
 }
 
-fn page(visitor: &Visitor, is_changed: bool, refusal: Option<&PageError>) -> Response {
+fn page(visitor: &Visitor, is_changed: bool, rejection: Option<&PageError>) -> Response {
     let content = html! {
         form.form method="post" action=(PASSWORD_PATH) {
             h1 { "Change your password" }
             @if is_changed {
                 p role="status" { "Your password was changed, and all other sessions have ended." }
             }
-            @if let Some(refusal) = refusal { p.notice role="alert" { (refusal.message) } }
+            @if let Some(rejection) = rejection { p.notice role="alert" { (rejection.message) } }
             p { "This ends all your other sessions. Access tokens and SSH keys stay good until they are removed." }
             input type="hidden" name="token" value=(visitor.form_token.as_deref().unwrap_or_default());
             label for="old" { "Old password" }
@@ -128,8 +129,8 @@ fn page(visitor: &Visitor, is_changed: bool, refusal: Option<&PageError>) -> Res
     };
     let title = "Change your password";
     let mut response = Page { title, content }.render(visitor);
-    if let Some(refusal) = refusal {
-        *response.status_mut() = refusal.status;
+    if let Some(rejection) = rejection {
+        *response.status_mut() = rejection.status;
     }
     response
 }

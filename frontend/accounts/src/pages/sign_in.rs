@@ -3,10 +3,6 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Redirect, Response};
-use http::{HeaderMap, StatusCode, header};
-use maud::html;
-use serde::Deserialize;
-
 use frontend_core::AppState;
 use frontend_core::auth::{
     AuthError, Session, clear_cookie, form_cookie, form_token, session_cookie, set_form_cookie,
@@ -18,6 +14,9 @@ use frontend_ui::error::PageError;
 use frontend_ui::form::{check_own, equal, read_form};
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
+use http::{HeaderMap, StatusCode, header};
+use maud::html;
+use serde::Deserialize;
 
 #[derive(Deserialize)]
 struct SignInForm {
@@ -33,7 +32,7 @@ struct SignOutForm {
     token: String,
 }
 
-/// `GET /login`: the form.
+/// `GET /login`: shows the sign-in form.
 pub(super) async fn form(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
@@ -46,7 +45,7 @@ pub(super) async fn form(
     show_form(&state, &visitor, &base, &headers, None)
 }
 
-/// `POST /login`.
+/// `POST /login`: signs in and sets the session cookie.
 pub(super) async fn submit(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
@@ -74,8 +73,8 @@ pub(super) async fn submit(
                 AuthError::Token(_) => AuthError::Wrong.to_string(),
                 other => public_message(other),
             };
-            let refusal = Some((error.status(), message.as_str()));
-            return Ok(show_form(&state, &visitor, &base, &headers, refusal));
+            let rejection = Some((error.status(), message.as_str()));
+            return Ok(show_form(&state, &visitor, &base, &headers, rejection));
         }
     };
     let user = viewer.user().ok_or_else(PageError::not_found)?;
@@ -86,7 +85,7 @@ pub(super) async fn submit(
     Ok(response)
 }
 
-/// `POST /logout`.
+/// `POST /logout`: ends the session.
 pub(super) async fn sign_out(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
@@ -110,15 +109,15 @@ fn show_form(
     visitor: &Visitor,
     base: &BaseUrl,
     headers: &HeaderMap,
-    refusal: Option<(StatusCode, &str)>,
+    rejection: Option<(StatusCode, &str)>,
 ) -> Response {
-    let held = form_cookie(headers).map(str::to_owned);
-    let fresh = || format!("{:032x}", state.runtime.random.id128());
-    let cookie = held.unwrap_or_else(fresh);
+    let existing = form_cookie(headers).map(str::to_owned);
+    let generate = || format!("{:032x}", state.runtime.random.id128());
+    let cookie = existing.unwrap_or_else(generate);
     let content = html! {
         form.form method="post" action="/login" {
             h1 { "Sign in" }
-            @if let Some((_, message)) = refusal { p.notice role="alert" { (message) } }
+            @if let Some((_, message)) = rejection { p.notice role="alert" { (message) } }
             input type="hidden" name="token" value=(form_token(&cookie));
             label for="name" { "User name or mail address" }
             input #name name="name" type="text" autocomplete="username" autocapitalize="none"
@@ -133,7 +132,7 @@ fn show_form(
         content,
     }
     .render(visitor);
-    if let Some((status, _)) = refusal {
+    if let Some((status, _)) = rejection {
         *response.status_mut() = status;
     }
     let value = set_form_cookie(&cookie, base.is_secure());

@@ -3,65 +3,60 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, RawQuery, State};
 use axum::response::Response;
-use domain::{Action, Viewer};
-use http::Extensions;
-
-use crate::content::{Asked, archive};
+use domain::Viewer;
 use frontend_core::AppState;
-use frontend_core::api::{ApiError, lookup};
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Read, Repo};
 use frontend_core::request::Peer;
 use git_store::View;
+use http::Extensions;
+use percent_encoding::percent_decode_str;
 
-/// `GET /repos/{owner}/{name}/archive/{revision}.{format}`; `path` as often as one likes.
+use crate::content::{ArchiveRequest, stream_archive};
+
+/// Downloads an archive of a revision.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/archive/{*archive}",
+    tag = "repository",
+    operation_id = "repoGetArchive",
+    params(
+        ("archive" = String, Path, description = "A revision and a format, as in `main.zip`"),
+        ("path" = Option<Vec<String>>, Query, description = "Paths to include; by default all"),
+    ),
+    responses((status = 200, content_type = "application/octet-stream")),
+)]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
-    Path((owner, name, asked)): Path<(String, String, String)>,
+    Path((_, _, name)): Path<(String, String, String)>,
     RawQuery(query): RawQuery,
     extensions: Extensions,
+    repo: Repo<Read>,
 ) -> Result<Response, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let paths = paths(query.as_deref().unwrap_or_default());
-    let asked = Asked::parse(&view, &asked, paths).ok_or_else(ApiError::not_found)?;
+    let view = View::open(&state.git, &repo).await?;
+    let paths = query_paths(query.as_deref().unwrap_or_default());
+    let request = ArchiveRequest::parse(&view, &name, paths).ok_or_else(ApiError::not_found)?;
     let peer = Peer::of(&extensions);
-    Ok(archive(&state, &view, &row, &viewer, peer, asked).await?)
+    Ok(stream_archive(&state, &view, &repo, &viewer, peer, request).await?)
 }
 
-/// The values of `path` in a query.
-fn paths(query: &str) -> Vec<Vec<u8>> {
-    let values = query
+/// Returns the values of `path` in a query, as bytes because git paths need not be UTF-8.
+fn query_paths(query: &str) -> Vec<Vec<u8>> {
+    query
         .split('&')
-        .filter_map(|pair| pair.strip_prefix("path="));
-    values.map(decode).collect()
-}
-
-/// Undoes the encoding of a form's value.
-fn decode(value: &str) -> Vec<u8> {
-    let mut decoded = Vec::with_capacity(value.len());
-    let mut rest = value.as_bytes();
-    while let [first, after @ ..] = rest {
-        rest = after;
-        let digit = |at: usize| (*after.get(at)? as char).to_digit(16);
-        match (first, digit(0), digit(1)) {
-            (b'%', Some(high), Some(low)) => {
-                decoded.push((high << 4 | low) as u8);
-                rest = &after[2..];
-            }
-            (b'+', ..) => decoded.push(b' '),
-            (byte, ..) => decoded.push(*byte),
-        }
-    }
-    decoded
+        .filter_map(|pair| pair.strip_prefix("path="))
+        .map(|value| percent_decode_str(&value.replace('+', " ")).collect())
+        .collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::paths;
+    use super::query_paths;
 
     #[test]
     fn paths_are_decoded() {
-        let found = paths("x=1&path=a%2Fb+c&path=100%&path=");
-        assert_eq!(found, [b"a/b c".to_vec(), b"100%".to_vec(), Vec::new()]);
+        let paths = query_paths("x=1&path=a%2Fb+c&path=100%&path=");
+        assert_eq!(paths, [b"a/b c".to_vec(), b"100%".to_vec(), Vec::new()]);
     }
 }

@@ -3,34 +3,44 @@ use std::sync::Arc;
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::{Action, Repository, Viewer};
+use domain::{Repository, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::permission::{Read, Repo};
+use frontend_core::request::BaseUrl;
 use git_id::{ObjectId, RefName};
+use git_store::View;
 use serde::Deserialize;
 
 use crate::api::model::{Branch, BranchCommit, Permission};
-use frontend_core::AppState;
-use frontend_core::api::paging::Paging;
-use frontend_core::api::{ApiError, lookup};
-use frontend_core::request::BaseUrl;
-use git_store::View;
 
-#[derive(Debug, Deserialize)]
-pub(super) struct Asked {
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct BranchQuery {
+    /// Only branches whose name contains this text.
     q: Option<String>,
 }
 
-/// `GET /repos/{owner}/{name}/branches`.
+/// Lists branches.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/branches",
+    tag = "repository",
+    operation_id = "repoListBranches",
+    params(BranchQuery, PageQuery),
+    responses((status = 200, body = [Branch])),
+)]
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
-    Query(asked): Query<Asked>,
+    Query(query): Query<BranchQuery>,
     paging: Paging,
+    repo: Repo<Read>,
 ) -> Result<Response, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let text = asked.q.unwrap_or_default();
+    let view = View::open(&state.git, &repo).await?;
+    let text = query.q.unwrap_or_default();
     let branches = view.refs().refs().iter().filter_map(|entry| {
         entry
             .name
@@ -39,40 +49,52 @@ pub(super) async fn list(
             .map(|name| (name.to_owned(), entry.id))
     });
     let (branches, total) = paging.cut(branches.collect());
-    let described = describe(&viewer, &row, &view, &base, branches).await?;
-    Ok(paging.answer(&described, total))
+    let models = to_models(&viewer, &repo, &view, &base, branches).await?;
+    Ok(paging.answer(&models, total))
 }
 
-/// `GET /repos/{owner}/{name}/branches/{branch}`.
+/// Gets a branch.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/branches/{*branch}",
+    tag = "repository",
+    operation_id = "repoGetBranch",
+    params(("branch" = String, Path, description = "The branch name")),
+    responses((status = 200, body = Branch)),
+)]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, branch)): Path<(String, String, String)>,
+    Path((_, _, branch)): Path<(String, String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Json<Branch>, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    Ok(Json(show(&state, &viewer, &base, &row, &branch).await?))
+    Ok(Json(load(&state, &viewer, &base, &repo, &branch).await?))
 }
 
-/// A branch as it is now.
-pub(super) async fn show(
+/// Loads the current state of a branch.
+pub(super) async fn load(
     state: &AppState,
     viewer: &Viewer,
     base: &BaseUrl,
-    row: &Repository,
+    repo: &Repository,
     branch: &str,
 ) -> Result<Branch, ApiError> {
-    let view = View::open(&state.git, row).await?;
-    let full = RefName::branch(branch).map_err(|_| ApiError::not_found())?;
-    let id = view.refs().get(&full).ok_or_else(ApiError::not_found)?.id;
+    let view = View::open(&state.git, repo).await?;
+    let ref_name = RefName::branch(branch).map_err(|_| ApiError::not_found())?;
+    let id = view
+        .refs()
+        .get(&ref_name)
+        .ok_or_else(ApiError::not_found)?
+        .id;
     let branches = vec![(branch.to_owned(), id)];
-    let mut described = describe(viewer, row, &view, base, branches).await?;
-    described.pop().ok_or_else(ApiError::not_found)
+    let mut models = to_models(viewer, repo, &view, base, branches).await?;
+    models.pop().ok_or_else(ApiError::not_found)
 }
 
-async fn describe(
+async fn to_models(
     viewer: &Viewer,
-    row: &Repository,
+    repo: &Repository,
     view: &View,
     base: &BaseUrl,
     branches: Vec<(String, ObjectId)>,
@@ -80,18 +102,18 @@ async fn describe(
     if branches.is_empty() {
         return Ok(Vec::new());
     }
-    let may_push = Permission::of(viewer, row).may_push();
-    let url = format!("{}/{}", base.as_str(), row.full_name());
+    let may_push = Permission::of(viewer, repo).may_push();
+    let url = format!("{}/{}", base.as_str(), repo.full_name());
     let read = view.read(move |objects| {
-        let mut described = Vec::new();
+        let mut models = Vec::new();
         for (name, id) in branches {
             if let Some(commit) = objects.commit(&id)? {
                 let commit =
                     BranchCommit::new(id.to_string(), &commit, format!("{url}/commit/{id}"));
-                described.push(Branch::new(&name, commit, may_push));
+                models.push(Branch::new(&name, commit, may_push));
             }
         }
-        Ok(described)
+        Ok(models)
     });
     Ok(read.await?)
 }

@@ -1,95 +1,114 @@
 use std::sync::Arc;
 
-use axum::extract::{Path, Query, State};
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Query, State};
 use axum::{Extension, Json};
-use domain::{Action, Viewer};
-use git_services::{SearchError, SearchOptions, Services as _};
-use serde::{Deserialize, Serialize};
-
-use crate::content::resolve;
-use crate::limits::{FOUND_LINES, LONGEST_SEARCH};
 use frontend_core::AppState;
-use frontend_core::api::{ApiError, lookup};
-use frontend_core::request::BaseUrl;
-use frontend_core::request::encode_path;
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Read, Repo};
+use frontend_core::request::{BaseUrl, encode_path};
+use git_services::{SearchError, SearchOptions, Services as _};
 use git_store::View;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
-#[derive(Debug, Deserialize)]
-pub(super) struct Asked {
+use crate::content::resolve_or_default;
+use crate::limits::{MAX_SEARCH_MATCHES, SEARCH_TIMEOUT};
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct CodeSearchQuery {
+    /// The text or regular expression to search for.
     q: String,
+    /// The branch, tag or commit; by default the default branch.
     #[serde(rename = "ref")]
     revision: Option<String>,
+    /// Only files below this path.
     #[serde(default)]
     path: String,
+    /// Whether `q` is a regular expression.
     #[serde(default)]
     regex: bool,
+    /// Whether case is ignored.
     #[serde(default)]
     ignore_case: bool,
+    /// The most matches to return: 1,000 by default and at most.
     limit: Option<usize>,
 }
 
-/// Lines that have what was looked for.
-#[derive(Debug, Serialize)]
-pub(super) struct Found {
-    /// There may be more.
+/// The lines that match a code search.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct CodeSearchResults {
+    /// Whether the search stopped early, so that there may be more matches.
     truncated: bool,
-    matches: Vec<Match>,
+    matches: Vec<CodeSearchMatch>,
 }
 
-#[derive(Debug, Serialize)]
-struct Match {
+/// A line that matches a code search.
+#[derive(Debug, Serialize, ToSchema)]
+struct CodeSearchMatch {
     path: String,
     line: usize,
     text: String,
     html_url: String,
 }
 
-/// `GET /repos/{owner}/{name}/search`: text, or a regular expression, in the files of a revision.
+/// Searches the files of a revision.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/search",
+    tag = "repository",
+    operation_id = "repoSearchCode",
+    params(CodeSearchQuery),
+    responses((status = 200, body = CodeSearchResults)),
+)]
 pub(super) async fn search(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
-    asked: Result<Query<Asked>, axum::extract::rejection::QueryRejection>,
-) -> Result<Json<Found>, ApiError> {
-    let Query(asked) = asked.map_err(|error| ApiError::invalid(error.body_text()))?;
-    if asked.q.is_empty() {
+    query: Result<Query<CodeSearchQuery>, QueryRejection>,
+    repo: Repo<Read>,
+) -> Result<Json<CodeSearchResults>, ApiError> {
+    let Query(query) = query.map_err(|error| ApiError::invalid(error.body_text()))?;
+    if query.q.is_empty() {
         return Err(ApiError::invalid("q is what to look for"));
     }
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let tip = resolve(&view, asked.revision.as_deref()).ok_or_else(ApiError::not_found)?;
+    let view = View::open(&state.git, &repo).await?;
+    let tip =
+        resolve_or_default(&view, query.revision.as_deref()).ok_or_else(ApiError::not_found)?;
     let options = SearchOptions {
-        pattern: asked.q,
-        is_regex: asked.regex,
-        ignore_case: asked.ignore_case,
-        path: asked.path.trim_matches('/').as_bytes().to_vec(),
-        limit: asked.limit.unwrap_or(FOUND_LINES).min(FOUND_LINES),
+        pattern: query.q,
+        is_regex: query.regex,
+        ignore_case: query.ignore_case,
+        path: query.path.trim_matches('/').as_bytes().to_vec(),
+        limit: query
+            .limit
+            .unwrap_or(MAX_SEARCH_MATCHES)
+            .min(MAX_SEARCH_MATCHES),
     };
     let commit = tip.tip;
-    let work = view.work_for(LONGEST_SEARCH, move |services| {
+    let work = view.work_for(SEARCH_TIMEOUT, move |services| {
         let Some(commit) = services.objects.commit(&commit)? else {
             return Ok(None);
         };
         match services.search(&commit.tree, &options) {
             Err(SearchError::Read(error)) => Err(error),
-            found => Ok(Some(found)),
+            results => Ok(Some(results)),
         }
     });
-    let found = work.await?.ok_or_else(ApiError::not_found)?;
-    let found = found.map_err(|error| ApiError::invalid(error.to_string()))?;
-    let page = format!("{}/{}/src/commit/{commit}", base.as_str(), row.full_name());
-    let matches = found.lines.into_iter().map(|line| {
+    let results = work.await?.ok_or_else(ApiError::not_found)?;
+    let results = results.map_err(|error| ApiError::invalid(error.to_string()))?;
+    let page = format!("{}/{}/src/commit/{commit}", base.as_str(), repo.full_name());
+    let matches = results.lines.into_iter().map(|line| {
         let path = String::from_utf8_lossy(&line.path).into_owned();
-        Match {
+        CodeSearchMatch {
             html_url: format!("{page}/{}#L{}", encode_path(&path), line.line),
             path,
             line: line.line,
             text: String::from_utf8_lossy(&line.text).into_owned(),
         }
     });
-    Ok(Json(Found {
-        truncated: found.is_cut,
+    Ok(Json(CodeSearchResults {
+        truncated: results.is_cut,
         matches: matches.collect(),
     }))
 }

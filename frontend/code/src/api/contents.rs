@@ -1,87 +1,107 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, Query, State};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use axum::{Extension, Json};
-use domain::{Action, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Read, Repo};
+use frontend_core::request::{BaseUrl, encode_path};
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
 use git_services::{LastChange, LogOptions, Mode, Services};
-use http::{HeaderMap, StatusCode};
-use serde::Deserialize;
-
-use crate::api::model::{Addresses, ContentLinks, Contents, date};
-use crate::api::objects::base64_of;
-use crate::content::{RawFile, Revision, resolve};
-use crate::limits::LINK_BYTES;
-use frontend_core::AppState;
-use frontend_core::api::{ApiError, lookup};
-use frontend_core::request::BaseUrl;
-use frontend_core::request::encode_path;
 use git_store::View;
+use http::{HeaderMap, StatusCode};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
-#[derive(Debug, Deserialize)]
-pub(super) struct Asked {
+use crate::api::model::{ContentLinks, Contents, RepoUrls, format_date};
+use crate::api::objects::read_base64;
+use crate::content::{RawFile, Revision, resolve_or_default};
+use crate::limits::MAX_SYMLINK_BYTES;
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct RefQuery {
+    /// The branch, tag or commit; by default the default branch.
     #[serde(rename = "ref")]
     revision: Option<String>,
 }
 
-/// `GET /repos/{owner}/{name}/contents`: the root.
+/// Lists the root directory.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/contents",
+    tag = "repository",
+    operation_id = "repoGetContentsList",
+    params(RefQuery),
+    responses((status = 200, body = [Contents])),
+)]
 pub(super) async fn root(
-    state: State<Arc<AppState>>,
-    viewer: Extension<Viewer>,
-    base: Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
-    asked: Query<Asked>,
-) -> Result<Response, ApiError> {
-    get(
-        state,
-        viewer,
-        base,
-        Path((owner, name, String::new())),
-        asked,
-    )
-    .await
+    State(state): State<Arc<AppState>>,
+    Extension(base): Extension<BaseUrl>,
+    Query(query): Query<RefQuery>,
+    repo: Repo<Read>,
+) -> Result<Json<PathContents>, ApiError> {
+    read_contents(&state, &base, &repo, "", &query).await
 }
 
-/// `GET /repos/{owner}/{name}/contents/{path}`: a file with its content, or what is in a directory.
+/// Gets a file with its content, or lists a directory.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/contents/{*path}",
+    tag = "repository",
+    operation_id = "repoGetContents",
+    params(("path" = String, Path, description = "The file or directory"), RefQuery),
+    responses((status = 200, body = PathContents)),
+)]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, path)): Path<(String, String, String)>,
-    Query(asked): Query<Asked>,
-) -> Result<Response, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let revision = resolve(&view, asked.revision.as_deref()).ok_or_else(ApiError::not_found)?;
-    let addresses = Addresses::new(base.as_str(), &row.full_name());
-    let looker = Looker {
+    Path((_, _, path)): Path<(String, String, String)>,
+    Query(query): Query<RefQuery>,
+    repo: Repo<Read>,
+) -> Result<Json<PathContents>, ApiError> {
+    read_contents(&state, &base, &repo, &path, &query).await
+}
+
+async fn read_contents(
+    state: &AppState,
+    base: &BaseUrl,
+    repo: &Repo<Read>,
+    path: &str,
+    query: &RefQuery,
+) -> Result<Json<PathContents>, ApiError> {
+    let view = View::open(&state.git, repo).await?;
+    let revision =
+        resolve_or_default(&view, query.revision.as_deref()).ok_or_else(ApiError::not_found)?;
+    let urls = RepoUrls::new(base.as_str(), &repo.full_name());
+    let reader = ContentsReader {
         path: path.trim_matches('/').to_owned(),
         revision,
-        addresses,
+        urls,
     };
-    let found = view.work(move |services| looker.look(services));
-    match found.await?.ok_or_else(ApiError::not_found)? {
-        Found::One(contents) => Ok(Json(contents).into_response()),
-        Found::Many(contents) => Ok(Json(contents).into_response()),
-    }
+    let read = view.work(move |services| reader.read(services));
+    read.await?.map(Json).ok_or_else(ApiError::not_found)
 }
 
-enum Found {
-    One(Box<Contents>),
-    Many(Vec<Contents>),
+/// A file with its content, or the entries of a directory.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(untagged)]
+pub(super) enum PathContents {
+    File(Box<Contents>),
+    Directory(Vec<Contents>),
 }
 
-/// Looks at a path of a revision.
-struct Looker {
+/// Reads the contents at a path of a revision.
+struct ContentsReader {
     path: String,
     revision: Revision,
-    addresses: Addresses,
+    urls: RepoUrls,
 }
 
-impl Looker {
-    fn look(&self, services: &dyn Services) -> Result<Option<Found>, ReadError> {
+impl ContentsReader {
+    fn read(&self, services: &dyn Services) -> Result<Option<PathContents>, ReadError> {
         let objects = services.objects();
         let tip = &self.revision.tip;
         let header = objects.header(tip)?;
@@ -108,28 +128,28 @@ impl Looker {
                 };
                 let commit = services.log(tip, &options)?.commits.first().copied();
                 let change = LastChange { entry, commit };
-                let one = self.describe(objects, &self.path, &change, true)?;
-                Ok(Some(Found::One(Box::new(one))))
+                let file = self.to_model(objects, &self.path, &change, true)?;
+                Ok(Some(PathContents::File(Box::new(file))))
             }
             None => {
                 let Some(changes) = services.last_changes(tip, path)? else {
                     return Ok(None);
                 };
-                let mut many = Vec::with_capacity(changes.len());
+                let mut entries = Vec::with_capacity(changes.len());
                 for change in changes.iter() {
                     let name = String::from_utf8_lossy(&change.entry.name);
                     let path = match self.path.as_str() {
                         "" => name.into_owned(),
                         directory => format!("{directory}/{name}"),
                     };
-                    many.push(self.describe(objects, &path, change, false)?);
+                    entries.push(self.to_model(objects, &path, change, false)?);
                 }
-                Ok(Some(Found::Many(many)))
+                Ok(Some(PathContents::Directory(entries)))
             }
         }
     }
 
-    fn describe(
+    fn to_model(
         &self,
         objects: &Objects,
         path: &str,
@@ -143,11 +163,11 @@ impl Looker {
             _ => objects.header(id)?.map_or(0, |header| header.size),
         };
         let content = match mode.is_file() && with_content {
-            true => base64_of(objects, id, size)?,
+            true => read_base64(objects, id, size)?,
             false => None,
         };
         let target = match mode {
-            Mode::Link if size <= LINK_BYTES => objects.read(id)?.map(|link| link.data),
+            Mode::Link if size <= MAX_SYMLINK_BYTES => objects.read(id)?.map(|link| link.data),
             _ => None,
         };
         let commit = match &change.commit {
@@ -156,9 +176,9 @@ impl Looker {
         };
         let revision = encode_path(&self.revision.name);
         let encoded = encode_path(path);
-        let (api, page) = (&self.addresses.api, &self.addresses.page);
-        let own = Some(format!("{api}/contents/{encoded}?ref={revision}"));
-        let html = Some(format!("{page}/src/{}/{encoded}", self.page_of()));
+        let (api, page) = (&self.urls.api, &self.urls.page);
+        let self_url = Some(format!("{api}/contents/{encoded}?ref={revision}"));
+        let html = Some(format!("{page}/src/{}/{encoded}", self.revision_path()));
         let git = git_url(api, mode, id);
         let download = mode
             .is_file()
@@ -168,8 +188,8 @@ impl Looker {
             path: path.to_owned(),
             sha: id.to_string(),
             last_commit_sha: change.commit.map(|commit| commit.to_string()),
-            last_committer_date: commit.as_ref().map(|commit| date(&commit.committer)),
-            last_author_date: commit.as_ref().map(|commit| date(&commit.author)),
+            last_committer_date: commit.as_ref().map(|commit| format_date(&commit.committer)),
+            last_author_date: commit.as_ref().map(|commit| format_date(&commit.author)),
             kind: match mode {
                 Mode::Directory => "dir",
                 Mode::Submodule => "submodule",
@@ -180,17 +200,21 @@ impl Looker {
             encoding: content.as_ref().map(|_| "base64"),
             content,
             target: target.map(|target| String::from_utf8_lossy(&target).into_owned()),
-            url: own.clone(),
+            url: self_url.clone(),
             html_url: html.clone(),
             git_url: git.clone(),
             download_url: download,
             submodule_git_url: None,
-            links: ContentLinks { own, git, html },
+            links: ContentLinks {
+                self_url,
+                git,
+                html,
+            },
         })
     }
 
-    /// How the pages name the revision.
-    fn page_of(&self) -> String {
+    /// Returns the revision as page URLs write it, such as `branch/main`.
+    fn revision_path(&self) -> String {
         let name = encode_path(&self.revision.name);
         match self.revision.kind {
             Some(kind) => format!("{kind}/{name}"),
@@ -199,21 +223,21 @@ impl Looker {
     }
 }
 
-/// The file at a path of a revision, with its content; nothing if there is none.
-pub(super) fn file_at(
+/// Reads the file at a path of a revision, with its content. Returns `None` if there is no file.
+pub(super) fn read_file(
     services: &dyn Services,
     revision: &Revision,
-    addresses: &Addresses,
+    urls: &RepoUrls,
     path: String,
 ) -> Result<Option<Contents>, ReadError> {
-    let looker = Looker {
+    let reader = ContentsReader {
         path,
         revision: revision.clone(),
-        addresses: addresses.clone(),
+        urls: urls.clone(),
     };
-    Ok(match looker.look(services)? {
-        Some(Found::One(contents)) => Some(*contents),
-        Some(Found::Many(_)) | None => None,
+    Ok(match reader.read(services)? {
+        Some(PathContents::File(contents)) => Some(*contents),
+        Some(PathContents::Directory(_)) | None => None,
     })
 }
 
@@ -225,21 +249,62 @@ fn git_url(api: &str, mode: Mode, id: &ObjectId) -> Option<String> {
     }
 }
 
-/// `GET /repos/{owner}/{name}/raw/{path}` and `/media/{path}`: a file's bytes, or a range of them.
+/// Downloads a file, or a range of it.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/raw/{*path}",
+    tag = "repository",
+    operation_id = "repoGetRawFile",
+    params(("path" = String, Path, description = "The file"), RefQuery),
+    responses(
+        (status = 200, content_type = "application/octet-stream"),
+        (status = 206, content_type = "application/octet-stream"),
+        (status = 304),
+        (status = 413, description = "The file is too large"),
+        (status = 416),
+    ),
+)]
 pub(super) async fn raw(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
-    Path((owner, name, path)): Path<(String, String, String)>,
-    Query(asked): Query<Asked>,
+    Path((_, _, path)): Path<(String, String, String)>,
+    Query(query): Query<RefQuery>,
     headers: HeaderMap,
+    repo: Repo<Read>,
 ) -> Result<Response, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let revision = resolve(&view, asked.revision.as_deref()).ok_or_else(ApiError::not_found)?;
+    let view = View::open(&state.git, &repo).await?;
+    let revision =
+        resolve_or_default(&view, query.revision.as_deref()).ok_or_else(ApiError::not_found)?;
     let file = RawFile::read(&view, revision.tip, &path).await?;
     let file = file.ok_or_else(ApiError::not_found)?;
-    file.answer(&path, &headers).ok_or_else(|| {
+    file.into_response(&path, &headers).ok_or_else(|| {
         let message = "the file is too large to be sent; clone the repository instead";
         ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message)
     })
+}
+
+/// Downloads a file, like `raw`.
+///
+/// LFS pointers are not resolved.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/media/{*path}",
+    tag = "repository",
+    operation_id = "repoGetRawFileOrLFS",
+    params(("path" = String, Path, description = "The file"), RefQuery),
+    responses(
+        (status = 200, content_type = "application/octet-stream"),
+        (status = 206, content_type = "application/octet-stream"),
+        (status = 304),
+        (status = 413, description = "The file is too large"),
+        (status = 416),
+    ),
+)]
+pub(super) async fn media(
+    state: State<Arc<AppState>>,
+    path: Path<(String, String, String)>,
+    query: Query<RefQuery>,
+    headers: HeaderMap,
+    repo: Repo<Read>,
+) -> Result<Response, ApiError> {
+    raw(state, path, query, headers, repo).await
 }

@@ -1,30 +1,30 @@
-//! Deleted repositories: listed, restored, purged. Routes of ours: Gitea has
-//! none. Owner and administrators see them; to all others they do not exist.
+//! Listing, restoring and purging deleted repositories. Gitea has no such routes. Only the owner
+//! and administrators see a deleted repository.
 
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::permissions::authorize_administration;
 use domain::repositories::RemovedRepository;
 use domain::tokens::{Category, Level};
 use domain::{AccountId, Action, RepositoryKey, Viewer, authorize};
-use http::StatusCode;
-use serde::{Deserialize, Serialize};
-
-use crate::api::model::{Repository, describe};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
-use frontend_core::api::paging::Paging;
+use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
+use http::StatusCode;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::api::model::{Repository, describe};
 
 /// A deleted repository.
-#[derive(Debug, Serialize)]
-struct Deleted {
+#[derive(Debug, Serialize, ToSchema)]
+struct DeletedRepository {
     id: i64,
     owner: String,
     name: String,
@@ -34,8 +34,8 @@ struct Deleted {
     purged_after: String,
 }
 
-impl Deleted {
-    fn of(removed: &RemovedRepository) -> Self {
+impl DeletedRepository {
+    fn new(removed: &RemovedRepository) -> Self {
         let repository = &removed.repository;
         Self {
             id: repository.key.0,
@@ -49,13 +49,22 @@ impl Deleted {
     }
 }
 
-/// Under which name it comes back; its old one by default.
-#[derive(Debug, Deserialize)]
-pub(super) struct Restore {
+/// Options for restoring a repository.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(super) struct RestoreRepoOption {
+    /// The name to restore it under; by default its old name.
     name: Option<String>,
 }
 
-/// `GET /user/deleted/repos`: the viewer's own.
+/// Lists the signed-in user's deleted repositories.
+#[utoipa::path(
+    get,
+    path = "/user/deleted/repos",
+    tag = "user",
+    operation_id = "userCurrentListDeletedRepos",
+    params(PageQuery),
+    responses((status = 200, body = [DeletedRepository])),
+)]
 pub(super) async fn list_own(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
@@ -65,13 +74,21 @@ pub(super) async fn list_own(
     list(&state, &viewer, Some(user.id), &paging).await
 }
 
-/// `GET /admin/deleted/repos`: everybody's.
+/// Lists the deleted repositories of all users.
+#[utoipa::path(
+    get,
+    path = "/admin/deleted/repos",
+    tag = "admin",
+    operation_id = "adminListDeletedRepos",
+    params(PageQuery),
+    responses((status = 200, body = [DeletedRepository])),
+)]
 pub(super) async fn list_all(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     paging: Paging,
+    _: SiteAdmin,
 ) -> Result<Response, ApiError> {
-    ApiError::require(authorize_administration(&viewer))?;
     list(&state, &viewer, None, &paging).await
 }
 
@@ -85,27 +102,42 @@ async fn list(
     let page = repositories
         .list_removed(viewer, owner, paging.slice())
         .await?;
-    let items: Vec<Deleted> = page.items.iter().map(Deleted::of).collect();
+    let items: Vec<DeletedRepository> = page.items.iter().map(DeletedRepository::new).collect();
     Ok(paging.answer(&items, page.total))
 }
 
-/// `POST /deleted/repos/{id}/restore`.
+/// Restores a deleted repository.
+#[utoipa::path(
+    post,
+    path = "/deleted/repos/{id}/restore",
+    tag = "repository",
+    operation_id = "repoRestore",
+    params(("id" = i64, Path, description = "The repository id")),
+    request_body = RestoreRepoOption,
+    responses((status = 200, body = Repository), (status = 409, description = "The name is taken")),
+)]
 pub(super) async fn restore(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
     Path(id): Path<i64>,
-    Body(asked): Body<Restore>,
+    Body(body): Body<RestoreRepoOption>,
 ) -> Result<Json<Repository>, ApiError> {
     let removed = find(&state, &viewer, id).await?;
     let repositories = &state.forge.repositories;
-    let row = repositories
-        .restore(&removed, asked.name.as_deref())
-        .await?;
-    Ok(Json(describe(&state, &row, &viewer, &base).await?))
+    let repo = repositories.restore(&removed, body.name.as_deref()).await?;
+    Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
 
-/// `DELETE /deleted/repos/{id}`: for good, at once.
+/// Purges a deleted repository now. This cannot be undone.
+#[utoipa::path(
+    delete,
+    path = "/deleted/repos/{id}",
+    tag = "repository",
+    operation_id = "repoPurge",
+    params(("id" = i64, Path, description = "The repository id")),
+    responses((status = 204)),
+)]
 pub(super) async fn purge(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
@@ -116,23 +148,23 @@ pub(super) async fn purge(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// The deleted repository of that id, if the viewer may administer it. A
-/// public one that was deleted is hidden from strangers like a private one.
+/// Finds a deleted repository that the viewer may administer. Once deleted, a public repository is
+/// hidden from other users like a private one.
 async fn find(state: &AppState, viewer: &Viewer, id: i64) -> Result<RemovedRepository, ApiError> {
-    let found = state.forge.repositories.removed(RepositoryKey(id)).await?;
-    let found = found.ok_or_else(ApiError::not_found)?;
-    let mut hidden = found.repository.clone();
+    let removed = state.forge.repositories.removed(RepositoryKey(id)).await?;
+    let removed = removed.ok_or_else(ApiError::not_found)?;
+    let mut hidden = removed.repository.clone();
     hidden.is_private = true;
-    let seen = if is_trusted(viewer, &found) {
-        &found.repository
+    let effective = if is_owner_or_admin(viewer, &removed) {
+        &removed.repository
     } else {
         &hidden
     };
-    ApiError::require(authorize(viewer, Action::Administer, Some(seen)))?;
-    Ok(found)
+    ApiError::require(authorize(viewer, Action::Administer, Some(effective)))?;
+    Ok(removed)
 }
 
-fn is_trusted(viewer: &Viewer, found: &RemovedRepository) -> bool {
+fn is_owner_or_admin(viewer: &Viewer, removed: &RemovedRepository) -> bool {
     let user = viewer.user();
-    user.is_some_and(|user| user.is_admin || user.id == found.repository.owner.id)
+    user.is_some_and(|user| user.is_admin || user.id == removed.repository.owner.id)
 }

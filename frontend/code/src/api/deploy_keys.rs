@@ -3,101 +3,129 @@ use std::sync::Arc;
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::keys::{Key, KeyOwner};
-use domain::{Action, KeyId, Repository as Row, Viewer};
+use domain::keys::KeyOwner;
+use domain::{KeyId, Viewer};
+use frontend_accounts::api::keys::{CreateKeyOption, KeyQuery, list_keys};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::api::json::Body;
+use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::permission::{Administer, Repo};
+use frontend_core::request::BaseUrl;
 use http::StatusCode;
 
-use crate::api::model::{DeployKey, Repository, describe};
-use frontend_accounts::api::keys::{CreateKey, Wanted, listed};
-use frontend_core::AppState;
-use frontend_core::api::json::Body;
-use frontend_core::api::paging::Paging;
-use frontend_core::api::{ApiError, lookup};
-use frontend_core::request::BaseUrl;
+use crate::api::model::{DeployKey, describe};
 
-/// The repository of a path, whose keys only its administrators see and change.
-async fn administered(
-    state: &AppState,
-    viewer: &Viewer,
-    owner: &str,
-    name: &str,
-) -> Result<(Row, KeyOwner), ApiError> {
-    let row = lookup::repository(state, viewer, Action::Administer, owner, name).await?;
-    let by = viewer.account().ok_or_else(ApiError::not_found)?;
-    let owner = KeyOwner::Repository {
-        repository: row.key,
-        by,
-    };
-    Ok((row, owner))
+/// Returns the owner of a repository's deploy keys. Only its administrators see and change them.
+fn key_owner(repo: &Repo<Administer>, viewer: &Viewer) -> Result<KeyOwner, ApiError> {
+    Ok(KeyOwner::Repository {
+        repository: repo.key,
+        by: viewer.account().ok_or_else(ApiError::not_found)?,
+    })
 }
 
-fn shape(key: &Key, row: &Row, repository: Repository, base: &BaseUrl) -> DeployKey {
-    DeployKey::of(key, &row.full_name(), repository, base)
-}
-
-/// `GET /repos/{owner}/{name}/keys`.
+/// Lists deploy keys.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/keys",
+    tag = "repository",
+    operation_id = "repoListKeys",
+    params(KeyQuery, PageQuery),
+    responses((status = 200, body = [DeployKey])),
+)]
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
-    Query(wanted): Query<Wanted>,
+    Query(query): Query<KeyQuery>,
     paging: Paging,
+    repo: Repo<Administer>,
 ) -> Result<Response, ApiError> {
-    let (row, owner) = administered(&state, &viewer, &owner, &name).await?;
-    let page = listed(&state, owner, &paging, &wanted).await?;
-    let repository = describe(&state, &row, &viewer, &base).await?;
+    let owner = key_owner(&repo, &viewer)?;
+    let page = list_keys(&state, owner, &paging, &query).await?;
+    let repository = describe(&state, &repo, &viewer, &base).await?;
     let items: Vec<_> = page
         .items
         .iter()
-        .map(|key| shape(key, &row, repository.clone(), &base))
+        .map(|key| DeployKey::new(key, &repo.full_name(), repository.clone(), &base))
         .collect();
     Ok(paging.answer(&items, page.total))
 }
 
-/// `GET /repos/{owner}/{name}/keys/{id}`.
+/// Gets a deploy key.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/keys/{id}",
+    tag = "repository",
+    operation_id = "repoGetKey",
+    params(("id" = i64, Path, description = "The key id")),
+    responses((status = 200, body = DeployKey)),
+)]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, id)): Path<(String, String, i64)>,
+    Path((_, _, id)): Path<(String, String, i64)>,
+    repo: Repo<Administer>,
 ) -> Result<Json<DeployKey>, ApiError> {
-    let (row, owner) = administered(&state, &viewer, &owner, &name).await?;
-    let found = state.forge.keys.get(owner, KeyId(id)).await?;
-    let key = found.ok_or_else(ApiError::not_found)?;
-    let repository = describe(&state, &row, &viewer, &base).await?;
-    Ok(Json(shape(&key, &row, repository, &base)))
+    let owner = key_owner(&repo, &viewer)?;
+    let key = state.forge.keys.get(owner, KeyId(id)).await?;
+    let key = key.ok_or_else(ApiError::not_found)?;
+    let repository = describe(&state, &repo, &viewer, &base).await?;
+    Ok(Json(DeployKey::new(
+        &key,
+        &repo.full_name(),
+        repository,
+        &base,
+    )))
 }
 
-/// `POST /repos/{owner}/{name}/keys`.
+/// Adds a deploy key.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/keys",
+    tag = "repository",
+    operation_id = "repoCreateKey",
+    request_body = CreateKeyOption,
+    responses((status = 201, body = DeployKey)),
+)]
 pub(super) async fn add(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
-    Body(asked): Body<CreateKey>,
+    repo: Repo<Administer>,
+    Body(body): Body<CreateKeyOption>,
 ) -> Result<(StatusCode, Json<DeployKey>), ApiError> {
-    let (row, owner) = administered(&state, &viewer, &owner, &name).await?;
-    let someone = viewer.signed_in();
-    if someone.is_some_and(|someone| someone.scopes.public_only()) {
+    let owner = key_owner(&repo, &viewer)?;
+    let signed_in = viewer.signed_in();
+    if signed_in.is_some_and(|signed_in| signed_in.scopes.public_only()) {
         let message = "the key would go on when the repository is private, which this token does not reach: use one without \"public-only\"";
         return Err(ApiError::new(StatusCode::FORBIDDEN, message));
     }
-    let key = state.forge.keys.add(owner, asked.new_key()).await?;
-    let repository = describe(&state, &row, &viewer, &base).await?;
+    let key = state.forge.keys.add(owner, body.new_key()).await?;
+    let repository = describe(&state, &repo, &viewer, &base).await?;
     Ok((
         StatusCode::CREATED,
-        Json(shape(&key, &row, repository, &base)),
+        Json(DeployKey::new(&key, &repo.full_name(), repository, &base)),
     ))
 }
 
-/// `DELETE /repos/{owner}/{name}/keys/{id}`.
+/// Removes a deploy key.
+#[utoipa::path(
+    delete,
+    path = "/repos/{owner}/{repo}/keys/{id}",
+    tag = "repository",
+    operation_id = "repoDeleteKey",
+    params(("id" = i64, Path, description = "The key id")),
+    responses((status = 204)),
+)]
 pub(super) async fn remove(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
-    Path((owner, name, id)): Path<(String, String, i64)>,
+    Path((_, _, id)): Path<(String, String, i64)>,
+    repo: Repo<Administer>,
 ) -> Result<StatusCode, ApiError> {
-    let (_, owner) = administered(&state, &viewer, &owner, &name).await?;
+    let owner = key_owner(&repo, &viewer)?;
     state.forge.keys.remove(owner, KeyId(id)).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,26 +1,31 @@
 use std::sync::Arc;
 
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
-use domain::{Action, Viewer};
+use axum::Json;
+use axum::extract::State;
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Read, Repo};
 use git_pack::Kind;
 use git_services::Services;
+use git_store::View;
 use serde_json::{Map, Value};
 
-use crate::content::resolve;
-use frontend_core::AppState;
-use frontend_core::api::{ApiError, lookup};
-use git_store::View;
+use crate::content::resolve_or_default;
 
-/// `GET /repos/{owner}/{name}/languages`: bytes in each, of the default branch.
+/// Gets the number of bytes in each language on the default branch.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/languages",
+    tag = "repository",
+    operation_id = "repoGetLanguages",
+    responses((status = 200, body = HashMap<String, u64>)),
+)]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
-    Path((owner, name)): Path<(String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Json<Map<String, Value>>, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let Some(revision) = resolve(&view, None) else {
+    let view = View::open(&state.git, &repo).await?;
+    let Some(revision) = resolve_or_default(&view, None) else {
         return Ok(Json(Map::new()));
     };
     let read = view.work(move |services| {

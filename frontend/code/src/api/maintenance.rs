@@ -1,54 +1,59 @@
-//! Maintenance of a repository, asked for now. A route of ours: Gitea has none.
+//! Repository maintenance on demand. Gitea has no such route.
 
 use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::{Path, State};
-use domain::{Action, Viewer};
+use axum::extract::State;
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::api::json::Body;
+use frontend_core::permission::{Administer, Repo};
+use git_store::{Extent, MaintenanceRequest};
 use http::StatusCode;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
-use frontend_core::AppState;
-use frontend_core::api::json::Body;
-use frontend_core::api::{ApiError, lookup};
-use git_store::{Extent, MaintenanceRequest};
-
-/// How much to do: `geometric` (by default) makes few packs of many, `full` one pack of all, with
-/// bitmaps, and `drop` also drops what no reference reaches, for good.
-#[derive(Debug, Deserialize)]
-pub(super) struct Maintain {
+/// Options for a maintenance run.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(super) struct MaintenanceOption {
     #[serde(default)]
-    extent: Asked,
+    extent: MaintenanceExtent,
 }
 
-#[derive(Clone, Copy, Debug, Default, Deserialize)]
+/// The extent of a maintenance run. `geometric`, the default, combines small packs. `full` repacks
+/// everything into one pack with bitmaps. `drop` also deletes unreachable objects permanently.
+#[derive(Clone, Copy, Debug, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-enum Asked {
+enum MaintenanceExtent {
     #[default]
     Geometric,
     Full,
     Drop,
 }
 
-/// `POST /repos/{owner}/{name}/maintenance`: in its turn, by this frontend. Whoever administers the
-/// repository may.
-pub(super) async fn ask(
+/// Queues a maintenance run on the frontend that receives the request.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/maintenance",
+    tag = "repository",
+    operation_id = "repoRequestMaintenance",
+    request_body = MaintenanceOption,
+    responses((status = 202), (status = 503, description = "The queue is full")),
+)]
+pub(super) async fn request(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
-    Path((owner, name)): Path<(String, String)>,
-    Body(asked): Body<Maintain>,
+    repo: Repo<Administer>,
+    Body(body): Body<MaintenanceOption>,
 ) -> Result<StatusCode, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Administer, &owner, &name).await?;
-    let wish = MaintenanceRequest {
-        id: row.storage,
-        hash: row.hash,
-        extent: match asked.extent {
-            Asked::Geometric => Extent::Geometric,
-            Asked::Full => Extent::Full,
-            Asked::Drop => Extent::Drop,
+    let request = MaintenanceRequest {
+        id: repo.storage,
+        hash: repo.hash,
+        extent: match body.extent {
+            MaintenanceExtent::Geometric => Extent::Geometric,
+            MaintenanceExtent::Full => Extent::Full,
+            MaintenanceExtent::Drop => Extent::Drop,
         },
     };
-    match state.git.request_maintenance(wish) {
+    match state.git.request_maintenance(request) {
         true => Ok(StatusCode::ACCEPTED),
         false => Err(ApiError::new(
             StatusCode::SERVICE_UNAVAILABLE,

@@ -1,8 +1,4 @@
-//! The REST interface `/api/v1` in Gitea's shape, so that Gitea's SDKs and the
-//! tools built on them work.
-//!
-//! What the viewer may not know of is answered as what does not exist: 404.
-//! Only header credentials count here, never a browser's cookie.
+//! REST routes for repositories. They follow Gitea's API, so that its SDKs and tools work.
 
 mod archive;
 mod branches;

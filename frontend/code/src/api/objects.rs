@@ -1,67 +1,82 @@
-//! Git's objects by their ids, and refs.
+//! Git objects by id, and refs.
 
 use std::sync::Arc;
 
 use axum::extract::{Path, Query, State};
-use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use domain::{Action, Repository, Viewer};
+use domain::Repository;
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Read, Repo};
+use frontend_core::request::BaseUrl;
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
 use git_services::{Mode, PathEntry, Services, signed};
-use serde::Deserialize;
+use git_store::View;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 use crate::api::model::{
-    Addresses, AnnotatedTag, Blob, CommitUser, Reference, Target, Tree, TreeEntry, Verification,
+    AnnotatedTag, Blob, CommitUser, GitObject, Reference, RepoUrls, Tree, TreeEntry, Verification,
 };
-use crate::content::resolve_text;
-use crate::limits::{JSON_FILE_BYTES, TREE_ENTRIES, TREE_PAGE};
-use frontend_core::AppState;
-use frontend_core::api::{ApiError, lookup};
-use frontend_core::request::BaseUrl;
-use git_store::View;
+use crate::content::resolve_revision;
+use crate::limits::{MAX_JSON_FILE_BYTES, MAX_TREE_ENTRIES, TREE_PAGE_SIZE};
 
-#[derive(Debug, Deserialize)]
-pub(super) struct AskedTree {
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct TreeQuery {
+    /// `true` or `1` to include the entries of subtrees.
     recursive: Option<String>,
+    /// The page number, starting at 1.
     page: Option<usize>,
+    /// The page size: 1,000 by default and at most.
     per_page: Option<usize>,
 }
 
-/// `GET /repos/{owner}/{name}/git/trees/{sha}`; a branch or tag may be named too.
+/// Gets a tree.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/git/trees/{sha}",
+    tag = "repository",
+    operation_id = "GetTree",
+    params(("sha" = String, Path, description = "A tree id, commit id, branch or tag"), TreeQuery),
+    responses((status = 200, body = Tree)),
+)]
 pub(super) async fn tree(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, sha)): Path<(String, String, String)>,
-    Query(asked): Query<AskedTree>,
+    Path((_, _, sha)): Path<(String, String, String)>,
+    Query(query): Query<TreeQuery>,
+    repo: Repo<Read>,
 ) -> Result<Json<Tree>, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let tip = resolve_text(&view, &sha)
+    let view = View::open(&state.git, &repo).await?;
+    let tip = resolve_revision(&view, &sha)
         .ok_or_else(ApiError::not_found)?
         .tip;
-    let addresses = Addresses::new(base.as_str(), &row.full_name());
-    let recursive = asked
+    let urls = RepoUrls::new(base.as_str(), &repo.full_name());
+    let recursive = query
         .recursive
         .is_some_and(|recursive| matches!(recursive.as_str(), "1" | "true"));
-    let page = asked.page.unwrap_or(1).max(1);
-    let per_page = asked.per_page.unwrap_or(TREE_PAGE).clamp(1, TREE_PAGE);
+    let page = query.page.unwrap_or(1).max(1);
+    let per_page = query
+        .per_page
+        .unwrap_or(TREE_PAGE_SIZE)
+        .clamp(1, TREE_PAGE_SIZE);
     let read = view.work(move |services| {
         let objects = services.objects;
-        let Some(id) = tree_of(objects, &tip)? else {
+        let Some(id) = resolve_tree(objects, &tip)? else {
             return Ok(None);
         };
-        let listing = services.list_tree(&id, recursive, TREE_ENTRIES)?;
+        let listing = services.list_tree(&id, recursive, MAX_TREE_ENTRIES)?;
         let total_count = listing.entries.len();
         let skip = (page - 1).saturating_mul(per_page);
-        let shown = listing.entries.iter().skip(skip).take(per_page);
-        let entries = shown.map(|entry| tree_entry(objects, entry, &addresses));
+        let on_page = listing.entries.iter().skip(skip).take(per_page);
+        let entries = on_page.map(|entry| tree_entry(objects, entry, &urls));
         Ok(Some(Tree {
             sha: id.to_string(),
-            url: format!("{}/git/trees/{id}", addresses.api),
+            url: format!("{}/git/trees/{id}", urls.api),
             tree: entries.collect::<Result<_, _>>()?,
             truncated: listing.more || skip.saturating_add(per_page) < total_count,
             page,
@@ -71,8 +86,8 @@ pub(super) async fn tree(
     read.await?.map(Json).ok_or_else(ApiError::not_found)
 }
 
-/// The tree of a commit, or a tree itself.
-fn tree_of(objects: &Objects, id: &ObjectId) -> Result<Option<ObjectId>, ReadError> {
+/// Resolves the id of a commit or tree to a tree id.
+fn resolve_tree(objects: &Objects, id: &ObjectId) -> Result<Option<ObjectId>, ReadError> {
     Ok(match objects.header(id)?.map(|header| header.kind) {
         Some(Kind::Commit) => objects.commit(id)?.map(|commit| commit.tree),
         Some(Kind::Tree) => Some(*id),
@@ -83,9 +98,9 @@ fn tree_of(objects: &Objects, id: &ObjectId) -> Result<Option<ObjectId>, ReadErr
 fn tree_entry(
     objects: &Objects,
     entry: &PathEntry,
-    addresses: &Addresses,
+    urls: &RepoUrls,
 ) -> Result<TreeEntry, ReadError> {
-    let (kind, place) = match entry.mode {
+    let (kind, collection) = match entry.mode {
         Mode::Directory => ("tree", Some("trees")),
         Mode::Submodule => ("commit", None),
         Mode::File | Mode::Executable | Mode::Link => ("blob", Some("blobs")),
@@ -94,7 +109,7 @@ fn tree_entry(
         "blob" => objects.header(&entry.id)?.map_or(0, |header| header.size),
         _ => 0,
     };
-    let url = place.map(|place| format!("{}/git/{place}/{}", addresses.api, entry.id));
+    let url = collection.map(|collection| format!("{}/git/{collection}/{}", urls.api, entry.id));
     Ok(TreeEntry {
         path: String::from_utf8_lossy(&entry.path).into_owned(),
         mode: format!("{:06o}", entry.mode.bits()),
@@ -105,27 +120,34 @@ fn tree_entry(
     })
 }
 
-/// `GET /repos/{owner}/{name}/git/blobs/{sha}`.
+/// Gets a blob.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/git/blobs/{sha}",
+    tag = "repository",
+    operation_id = "GetBlob",
+    params(("sha" = String, Path, description = "The blob id")),
+    responses((status = 200, body = Blob)),
+)]
 pub(super) async fn blob(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, sha)): Path<(String, String, String)>,
+    Path((_, _, sha)): Path<(String, String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Json<Blob>, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
+    let view = View::open(&state.git, &repo).await?;
     let id: ObjectId = sha.parse().map_err(|_| ApiError::not_found())?;
-    let addresses = Addresses::new(base.as_str(), &row.full_name());
+    let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.read(move |objects| {
         let header = objects.header(&id)?;
         let Some(header) = header.filter(|header| header.kind == Kind::Blob) else {
             return Ok(None);
         };
-        let content = base64_of(objects, &id, header.size)?;
+        let content = read_base64(objects, &id, header.size)?;
         Ok(Some(Blob {
             encoding: content.as_ref().map(|_| "base64"),
             content,
-            url: format!("{}/git/blobs/{id}", addresses.api),
+            url: format!("{}/git/blobs/{id}", urls.api),
             sha: id.to_string(),
             size: header.size,
         }))
@@ -133,29 +155,36 @@ pub(super) async fn blob(
     read.await?.map(Json).ok_or_else(ApiError::not_found)
 }
 
-/// A blob in base64, unless it is too large for that.
-pub(super) fn base64_of(
+/// Reads a blob as base64. Returns `None` if it is too large for a JSON response.
+pub(super) fn read_base64(
     objects: &Objects,
     id: &ObjectId,
     size: u64,
 ) -> Result<Option<String>, ReadError> {
-    if size > JSON_FILE_BYTES {
+    if size > MAX_JSON_FILE_BYTES {
         return Ok(None);
     }
     Ok(objects.read(id)?.map(|blob| STANDARD.encode(blob.data)))
 }
 
-/// `GET /repos/{owner}/{name}/git/tags/{sha}`: a tag object.
+/// Gets an annotated tag object.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/git/tags/{sha}",
+    tag = "repository",
+    operation_id = "GetAnnotatedTag",
+    params(("sha" = String, Path, description = "The id of the tag object")),
+    responses((status = 200, body = AnnotatedTag)),
+)]
 pub(super) async fn tag(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, sha)): Path<(String, String, String)>,
+    Path((_, _, sha)): Path<(String, String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Json<AnnotatedTag>, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
+    let view = View::open(&state.git, &repo).await?;
     let id: ObjectId = sha.parse().map_err(|_| ApiError::not_found())?;
-    let addresses = Addresses::new(base.as_str(), &row.full_name());
+    let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.read(move |objects| {
         let Some(tag) = objects.tag(&id)? else {
             return Ok(None);
@@ -165,87 +194,103 @@ pub(super) async fn tag(
         Ok(Some(AnnotatedTag {
             tag: String::from_utf8_lossy(&tag.name).into_owned(),
             sha: id.to_string(),
-            url: format!("{}/git/tags/{id}", addresses.api),
+            url: format!("{}/git/tags/{id}", urls.api),
             message: String::from_utf8_lossy(&tag.message).into_owned(),
-            tagger: CommitUser::of(&tag.tagger),
-            object: target(&tag.target, tag.target_kind, &addresses),
-            verification: Verification::of(signed),
+            tagger: CommitUser::new(&tag.tagger),
+            object: git_object(&tag.target, tag.target_kind, &urls),
+            verification: Verification::new(signed),
         }))
     });
     read.await?.map(Json).ok_or_else(ApiError::not_found)
 }
 
-fn target(id: &ObjectId, kind: Kind, addresses: &Addresses) -> Target {
-    Target {
+fn git_object(id: &ObjectId, kind: Kind, urls: &RepoUrls) -> GitObject {
+    GitObject {
         kind: kind.name(),
         sha: id.to_string(),
-        url: format!("{}/git/{}s/{id}", addresses.api, kind.name()),
+        url: format!("{}/git/{}s/{id}", urls.api, kind.name()),
     }
 }
 
-/// `GET /repos/{owner}/{name}/git/refs`: all of them.
-pub(super) async fn refs(
-    state: State<Arc<AppState>>,
-    viewer: Extension<Viewer>,
-    base: Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
-) -> Result<Response, ApiError> {
-    refs_below(state, viewer, base, Path((owner, name, String::new()))).await
-}
-
-/// `GET /repos/{owner}/{name}/git/refs/{prefix}`: those whose names, without `refs/`, begin so. A name
-/// that is a ref's gives that ref alone.
-pub(super) async fn refs_below(
+/// Lists all refs.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/git/refs",
+    tag = "repository",
+    operation_id = "repoListAllGitRefs",
+    responses((status = 200, body = [Reference])),
+)]
+pub(super) async fn list_refs(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, prefix)): Path<(String, String, String)>,
-) -> Result<Response, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let described = describe_refs(&row, &view, &base, &prefix).await?;
-    let exact = format!("refs/{prefix}");
-    if prefix.is_empty() {
-        return Ok(Json(described).into_response());
-    }
-    if let Some(found) = described.iter().find(|found| found.name == exact) {
-        return Ok(Json(found).into_response());
-    }
-    match described.is_empty() {
-        true => Err(ApiError::not_found()),
-        false => Ok(Json(described).into_response()),
+    repo: Repo<Read>,
+) -> Result<Json<Vec<Reference>>, ApiError> {
+    let view = View::open(&state.git, &repo).await?;
+    Ok(Json(read_refs(&repo, &view, &base, "").await?))
+}
+
+/// One ref if its name matched exactly, otherwise all refs with the prefix.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(untagged)]
+pub(super) enum ReferenceMatches {
+    Exact(Reference),
+    Prefix(Vec<Reference>),
+}
+
+/// Gets a ref by name, or lists the refs with a prefix.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/git/refs/{*prefix}",
+    tag = "repository",
+    operation_id = "repoListGitRefs",
+    params(("prefix" = String, Path, description = "A ref name or prefix, without `refs/`")),
+    responses((status = 200, body = ReferenceMatches)),
+)]
+pub(super) async fn find_refs(
+    State(state): State<Arc<AppState>>,
+    Extension(base): Extension<BaseUrl>,
+    Path((_, _, prefix)): Path<(String, String, String)>,
+    repo: Repo<Read>,
+) -> Result<Json<ReferenceMatches>, ApiError> {
+    let view = View::open(&state.git, &repo).await?;
+    let refs = read_refs(&repo, &view, &base, &prefix).await?;
+    let name = format!("refs/{prefix}");
+    match refs.iter().find(|reference| reference.name == name) {
+        Some(exact) => Ok(Json(ReferenceMatches::Exact(exact.clone()))),
+        None if refs.is_empty() => Err(ApiError::not_found()),
+        None => Ok(Json(ReferenceMatches::Prefix(refs))),
     }
 }
 
-async fn describe_refs(
-    row: &Repository,
+async fn read_refs(
+    repo: &Repository,
     view: &View,
     base: &BaseUrl,
     prefix: &str,
 ) -> Result<Vec<Reference>, ApiError> {
-    let addresses = Addresses::new(base.as_str(), &row.full_name());
+    let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let prefix = format!("refs/{prefix}");
-    let wanted = view.refs().refs().iter();
-    let wanted: Vec<(String, ObjectId)> = wanted
+    let matching = view.refs().refs().iter();
+    let matching: Vec<(String, ObjectId)> = matching
         .filter(|entry| entry.name.as_str().starts_with(&prefix))
         .map(|entry| (entry.name.as_str().to_owned(), entry.id))
         .collect();
-    if wanted.is_empty() {
+    if matching.is_empty() {
         return Ok(Vec::new());
     }
     let read = view.read(move |objects| {
-        let mut described = Vec::new();
-        for (name, id) in wanted {
+        let mut references = Vec::new();
+        for (name, id) in matching {
             let Some(header) = objects.header(&id)? else {
                 continue;
             };
-            described.push(Reference {
-                url: format!("{}/git/{name}", addresses.api),
+            references.push(Reference {
+                url: format!("{}/git/{name}", urls.api),
                 name,
-                object: target(&id, header.kind, &addresses),
+                object: git_object(&id, header.kind, &urls),
             });
         }
-        Ok(described)
+        Ok(references)
     });
     Ok(read.await?)
 }

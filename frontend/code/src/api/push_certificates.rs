@@ -1,21 +1,21 @@
-//! What people signed when they pushed. A route of ours: Gitea has none.
+//! The certificates of signed pushes. Gitea has no such route.
 
 use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::State;
 use axum::response::Response;
-use domain::{Action, PushCertificate, Viewer};
-use serde::Serialize;
-
 use frontend_core::AppState;
-use frontend_core::api::paging::Paging;
-use frontend_core::api::{ApiError, lookup};
+use frontend_core::api::ApiError;
+use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::permission::{Repo, Write};
 use frontend_core::time::rfc3339;
+use serde::Serialize;
+use utoipa::ToSchema;
 
-#[derive(Debug, Serialize)]
-struct Certificate {
-    /// The write, as the push's events name it.
+/// The certificate of a signed push.
+#[derive(Debug, Serialize, ToSchema)]
+struct PushCertificate {
+    /// The id of the write, as in the push's events.
     id: String,
     created_at: String,
     /// Whether the push is known to have happened.
@@ -23,37 +23,44 @@ struct Certificate {
     pusher: String,
     /// The account whose SSH key signed, if it was known.
     signer: Option<String>,
-    /// Of that SSH key; absent for signatures of other kinds, which were not checked.
+    /// The fingerprint of the SSH key. Null for other kinds of signature, which are not verified.
     key_fingerprint: Option<String>,
     certificate: String,
 }
 
-impl Certificate {
-    fn of(kept: PushCertificate) -> Self {
-        let known = |text: String| Some(text).filter(|text| !text.is_empty());
+impl PushCertificate {
+    fn new(stored: domain::PushCertificate) -> Self {
+        let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());
         Self {
-            id: kept.request.to_string(),
-            created_at: rfc3339(kept.created),
-            confirmed: kept.is_confirmed,
-            pusher: kept.pusher,
-            signer: known(kept.signer),
-            key_fingerprint: known(kept.fingerprint),
-            certificate: kept.text,
+            id: stored.request.to_string(),
+            created_at: rfc3339(stored.created),
+            confirmed: stored.is_confirmed,
+            pusher: stored.pusher,
+            signer: non_empty(stored.signer),
+            key_fingerprint: non_empty(stored.fingerprint),
+            certificate: stored.text,
         }
     }
 }
 
-/// `GET /repos/{owner}/{name}/push_certificates`, the newest first. For those who may push: it
-/// names commits that are in no branch any more.
+/// Lists push certificates, newest first.
+///
+/// Needs write permission, because certificates name commits that may no longer be on any branch.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/push_certificates",
+    tag = "repository",
+    operation_id = "repoListPushCertificates",
+    params(PageQuery),
+    responses((status = 200, body = [PushCertificate])),
+)]
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
-    Path((owner, name)): Path<(String, String)>,
     paging: Paging,
+    repo: Repo<Write>,
 ) -> Result<Response, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Write, &owner, &name).await?;
     let certificates = &state.forge.push_certificates;
-    let page = certificates.list(row.key, paging.slice()).await?;
-    let items: Vec<_> = page.items.into_iter().map(Certificate::of).collect();
+    let page = certificates.list(repo.key, paging.slice()).await?;
+    let items: Vec<_> = page.items.into_iter().map(PushCertificate::new).collect();
     Ok(paging.answer(&items, page.total))
 }

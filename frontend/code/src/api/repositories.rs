@@ -3,26 +3,28 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
+use domain::Viewer;
 use domain::permissions::{authorize_account, authorize_namespace};
 use domain::repositories::{Edit, Filter, NewRepository};
 use domain::tokens::{Category, Level};
-use domain::{Action, Viewer};
-use git_id::HashKind;
-use http::StatusCode;
-use serde::Deserialize;
-
-use crate::api::changes::{Caller, initial_commit};
-use crate::api::model::{Repository, describe, describe_all};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
-use frontend_core::api::paging::Paging;
+use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, lookup};
+use frontend_core::permission::{Administer, Read, Repo};
 use frontend_core::request::BaseUrl;
+use git_id::HashKind;
+use http::StatusCode;
+use serde::Deserialize;
+use utoipa::ToSchema;
 
-/// What a repository is to be. Templates for its first commit are not offered.
-#[derive(Debug, Deserialize)]
-pub(super) struct CreateRepository {
+use crate::api::changes::{Caller, initial_commit};
+use crate::api::model::{Repository, describe, describe_all};
+
+/// Options for creating a repository. Templates for the initial commit are not supported.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(super) struct CreateRepoOption {
     name: String,
     #[serde(default)]
     description: String,
@@ -30,23 +32,32 @@ pub(super) struct CreateRepository {
     private: bool,
     #[serde(default)]
     default_branch: String,
+    /// `sha1`, the default, or `sha256`.
     #[serde(default)]
     object_format_name: String,
+    /// Whether to create an initial commit with a README.
     #[serde(default)]
-    /// Whether it begins with a commit of a README.
     auto_init: bool,
 }
 
-/// Which settings are to change.
-#[derive(Debug, Deserialize)]
-pub(super) struct EditRepository {
+/// The repository settings to change. Absent fields keep their value.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(super) struct EditRepoOption {
     name: Option<String>,
     description: Option<String>,
     private: Option<bool>,
     default_branch: Option<String>,
 }
 
-/// `GET /user/repos`: the viewer's own.
+/// Lists the signed-in user's repositories.
+#[utoipa::path(
+    get,
+    path = "/user/repos",
+    tag = "user",
+    operation_id = "userCurrentListRepos",
+    params(PageQuery),
+    responses((status = 200, body = [Repository])),
+)]
 pub(super) async fn list_own(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
@@ -61,7 +72,15 @@ pub(super) async fn list_own(
     list(&state, &viewer, &base, &filter, &paging).await
 }
 
-/// `GET /users/{name}/repos`.
+/// Lists a user's repositories.
+#[utoipa::path(
+    get,
+    path = "/users/{name}/repos",
+    tag = "user",
+    operation_id = "userListRepos",
+    params(("name" = String, Path, description = "The user name"), PageQuery),
+    responses((status = 200, body = [Repository])),
+)]
 pub(super) async fn list_of_user(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
@@ -77,15 +96,15 @@ pub(super) async fn list_of_user(
     list(&state, &viewer, &base, &filter, &paging).await
 }
 
-/// Whoever signs in needs a proof that is good for repositories, to be told of any.
-pub(super) fn may_list(viewer: &Viewer) -> Result<(), ApiError> {
+/// Requires the repository read scope of a signed-in viewer. Anonymous viewers need none.
+pub(super) fn require_list_scope(viewer: &Viewer) -> Result<(), ApiError> {
     match viewer {
         Viewer::Anonymous => Ok(()),
         _ => ApiError::require(authorize_account(viewer, Level::Read, Category::Repository)),
     }
 }
 
-/// A page of those that the viewer may know of.
+/// Responds with a page of the matching repositories that the viewer may see.
 pub(super) async fn list(
     state: &AppState,
     viewer: &Viewer,
@@ -93,7 +112,7 @@ pub(super) async fn list(
     filter: &Filter<'_>,
     paging: &Paging,
 ) -> Result<Response, ApiError> {
-    may_list(viewer)?;
+    require_list_scope(viewer)?;
     let page = state
         .forge
         .repositories
@@ -103,77 +122,104 @@ pub(super) async fn list(
     Ok(paging.answer(&items, page.total))
 }
 
-/// `POST /user/repos`.
+/// Creates a repository for the signed-in user.
+#[utoipa::path(
+    post,
+    path = "/user/repos",
+    tag = "repository",
+    operation_id = "createCurrentUserRepo",
+    request_body = CreateRepoOption,
+    responses((status = 201, body = Repository), (status = 409, description = "The name is taken")),
+)]
 pub(super) async fn create(
     State(state): State<Arc<AppState>>,
     caller: Caller,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Body(asked): Body<CreateRepository>,
+    Body(body): Body<CreateRepoOption>,
 ) -> Result<(StatusCode, Json<Repository>), ApiError> {
     let user = signed_in(&viewer, Level::Write, Category::Repository)?;
     ApiError::require(authorize_namespace(&viewer, user.id))?;
-    let hash = match asked.object_format_name.as_str() {
+    let hash = match body.object_format_name.as_str() {
         "" => HashKind::default(),
         name => HashKind::from_name(name)
             .ok_or_else(|| ApiError::invalid("object_format_name is \"sha1\" or \"sha256\""))?,
     };
     let new = NewRepository {
-        name: &asked.name,
-        description: &asked.description,
-        is_private: asked.private,
-        default_branch: Some(asked.default_branch.as_str()).filter(|name| !name.is_empty()),
+        name: &body.name,
+        description: &body.description,
+        is_private: body.private,
+        default_branch: Some(body.default_branch.as_str()).filter(|name| !name.is_empty()),
         hash,
     };
-    let row = state.forge.repositories.create(user.into(), new).await?;
-    if asked.auto_init {
-        initial_commit(&state, &caller.writer_for(&state, row.clone())).await?;
+    let repo = state.forge.repositories.create(user.into(), new).await?;
+    if body.auto_init {
+        initial_commit(&state, &caller.writer_for_new(&state, repo.clone())).await?;
     }
     Ok((
         StatusCode::CREATED,
-        Json(describe(&state, &row, &viewer, &base).await?),
+        Json(describe(&state, &repo, &viewer, &base).await?),
     ))
 }
 
-/// `GET /repos/{owner}/{name}`.
+/// Gets a repository.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}",
+    tag = "repository",
+    operation_id = "repoGet",
+    responses((status = 200, body = Repository)),
+)]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Json<Repository>, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    Ok(Json(describe(&state, &row, &viewer, &base).await?))
+    Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
 
-/// `PATCH /repos/{owner}/{name}`.
+/// Changes a repository's settings.
+#[utoipa::path(
+    patch,
+    path = "/repos/{owner}/{repo}",
+    tag = "repository",
+    operation_id = "repoEdit",
+    request_body = EditRepoOption,
+    responses((status = 200, body = Repository), (status = 409, description = "The name is taken")),
+)]
 pub(super) async fn edit(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
-    Body(asked): Body<EditRepository>,
+    repo: Repo<Administer>,
+    Body(body): Body<EditRepoOption>,
 ) -> Result<Json<Repository>, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Administer, &owner, &name).await?;
     let edit = Edit {
-        name: asked.name.as_deref(),
-        description: asked.description.as_deref(),
-        is_private: asked.private,
-        default_branch: asked.default_branch.as_deref(),
+        name: body.name.as_deref(),
+        description: body.description.as_deref(),
+        is_private: body.private,
+        default_branch: body.default_branch.as_deref(),
     };
-    let row = state.forge.repositories.edit(&row, edit).await?;
-    Ok(Json(describe(&state, &row, &viewer, &base).await?))
+    let repo = state.forge.repositories.edit(&repo, edit).await?;
+    Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
 
-/// `DELETE /repos/{owner}/{name}`: it can be restored for a while
-/// ([`deleted`](super::deleted)).
+/// Deletes a repository.
+///
+/// It can be restored until the undelete window ends.
+#[utoipa::path(
+    delete,
+    path = "/repos/{owner}/{repo}",
+    tag = "repository",
+    operation_id = "repoDelete",
+    responses((status = 204)),
+)]
 pub(super) async fn delete(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
-    Path((owner, name)): Path<(String, String)>,
+    repo: Repo<Administer>,
 ) -> Result<StatusCode, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Administer, &owner, &name).await?;
     let window = state.config.undelete_window();
-    state.forge.repositories.remove(&row, window).await?;
+    state.forge.repositories.remove(&repo, window).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -3,29 +3,35 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::{Action, Repository, Viewer};
+use domain::Repository;
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::permission::{Read, Repo};
+use frontend_core::request::{BaseUrl, encode_path};
+use frontend_core::time::rfc3339_at;
 use git_id::{ObjectId, RefName};
 use git_pack::{Kind, Objects, ReadError};
-
-use crate::api::model::{Addresses, Tag, TagCommit};
-use frontend_core::AppState;
-use frontend_core::api::paging::Paging;
-use frontend_core::api::{ApiError, lookup};
-use frontend_core::request::BaseUrl;
-use frontend_core::request::encode_path;
-use frontend_core::time::rfc3339_at;
 use git_store::View;
 
-/// `GET /repos/{owner}/{name}/tags`.
+use crate::api::model::{RepoUrls, Tag, TagCommit};
+
+/// Lists tags.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/tags",
+    tag = "repository",
+    operation_id = "repoListTags",
+    params(PageQuery),
+    responses((status = 200, body = [Tag])),
+)]
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name)): Path<(String, String)>,
     paging: Paging,
+    repo: Repo<Read>,
 ) -> Result<Response, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
+    let view = View::open(&state.git, &repo).await?;
     let tags = view.refs().refs().iter().filter_map(|entry| {
         entry
             .name
@@ -36,54 +42,61 @@ pub(super) async fn list(
     if tags.is_empty() {
         return Ok(paging.answer(&Vec::<Tag>::new(), total));
     }
-    let addresses = Addresses::new(base.as_str(), &row.full_name());
+    let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.read(move |objects| {
-        let describe = |(name, id, peeled): (String, ObjectId, Option<ObjectId>)| {
-            describe(objects, &addresses, name, id, peeled)
+        let to_model = |(name, id, peeled): (String, ObjectId, Option<ObjectId>)| {
+            to_model(objects, &urls, name, id, peeled)
         };
         tags.into_iter()
-            .map(describe)
+            .map(to_model)
             .collect::<Result<Vec<_>, _>>()
     });
     Ok(paging.answer(&read.await?, total))
 }
 
-/// `GET /repos/{owner}/{name}/tags/{tag}`.
+/// Gets a tag.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/tags/{*tag}",
+    tag = "repository",
+    operation_id = "repoGetTag",
+    params(("tag" = String, Path, description = "The tag name")),
+    responses((status = 200, body = Tag)),
+)]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, tag)): Path<(String, String, String)>,
+    Path((_, _, tag)): Path<(String, String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Json<Tag>, ApiError> {
-    let row = lookup::repository(&state, &viewer, Action::Read, &owner, &name).await?;
-    Ok(Json(show(&state, &base, &row, &tag).await?))
+    Ok(Json(load(&state, &base, &repo, &tag).await?))
 }
 
-/// A tag as it is now.
-pub(super) async fn show(
+/// Loads the current state of a tag.
+pub(super) async fn load(
     state: &AppState,
     base: &BaseUrl,
-    row: &Repository,
+    repo: &Repository,
     tag: &str,
 ) -> Result<Tag, ApiError> {
-    let view = View::open(&state.git, row).await?;
-    let full = RefName::tag(tag).map_err(|_| ApiError::not_found())?;
-    let found = view.refs().get(&full).ok_or_else(ApiError::not_found)?;
-    let (name, id, peeled) = (tag.to_owned(), found.id, found.peeled);
-    let addresses = Addresses::new(base.as_str(), &row.full_name());
-    let read = view.read(move |objects| describe(objects, &addresses, name, id, peeled));
+    let view = View::open(&state.git, repo).await?;
+    let ref_name = RefName::tag(tag).map_err(|_| ApiError::not_found())?;
+    let entry = view.refs().get(&ref_name).ok_or_else(ApiError::not_found)?;
+    let (name, id, peeled) = (tag.to_owned(), entry.id, entry.peeled);
+    let urls = RepoUrls::new(base.as_str(), &repo.full_name());
+    let read = view.read(move |objects| to_model(objects, &urls, name, id, peeled));
     Ok(read.await?)
 }
 
-fn describe(
+fn to_model(
     objects: &Objects,
-    addresses: &Addresses,
+    urls: &RepoUrls,
     name: String,
     id: ObjectId,
     peeled: Option<ObjectId>,
 ) -> Result<Tag, ReadError> {
     let target = peeled.unwrap_or(id);
-    // A tag may name anything, but most name a commit.
+    // A tag usually points to a commit, but may point to any object.
     let commit = match objects.header(&target)? {
         Some(header) if header.kind == Kind::Commit => objects.commit(&target)?,
         _ => None,
@@ -94,7 +107,7 @@ fn describe(
         None
     };
     let message = match (&tag, &commit) {
-        (Some(tag), _) => message(&tag.data),
+        (Some(tag), _) => tag_message(&tag.data),
         (None, Some(commit)) => String::from_utf8_lossy(&commit.message).into_owned(),
         (None, None) => String::new(),
     };
@@ -102,14 +115,14 @@ fn describe(
         || rfc3339_at(0, 0),
         |committer| rfc3339_at(committer.time, committer.offset_minutes),
     );
-    let archive = format!("{}/archive/{}", addresses.page, encode_path(&name));
+    let archive = format!("{}/archive/{}", urls.page, encode_path(&name));
     Ok(Tag {
         name,
         message,
         id: id.to_string(),
         commit: TagCommit {
             sha: target.to_string(),
-            url: format!("{}/git/commits/{target}", addresses.api),
+            url: format!("{}/git/commits/{target}", urls.api),
             created,
         },
         zipball_url: format!("{archive}.zip"),
@@ -117,8 +130,8 @@ fn describe(
     })
 }
 
-/// What follows the header lines of a tag object.
-fn message(data: &[u8]) -> String {
+/// Returns the message of a tag object: the text after its header lines.
+fn tag_message(data: &[u8]) -> String {
     let end = data.windows(2).position(|pair| pair == b"\n\n");
     String::from_utf8_lossy(end.map_or(&[], |end| &data[end + 2..])).into_owned()
 }

@@ -1,16 +1,25 @@
 use axum::Json;
 use serde::Serialize;
+use utoipa::ToSchema;
 
-/// The release of Gitea whose interface this follows, which its SDKs look at
-/// to know what a server can do, and after the plus sign this program's own.
+/// The Gitea release whose API this server follows, which Gitea's SDKs use for feature detection.
+/// This program's own version follows the plus sign.
 const VERSION: &str = concat!("1.24.0+devflow-", env!("CARGO_PKG_VERSION"));
 
-#[derive(Debug, Serialize)]
+/// The server's version.
+#[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ServerVersion {
     version: &'static str,
 }
 
-/// `GET /version`.
+/// Gets the server's version.
+#[utoipa::path(
+    get,
+    path = "/version",
+    tag = "miscellaneous",
+    operation_id = "getVersion",
+    responses((status = 200, body = ServerVersion)),
+)]
 pub(super) async fn get() -> Json<ServerVersion> {
     Json(ServerVersion { version: VERSION })
 }

@@ -1,33 +1,32 @@
 use std::sync::Arc;
 
 use axum::response::{IntoResponse, Response};
-use domain::{Repository, Viewer};
-use frontend_core::request::{NEVER, Pipe};
+use domain::{Failure, Repository, Viewer};
+use frontend_core::AppState;
+use frontend_core::admission::{AdmissionError, Cost, Tenant};
+use frontend_core::error::{ToFailure, error_chain};
+use frontend_core::limits::{ARCHIVE_LEVEL, ARCHIVE_PIECES};
+use frontend_core::request::{NEVER, Peer, Pipe, streaming_body};
 use git_services::{ArchiveOptions, Format};
+use git_store::{CacheError, View, ViewError};
 use http::{HeaderValue, header};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::content::{Revision, resolve_text};
-use frontend_core::AppState;
-use frontend_core::admission::{Cost, Tenant};
-use frontend_core::error::error_chain;
-use frontend_core::limits::{ARCHIVE_LEVEL, ARCHIVE_PIECES};
-use frontend_core::request::{Peer, streaming_body};
-use git_store::{CacheError, View, ViewError};
+use crate::content::{Revision, resolve_revision};
 
-/// Which archive is asked for.
+/// The revision, format and paths of a requested archive.
 #[derive(Debug)]
-pub(crate) struct Asked {
+pub(crate) struct ArchiveRequest {
     pub(crate) revision: Revision,
     pub(crate) format: Format,
     pub(crate) paths: Vec<Vec<u8>>,
 }
 
-impl Asked {
-    /// Reads `REVISION.EXTENSION`; `None` if there is no such format or revision.
+impl ArchiveRequest {
+    /// Parses `REVISION.EXTENSION`. Returns `None` for an unknown format or revision.
     pub(crate) fn parse(view: &View, text: &str, paths: Vec<Vec<u8>>) -> Option<Self> {
         let (format, name) = Format::of_name(text)?;
-        let revision = resolve_text(view, name)?;
+        let revision = resolve_revision(view, name)?;
         Some(Self {
             revision,
             format,
@@ -35,56 +34,58 @@ impl Asked {
         })
     }
 
-    fn file_name(&self, row: &Repository) -> String {
-        let mut name = format!("{}-{}", row.name, self.revision.name);
+    fn file_name(&self, repo: &Repository) -> String {
+        let mut name = format!("{}-{}", repo.name, self.revision.name);
         name.push_str(self.format.extension());
-        let is_plain =
-            |byte: char| byte.is_ascii_alphanumeric() || matches!(byte, '.' | '-' | '_' | '+');
-        name.replace(|byte| !is_plain(byte), "-")
+        let is_plain = |character: char| {
+            character.is_ascii_alphanumeric() || matches!(character, '.' | '-' | '_' | '+')
+        };
+        name.replace(|character| !is_plain(character), "-")
     }
 }
 
-/// Streams an archive as it is made. It takes a turn of a fetch, as long as it lasts.
-pub(crate) async fn archive(
+/// Streams an archive while it is built, holding a fetch permit until the end.
+pub(crate) async fn stream_archive(
     state: &Arc<AppState>,
     view: &View,
-    row: &Repository,
+    repo: &Repository,
     viewer: &Viewer,
     peer: Peer,
-    asked: Asked,
-) -> Result<Response, ArchiveFailure> {
-    let cost = Cost::of_fetch(state.git.cache.stored_bytes(row.storage));
+    request: ArchiveRequest,
+) -> Result<Response, ArchiveError> {
+    let cost = Cost::of_fetch(state.git.cache.stored_bytes(repo.storage));
     let permit = state.fetches.enter(Tenant::of(viewer, peer), cost).await?;
     let objects = view.objects().await?;
-    let mut options = ArchiveOptions::new(asked.format);
-    options.prefix = format!("{}/", row.name).into_bytes();
+    let mut options = ArchiveOptions::new(request.format);
+    options.prefix = format!("{}/", repo.name).into_bytes();
     options.level = ARCHIVE_LEVEL;
-    let disposition = format!("attachment; filename=\"{}\"", asked.file_name(row));
-    options.paths = asked.paths;
-    let (sender, mut pieces) = mpsc::channel(ARCHIVE_PIECES);
-    let (done, end) = oneshot::channel();
-    let tip = asked.revision.id;
-    let make = move || {
+    let disposition = format!("attachment; filename=\"{}\"", request.file_name(repo));
+    options.paths = request.paths;
+    let (sender, mut chunks) = mpsc::channel(ARCHIVE_PIECES);
+    let (done, outcome) = oneshot::channel();
+    let tip = request.revision.id;
+    let build = move || {
         let mut pipe = Pipe(sender);
         let result = git_services::archive(&objects, &tip, &options, &mut pipe, &NEVER);
         if let Err(error) = &result {
-            tracing::info!(error = %error_chain(error), "an archive was not sent");
+            tracing::info!(error = %error_chain(error), "archive download failed");
         }
-        // Nobody waits if the client is gone.
-        let _gone = done.send(result);
+        // The receiver is gone if the client has disconnected.
+        let _unsent = done.send(result);
     };
-    state.runtime.tasks.blocking("archive", Box::new(make));
-    let Some(first) = pieces.recv().await else {
-        return Err(match end.await {
+    state.runtime.tasks.blocking("archive", Box::new(build));
+    let Some(first) = chunks.recv().await else {
+        return Err(match outcome.await {
             Ok(Err(error)) => ViewError::Archive(error).into(),
             Ok(Ok(())) | Err(_) => ViewError::Cache(CacheError::ShuttingDown).into(),
         });
     };
-    let whole = async move { matches!(end.await, Ok(Ok(()))) };
-    let body = permit.hold_while_streaming(&state.runtime, streaming_body(first, pieces, whole));
+    let is_complete = async move { matches!(outcome.await, Ok(Ok(()))) };
+    let body =
+        permit.hold_while_streaming(&state.runtime, streaming_body(first, chunks, is_complete));
     let mut response = body.into_response();
     let headers = response.headers_mut();
-    let media_type = HeaderValue::from_static(asked.format.media_type());
+    let media_type = HeaderValue::from_static(request.format.media_type());
     headers.insert(header::CONTENT_TYPE, media_type);
     if let Ok(disposition) = HeaderValue::from_str(&disposition) {
         headers.insert(header::CONTENT_DISPOSITION, disposition);
@@ -94,21 +95,21 @@ pub(crate) async fn archive(
     Ok(response)
 }
 
-/// Why there is no archive.
+/// An error that prevents an archive download from starting.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ArchiveFailure {
-    /// It is not this one's turn.
+pub(crate) enum ArchiveError {
+    /// Admission control rejected the request.
     #[error(transparent)]
-    Refused(#[from] frontend_core::admission::AdmissionError),
-    /// The repository could not be looked into.
+    Admission(#[from] AdmissionError),
+    /// The repository could not be read.
     #[error(transparent)]
     View(#[from] ViewError),
 }
 
-impl frontend_core::error::ToFailure for ArchiveFailure {
-    fn failure(&self) -> domain::Failure {
+impl ToFailure for ArchiveError {
+    fn failure(&self) -> Failure {
         match self {
-            Self::Refused(error) => error.failure(),
+            Self::Admission(error) => error.failure(),
             Self::View(error) => error.failure(),
         }
     }

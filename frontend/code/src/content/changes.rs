@@ -1,24 +1,25 @@
-use std::io::{self, Write};
-
 use git_id::ObjectId;
 use git_pack::{Commit, ReadError};
 use git_services::{
     DiffOptions, FileChange, FileDiff, LineOptions, PatchError, Services, write_patch,
 };
 
-use crate::limits::{CHANGED_FILES, PATCH_BYTES, PATCHED_FILE_BYTES, SHOWN_CHANGES_BYTES};
+use crate::content::BoundedBuffer;
+use crate::limits::{
+    MAX_DIFF_FILES, MAX_DISPLAYED_DIFF_BYTES, MAX_PATCH_BYTES, MAX_PATCH_FILE_BYTES,
+};
 
-/// What changed between two trees.
+/// The differences between two trees.
 #[derive(Debug)]
 pub(crate) struct Changes {
-    /// At most [`CHANGED_FILES`], whose lines take no more than [`SHOWN_CHANGES_BYTES`] together.
+    /// At most [`MAX_DIFF_FILES`] files, whose lines total at most [`MAX_DISPLAYED_DIFF_BYTES`].
     pub(crate) files: Vec<(FileChange, FileDiff)>,
-    /// How many files there are beyond those.
-    pub(crate) more: usize,
+    /// The number of further changed files.
+    pub(crate) omitted: usize,
 }
 
 impl Changes {
-    /// Compares two trees, or a tree with nothing.
+    /// Compares two trees. A missing `before` counts as the empty tree.
     pub(crate) fn read(
         services: &dyn Services,
         before: Option<&ObjectId>,
@@ -26,23 +27,23 @@ impl Changes {
     ) -> Result<Self, ReadError> {
         let options = DiffOptions::default();
         let changes = services.diff_trees(before, Some(after), &options)?;
-        let more = changes.len().saturating_sub(CHANGED_FILES);
+        let omitted = changes.len().saturating_sub(MAX_DIFF_FILES);
         let mut files = Vec::new();
         let mut lines = LineOptions {
-            most_bytes: SHOWN_CHANGES_BYTES,
+            most_bytes: MAX_DISPLAYED_DIFF_BYTES,
             ..options.lines
         };
-        for change in changes.into_iter().take(CHANGED_FILES) {
+        for change in changes.into_iter().take(MAX_DIFF_FILES) {
             let diff = services.diff_file(&change, &lines)?;
             lines.most_bytes = lines.most_bytes.saturating_sub(diff.shown_bytes());
             files.push((change, diff));
         }
-        Ok(Self { files, more })
+        Ok(Self { files, omitted })
     }
 
-    /// What a commit changed of its first parent.
-    pub(crate) fn of(services: &dyn Services, commit: &Commit) -> Result<Self, ReadError> {
-        let before = tree_before(services, commit)?;
+    /// Compares a commit with its first parent.
+    pub(crate) fn of_commit(services: &dyn Services, commit: &Commit) -> Result<Self, ReadError> {
+        let before = parent_tree(services, commit)?;
         Self::read(services, before.as_ref(), &commit.tree)
     }
 
@@ -57,8 +58,8 @@ impl Changes {
     }
 }
 
-/// The tree of a commit's first parent, if it has one.
-pub(crate) fn tree_before(
+/// Returns the tree of a commit's first parent, if it has one.
+pub(crate) fn parent_tree(
     services: &dyn Services,
     commit: &Commit,
 ) -> Result<Option<ObjectId>, ReadError> {
@@ -69,38 +70,22 @@ pub(crate) fn tree_before(
     Ok(parent.map(|parent| parent.tree))
 }
 
-/// The patch from one tree to another; `None` if it is over [`PATCH_BYTES`].
-pub(crate) fn patch(
+/// Formats the diff between two trees. Returns `None` if it exceeds [`MAX_PATCH_BYTES`].
+pub(crate) fn format_diff(
     services: &dyn Services,
     before: Option<&ObjectId>,
     after: &ObjectId,
 ) -> Result<Option<Vec<u8>>, ReadError> {
     let options = DiffOptions::default();
     let changes = services.diff_trees(before, Some(after), &options)?;
-    let mut out = Bounded(Vec::new());
+    let mut out = BoundedBuffer::new(MAX_PATCH_BYTES);
     let lines = LineOptions {
-        most_bytes: PATCHED_FILE_BYTES,
+        most_bytes: MAX_PATCH_FILE_BYTES,
         ..options.lines
     };
     match write_patch(services.objects(), &changes, &lines, &mut out) {
-        Ok(()) => Ok(Some(out.0)),
+        Ok(()) => Ok(Some(out.into_bytes())),
         Err(PatchError::Read(error)) => Err(error),
         Err(PatchError::Write(_) | PatchError::TooLong) => Ok(None),
-    }
-}
-
-struct Bounded(Vec<u8>);
-
-impl Write for Bounded {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.0.len() + bytes.len() > PATCH_BYTES {
-            return Err(io::ErrorKind::FileTooLarge.into());
-        }
-        self.0.extend_from_slice(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
     }
 }

@@ -1,17 +1,20 @@
-//! What is in a repository, for REST and pages alike: revisions, files, changes, archives.
+//! Repository content, shared by the REST routes and the pages: revisions, files, diffs and
+//! archives.
 
 mod archive;
+mod bounded_buffer;
 mod changes;
 mod new_commit;
 mod patch;
 mod raw;
 mod revision;
-mod text;
+mod truncate;
 
-pub(crate) use archive::{Asked, archive};
-pub(crate) use changes::{Changes, patch, tree_before};
+pub(crate) use archive::{ArchiveRequest, stream_archive};
+pub(crate) use bounded_buffer::BoundedBuffer;
+pub(crate) use changes::{Changes, format_diff, parent_tree};
 pub(crate) use new_commit::{NewCommit, branch_name, now, signature};
-pub(crate) use patch::{CommitPatch, PatchForm};
+pub(crate) use patch::{CommitPatch, PatchFormat};
 pub(crate) use raw::{RawFile, is_text};
-pub(crate) use revision::{Revision, resolve, resolve_text};
-pub(crate) use text::truncate_lossy;
+pub(crate) use revision::{Revision, resolve_or_default, resolve_revision};
+pub(crate) use truncate::truncate_lossy;

@@ -1,25 +1,25 @@
 use domain::User;
+use frontend_core::AppState;
 use git_id::{ObjectId, RefName};
 use git_pack::{Commit, ReadError, Signature};
-
-use frontend_core::AppState;
 use git_store::{CommitWriteError, EditContext, RefUpdate};
 
-/// A commit that the server is to make for somebody, apart from its content.
+/// The branch and metadata of a commit that the server creates for a user.
 #[derive(Clone, Debug)]
 pub(crate) struct NewCommit {
-    /// Nothing for the default branch.
+    /// The branch to commit on; `None` for the default branch.
     pub(crate) branch: Option<String>,
-    /// A branch that begins with the commit.
+    /// A branch to create for the commit.
     pub(crate) new_branch: Option<String>,
-    /// The new branch may be another's name.
+    /// Whether `new_branch` may replace an existing branch.
     pub(crate) force: bool,
     pub(crate) author: Signature,
     pub(crate) committer: Signature,
     pub(crate) message: Vec<u8>,
 }
 
-/// Who an account is in commits. Mail addresses are nobody else's business, as in the rest of the interface.
+/// Returns a user's commit signature. It has a placeholder email address, since the real one is
+/// private.
 pub(crate) fn signature(user: &User, seconds: i64) -> Signature {
     let name = match user.full_name.trim() {
         "" => &user.name,
@@ -33,12 +33,12 @@ pub(crate) fn signature(user: &User, seconds: i64) -> Signature {
     }
 }
 
-/// The present, as commits have it.
+/// Returns the current time in Unix seconds.
 pub(crate) fn now(state: &AppState) -> i64 {
     i64::try_from(state.runtime.clock.now().seconds()).unwrap_or(i64::MAX)
 }
 
-/// A branch by the name that people call it.
+/// Converts a short branch name to a full ref name.
 pub(crate) fn branch_name(name: &str) -> Result<RefName, CommitWriteError> {
     RefName::branch(name).map_err(|reason| CommitWriteError::BadName {
         name: name.to_owned(),
@@ -47,9 +47,9 @@ pub(crate) fn branch_name(name: &str) -> Result<RefName, CommitWriteError> {
 }
 
 impl NewCommit {
-    /// Makes the commit on the branch that was asked for, or on a new one. `change` gives the new tree for the old
-    /// one, which is empty in an empty repository.
-    pub(crate) fn make(
+    /// Creates the commit on the requested branch or on a new one. `change` maps the old tree,
+    /// which is empty in an empty repository, to the new tree.
+    pub(crate) fn create(
         &self,
         context: &EditContext<'_>,
         change: impl FnOnce(&ObjectId) -> Result<ObjectId, CommitWriteError>,
@@ -57,7 +57,7 @@ impl NewCommit {
         let default = context.refs.head_target().and_then(RefName::as_branch);
         let branch = self.branch.as_deref().or(default).unwrap_or("main");
         let name = branch_name(branch)?;
-        let base = context.refs.get(&name).map(|found| found.id);
+        let base = context.refs.get(&name).map(|entry| entry.id);
         if base.is_none() && !context.refs.refs().is_empty() {
             return Err(CommitWriteError::NoBranch {
                 name: branch.to_owned(),
@@ -66,7 +66,7 @@ impl NewCommit {
         let (name, old) = match &self.new_branch {
             Some(new) if new != branch => {
                 let name = branch_name(new)?;
-                let old = context.refs.get(&name).map(|found| found.id);
+                let old = context.refs.get(&name).map(|entry| entry.id);
                 if old.is_some() && !self.force {
                     return Err(CommitWriteError::BranchExists { name: new.clone() });
                 }
@@ -75,7 +75,7 @@ impl NewCommit {
             _ => (name, base),
         };
         let tree = match &base {
-            Some(base) => tree_of(context, base)?,
+            Some(base) => commit_tree(context, base)?,
             None => context.draft.make_tree(Vec::new())?,
         };
         let commit = Commit {
@@ -94,7 +94,7 @@ impl NewCommit {
     }
 }
 
-fn tree_of(context: &EditContext<'_>, commit: &ObjectId) -> Result<ObjectId, CommitWriteError> {
+fn commit_tree(context: &EditContext<'_>, commit: &ObjectId) -> Result<ObjectId, CommitWriteError> {
     let missing = ReadError::Missing {
         id: *commit,
         referrer: None,

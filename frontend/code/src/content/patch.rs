@@ -1,26 +1,26 @@
 use axum::response::{IntoResponse, Response};
+use frontend_core::time::rfc2822;
 use git_id::ObjectId;
 use git_pack::{Commit, Kind, ReadError, Signature};
 use git_services::Services;
 use http::header;
 
-use crate::content::{patch, tree_before};
-use frontend_core::time::rfc2822;
+use crate::content::{format_diff, parent_tree};
 
-/// How a commit is sent as text.
+/// The text format of a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PatchForm {
-    /// What `git diff` prints.
+pub(crate) enum PatchFormat {
+    /// The output of `git diff`.
     Diff,
-    /// A mail that `git am` takes.
+    /// An email that `git am` accepts.
     Mail,
 }
 
-impl PatchForm {
-    /// The form that the end of an address asks for, and the address without it.
-    pub(crate) fn of(address: &str) -> Option<(Self, &str)> {
-        let diff = address.strip_suffix(".diff").map(|rest| (Self::Diff, rest));
-        diff.or_else(|| Some((Self::Mail, address.strip_suffix(".patch")?)))
+impl PatchFormat {
+    /// Splits a `.diff` or `.patch` suffix off a name.
+    pub(crate) fn split_suffix(name: &str) -> Option<(Self, &str)> {
+        let diff = name.strip_suffix(".diff").map(|rest| (Self::Diff, rest));
+        diff.or_else(|| Some((Self::Mail, name.strip_suffix(".patch")?)))
     }
 }
 
@@ -28,8 +28,8 @@ impl PatchForm {
 #[derive(Debug)]
 pub(crate) enum CommitPatch {
     /// There is no such commit.
-    EmptyRepository,
-    /// It is too large to be sent.
+    NotFound,
+    /// The patch exceeds the size limit.
     TooLarge,
     Text(Vec<u8>),
 }
@@ -38,27 +38,27 @@ impl CommitPatch {
     pub(crate) fn read(
         services: &dyn Services,
         id: &ObjectId,
-        form: PatchForm,
+        format: PatchFormat,
     ) -> Result<Self, ReadError> {
         let header = services.objects().header(id)?;
         if header.is_none_or(|header| header.kind != Kind::Commit) {
-            return Ok(Self::EmptyRepository);
+            return Ok(Self::NotFound);
         }
         let Some(commit) = services.objects().commit(id)? else {
-            return Ok(Self::EmptyRepository);
+            return Ok(Self::NotFound);
         };
-        let before = tree_before(services, &commit)?;
-        let Some(diff) = patch(services, before.as_ref(), &commit.tree)? else {
+        let before = parent_tree(services, &commit)?;
+        let Some(diff) = format_diff(services, before.as_ref(), &commit.tree)? else {
             return Ok(Self::TooLarge);
         };
-        Ok(Self::Text(match form {
-            PatchForm::Diff => diff,
-            PatchForm::Mail => mail(id, &commit, &diff),
+        Ok(Self::Text(match format {
+            PatchFormat::Diff => diff,
+            PatchFormat::Mail => format_mail(id, &commit, &diff),
         }))
     }
 
-    /// The text as an answer.
-    pub(crate) fn answer(text: Vec<u8>) -> Response {
+    /// Returns a patch as a plain-text response.
+    pub(crate) fn response(text: Vec<u8>) -> Response {
         let headers = [
             (header::CONTENT_TYPE, "text/plain; charset=utf-8"),
             (header::CACHE_CONTROL, "private, no-cache"),
@@ -71,8 +71,8 @@ impl CommitPatch {
     }
 }
 
-/// The form of git-format-patch(1).
-fn mail(id: &ObjectId, commit: &Commit, diff: &[u8]) -> Vec<u8> {
+/// Formats a commit like git-format-patch(1).
+fn format_mail(id: &ObjectId, commit: &Commit, diff: &[u8]) -> Vec<u8> {
     let Signature {
         name,
         email,

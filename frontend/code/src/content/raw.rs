@@ -1,14 +1,13 @@
 use axum::response::{IntoResponse, Response};
+use frontend_core::limits::RAW_FILE_BYTES;
+use frontend_core::request::part;
 use git_id::ObjectId;
 use git_pack::Kind;
 use git_services::Mode;
+use git_store::{View, ViewError};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 
-use frontend_core::limits::RAW_FILE_BYTES;
-use frontend_core::request::part;
-use git_store::{View, ViewError};
-
-/// Images that browsers show and that can do nothing else, by extension.
+/// Media types, by extension, of image formats that cannot contain scripts.
 const IMAGES: &[(&str, &str)] = &[
     ("png", "image/png"),
     ("jpg", "image/jpeg"),
@@ -17,27 +16,27 @@ const IMAGES: &[(&str, &str)] = &[
     ("webp", "image/webp"),
 ];
 
-/// What a file of a repository may do in a browser: nothing.
+/// The content security policy for raw files, which allows nothing.
 const RAW_POLICY: &str = "default-src 'none'; sandbox; frame-ancestors 'none'";
 
-/// Bytes that are looked at to tell text from other content, as git does.
+/// The number of leading bytes that are checked to detect binary content, as in git.
 const SNIFFED_BYTES: usize = 8000;
 
-/// Whether content is text that a page can show.
+/// Returns whether content is text that a page can show.
 pub(crate) fn is_text(content: &[u8]) -> bool {
     !content[..content.len().min(SNIFFED_BYTES)].contains(&0)
 }
 
-/// A file to be sent as it is.
+/// A file to download unchanged.
 #[derive(Debug)]
 pub(crate) struct RawFile {
     id: ObjectId,
-    /// `None` if it is over the limit.
+    /// `None` if the file exceeds the size limit.
     content: Option<Vec<u8>>,
 }
 
 impl RawFile {
-    /// The file at a path of a commit; `None` if there is none.
+    /// Reads the file at a path of a commit. Returns `None` if there is no file.
     pub(crate) async fn read(
         view: &View,
         tip: ObjectId,
@@ -72,29 +71,29 @@ impl RawFile {
         read.await
     }
 
-    /// Answers with the file, or with the range of it that is asked for (RFC 9110, section 14). Nothing of
-    /// it runs in a browser, whatever it is. `None` if it is too large to be sent.
-    pub(crate) fn answer(self, path: &str, asked: &HeaderMap) -> Option<Response> {
+    /// Responds with the file or the requested range (RFC 9110, section 14), with headers that stop
+    /// browsers from running it. Returns `None` if the file is too large.
+    pub(crate) fn into_response(self, path: &str, request_headers: &HeaderMap) -> Option<Response> {
         let content = self.content?;
         let mut headers = HeaderMap::new();
         let length = content.len() as u64;
-        let (status, range) = part(asked, &self.id.to_string(), length, &mut headers);
-        let mut put = |name: HeaderName, value: &'static str| {
+        let (status, range) = part(request_headers, &self.id.to_string(), length, &mut headers);
+        let mut set = |name: HeaderName, value: &'static str| {
             headers.insert(name, HeaderValue::from_static(value));
         };
-        put(header::CACHE_CONTROL, "private, no-cache");
-        put(header::CONTENT_SECURITY_POLICY, RAW_POLICY);
+        set(header::CACHE_CONTROL, "private, no-cache");
+        set(header::CONTENT_SECURITY_POLICY, RAW_POLICY);
         let Some(range) = range else {
             return Some((status, headers).into_response());
         };
-        put(header::CONTENT_TYPE, content_type(path, &content));
-        let sent = match status {
+        set(header::CONTENT_TYPE, content_type(path, &content));
+        let body = match status {
             StatusCode::PARTIAL_CONTENT => {
                 content[to_usize(range.start)..to_usize(range.end)].to_vec()
             }
             _ => content,
         };
-        Some((status, headers, sent).into_response())
+        Some((status, headers, body).into_response())
     }
 }
 
@@ -111,7 +110,7 @@ fn content_type(path: &str, content: &[u8]) -> &'static str {
     }
 }
 
-/// A position in bytes that are in memory.
+/// Converts an offset into an in-memory buffer.
 fn to_usize(position: u64) -> usize {
     usize::try_from(position).unwrap_or(usize::MAX)
 }

@@ -1,72 +1,70 @@
 use git_id::{ObjectId, RefName};
-
 use git_store::View;
 
-/// What a client means by the name of a branch, tag or object.
+/// A resolved branch, tag or object id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Revision {
-    /// As people call it.
+    /// The name as the client wrote it.
     pub(crate) name: String,
-    /// `branch` or `tag` where it is one.
+    /// `branch` or `tag`; `None` for other refs and for object ids.
     pub(crate) kind: Option<&'static str>,
-    /// The object itself: perhaps a tag.
+    /// The object that the name points to, which may be an annotated tag.
     pub(crate) id: ObjectId,
-    /// What it leads to in the end, mostly a commit.
+    /// The object after peeling tags, usually a commit.
     pub(crate) tip: ObjectId,
 }
 
-/// The revision that a request asks for, or the default branch if it asks for none.
-pub(crate) fn resolve(view: &View, asked: Option<&str>) -> Option<Revision> {
-    match asked.filter(|asked| !asked.is_empty()) {
-        Some(asked) => resolve_text(view, asked),
+/// Resolves a revision, or the default branch if the text is absent or empty.
+pub(crate) fn resolve_or_default(view: &View, text: Option<&str>) -> Option<Revision> {
+    match text.filter(|text| !text.is_empty()) {
+        Some(text) => resolve_revision(view, text),
         None => {
             let head = view.refs().head_target()?;
-            named(view, head, head.as_branch()?)
+            resolve_ref(view, head, head.as_branch()?)
         }
     }
 }
 
-/// A branch, a tag, a full ref name, `HEAD` or a whole object id, in this order. Whether there is such an
-/// object is not looked at.
-pub(crate) fn resolve_text(view: &View, asked: &str) -> Option<Revision> {
-    if asked == "HEAD" {
-        return resolve(view, None);
+/// Resolves `HEAD`, a branch, a tag, a full ref name or a full object id, in this order. Does not
+/// check that the object exists.
+pub(crate) fn resolve_revision(view: &View, text: &str) -> Option<Revision> {
+    if text == "HEAD" {
+        return resolve_or_default(view, None);
     }
     let names = [
-        RefName::branch(asked).ok(),
-        RefName::tag(asked).ok(),
-        asked
-            .starts_with("refs/")
-            .then(|| RefName::new(asked).ok())
+        RefName::branch(text).ok(),
+        RefName::tag(text).ok(),
+        text.starts_with("refs/")
+            .then(|| RefName::new(text).ok())
             .flatten(),
     ];
-    let found = names
+    let revision = names
         .iter()
         .flatten()
-        .find_map(|name| named(view, name, asked));
-    if found.is_some() {
-        return found;
+        .find_map(|name| resolve_ref(view, name, text));
+    if revision.is_some() {
+        return revision;
     }
-    let id = asked.parse().ok()?;
+    let id = text.parse().ok()?;
     Some(Revision {
-        name: asked.to_owned(),
+        name: text.to_owned(),
         kind: None,
         id,
         tip: id,
     })
 }
 
-/// The ref of that full name, as `asked` calls it.
-fn named(view: &View, name: &RefName, asked: &str) -> Option<Revision> {
-    let found = view.refs().get(name)?;
+/// Resolves a full ref name. `text` becomes the revision's name.
+fn resolve_ref(view: &View, name: &RefName, text: &str) -> Option<Revision> {
+    let entry = view.refs().get(name)?;
     Some(Revision {
-        name: asked.to_owned(),
+        name: text.to_owned(),
         kind: match (name.as_branch(), name.as_tag()) {
             (Some(_), _) => Some("branch"),
             (_, Some(_)) => Some("tag"),
             _ => None,
         },
-        id: found.id,
-        tip: found.peeled.unwrap_or(found.id),
+        id: entry.id,
+        tip: entry.peeled.unwrap_or(entry.id),
     })
 }

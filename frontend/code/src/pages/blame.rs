@@ -5,37 +5,38 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use domain::Repository;
-use git_id::ObjectId;
-use git_pack::{Kind, ReadError};
-use git_services::{BlameError, BlamedLines, Services};
-use http::StatusCode;
-use maud::{Markup, html};
-
-use crate::limits::SHOWN_FILE_BYTES;
-use crate::pages::browse::{CommitLine, Found, look};
-use crate::pages::lookup::{Place, RefKind, repository};
-use crate::pages::repository::{commit_link, crumbs, heading};
 use frontend_core::AppState;
+use frontend_core::permission::{Read, Repo};
 use frontend_core::time::day;
 use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
+use git_id::ObjectId;
+use git_pack::{Kind, ReadError};
+use git_services::{BlameError, BlamedLines, Services};
 use git_store::View;
+use http::StatusCode;
+use maud::{Markup, html};
 
-/// `GET /{owner}/{name}/blame/{kind}/{ref}/{path}`: which commit each line of a file is from.
+use crate::limits::MAX_DISPLAYED_FILE_BYTES;
+use crate::pages::browse::{CommitSummary, PathContent, read_path};
+use crate::pages::location::{Location, RefKind};
+use crate::pages::repository::{breadcrumbs, commit_link, heading};
+
+/// `GET /{owner}/{repo}/blame/{kind}/{ref}/{path}`: shows the commit that last changed each line.
 pub(super) async fn show(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    Path((owner, name, kind, rest)): Path<(String, String, String, String)>,
+    Path((_, _, kind, rest)): Path<(String, String, String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Response, PageError> {
-    let row = repository(&state, &visitor, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
+    let view = View::open(&state.git, &repo).await?;
     let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
-    let place = Place::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
-    let (tip, path) = (place.tip, place.path.clone());
-    let read = view.work(move |services| Blamed::read(services, tip, &path));
-    let blamed = match read.await? {
-        Ok(blamed) => blamed,
+    let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
+    let (tip, path) = (location.tip, location.path.clone());
+    let read = view.work(move |services| Blame::read(services, tip, &path));
+    let blame = match read.await? {
+        Ok(blame) => blame,
         Err(BlameError::NoSuchFile) => return Err(PageError::not_found()),
         Err(error) => {
             let message = format!("The lines cannot be traced back: {error}.");
@@ -43,11 +44,11 @@ pub(super) async fn show(
         }
     };
     let content = html! {
-        (heading(&row))
-        (crumbs(&row, &place))
-        section.card { div.code { table.blame { (rows(&row, &blamed)) } } }
+        (heading(&repo))
+        (breadcrumbs(&repo, &location))
+        section.card { div.code { table.blame { (rows(&repo, &blame)) } } }
     };
-    let title = format!("{} · {}", place.path, row.full_name());
+    let title = format!("{} · {}", location.path, repo.full_name());
     Ok(Page {
         title: &title,
         content,
@@ -55,14 +56,14 @@ pub(super) async fn show(
     .render(&visitor))
 }
 
-/// A file and where its lines are from.
-struct Blamed {
+/// A file's text and the commits that its lines come from.
+struct Blame {
     text: String,
-    parts: Vec<BlamedLines>,
-    commits: HashMap<ObjectId, CommitLine>,
+    hunks: Vec<BlamedLines>,
+    commits: HashMap<ObjectId, CommitSummary>,
 }
 
-impl Blamed {
+impl Blame {
     fn read(
         services: &dyn Services,
         tip: ObjectId,
@@ -73,48 +74,48 @@ impl Blamed {
         if header.is_none_or(|header| header.kind != Kind::Commit) {
             return Ok(Err(BlameError::NoSuchFile));
         }
-        let content = match look(services, tip, path, SHOWN_FILE_BYTES)? {
-            Some(Found::File(file)) => file.content,
+        let content = match read_path(services, tip, path, MAX_DISPLAYED_FILE_BYTES)? {
+            Some(PathContent::File(file)) => file.content,
             _ => return Ok(Err(BlameError::NoSuchFile)),
         };
         let Some(content) = content else {
-            let limit = SHOWN_FILE_BYTES;
+            let limit = MAX_DISPLAYED_FILE_BYTES;
             return Ok(Err(BlameError::NotText { limit }));
         };
-        let parts = match services.blame(&tip, path.as_bytes(), None) {
-            Ok(parts) => parts,
+        let hunks = match services.blame(&tip, path.as_bytes(), None) {
+            Ok(hunks) => hunks,
             Err(BlameError::Read(error)) => return Err(error),
             Err(error) => return Ok(Err(error)),
         };
         let mut commits = HashMap::new();
-        for part in &parts {
-            if !commits.contains_key(&part.commit)
-                && let Some(commit) = objects.commit(&part.commit)?
+        for hunk in &hunks {
+            if !commits.contains_key(&hunk.commit)
+                && let Some(commit) = objects.commit(&hunk.commit)?
             {
-                commits.insert(part.commit, CommitLine::new(part.commit, &commit));
+                commits.insert(hunk.commit, CommitSummary::new(hunk.commit, &commit));
             }
         }
         Ok(Ok(Self {
             text: String::from_utf8_lossy(&content).into_owned(),
-            parts,
+            hunks,
             commits,
         }))
     }
 }
 
-fn rows(row: &Repository, blamed: &Blamed) -> Markup {
-    let mut lines = blamed.text.lines();
+fn rows(repo: &Repository, blame: &Blame) -> Markup {
+    let mut lines = blame.text.lines();
     html! {
-        @for part in &blamed.parts {
-            @for number in part.lines.clone() {
+        @for hunk in &blame.hunks {
+            @for number in hunk.lines.clone() {
                 tr id={ "L" (number + 1) } {
                     td { a href={ "#L" (number + 1) } { (number + 1) } }
                     td.last {
-                        @if number == part.lines.start
-                            && let Some(commit) = blamed.commits.get(&part.commit)
+                        @if number == hunk.lines.start
+                            && let Some(commit) = blame.commits.get(&hunk.commit)
                         {
                             time datetime=(day(commit.time)) { (day(commit.time)) } " "
-                            (commit_link(row, commit))
+                            (commit_link(repo, commit))
                         }
                     }
                     td { (lines.next().unwrap_or_default()) }

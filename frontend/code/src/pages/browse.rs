@@ -1,4 +1,4 @@
-//! What is at a path of a commit.
+//! Reads the directory or file at a path of a commit, for display.
 
 use std::collections::HashMap;
 
@@ -7,9 +7,9 @@ use git_pack::{Commit, Kind, Objects, ReadError};
 use git_services::Services;
 
 use crate::content::truncate_lossy;
-use crate::limits::{README_BYTES, SHOWN_ENTRIES};
+use crate::limits::{MAX_DISPLAYED_ENTRIES, MAX_README_BYTES};
 
-/// Names that a directory's description may have, best first, in lower case.
+/// README file names in lower case, in order of preference.
 const READMES: &[&str] = &[
     "readme.md",
     "readme.markdown",
@@ -22,29 +22,29 @@ const READMES: &[&str] = &[
 const DIRECTORY: u32 = 0o040_000;
 /// The mode of a symbolic link in a tree.
 const LINK: u32 = 0o120_000;
-/// The mode of another repository's commit in a tree.
+/// The mode of a submodule in a tree.
 const SUBMODULE: u32 = 0o160_000;
 
-/// What is at a path.
+/// The directory or file at a path.
 #[derive(Debug)]
-pub(super) enum Found {
+pub(super) enum PathContent {
     Directory(Directory),
     File(File),
 }
 
 #[derive(Debug)]
 pub(super) struct Directory {
-    pub(super) commit: CommitLine,
-    /// Directories first.
+    pub(super) commit: CommitSummary,
+    /// The entries, directories first.
     pub(super) entries: Vec<Entry>,
-    /// How many entries there are beyond those.
-    pub(super) more: usize,
+    /// The number of further entries.
+    pub(super) omitted: usize,
     pub(super) readme: Option<Readme>,
 }
 
-/// What is shown of a commit.
+/// The fields of a commit that lists show.
 #[derive(Clone, Debug)]
-pub(super) struct CommitLine {
+pub(super) struct CommitSummary {
     pub(super) id: ObjectId,
     pub(super) author: String,
     pub(super) subject: String,
@@ -52,7 +52,7 @@ pub(super) struct CommitLine {
     pub(super) time: i64,
 }
 
-impl CommitLine {
+impl CommitSummary {
     pub(super) fn new(id: ObjectId, commit: &Commit) -> Self {
         Self {
             id,
@@ -67,10 +67,10 @@ impl CommitLine {
 pub(super) struct Entry {
     pub(super) name: String,
     pub(super) kind: EntryKind,
-    /// Bytes, of files only.
+    /// The size in bytes, for files only.
     pub(super) size: Option<u64>,
-    /// The commit that changed it last, if that was found.
-    pub(super) last: Option<CommitLine>,
+    /// The last commit that changed the entry, if known.
+    pub(super) last_commit: Option<CommitSummary>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,18 +90,18 @@ pub(super) struct Readme {
 #[derive(Debug)]
 pub(super) struct File {
     pub(super) size: u64,
-    /// `None` if it is over the limit.
+    /// `None` if the file exceeds the size limit.
     pub(super) content: Option<Vec<u8>>,
 }
 
-/// Looks at a path of a commit; `None` if there is nothing, or no commit. A
-/// file of more than `limit` bytes is not read.
-pub(super) fn look(
+/// Reads a path of a commit. Returns `None` if the path or the commit does not exist. The content
+/// of a file larger than `limit` bytes is not read.
+pub(super) fn read_path(
     services: &dyn Services,
     tip: ObjectId,
     path: &str,
     limit: u64,
-) -> Result<Option<Found>, ReadError> {
+) -> Result<Option<PathContent>, ReadError> {
     let objects = services.objects();
     let is_commit = objects
         .header(&tip)?
@@ -119,15 +119,15 @@ pub(super) fn look(
             None => return Ok(None),
             Some(entry) if entry.mode == SUBMODULE => return Ok(None),
             Some(entry) if entry.mode == DIRECTORY => entry.id,
-            Some(entry) => return Ok(file(objects, &entry.id, limit)?.map(Found::File)),
+            Some(entry) => return Ok(read_file(objects, &entry.id, limit)?.map(PathContent::File)),
         }
     };
-    let line = CommitLine::new(tip, &commit);
-    let found = directory(services, &tree, path, line)?;
-    Ok(found.map(Found::Directory))
+    let summary = CommitSummary::new(tip, &commit);
+    let listing = read_directory(services, &tree, path, summary)?;
+    Ok(listing.map(PathContent::Directory))
 }
 
-fn file(objects: &Objects, id: &ObjectId, limit: u64) -> Result<Option<File>, ReadError> {
+fn read_file(objects: &Objects, id: &ObjectId, limit: u64) -> Result<Option<File>, ReadError> {
     let Some(header) = objects.header(id)? else {
         return Ok(None);
     };
@@ -142,19 +142,19 @@ fn file(objects: &Objects, id: &ObjectId, limit: u64) -> Result<Option<File>, Re
     }))
 }
 
-fn directory(
+fn read_directory(
     services: &dyn Services,
     tree: &ObjectId,
     path: &str,
-    commit: CommitLine,
+    commit: CommitSummary,
 ) -> Result<Option<Directory>, ReadError> {
     let objects = services.objects();
-    let Some(mut all) = objects.tree(tree)? else {
+    let Some(mut tree_entries) = objects.tree(tree)? else {
         return Ok(None);
     };
-    all.sort_by(|a, b| (kind(a.mode), &a.name).cmp(&(kind(b.mode), &b.name)));
+    tree_entries.sort_by(|a, b| (kind(a.mode), &a.name).cmp(&(kind(b.mode), &b.name)));
     let name = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let readme = all
+    let readme = tree_entries
         .iter()
         .filter(|entry| kind(entry.mode) == EntryKind::File)
         .filter_map(|entry| {
@@ -170,10 +170,10 @@ fn directory(
         }),
         None => None,
     };
-    let more = all.len().saturating_sub(SHOWN_ENTRIES);
+    let omitted = tree_entries.len().saturating_sub(MAX_DISPLAYED_ENTRIES);
     let last = last_commits(services, &commit.id, path)?;
     let mut entries = Vec::new();
-    for entry in all.into_iter().take(SHOWN_ENTRIES) {
+    for entry in tree_entries.into_iter().take(MAX_DISPLAYED_ENTRIES) {
         let kind = kind(entry.mode);
         let size = match kind {
             EntryKind::File => objects.header(&entry.id)?.map(|header| header.size),
@@ -183,41 +183,41 @@ fn directory(
             name: name(&entry.name),
             kind,
             size,
-            last: last.get(&entry.name).cloned(),
+            last_commit: last.get(&entry.name).cloned(),
         });
     }
     Ok(Some(Directory {
         commit,
         entries,
-        more,
+        omitted,
         readme,
     }))
 }
 
-/// The commits that changed the entries of a directory last, by their names.
+/// Returns the last commit that changed each entry of a directory, by entry name.
 fn last_commits(
     services: &dyn Services,
     tip: &ObjectId,
     path: &str,
-) -> Result<HashMap<Vec<u8>, CommitLine>, ReadError> {
-    let (mut lines, mut last) = (HashMap::new(), HashMap::new());
+) -> Result<HashMap<Vec<u8>, CommitSummary>, ReadError> {
+    let (mut summaries, mut last) = (HashMap::new(), HashMap::new());
     let changes = services.last_changes(tip, path.as_bytes())?;
     for change in changes.iter().flat_map(|changes| changes.iter()) {
         let Some(id) = change.commit else { continue };
-        if !lines.contains_key(&id)
+        if !summaries.contains_key(&id)
             && let Some(commit) = services.objects().commit(&id)?
         {
-            lines.insert(id, CommitLine::new(id, &commit));
+            summaries.insert(id, CommitSummary::new(id, &commit));
         }
-        if let Some(line) = lines.get(&id) {
-            last.insert(change.entry.name.clone(), line.clone());
+        if let Some(summary) = summaries.get(&id) {
+            last.insert(change.entry.name.clone(), summary.clone());
         }
     }
     Ok(last)
 }
 
 fn read_text(objects: &Objects, id: &ObjectId) -> Result<Option<String>, ReadError> {
-    let content = file(objects, id, README_BYTES)?.and_then(|file| file.content);
+    let content = read_file(objects, id, MAX_README_BYTES)?.and_then(|file| file.content);
     Ok(content.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
 }
 

@@ -3,15 +3,15 @@ use maud::{Markup, html};
 
 use crate::content::Changes;
 
-/// What changed, file by file and line by line.
-pub(super) fn changes(found: &Changes) -> Markup {
+/// Renders a diff, file by file.
+pub(super) fn diff_view(changes: &Changes) -> Markup {
     html! {
         p.lead {
-            (found.files.len() + found.more) " files changed, "
-            (found.added()) " lines added, " (found.removed()) " removed"
+            (changes.files.len() + changes.omitted) " files changed, "
+            (changes.added()) " lines added, " (changes.removed()) " removed"
         }
-        @for (change, diff) in &found.files { (file(change, diff)) }
-        @if found.more > 0 { p.faint { "and " (found.more) " more files, which are not shown" } }
+        @for (change, diff) in &changes.files { (file(change, diff)) }
+        @if changes.omitted > 0 { p.faint { "and " (changes.omitted) " more files, which are not shown" } }
     }
 }
 

@@ -1,155 +1,189 @@
-//! Files changed on a page: small corrections that need no clone.
+//! The web editor, for small changes that need no clone.
 
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::extract::{Path, Request, State};
+use axum::extract::{FromRequestParts, Path, Request, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use domain::{Access, Action, Repository, authorize};
-use git_id::ObjectId;
-use git_pack::{Kind, Objects, ReadError};
-use git_services::{FileAction, FileEdit, edit_files};
-use http::StatusCode;
-use maud::html;
-use serde::Deserialize;
-
-use crate::content::{NewCommit, is_text, now, signature};
-use crate::limits::{EDIT_FORM_BYTES, EDITED_BYTES};
-use crate::pages::lookup::{Place, RefKind, repository};
-use crate::pages::repository::heading;
 use frontend_core::AppState;
+use frontend_core::api::ApiError;
 use frontend_core::error::{ToFailure, public_message};
+use frontend_core::permission::{Repo, Write};
 use frontend_core::request::{Peer, RequestId};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{check_own, read_long_form};
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
+use git_id::ObjectId;
+use git_pack::{Kind, Objects, ReadError};
+use git_services::{FileAction, FileEdit, edit_files};
 use git_store::View;
+use http::StatusCode;
+use http::request::Parts;
+use maud::html;
+use serde::Deserialize;
 
-/// What the page sends.
+use crate::content::{NewCommit, is_text, now, signature};
+use crate::limits::{MAX_EDIT_FORM_BYTES, MAX_EDITABLE_FILE_BYTES};
+use crate::pages::location::{Location, RefKind};
+use crate::pages::repository::heading;
+
+/// The editor's form.
 #[derive(Clone, Debug, Default, Deserialize)]
-pub(super) struct Edit {
+pub(super) struct EditForm {
     token: String,
-    /// Where the file will be.
+    /// The file's new path.
     path: String,
     content: String,
     message: String,
-    /// What the file had when the page was made; nothing for a new one.
+    /// The file's blob id when the editor was opened; empty for a new file.
     sha: String,
     /// The button that was pressed.
     action: String,
 }
 
-type Where = Path<(String, String, String)>;
+/// [`Repo<Write>`], with the editor's own message for a visitor who may only read.
+pub(super) struct EditableRepo(Repo<Write>);
 
-/// Whether a visitor may change files.
-pub(super) fn may_edit(visitor: &Visitor, row: &Repository) -> bool {
-    authorize(&visitor.viewer, Action::Write, Some(row)) == Access::Granted
+impl FromRequestParts<Arc<AppState>> for EditableRepo {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        state: &Arc<AppState>,
+    ) -> Result<Self, ApiError> {
+        let repo = Repo::from_request_parts(parts, state).await;
+        repo.map(Self).map_err(|error| match error.status() {
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
+                let message = "You may read this repository, but not change it.";
+                ApiError::new(StatusCode::FORBIDDEN, message)
+            }
+            _ => error,
+        })
+    }
 }
 
-/// `GET /{owner}/{name}/edit/branch/{branch}/{path}`: a file to be changed; without one at the path, a new one.
+/// Returns whether the visitor may change files.
+pub(super) fn can_edit(visitor: &Visitor, repo: &Repository) -> bool {
+    authorize(&visitor.viewer, Action::Write, Some(repo)) == Access::Granted
+}
+
+/// `GET /{owner}/{repo}/edit/branch/{branch}/{path}`: shows the editor for a file, or for a new
+/// file if there is none at the path.
 pub(super) async fn show(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    path: Where,
+    Path((_, _, rest)): Path<(String, String, String)>,
+    EditableRepo(repo): EditableRepo,
 ) -> Result<Response, PageError> {
-    let (row, view, place) = find(&state, &visitor, path).await?;
-    let (tip, path) = (place.tip, place.path.clone());
-    let read = view.read(move |objects| text(objects, &tip, &path));
+    let (view, location) = open_branch(&state, &repo, &rest).await?;
+    let (tip, path) = (location.tip, location.path.clone());
+    let read = view.read(move |objects| read_text(objects, &tip, &path));
     let (sha, content) = match read.await? {
-        Text::None => (String::new(), String::new()),
-        Text::Found(id, content) => (id.to_string(), content),
-        Text::Other => {
+        EditorContent::Missing => (String::new(), String::new()),
+        EditorContent::Text(id, content) => (id.to_string(), content),
+        EditorContent::NotEditable => {
             let message = "This file is too large to be changed here, or no text.";
             return Err(PageError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
     };
-    let edit = Edit {
-        path: place.path.clone(),
+    let form = EditForm {
+        path: location.path.clone(),
         content,
         sha,
-        ..Edit::default()
+        ..EditForm::default()
     };
-    Ok(page(&visitor, &row, &place, &edit, None))
+    Ok(render_editor(&visitor, &repo, &location, &form, None))
 }
 
-/// `POST` to the same address: commits the change to the branch.
+/// `POST` to the same URL: commits the change to the branch.
 pub(super) async fn submit(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    path: Where,
+    Path((_, _, rest)): Path<(String, String, String)>,
+    EditableRepo(repo): EditableRepo,
     request: Request,
 ) -> Result<Response, PageError> {
-    let (row, _, place) = find(&state, &visitor, path).await?;
+    let (_, location) = open_branch(&state, &repo, &rest).await?;
     let peer = Peer::of(request.extensions());
     let id = request.extensions().get::<RequestId>().copied();
-    let edit: Edit = read_long_form(&state, request, EDIT_FORM_BYTES).await?;
-    check_own(visitor.form_token.as_deref(), &edit.token)?;
+    let form: EditForm = read_long_form(&state, request, MAX_EDIT_FORM_BYTES).await?;
+    check_own(visitor.form_token.as_deref(), &form.token)?;
     let (user, request) = visitor.user().zip(id).ok_or_else(PageError::not_found)?;
-    let by = signature(user, now(&state));
-    let verb = match (edit.action.as_str(), edit.sha.as_str()) {
+    let author = signature(user, now(&state));
+    let verb = match (form.action.as_str(), form.sha.as_str()) {
         ("delete", _) => "Delete",
         (_, "") => "Add",
         _ => "Update",
     };
-    let message = match edit.message.trim() {
-        "" => format!("{verb} {}\n", edit.path),
+    let message = match form.message.trim() {
+        "" => format!("{verb} {}\n", form.path),
         message => format!("{}\n", message.replace("\r\n", "\n")),
     };
     let commit = NewCommit {
-        branch: Some(place.name.clone()),
+        branch: Some(location.name.clone()),
         new_branch: None,
         force: false,
-        author: by.clone(),
-        committer: by,
+        author: author.clone(),
+        committer: author,
         message: message.into_bytes(),
     };
-    let writer = state.commit_writer(visitor.viewer.clone(), row.clone(), peer, request);
-    let (wanted, from) = (edit.clone(), place.path.clone());
-    let made = writer.make(move |context| {
-        commit.make(context, |tree| {
+    let writer = state.commit_writer(
+        visitor.viewer.clone(),
+        Repository::clone(&repo),
+        peer,
+        request,
+    );
+    let (submitted, from) = (form.clone(), location.path.clone());
+    let write = writer.make(move |context| {
+        commit.create(context, |tree| {
             let old = context
                 .draft
                 .objects()
                 .entry_at_path(tree, from.as_bytes())?;
             let old = old.map(|entry| entry.id);
-            let change = wanted.change(context.draft.objects(), &from, old)?;
+            let change = submitted.to_file_edit(context.draft.objects(), &from, old)?;
             Ok(edit_files(context.draft, tree, vec![change])?)
         })
     });
-    let path = match made.await {
-        Ok(_) if edit.action == "delete" => "",
-        Ok(_) => edit.path.trim_matches('/'),
+    let path = match write.await {
+        Ok(_) if form.action == "delete" => "",
+        Ok(_) => form.path.trim_matches('/'),
         Err(error) => {
-            let refused = (error.status(), public_message(&error));
-            return Ok(page(&visitor, &row, &place, &edit, Some(refused)));
+            let rejection = (error.status(), public_message(&error));
+            return Ok(render_editor(
+                &visitor,
+                &repo,
+                &location,
+                &form,
+                Some(rejection),
+            ));
         }
     };
-    let address = format!("/{}/{}", row.full_name(), place.address("src", path));
-    Ok(Redirect::to(&address).into_response())
+    let url = format!("/{}/{}", repo.full_name(), location.url("src", path));
+    Ok(Redirect::to(&url).into_response())
 }
 
-impl Edit {
-    fn change(
+impl EditForm {
+    fn to_file_edit(
         &self,
         objects: &Objects,
         from: &str,
         old: Option<ObjectId>,
     ) -> Result<FileEdit, ReadError> {
-        // Browsers end every line in carriage return and line feed.
+        // Browsers submit CRLF line endings. Keep them only if the old file used them.
         let header = match &old {
             Some(old) => objects.header(old)?,
             None => None,
         };
-        // What is larger was not on the page.
-        let is_shown = header.is_some_and(|header| header.size <= EDITED_BYTES);
-        let ends_in_returns = match old.filter(|_| is_shown) {
-            Some(old) => objects
-                .read(&old)?
-                .is_some_and(|old| has_returns(&old.data)),
+        // A larger file was never loaded into the editor.
+        let was_editable = header.is_some_and(|header| header.size <= MAX_EDITABLE_FILE_BYTES);
+        let keeps_crlf = match old.filter(|_| was_editable) {
+            Some(old) => objects.read(&old)?.is_some_and(|old| uses_crlf(&old.data)),
             None => false,
         };
-        let content = match ends_in_returns {
+        let content = match keeps_crlf {
             true => self.content.clone(),
             false => self.content.replace("\r\n", "\n"),
         };
@@ -174,96 +208,93 @@ impl Edit {
     }
 }
 
-fn has_returns(content: &[u8]) -> bool {
+fn uses_crlf(content: &[u8]) -> bool {
     let first = content.split_inclusive(|byte| *byte == b'\n').next();
     first.is_some_and(|line| line.ends_with(b"\r\n"))
 }
 
-/// The branch and path of an address, if the visitor may write there.
-async fn find(
+/// Opens the repository and splits the rest of the URL into a branch and a path.
+async fn open_branch(
     state: &AppState,
-    visitor: &Visitor,
-    Path((owner, name, rest)): Where,
-) -> Result<(Repository, View, Place), PageError> {
-    let row = repository(state, visitor, &owner, &name).await?;
-    if !may_edit(visitor, &row) {
-        let message = "You may read this repository, but not change it.";
-        return Err(PageError::new(StatusCode::FORBIDDEN, message));
-    }
-    let view = View::open(&state.git, &row).await?;
-    let place = Place::find(&view, RefKind::Branch, &rest).ok_or_else(PageError::not_found)?;
-    Ok((row, view, place))
+    repo: &Repository,
+    rest: &str,
+) -> Result<(View, Location), PageError> {
+    let view = View::open(&state.git, repo).await?;
+    let location = Location::find(&view, RefKind::Branch, rest).ok_or_else(PageError::not_found)?;
+    Ok((view, location))
 }
 
-enum Text {
-    None,
-    Found(ObjectId, String),
-    /// Too long to edit, or no text.
-    Other,
+enum EditorContent {
+    Missing,
+    Text(ObjectId, String),
+    /// The file is too large or is not text.
+    NotEditable,
 }
 
-fn text(objects: &Objects, tip: &ObjectId, path: &str) -> Result<Text, ReadError> {
+fn read_text(objects: &Objects, tip: &ObjectId, path: &str) -> Result<EditorContent, ReadError> {
     let Some(commit) = objects.commit(tip)? else {
-        return Ok(Text::None);
+        return Ok(EditorContent::Missing);
     };
     let Some(entry) = objects.entry_at_path(&commit.tree, path.as_bytes())? else {
-        return Ok(Text::None);
+        return Ok(EditorContent::Missing);
     };
     let header = objects.header(&entry.id)?;
     match header.filter(|header| header.kind == Kind::Blob) {
-        None => return Ok(Text::None),
-        Some(header) if header.size > EDITED_BYTES => return Ok(Text::Other),
+        None => return Ok(EditorContent::Missing),
+        Some(header) if header.size > MAX_EDITABLE_FILE_BYTES => {
+            return Ok(EditorContent::NotEditable);
+        }
         Some(_) => {}
     }
     let data = objects.read(&entry.id)?.map(|object| object.data);
     let text = data.filter(|data| is_text(data)).map(String::from_utf8);
     Ok(match text {
-        Some(Ok(text)) => Text::Found(entry.id, text),
-        _ => Text::Other,
+        Some(Ok(text)) => EditorContent::Text(entry.id, text),
+        _ => EditorContent::NotEditable,
     })
 }
 
-fn page(
+fn render_editor(
     visitor: &Visitor,
-    row: &Repository,
-    place: &Place,
-    edit: &Edit,
-    refused: Option<(StatusCode, String)>,
+    repo: &Repository,
+    location: &Location,
+    form: &EditForm,
+    rejection: Option<(StatusCode, String)>,
 ) -> Response {
     let token = visitor.form_token.as_deref().unwrap_or_default();
-    let address = format!(
+    let url = format!(
         "/{}/{}",
-        row.full_name(),
-        place.address("edit", &place.path)
+        repo.full_name(),
+        location.url("edit", &location.path)
     );
     let content = html! {
-        (heading(row))
-        form.edit method="post" action=(address) {
-            @if let Some((_, message)) = &refused { p.notice role="alert" { (message) } }
+        (heading(repo))
+        form.edit method="post" action=(url) {
+            @if let Some((_, message)) = &rejection { p.notice role="alert" { (message) } }
             input type="hidden" name="token" value=(token);
-            input type="hidden" name="sha" value=(edit.sha);
-            label for="path" { "File on " (place.name) }
-            input #path name="path" type="text" required value=(edit.path) spellcheck="false";
+            input type="hidden" name="sha" value=(form.sha);
+            label for="path" { "File on " (location.name) }
+            input #path name="path" type="text" required value=(form.path) spellcheck="false";
             label for="content" { "Content" }
             // The first line feed of a text area is not part of its text.
-            textarea #content name="content" rows="25" spellcheck="false" { "\n" (edit.content) }
+            textarea #content name="content" rows="25" spellcheck="false" { "\n" (form.content) }
             label for="message" { "What is changed, and why" }
-            input #message name="message" type="text" value=(edit.message);
+            input #message name="message" type="text" value=(form.message);
             div.tools {
                 button type="submit" name="action" value="save" { "Commit" }
-                @if !edit.sha.is_empty() {
+                @if !form.sha.is_empty() {
                     button.plain type="submit" name="action" value="delete" { "Delete the file" }
                 }
             }
         }
     };
-    let title = format!("{} · {}", edit.path, row.full_name());
+    let title = format!("{} · {}", form.path, repo.full_name());
     let mut response = Page {
         title: &title,
         content,
     }
     .render(visitor);
-    if let Some((status, _)) = refused {
+    if let Some((status, _)) = rejection {
         *response.status_mut() = status;
     }
     response

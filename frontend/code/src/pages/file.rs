@@ -1,27 +1,31 @@
 use domain::Repository;
+use frontend_ui::format::byte_size;
 use maud::{Markup, html};
 
 use crate::content::is_text;
 use crate::pages::browse::File;
-use crate::pages::lookup::{Place, RefKind};
-use frontend_ui::format::byte_size;
+use crate::pages::location::{Location, RefKind};
 
-/// A file with line numbers, or why it is not shown.
-pub(super) fn card(row: &Repository, place: &Place, file: &File, may_edit: bool) -> Markup {
-    let raw = format!("/{}/{}", row.full_name(), place.address("raw", &place.path));
+/// Renders a file with line numbers, or the reason why it is not shown.
+pub(super) fn card(repo: &Repository, location: &Location, file: &File, can_edit: bool) -> Markup {
+    let raw = format!(
+        "/{}/{}",
+        repo.full_name(),
+        location.url("raw", &location.path)
+    );
     let text = file.content.as_ref().filter(|content| is_text(content));
     let text = text.map(|content| String::from_utf8_lossy(content));
     html! {
         section.card {
             header {
-                strong { (place.path.rsplit('/').next().unwrap_or_default()) }
+                strong { (location.path.rsplit('/').next().unwrap_or_default()) }
                 span.faint { (byte_size(file.size)) }
                 a.end href=(raw) { "Raw" }
-                @if may_edit && text.is_some() && place.kind == RefKind::Branch {
-                    a href={ "/" (row.full_name()) "/" (place.address("edit", &place.path)) } { "Edit" }
+                @if can_edit && text.is_some() && location.kind == RefKind::Branch {
+                    a href={ "/" (repo.full_name()) "/" (location.url("edit", &location.path)) } { "Edit" }
                 }
                 @for (view, title) in [("blame", "Blame"), ("commits", "History")] {
-                    a href={ "/" (row.full_name()) "/" (place.address(view, &place.path)) } { (title) }
+                    a href={ "/" (repo.full_name()) "/" (location.url(view, &location.path)) } { (title) }
                 }
             }
             @match &text {

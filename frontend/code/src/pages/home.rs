@@ -4,26 +4,26 @@ use axum::Extension;
 use axum::extract::{Query, State};
 use axum::response::Response;
 use domain::repositories::{Filter, Sort};
-use maud::html;
-
-use crate::pages::listing::{Asked, repositories};
 use frontend_core::AppState;
 use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
+use maud::html;
 
-/// `GET /`: all repositories that the visitor may know of, newest first.
+use crate::pages::listing::{ListQuery, repository_list};
+
+/// `GET /`: lists the repositories that the visitor may see, newest first.
 pub(super) async fn home(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    Query(asked): Query<Asked>,
+    Query(query): Query<ListQuery>,
 ) -> Result<Response, PageError> {
     let filter = Filter {
         sort: Sort::Created,
         descending: true,
         ..Filter::default()
     };
-    let listed = repositories(&state, &visitor.viewer, &filter, asked).await?;
+    let list = repository_list(&state, &visitor.viewer, &filter, query).await?;
     let content = html! {
         h1 { "Repositories" }
         @if let Some(user) = visitor.user() {
@@ -34,7 +34,7 @@ pub(super) async fn home(
         } @else {
             p.lead { "Public repositories. Sign in to see your own." }
         }
-        (listed)
+        (list)
     };
     Ok(Page {
         title: "Repositories",

@@ -1,32 +1,31 @@
 use domain::repositories::Filter;
 use domain::{Page, Repository, Slice, Viewer};
-use maud::{Markup, html};
-use serde::Deserialize;
-
 use frontend_core::AppState;
 use frontend_core::limits::PAGE_MAX;
 use frontend_ui::error::PageError;
+use maud::{Markup, html};
+use serde::Deserialize;
 
-/// Which page of a listing a visitor looks at.
+/// The query parameters of a repository list.
 #[derive(Clone, Copy, Debug, Deserialize)]
-pub(super) struct Asked {
+pub(super) struct ListQuery {
     page: Option<u64>,
 }
 
-impl Asked {
+impl ListQuery {
     fn page(self) -> u64 {
         self.page.unwrap_or(1).clamp(1, u64::from(u32::MAX))
     }
 }
 
-/// One page of the repositories that the viewer may know of.
-pub(super) async fn repositories(
+/// Renders a page of the repositories that the viewer may see.
+pub(super) async fn repository_list(
     state: &AppState,
     viewer: &Viewer,
     filter: &Filter<'_>,
-    asked: Asked,
+    query: ListQuery,
 ) -> Result<Markup, PageError> {
-    let offset = (asked.page() - 1) * u64::from(PAGE_MAX);
+    let offset = (query.page() - 1) * u64::from(PAGE_MAX);
     let slice = Slice {
         limit: PAGE_MAX,
         offset,
@@ -37,25 +36,25 @@ pub(super) async fn repositories(
             @if page.items.is_empty() {
                 div.inside { p.faint { "No repositories to see here." } }
             } @else {
-                ul.list { @for row in &page.items { (item(row)) } }
+                ul.list { @for repo in &page.items { (item(repo)) } }
             }
         }
-        (links(&page, asked.page()))
+        (pagination(&page, query.page()))
     })
 }
 
-fn item(row: &Repository) -> Markup {
+fn item(repo: &Repository) -> Markup {
     html! {
         li {
-            a.name href={ "/" (row.full_name()) } { (row.full_name()) }
-            @if row.is_private { " " span.badge.private { "private" } }
-            @if row.fork_of.is_some() { " " span.badge { "fork" } }
-            @if !row.description.is_empty() { p { (row.description) } }
+            a.name href={ "/" (repo.full_name()) } { (repo.full_name()) }
+            @if repo.is_private { " " span.badge.private { "private" } }
+            @if repo.fork_of.is_some() { " " span.badge { "fork" } }
+            @if !repo.description.is_empty() { p { (repo.description) } }
         }
     }
 }
 
-fn links(page: &Page<Repository>, number: u64) -> Markup {
+fn pagination(page: &Page<Repository>, number: u64) -> Markup {
     let last = page.total.div_ceil(PAGE_MAX.into());
     html! {
         @if last > 1 {

@@ -1,9 +1,8 @@
-//! Web pages, rendered here and readable without scripts.
+//! Web pages of repositories, rendered on the server and usable without scripts.
 //!
-//! Whoever may not know of a repository gets the page for what does not exist.
-//! Text from repositories never becomes markup but for Markdown, from which raw
-//! HTML and unknown link schemes are dropped. The content policy allows no
-//! script at all.
+//! A repository that the visitor may not see gets the 404 page. Repository text is always escaped,
+//! except for Markdown, from which raw HTML and unknown link schemes are removed. The content
+//! security policy allows no scripts.
 
 mod archive;
 mod blame;
@@ -15,7 +14,7 @@ mod edit;
 mod file;
 mod home;
 mod listing;
-mod lookup;
+mod location;
 mod owner;
 mod raw;
 mod refs;

@@ -4,36 +4,36 @@ use axum::Extension;
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use domain::repositories::Filter;
-use maud::html;
-
-use crate::pages::listing::{Asked, repositories};
 use frontend_core::AppState;
 use frontend_core::request::BaseUrl;
 use frontend_ui::error::PageError;
 use frontend_ui::layout::{Page, owner_tabs};
 use frontend_ui::visitor::Visitor;
+use maud::html;
 
-/// `GET /{owner}`: an account's repositories.
+use crate::pages::listing::{ListQuery, repository_list};
+
+/// `GET /{owner}`: lists an account's repositories.
 pub(super) async fn owner(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
     Extension(base): Extension<BaseUrl>,
     Path(name): Path<String>,
-    Query(asked): Query<Asked>,
+    Query(query): Query<ListQuery>,
 ) -> Result<Response, PageError> {
-    let found = state.forge.accounts.by_name(&name).await?;
-    let user = found.ok_or_else(PageError::not_found)?;
+    let user = state.forge.accounts.by_name(&name).await?;
+    let user = user.ok_or_else(PageError::not_found)?;
     let filter = Filter {
         owner: Some(user.id),
         ..Filter::default()
     };
-    let listed = repositories(&state, &visitor.viewer, &filter, asked).await?;
-    let is_self = visitor.user().is_some_and(|someone| someone.id == user.id);
+    let list = repository_list(&state, &visitor.viewer, &filter, query).await?;
+    let is_self = visitor.user().is_some_and(|current| current.id == user.id);
     let content = html! {
         h1 { (user.name) }
         @if !user.full_name.is_empty() { p.lead { (user.full_name) } }
         (owner_tabs(&visitor, &user.name, "Repositories"))
-        (listed)
+        (list)
         @if is_self {
             h2 { "Push a repository" }
             pre.box {

@@ -1,21 +1,22 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::State;
 use axum::response::Response;
-use maud::html;
-
-use crate::limits::SHOWN_ENTRIES;
-use crate::pages::lookup::{RefKind, repository};
-use crate::pages::repository::heading;
 use frontend_core::AppState;
+use frontend_core::permission::{Read, Repo};
 use frontend_core::request::encode_path;
 use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use git_store::View;
+use maud::html;
 
-/// How many branches and tags there are.
+use crate::limits::MAX_DISPLAYED_ENTRIES;
+use crate::pages::location::RefKind;
+use crate::pages::repository::heading;
+
+/// Counts the branches and the tags.
 pub(super) fn counts(view: &View) -> (usize, usize) {
     let refs = || view.refs().refs().iter();
     let branches = refs()
@@ -27,32 +28,31 @@ pub(super) fn counts(view: &View) -> (usize, usize) {
     )
 }
 
-/// `GET /{owner}/{name}/branches`.
+/// `GET /{owner}/{repo}/branches`: lists branches.
 pub(super) async fn branches(
     state: State<Arc<AppState>>,
     visitor: Extension<Visitor>,
-    path: Path<(String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Response, PageError> {
-    list(state, visitor, path, RefKind::Branch).await
+    list(state, visitor, repo, RefKind::Branch).await
 }
 
-/// `GET /{owner}/{name}/tags`.
+/// `GET /{owner}/{repo}/tags`: lists tags.
 pub(super) async fn tags(
     state: State<Arc<AppState>>,
     visitor: Extension<Visitor>,
-    path: Path<(String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Response, PageError> {
-    list(state, visitor, path, RefKind::Tag).await
+    list(state, visitor, repo, RefKind::Tag).await
 }
 
 async fn list(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    Path((owner, name)): Path<(String, String)>,
+    repo: Repo<Read>,
     kind: RefKind,
 ) -> Result<Response, PageError> {
-    let row = repository(&state, &visitor, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
+    let view = View::open(&state.git, &repo).await?;
     let names: Vec<&str> = view
         .refs()
         .refs()
@@ -68,19 +68,19 @@ async fn list(
         RefKind::Tag => "Tags",
         RefKind::Commit => "Commits",
     };
-    let address = format!("/{}/src/{}", row.full_name(), kind.as_str());
-    let more = names.len().saturating_sub(SHOWN_ENTRIES);
+    let url = format!("/{}/src/{}", repo.full_name(), kind.as_str());
+    let omitted = names.len().saturating_sub(MAX_DISPLAYED_ENTRIES);
     let content = html! {
-        (heading(&row))
+        (heading(&repo))
         h2 { (title) }
         div.card {
             @if names.is_empty() { div.inside.faint { "There are none." } }
             ul.list {
-                @for name in names.iter().take(SHOWN_ENTRIES) {
-                    li { a.name href={ (address) "/" (encode_path(name)) } { (name) } }
+                @for name in names.iter().take(MAX_DISPLAYED_ENTRIES) {
+                    li { a.name href={ (url) "/" (encode_path(name)) } { (name) } }
                 }
             }
-            @if more > 0 { div.inside.faint { "and " (more) " more, which are not shown" } }
+            @if omitted > 0 { div.inside.faint { "and " (omitted) " more, which are not shown" } }
         }
     };
     Ok(Page { title, content }.render(&visitor))

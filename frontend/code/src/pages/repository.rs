@@ -4,16 +4,10 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use domain::Repository;
-use maud::{Markup, html};
-
-use crate::limits::SHOWN_FILE_BYTES;
-use crate::pages::browse::{CommitLine, Directory, Entry, EntryKind, Found, Readme, look};
-use crate::pages::edit::may_edit;
-use crate::pages::lookup::{Place, RefKind, repository};
-use crate::pages::{file, refs, search};
 use frontend_core::AppState;
-use frontend_core::request::BaseUrl;
-use frontend_core::request::encode_path;
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Read, Repo};
+use frontend_core::request::{BaseUrl, encode_path};
 use frontend_core::time::day;
 use frontend_ui::error::PageError;
 use frontend_ui::format::byte_size;
@@ -21,140 +15,152 @@ use frontend_ui::layout::Page;
 use frontend_ui::markdown::{Links, render};
 use frontend_ui::visitor::Visitor;
 use git_store::View;
+use maud::{Markup, html};
 
-/// `GET /{owner}/{name}`: the default branch's files. An address that git
-/// would clone from leads here too.
+use crate::limits::MAX_DISPLAYED_FILE_BYTES;
+use crate::pages::browse::{
+    CommitSummary, Directory, Entry, EntryKind, PathContent, Readme, read_path,
+};
+use crate::pages::edit::can_edit;
+use crate::pages::location::{Location, RefKind};
+use crate::pages::{file, refs, search};
+
+/// `GET /{owner}/{repo}`: shows the default branch. A clone URL that ends in `.git` redirects here.
 pub(super) async fn overview(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
     Extension(base): Extension<BaseUrl>,
     Path((owner, name)): Path<(String, String)>,
+    repo: Result<Repo<Read>, ApiError>,
 ) -> Result<Response, PageError> {
     if let Some(name) = name.strip_suffix(".git") {
         if owner.contains('/') || name.contains('/') {
-            // It would lead to another site.
+            // The redirect could point to another site.
             return Err(PageError::not_found());
         }
-        // Whether there is such a repository, the other page tells.
-        let address = format!("/{}/{}", encode_path(&owner), encode_path(name));
-        return Ok(Redirect::to(&address).into_response());
+        // Redirect whether or not the repository exists; the target page checks access.
+        let url = format!("/{}/{}", encode_path(&owner), encode_path(name));
+        return Ok(Redirect::to(&url).into_response());
     }
-    let row = repository(&state, &visitor, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
-    let shown = Shown {
+    let repo = match repo {
+        Ok(repo) => repo,
+        Err(rejection) => return Ok(rejection.into_response()),
+    };
+    let view = View::open(&state.git, &repo).await?;
+    let page = RepoPage {
         visitor: &visitor,
         base: &base,
-        row: &row,
+        repo: &repo,
         view: &view,
     };
-    match Place::default_branch(&view) {
-        Some(place) => shown.place(place).await,
-        None => Ok(shown.without_default_branch()),
+    match Location::default_branch(&view) {
+        Some(location) => page.render_location(location).await,
+        None => Ok(page.without_default_branch()),
     }
 }
 
-/// `GET /{owner}/{name}/src/{kind}/{ref}/{path}`.
+/// `GET /{owner}/{repo}/src/{kind}/{ref}/{path}`: shows a directory or a file.
 pub(super) async fn source(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
     Extension(base): Extension<BaseUrl>,
-    Path((owner, name, kind, rest)): Path<(String, String, String, String)>,
+    Path((_, _, kind, rest)): Path<(String, String, String, String)>,
+    repo: Repo<Read>,
 ) -> Result<Response, PageError> {
-    let row = repository(&state, &visitor, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
+    let view = View::open(&state.git, &repo).await?;
     let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
-    let place = Place::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
-    let shown = Shown {
+    let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
+    let page = RepoPage {
         visitor: &visitor,
         base: &base,
-        row: &row,
+        repo: &repo,
         view: &view,
     };
-    shown.place(place).await
+    page.render_location(location).await
 }
 
-/// A repository that is being shown.
-struct Shown<'a> {
+/// The context for rendering a repository's pages.
+struct RepoPage<'a> {
     visitor: &'a Visitor,
     base: &'a BaseUrl,
-    row: &'a Repository,
+    repo: &'a Repository,
     view: &'a View,
 }
 
-impl Shown<'_> {
-    async fn place(&self, place: Place) -> Result<Response, PageError> {
-        let (tip, path) = (place.tip, place.path.clone());
-        let found = self
+impl RepoPage<'_> {
+    async fn render_location(&self, location: Location) -> Result<Response, PageError> {
+        let (tip, path) = (location.tip, location.path.clone());
+        let content = self
             .view
-            .work(move |services| look(services, tip, &path, SHOWN_FILE_BYTES))
+            .work(move |services| read_path(services, tip, &path, MAX_DISPLAYED_FILE_BYTES))
             .await?;
-        let content = match found.ok_or_else(PageError::not_found)? {
-            Found::Directory(directory) => self.directory(&place, directory),
-            Found::File(found) => html! {
-                (heading(self.row))
-                (self.tools(Some(&place)))
-                (crumbs(self.row, &place))
-                (file::card(self.row, &place, &found, may_edit(self.visitor, self.row)))
+        let content = match content.ok_or_else(PageError::not_found)? {
+            PathContent::Directory(directory) => self.directory(&location, directory),
+            PathContent::File(entry) => html! {
+                (heading(self.repo))
+                (self.toolbar(Some(&location)))
+                (breadcrumbs(self.repo, &location))
+                (file::card(self.repo, &location, &entry, can_edit(self.visitor, self.repo)))
             },
         };
         Ok(Page {
-            title: &self.row.full_name(),
+            title: &self.repo.full_name(),
             content,
         }
         .render(self.visitor))
     }
 
-    fn directory(&self, place: &Place, directory: Directory) -> Markup {
+    fn directory(&self, location: &Location, directory: Directory) -> Markup {
         let commit = &directory.commit;
         html! {
-            (heading(self.row))
-            (self.tools(Some(place)))
-            @if !place.path.is_empty() { (crumbs(self.row, place)) }
+            (heading(self.repo))
+            (self.toolbar(Some(location)))
+            @if !location.path.is_empty() { (breadcrumbs(self.repo, location)) }
             section.card {
                 header {
                     strong { (commit.author) }
-                    (commit_link(self.row, commit))
+                    (commit_link(self.repo, commit))
                     code.faint title=(commit.id) { (commit.id.to_string()[..10]) }
                     time.faint datetime=(day(commit.time)) { (day(commit.time)) }
-                    a.end href={ "/" (self.row.full_name()) "/" (place.address("commits", &place.path)) } {
+                    a.end href={ "/" (self.repo.full_name()) "/" (location.url("commits", &location.path)) } {
                         "History"
                     }
                 }
                 table.files {
-                    @for entry in &directory.entries { (entry_row(self.row, place, entry)) }
+                    @for entry in &directory.entries { (entry_row(self.repo, location, entry)) }
                 }
-                @if directory.more > 0 {
-                    div.inside.faint { "and " (directory.more) " more, which are not shown" }
+                @if directory.omitted > 0 {
+                    div.inside.faint { "and " (directory.omitted) " more, which are not shown" }
                 }
             }
-            @if let Some(readme) = &directory.readme { (readme_card(self.row, place, readme)) }
+            @if let Some(readme) = &directory.readme { (readme_card(self.repo, location, readme)) }
         }
     }
 
-    /// The clone address, and what there is besides files.
-    fn tools(&self, place: Option<&Place>) -> Markup {
-        let address = format!("/{}", self.row.full_name());
+    /// Renders the toolbar: refs, downloads, search and the clone URL.
+    fn toolbar(&self, location: Option<&Location>) -> Markup {
+        let url = format!("/{}", self.repo.full_name());
         let (branches, tags) = refs::counts(self.view);
         html! {
             div.tools {
-                @if let Some(place) = place {
-                    span { (place.kind.as_str()) " " strong { (place.name) } }
+                @if let Some(location) = location {
+                    span { (location.kind.as_str()) " " strong { (location.name) } }
                 }
-                a href={ (address) "/branches" } { (branches) " " (plural(branches, "branch", "branches")) }
-                a href={ (address) "/tags" } { (tags) " " (plural(tags, "tag", "tags")) }
-                @if let Some(place) = place {
-                    @let archive = format!("{address}/archive/{}", encode_path(&place.name));
+                a href={ (url) "/branches" } { (branches) " " (plural(branches, "branch", "branches")) }
+                a href={ (url) "/tags" } { (tags) " " (plural(tags, "tag", "tags")) }
+                @if let Some(location) = location {
+                    @let archive = format!("{url}/archive/{}", encode_path(&location.name));
                     span {
                         "Download "
                         a href={ (archive) ".tar.gz" } { "tar.gz" } " "
                         a href={ (archive) ".zip" } { "zip" }
                     }
                 }
-                @if let Some(place) = place {
-                    @if place.kind == RefKind::Branch && may_edit(self.visitor, self.row) {
-                        a href={ (address) "/" (place.address("edit", "")) } { "New file" }
+                @if let Some(location) = location {
+                    @if location.kind == RefKind::Branch && can_edit(self.visitor, self.repo) {
+                        a href={ (url) "/" (location.url("edit", "")) } { "New file" }
                     }
-                    (search::form(self.row, place, ""))
+                    (search::form(self.repo, location, ""))
                 }
                 div.clone.end {
                     label.faint for="clone" { "Clone" }
@@ -165,7 +171,7 @@ impl Shown<'_> {
     }
 
     fn clone_url(&self) -> String {
-        format!("{}/{}.git", self.base.as_str(), self.row.full_name())
+        format!("{}/{}.git", self.base.as_str(), self.repo.full_name())
     }
 
     fn without_default_branch(&self) -> Response {
@@ -178,8 +184,8 @@ impl Shown<'_> {
         let is_empty = self.view.refs().refs().is_empty();
         let url = self.clone_url();
         let content = html! {
-            (heading(self.row))
-            (self.tools(None))
+            (heading(self.repo))
+            (self.toolbar(None))
             section.card {
                 div.inside.prose {
                     @if is_empty {
@@ -191,7 +197,7 @@ impl Shown<'_> {
                     pre { "git remote add origin " (url) "\ngit push -u origin " (branch) }
                     p { "Or start a new one:" }
                     pre {
-                        "git init -b " (branch) "\necho \"# " (self.row.name) "\" > README.md\n"
+                        "git init -b " (branch) "\necho \"# " (self.repo.name) "\" > README.md\n"
                         "git add README.md\ngit commit -m \"first commit\"\n"
                         "git remote add origin " (url) "\ngit push -u origin " (branch)
                     }
@@ -199,32 +205,32 @@ impl Shown<'_> {
             }
         };
         Page {
-            title: &self.row.full_name(),
+            title: &self.repo.full_name(),
             content,
         }
         .render(self.visitor)
     }
 }
 
-/// The name of a repository and what it is about.
-pub(super) fn heading(row: &Repository) -> Markup {
+/// Renders a repository's name and description.
+pub(super) fn heading(repo: &Repository) -> Markup {
     html! {
         h1 {
-            a href={ "/" (row.owner.name) } { (row.owner.name) } " / "
-            a href={ "/" (row.full_name()) } { strong { (row.name) } }
-            @if row.is_private { " " span.badge.private { "private" } }
-            @if row.fork_of.is_some() { " " span.badge { "fork" } }
+            a href={ "/" (repo.owner.name) } { (repo.owner.name) } " / "
+            a href={ "/" (repo.full_name()) } { strong { (repo.name) } }
+            @if repo.is_private { " " span.badge.private { "private" } }
+            @if repo.fork_of.is_some() { " " span.badge { "fork" } }
         }
-        p.lead { (row.description) }
+        p.lead { (repo.description) }
     }
 }
 
-pub(super) fn crumbs(row: &Repository, place: &Place) -> Markup {
-    let root = format!("/{}/{}", row.full_name(), place.address("src", ""));
-    let parts: Vec<&str> = place.path.split('/').collect();
+pub(super) fn breadcrumbs(repo: &Repository, location: &Location) -> Markup {
+    let root = format!("/{}/{}", repo.full_name(), location.url("src", ""));
+    let parts: Vec<&str> = location.path.split('/').collect();
     html! {
         nav.crumbs aria-label="Path" {
-            a href=(root) { (row.name) }
+            a href=(root) { (repo.name) }
             @for (index, part) in parts.iter().enumerate() {
                 " / "
                 @if index + 1 == parts.len() { strong { (part) } }
@@ -234,27 +240,27 @@ pub(super) fn crumbs(row: &Repository, place: &Place) -> Markup {
     }
 }
 
-fn entry_row(row: &Repository, place: &Place, entry: &Entry) -> Markup {
-    let path = match place.path.as_str() {
+fn entry_row(repo: &Repository, location: &Location, entry: &Entry) -> Markup {
+    let path = match location.path.as_str() {
         "" => entry.name.clone(),
         directory => format!("{directory}/{}", entry.name),
     };
-    let address = format!("/{}/{}", row.full_name(), place.address("src", &path));
+    let url = format!("/{}/{}", repo.full_name(), location.url("src", &path));
     html! {
         tr {
             td {
                 @match entry.kind {
-                    EntryKind::Directory => a.dir href=(address) { (entry.name) "/" },
+                    EntryKind::Directory => a.dir href=(url) { (entry.name) "/" },
                     EntryKind::Submodule => { (entry.name) " " span.badge { "submodule" } },
-                    EntryKind::Link => { a href=(address) { (entry.name) } " " span.badge { "link" } },
-                    EntryKind::File => a href=(address) { (entry.name) },
+                    EntryKind::Link => { a href=(url) { (entry.name) } " " span.badge { "link" } },
+                    EntryKind::File => a href=(url) { (entry.name) },
                 }
             }
             td.last {
-                @if let Some(last) = &entry.last { (commit_link(row, last)) }
+                @if let Some(last) = &entry.last_commit { (commit_link(repo, last)) }
             }
             td {
-                @if let Some(last) = &entry.last {
+                @if let Some(last) = &entry.last_commit {
                     time datetime=(day(last.time)) { (day(last.time)) }
                 }
             }
@@ -263,23 +269,23 @@ fn entry_row(row: &Repository, place: &Place, entry: &Entry) -> Markup {
     }
 }
 
-/// A commit's subject, which leads to its page.
-pub(super) fn commit_link(row: &Repository, commit: &CommitLine) -> Markup {
+/// Renders a commit's subject as a link to its page.
+pub(super) fn commit_link(repo: &Repository, commit: &CommitSummary) -> Markup {
     html! {
-        a.faint href={ "/" (row.full_name()) "/commit/" (commit.id) } {
+        a.faint href={ "/" (repo.full_name()) "/commit/" (commit.id) } {
             @if commit.subject.is_empty() { (commit.id.to_string()[..10]) }
             @else { (commit.subject) }
         }
     }
 }
 
-fn readme_card(row: &Repository, place: &Place, readme: &Readme) -> Markup {
+fn readme_card(repo: &Repository, location: &Location, readme: &Readme) -> Markup {
     let name = readme.name.to_ascii_lowercase();
     let is_markdown = name.ends_with(".md") || name.ends_with(".markdown");
     let links = Links {
-        pages: format!("/{}/{}", row.full_name(), place.address("src", "")),
-        raw: format!("/{}/{}", row.full_name(), place.address("raw", "")),
-        directory: place.path.clone(),
+        pages: format!("/{}/{}", repo.full_name(), location.url("src", "")),
+        raw: format!("/{}/{}", repo.full_name(), location.url("raw", "")),
+        directory: location.path.clone(),
     };
     html! {
         section.card aria-label="Description" {

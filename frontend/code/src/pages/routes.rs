@@ -8,7 +8,7 @@ use crate::pages::{
     archive, blame, commit, commits, edit, home, owner, raw, refs, repository, search,
 };
 
-/// The pages that people look at.
+/// Returns the module's pages.
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route("/", get(home::home))

@@ -4,52 +4,53 @@ use axum::Extension;
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use domain::Repository;
+use frontend_core::AppState;
+use frontend_core::permission::{Read, Repo};
+use frontend_ui::error::PageError;
+use frontend_ui::layout::Page;
+use frontend_ui::visitor::Visitor;
 use git_services::{Found, FoundLine, SearchError, SearchOptions, Services as _};
+use git_store::View;
 use http::StatusCode;
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use crate::limits::{FOUND_LINES, LONGEST_SEARCH};
-use crate::pages::lookup::{Place, RefKind, repository};
+use crate::limits::{MAX_SEARCH_MATCHES, SEARCH_TIMEOUT};
+use crate::pages::location::{Location, RefKind};
 use crate::pages::repository::heading;
-use frontend_core::AppState;
-use frontend_ui::error::PageError;
-use frontend_ui::layout::Page;
-use frontend_ui::visitor::Visitor;
-use git_store::View;
 
 #[derive(Debug, Deserialize)]
-pub(super) struct Asked {
+pub(super) struct SearchQuery {
     #[serde(default)]
     q: String,
 }
 
-/// `GET /{owner}/{name}/search/{kind}/{ref}`: lines that have a text, whatever its case.
+/// `GET /{owner}/{repo}/search/{kind}/{ref}`: shows the lines that contain a text, ignoring case.
 pub(super) async fn show(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    Path((owner, name, kind, rest)): Path<(String, String, String, String)>,
-    Query(asked): Query<Asked>,
+    Path((_, _, kind, rest)): Path<(String, String, String, String)>,
+    Query(query): Query<SearchQuery>,
+    repo: Repo<Read>,
 ) -> Result<Response, PageError> {
-    let row = repository(&state, &visitor, &owner, &name).await?;
-    let view = View::open(&state.git, &row).await?;
+    let view = View::open(&state.git, &repo).await?;
     let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
-    let place = Place::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
-    let text = asked.q.trim().to_owned();
-    let found = match text.is_empty() {
+    let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
+    let text = query.q.trim().to_owned();
+    let results = match text.is_empty() {
         true => Found::default(),
-        false => find(&view, &place, text.clone()).await?,
+        false => run_search(&view, &location, text.clone()).await?,
     };
     let content = html! {
-        (heading(&row))
-        div.tools { (form(&row, &place, &text)) }
-        @if found.is_cut { p.notice { "There is more than is shown: search for something longer." } }
-        @for lines in found.lines.chunk_by(|one, next| one.path == next.path) {
-            (file(&row, &place, lines))
+        (heading(&repo))
+        div.tools { (form(&repo, &location, &text)) }
+        @if results.is_cut { p.notice { "There is more than is shown: search for something longer." } }
+        @for lines in results.lines.chunk_by(|one, next| one.path == next.path) {
+            (file(&repo, &location, lines))
         }
-        @if found.lines.is_empty() && !text.is_empty() { p.lead { "Nothing was found." } }
+        @if results.lines.is_empty() && !text.is_empty() { p.lead { "Nothing was found." } }
     };
-    let title = format!("{text} · {}", row.full_name());
+    let title = format!("{text} · {}", repo.full_name());
     Ok(Page {
         title: &title,
         content,
@@ -57,50 +58,50 @@ pub(super) async fn show(
     .render(&visitor))
 }
 
-async fn find(view: &View, place: &Place, text: String) -> Result<Found, PageError> {
+async fn run_search(view: &View, location: &Location, text: String) -> Result<Found, PageError> {
     let options = SearchOptions {
         pattern: text,
         is_regex: false,
         ignore_case: true,
-        path: place.path.clone().into_bytes(),
-        limit: FOUND_LINES,
+        path: location.path.clone().into_bytes(),
+        limit: MAX_SEARCH_MATCHES,
     };
-    let tip = place.tip;
-    let work = view.work_for(LONGEST_SEARCH, move |services| {
+    let tip = location.tip;
+    let work = view.work_for(SEARCH_TIMEOUT, move |services| {
         let Some(commit) = services.objects.commit(&tip)? else {
             return Ok(None);
         };
         match services.search(&commit.tree, &options) {
             Err(SearchError::Read(error)) => Err(error),
-            found => Ok(Some(found)),
+            results => Ok(Some(results)),
         }
     });
-    let found = work.await?.ok_or_else(PageError::not_found)?;
-    found.map_err(|error| PageError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))
+    let results = work.await?.ok_or_else(PageError::not_found)?;
+    results.map_err(|error| PageError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))
 }
 
-/// Where people say what they look for.
-pub(super) fn form(row: &Repository, place: &Place, text: &str) -> Markup {
-    let address = format!("/{}/{}", row.full_name(), place.address("search", ""));
+/// Renders the search box.
+pub(super) fn form(repo: &Repository, location: &Location, text: &str) -> Markup {
+    let url = format!("/{}/{}", repo.full_name(), location.url("search", ""));
     html! {
-        form.search role="search" action=(address) {
+        form.search role="search" action=(url) {
             input type="search" name="q" value=(text) placeholder="Find in files" aria-label="Find in files";
         }
     }
 }
 
-fn file(row: &Repository, place: &Place, lines: &[FoundLine]) -> Markup {
+fn file(repo: &Repository, location: &Location, lines: &[FoundLine]) -> Markup {
     let path = lines.first().map_or(&[][..], |line| &line.path);
     let path = String::from_utf8_lossy(path);
-    let address = format!("/{}/{}", row.full_name(), place.address("src", &path));
+    let url = format!("/{}/{}", repo.full_name(), location.url("src", &path));
     html! {
         section.card {
-            header { a href=(address) { strong { (path) } } }
+            header { a href=(url) { strong { (path) } } }
             div.code {
                 table {
                     @for line in lines {
                         tr {
-                            td { a href={ (address) "#L" (line.line) } { (line.line) } }
+                            td { a href={ (url) "#L" (line.line) } { (line.line) } }
                             td { (String::from_utf8_lossy(&line.text)) }
                         }
                     }

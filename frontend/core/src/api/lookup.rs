@@ -1,24 +1,14 @@
+//! Account lookups that fail with the REST API's errors. Handlers get repositories through
+//! [`Repo`](crate::permission::Repo).
+
 use domain::permissions::authorize_account;
 use domain::tokens::{Category, Level};
-use domain::{Action, Repository, User, Viewer, authorize};
+use domain::{User, Viewer};
 
 use crate::AppState;
 use crate::api::ApiError;
 
-/// The repository that a path names, if the viewer may do that with it.
-pub async fn repository(
-    state: &AppState,
-    viewer: &Viewer,
-    action: Action,
-    owner: &str,
-    name: &str,
-) -> Result<Repository, ApiError> {
-    let found = state.forge.repositories.find(owner, name).await?;
-    ApiError::require(authorize(viewer, action, found.as_ref()))?;
-    found.ok_or_else(ApiError::not_found)
-}
-
-/// The account that a path names.
+/// Finds an account by name, or fails with 404.
 pub async fn user(state: &AppState, name: &str) -> Result<User, ApiError> {
     state
         .forge
@@ -28,7 +18,7 @@ pub async fn user(state: &AppState, name: &str) -> Result<User, ApiError> {
         .ok_or_else(ApiError::not_found)
 }
 
-/// The viewer's account, if its proof may be used so.
+/// Returns the viewer's account if its credentials have the scope.
 pub fn signed_in(viewer: &Viewer, level: Level, category: Category) -> Result<&User, ApiError> {
     ApiError::require(authorize_account(viewer, level, category))?;
     viewer.user().ok_or_else(ApiError::not_found)

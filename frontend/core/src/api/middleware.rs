@@ -1,18 +1,21 @@
 use std::sync::Arc;
 
 use axum::Router;
+use axum::body::{Body, HttpBody as _};
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use domain::{Access, Viewer};
+use futures_util::{StreamExt, stream};
 use http::{HeaderValue, StatusCode, header};
-use hyper::body::Body as _;
+use tokio::sync::Mutex;
 
 use crate::AppState;
 use crate::admission::{Cost, Tenant};
 use crate::api::ApiError;
 use crate::auth::authenticate;
-use crate::request::{Area, Peer, drain_body, observe, security_headers};
+use crate::limits::FILES_JSON_BYTES;
+use crate::request::{Area, BodyStream, Peer, drain_body, observe, security_headers};
 
 /// Wraps REST routes in authentication, admission control, metrics and JSON fallbacks.
 pub fn with_middleware(
@@ -55,7 +58,7 @@ async fn identify(
             match state.requests.enter(tenant, cost).await {
                 Ok(permit) => {
                     request.extensions_mut().insert(viewer);
-                    permit.hold_until_sent(next.run(request).await)
+                    permit.hold_until_sent(run_and_drain(&state, request, next).await)
                 }
                 Err(error) => {
                     let (parts, body) = request.into_parts();
@@ -75,5 +78,34 @@ async fn identify(
     response
         .headers_mut()
         .insert(header::CACHE_CONTROL, control);
+    response
+}
+
+/// Runs the handler. If an extractor rejects the request before its body is read, discards the
+/// body: closing a connection with unread data resets it, and the client would lose the response.
+async fn run_and_drain(state: &AppState, request: Request, next: Next) -> Response {
+    // A client that sent `Expect` waits for the response before it sends the body.
+    if request.method().is_safe() || request.headers().contains_key(header::EXPECT) {
+        return next.run(request).await;
+    }
+    let (parts, body) = request.into_parts();
+    let unread = Arc::new(Mutex::new(Some(body)));
+    let shared = Arc::clone(&unread);
+    let on_first_read = async move {
+        let body = shared.lock().await.take();
+        body.unwrap_or_default().into_data_stream()
+    };
+    let body = Body::from_stream(stream::once(on_first_read).flatten());
+    let response = next.run(Request::from_parts(parts, body)).await;
+    let unread = unread.lock().await.take();
+    if let Some(body) = unread.filter(|_| !response.status().is_success()) {
+        let mut body = BodyStream::new(body, state.runtime.clone());
+        let mut drained = 0;
+        while drained <= FILES_JSON_BYTES
+            && let Some(Ok(chunk)) = body.next().await
+        {
+            drained += chunk.len();
+        }
+    }
     response
 }

@@ -9,7 +9,9 @@ pub mod lookup;
 mod middleware;
 pub mod paging;
 pub mod repository;
+mod site_admin;
 pub mod user;
 
 pub use error::{ApiError, ErrorBody};
 pub use middleware::with_middleware;
+pub use site_admin::SiteAdmin;

@@ -1,8 +1,10 @@
 //! Bodies over their limits.
 
 use super::{FETCH, gzip, with_project};
-use crate::http::Request;
+use crate::http::{Request, Response};
 use serde_json::json;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 
 #[tokio::test]
 async fn json_body_over_the_limit() {
@@ -16,6 +18,25 @@ async fn json_body_over_the_limit() {
         (answer.status, answer.message().contains("over the limit")),
         (413, true)
     );
+}
+
+#[tokio::test]
+async fn a_large_body_is_accepted_in_full_before_a_permission_error() {
+    let forge = with_project(false).await;
+    forge.user("carol").await;
+    // More than the socket buffers hold, so the write completes only if the server reads it.
+    let body = vec![b' '; 24 << 20];
+    for (repository, status) in [("project", 403), ("missing", 404)] {
+        let path = format!("/api/v1/repos/alice/{repository}/contents/large.bin");
+        let request = Request::new("POST", &path).by("carol");
+        let head = format!("{}Content-Length: {}\r\n\r\n", request.head(), body.len());
+        let mut stream = TcpStream::connect(forge.address).await.unwrap();
+        stream.write_all(head.as_bytes()).await.unwrap();
+        stream.write_all(&body).await.unwrap();
+        let mut response = Vec::new();
+        stream.read_to_end(&mut response).await.unwrap();
+        assert_eq!(Response::parse(&response).status, status);
+    }
 }
 
 #[tokio::test]

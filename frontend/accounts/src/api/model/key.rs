@@ -1,14 +1,13 @@
 use domain::keys::Key;
 use domain::{User as Account, Viewer};
-use serde::Serialize;
-
-use frontend_core::api::user::User;
-use frontend_core::api::user::sees_all;
+use frontend_core::api::user::{User, sees_all};
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
+use serde::Serialize;
+use utoipa::ToSchema;
 
-/// A key of an account.
-#[derive(Clone, Debug, Serialize)]
+/// An SSH key of a user.
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct PublicKey {
     id: i64,
     key: String,
@@ -16,7 +15,7 @@ pub(crate) struct PublicKey {
     title: String,
     fingerprint: String,
     created_at: String,
-    /// For the account itself and administrators.
+    /// Present only for the key's owner and administrators.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_used_at: Option<String>,
     user: User,
@@ -25,8 +24,8 @@ pub(crate) struct PublicKey {
 }
 
 impl PublicKey {
-    pub(crate) fn of(key: &Key, owner: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
-        let is_shown = sees_all(viewer, owner);
+    pub(crate) fn new(key: &Key, owner: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
+        let sees_private = sees_all(viewer, owner);
         Self {
             id: key.id.0,
             key: key.content.clone(),
@@ -34,7 +33,7 @@ impl PublicKey {
             title: key.title.clone(),
             fingerprint: key.fingerprint.clone(),
             created_at: rfc3339(key.created),
-            last_used_at: is_shown.then(|| rfc3339(key.last_used.unwrap_or(key.created))),
+            last_used_at: sees_private.then(|| rfc3339(key.last_used.unwrap_or(key.created))),
             user: User::of(owner, viewer, base),
             read_only: key.read_only,
             key_type: "user",

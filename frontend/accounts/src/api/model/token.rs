@@ -1,11 +1,11 @@
 use domain::tokens::{Token, TokenSecret};
-use serde::Serialize;
-
 use frontend_core::time::rfc3339;
+use serde::Serialize;
+use utoipa::ToSchema;
 
-/// An access token. The secret is in `sha1`, as Gitea calls it, and only in the
-/// answer to its creation.
-#[derive(Clone, Debug, Serialize)]
+/// An access token. As in Gitea, `sha1` holds the secret, and only in the response that creates the
+/// token.
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct AccessToken {
     id: i64,
     name: String,
@@ -19,7 +19,7 @@ pub(crate) struct AccessToken {
 }
 
 impl AccessToken {
-    pub(crate) fn of(token: &Token, secret: Option<&TokenSecret>) -> Self {
+    pub(crate) fn new(token: &Token, secret: Option<&TokenSecret>) -> Self {
         Self {
             id: token.id.0,
             name: token.name.clone(),

@@ -1,16 +1,16 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use domain::{Action, Repository, Viewer};
+use domain::{Repository, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Repo, Write};
+use frontend_core::request::{BaseUrl, Peer, RequestId};
+use git_store::CommitWriter;
 use http::StatusCode;
 use http::request::Parts;
 
-use frontend_core::AppState;
-use frontend_core::api::{ApiError, lookup};
-use frontend_core::request::{BaseUrl, Peer, RequestId};
-use git_store::CommitWriter;
-
-/// Who asks for a change.
+/// The client that requests a change.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub(super) viewer: Viewer,
@@ -24,11 +24,11 @@ impl FromRequestParts<Arc<AppState>> for Caller {
 
     async fn from_request_parts(parts: &mut Parts, _: &Arc<AppState>) -> Result<Self, ApiError> {
         let extensions = &parts.extensions;
-        let noted = extensions
+        let context = extensions
             .get::<Viewer>()
             .zip(extensions.get::<RequestId>());
-        let (viewer, request) = noted.ok_or_else(|| {
-            let message = "the server did not find out who asks";
+        let (viewer, request) = context.ok_or_else(|| {
+            let message = "the request was not authenticated";
             ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message)
         })?;
         Ok(Self {
@@ -41,19 +41,14 @@ impl FromRequestParts<Arc<AppState>> for Caller {
 }
 
 impl Caller {
-    /// The repository to change, if the caller may.
-    pub(super) async fn writer(
-        &self,
-        state: &Arc<AppState>,
-        owner: &str,
-        name: &str,
-    ) -> Result<CommitWriter, ApiError> {
-        let row = lookup::repository(state, &self.viewer, Action::Write, owner, name).await?;
-        Ok(self.writer_for(state, row))
+    /// Returns a writer that commits to the repository on the caller's behalf.
+    pub(super) fn writer(&self, state: &AppState, repo: Repo<Write>) -> CommitWriter {
+        let repo = repo.into_inner();
+        state.commit_writer(self.viewer.clone(), repo, self.peer, self.request)
     }
 
-    /// The same for a repository that the caller may write to.
-    pub(crate) fn writer_for(&self, state: &Arc<AppState>, row: Repository) -> CommitWriter {
-        state.commit_writer(self.viewer.clone(), row, self.peer, self.request)
+    /// Returns a writer for a repository that the caller has just created.
+    pub(crate) fn writer_for_new(&self, state: &AppState, repo: Repository) -> CommitWriter {
+        state.commit_writer(self.viewer.clone(), repo, self.peer, self.request)
     }
 }

@@ -4,38 +4,45 @@ use axum::Json;
 use axum::extract::{Path, State};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Repo, Write};
 use git_id::ObjectId;
 use git_services::{FileAction, FileEdit, edit_files};
 use http::StatusCode;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
-use super::caller::Caller;
-use super::options::{Asked, CommitOptions};
-use super::response::{FileAnswer, FilesAnswer};
-use crate::limits::CHANGED_AT_ONCE;
-use frontend_core::AppState;
-use frontend_core::api::ApiError;
+use crate::api::changes::caller::Caller;
+use crate::api::changes::options::{CommitOptions, CommitRequest};
+use crate::api::changes::response::{FileResponse, FilesResponse};
+use crate::limits::MAX_FILE_OPERATIONS;
 
-/// A file in the body of a request.
-#[derive(Debug, Deserialize)]
-pub(crate) struct OneFile {
+/// A change to one file.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct FileOptions {
+    /// The new content, in base64.
     #[serde(default)]
     content: String,
+    /// The file's current blob id, which is needed to update or delete it.
     #[serde(default)]
     sha: String,
+    /// The file's old path, to move it.
     #[serde(default)]
     from_path: String,
 }
 
-/// Several changes for one commit.
-#[derive(Debug, Deserialize)]
-pub(crate) struct ManyFiles {
+/// Changes to several files, made in one commit.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct ChangeFilesOptions {
     #[serde(default)]
-    files: Vec<Operation>,
+    files: Vec<FileOperation>,
 }
 
-#[derive(Debug, Deserialize)]
-struct Operation {
+/// One of several file changes. `content`, `sha` and `from_path` are as in `FileOptions`.
+#[derive(Debug, Deserialize, ToSchema)]
+struct FileOperation {
+    /// `create`, `update`, `upload`, `rename` or `delete`.
     operation: String,
     path: String,
     #[serde(default)]
@@ -46,54 +53,89 @@ struct Operation {
     from_path: String,
 }
 
-type Where = Path<(String, String, String)>;
-
-/// `POST /repos/{owner}/{name}/contents/{path}`: a new file.
+/// Creates a file.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/contents/{*path}",
+    tag = "repository",
+    operation_id = "repoCreateFile",
+    params(("path" = String, Path, description = "The file")),
+    request_body = CommitRequest<FileOptions>,
+    responses((status = 201, body = FileResponse)),
+)]
 pub(crate) async fn create(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    path: Where,
-    asked: Asked<OneFile>,
-) -> Result<(StatusCode, Json<FileAnswer>), ApiError> {
-    one(&state, &caller, path, "create", asked).await
+    Path((_, _, path)): Path<(String, String, String)>,
+    repo: Repo<Write>,
+    body: CommitRequest<FileOptions>,
+) -> Result<(StatusCode, Json<FileResponse>), ApiError> {
+    change_file(&state, &caller, repo, path, "create", body).await
 }
 
-/// `PUT /repos/{owner}/{name}/contents/{path}`: another content, or another place. Without the sha that the file has, a
-/// new one.
+/// Updates or moves a file. Without `sha`, creates it.
+#[utoipa::path(
+    put,
+    path = "/repos/{owner}/{repo}/contents/{*path}",
+    tag = "repository",
+    operation_id = "repoUpdateFile",
+    params(("path" = String, Path, description = "The file")),
+    request_body = CommitRequest<FileOptions>,
+    responses(
+        (status = 200, body = FileResponse),
+        (status = 201, body = FileResponse),
+        (status = 409, description = "The file or branch has changed"),
+    ),
+)]
 pub(crate) async fn update(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    path: Where,
-    asked: Asked<OneFile>,
-) -> Result<(StatusCode, Json<FileAnswer>), ApiError> {
-    let operation = match asked.change.sha.is_empty() {
+    Path((_, _, path)): Path<(String, String, String)>,
+    repo: Repo<Write>,
+    body: CommitRequest<FileOptions>,
+) -> Result<(StatusCode, Json<FileResponse>), ApiError> {
+    let operation = match body.change.sha.is_empty() {
         true => "create",
         false => "update",
     };
-    one(&state, &caller, path, operation, asked).await
+    change_file(&state, &caller, repo, path, operation, body).await
 }
 
-/// `DELETE /repos/{owner}/{name}/contents/{path}`.
+/// Deletes a file.
+#[utoipa::path(
+    delete,
+    path = "/repos/{owner}/{repo}/contents/{*path}",
+    tag = "repository",
+    operation_id = "repoDeleteFile",
+    params(("path" = String, Path, description = "The file")),
+    request_body = CommitRequest<FileOptions>,
+    responses(
+        (status = 200, body = FileResponse),
+        (status = 409, description = "The file or branch has changed"),
+    ),
+)]
 pub(crate) async fn delete(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    path: Where,
-    asked: Asked<OneFile>,
-) -> Result<(StatusCode, Json<FileAnswer>), ApiError> {
-    one(&state, &caller, path, "delete", asked).await
+    Path((_, _, path)): Path<(String, String, String)>,
+    repo: Repo<Write>,
+    body: CommitRequest<FileOptions>,
+) -> Result<(StatusCode, Json<FileResponse>), ApiError> {
+    change_file(&state, &caller, repo, path, "delete", body).await
 }
 
-async fn one(
-    state: &Arc<AppState>,
+async fn change_file(
+    state: &AppState,
     caller: &Caller,
-    Path((owner, name, path)): Where,
+    repo: Repo<Write>,
+    path: String,
     operation: &str,
-    Asked {
+    CommitRequest {
         change: file,
         commit,
-    }: Asked<OneFile>,
-) -> Result<(StatusCode, Json<FileAnswer>), ApiError> {
-    let operation = Operation {
+    }: CommitRequest<FileOptions>,
+) -> Result<(StatusCode, Json<FileResponse>), ApiError> {
+    let operation = FileOperation {
         operation: operation.to_owned(),
         path,
         content: Some(file.content),
@@ -104,69 +146,79 @@ async fn one(
         "create" => StatusCode::CREATED,
         _ => StatusCode::OK,
     };
-    let changes = (vec![operation], commit);
-    let answer = change(state, caller, (&owner, &name), changes).await?;
-    Ok((status, Json(answer.one())))
+    let response = commit_files(state, caller, repo, vec![operation], commit).await?;
+    Ok((status, Json(response.into_single())))
 }
 
-/// `POST /repos/{owner}/{name}/contents`: several files in one commit.
+/// Changes several files in one commit.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/contents",
+    tag = "repository",
+    operation_id = "repoChangeFiles",
+    request_body = CommitRequest<ChangeFilesOptions>,
+    responses(
+        (status = 201, body = FilesResponse),
+        (status = 409, description = "The file or branch has changed"),
+    ),
+)]
 pub(crate) async fn change_many(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    Path((owner, name)): Path<(String, String)>,
-    asked: Asked<ManyFiles>,
-) -> Result<(StatusCode, Json<FilesAnswer>), ApiError> {
-    let ManyFiles { files } = asked.change;
-    if files.is_empty() || files.len() > CHANGED_AT_ONCE {
-        let message = format!("files has from 1 to {CHANGED_AT_ONCE} operations");
+    repo: Repo<Write>,
+    body: CommitRequest<ChangeFilesOptions>,
+) -> Result<(StatusCode, Json<FilesResponse>), ApiError> {
+    let ChangeFilesOptions { files } = body.change;
+    if files.is_empty() || files.len() > MAX_FILE_OPERATIONS {
+        let message = format!("files has from 1 to {MAX_FILE_OPERATIONS} operations");
         return Err(ApiError::invalid(message));
     }
-    let changes = (files, asked.commit);
-    let answer = change(&state, &caller, (&owner, &name), changes).await?;
-    Ok((StatusCode::CREATED, Json(answer)))
+    let response = commit_files(&state, &caller, repo, files, body.commit).await?;
+    Ok((StatusCode::CREATED, Json(response)))
 }
 
-async fn change(
-    state: &Arc<AppState>,
+async fn commit_files(
+    state: &AppState,
     caller: &Caller,
-    (owner, name): (&str, &str),
-    (operations, commit): (Vec<Operation>, CommitOptions),
-) -> Result<FilesAnswer, ApiError> {
-    let writer = caller.writer(state, owner, name).await?;
-    let message = message(&operations);
-    let commit = commit.read(state, &caller.viewer, message)?;
-    let edits = operations.into_iter().map(Operation::edit);
+    repo: Repo<Write>,
+    operations: Vec<FileOperation>,
+    commit: CommitOptions,
+) -> Result<FilesResponse, ApiError> {
+    let writer = caller.writer(state, repo);
+    let message = default_message(&operations);
+    let commit = commit.into_commit(state, &caller.viewer, message)?;
+    let edits = operations.into_iter().map(FileOperation::into_edit);
     let edits = edits.collect::<Result<Vec<FileEdit>, ApiError>>()?;
     let path = |edit: &FileEdit| String::from_utf8_lossy(&edit.path).into_owned();
     let paths = edits.iter().map(path).collect();
-    let made = writer.make(move |context| {
-        commit.make(context, |tree| {
+    let write = writer.make(move |context| {
+        commit.create(context, |tree| {
             Ok(edit_files(context.draft, tree, edits.clone())?)
         })
     });
-    let update = made.await?;
-    FilesAnswer::read(caller, &writer, &update, paths).await
+    let update = write.await?;
+    FilesResponse::read(caller, &writer, &update, paths).await
 }
 
-/// What is done, if the client does not say it.
-fn message(operations: &[Operation]) -> String {
-    let of = |kinds: &[&str], verb: &str| {
-        let done = operations.iter();
-        let done = done.filter(|it| kinds.contains(&it.operation.as_str()));
-        let paths: Vec<&str> = done.map(|it| it.path.as_str()).collect();
+/// Builds the commit message for a request that has none.
+fn default_message(operations: &[FileOperation]) -> String {
+    let line = |kinds: &[&str], verb: &str| {
+        let matching = operations.iter();
+        let matching = matching.filter(|item| kinds.contains(&item.operation.as_str()));
+        let paths: Vec<&str> = matching.map(|item| item.path.as_str()).collect();
         (!paths.is_empty()).then(|| format!("{verb} {}", paths.join(", ")))
     };
     let lines = [
-        of(&["create"], "Add"),
-        of(&["update", "upload", "rename"], "Update"),
-        of(&["delete"], "Delete"),
+        line(&["create"], "Add"),
+        line(&["update", "upload", "rename"], "Update"),
+        line(&["delete"], "Delete"),
     ];
     let lines: Vec<String> = lines.into_iter().flatten().collect();
     lines.join("\n")
 }
 
-impl Operation {
-    fn edit(self) -> Result<FileEdit, ApiError> {
+impl FileOperation {
+    fn into_edit(self) -> Result<FileEdit, ApiError> {
         let path = self.path.trim_matches('/').to_owned();
         let expected = match self.sha.as_str() {
             "" => None,
@@ -174,7 +226,10 @@ impl Operation {
                 ApiError::invalid("sha is the id of the file's content, as contents tell it")
             })?),
         };
-        let content = self.content.map(|content| decode(&content)).transpose()?;
+        let content = self
+            .content
+            .map(|content| decode_base64(&content))
+            .transpose()?;
         let from = Some(self.from_path.trim_matches('/').as_bytes().to_vec());
         let from = from.filter(|from| !from.is_empty());
         let needs_sha = matches!(self.operation.as_str(), "update" | "delete");
@@ -183,16 +238,15 @@ impl Operation {
                 format!("send the sha that {path:?} has now, so that nobody's change is lost");
             return Err(ApiError::invalid(message));
         }
-        let whole = |content: Option<Vec<u8>>| content.unwrap_or_default();
         let action = match self.operation.as_str() {
             "create" => FileAction::Create {
-                content: whole(content),
+                content: content.unwrap_or_default(),
             },
             "upload" => FileAction::Write {
-                content: whole(content),
+                content: content.unwrap_or_default(),
             },
             "update" => FileAction::Update {
-                content: Some(whole(content)),
+                content: Some(content.unwrap_or_default()),
                 from,
             },
             "rename" => FileAction::Update { content, from },
@@ -212,8 +266,8 @@ impl Operation {
     }
 }
 
-/// Content in base64, which may be in lines.
-fn decode(content: &str) -> Result<Vec<u8>, ApiError> {
+/// Decodes base64 that may contain line breaks.
+fn decode_base64(content: &str) -> Result<Vec<u8>, ApiError> {
     let decoded = match content.contains(['\n', '\r']) {
         true => STANDARD.decode(content.replace(['\n', '\r'], "")),
         false => STANDARD.decode(content),

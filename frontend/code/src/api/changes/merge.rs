@@ -1,37 +1,42 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{Path, State};
+use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use git_services::{
-    ConflictStyle, Integrated, Integration, MergeOptions, MergeStyle, Services as _,
-};
-use http::StatusCode;
-use serde::Deserialize;
-
-use super::branches::find;
-use super::caller::Caller;
-use super::options::account;
-use crate::api::model::{Addresses, Commit};
-use crate::content::{branch_name, now, signature};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
+use frontend_core::permission::{Repo, Write};
+use git_services::{
+    ConflictStyle, Integrated, Integration, MergeOptions, MergeStyle, Services as _,
+};
 use git_store::{CommitWriteError, RefUpdate, View};
+use http::StatusCode;
+use serde::Deserialize;
+use utoipa::ToSchema;
 
-/// A branch that is to get into another.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Wanted {
+use crate::api::changes::branches::resolve_start;
+use crate::api::changes::caller::Caller;
+use crate::api::changes::options::require_user;
+use crate::api::model::{Commit, RepoUrls};
+use crate::content::{branch_name, now, signature};
+
+/// Options for merging into a branch.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct MergeBranchOption {
+    /// The branch to merge into.
     base: String,
+    /// The branch, tag or commit to merge.
     head: String,
     #[serde(default)]
     commit_message: String,
-    /// In Gitea's words for pull requests.
+    /// `merge` (the default), `squash`, `rebase`, `rebase-merge` or `fast-forward-only`, as for
+    /// Gitea's pull requests.
     #[serde(default)]
     style: String,
 }
 
-fn style(name: &str) -> Result<MergeStyle, ApiError> {
+fn parse_style(name: &str) -> Result<MergeStyle, ApiError> {
     Ok(match name {
         "" | "merge" => MergeStyle::Merge,
         "squash" => MergeStyle::Squash,
@@ -47,46 +52,60 @@ fn style(name: &str) -> Result<MergeStyle, ApiError> {
     })
 }
 
-/// `POST /repos/{owner}/{name}/merges`, in GitHub's shape: merges a branch, tag or commit into a branch. 204 if there
-/// is nothing to merge.
+/// Merges a branch, tag or commit into a branch.
+///
+/// The route follows GitHub's API.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/merges",
+    tag = "repository",
+    operation_id = "repoMergeBranch",
+    request_body = MergeBranchOption,
+    responses(
+        (status = 201, body = Commit),
+        (status = 204, description = "There is nothing to merge"),
+        (status = 409, description = "The branches conflict"),
+    ),
+)]
 pub(crate) async fn merge(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    Path((owner, name)): Path<(String, String)>,
-    Body(asked): Body<Wanted>,
+    repo: Repo<Write>,
+    Body(body): Body<MergeBranchOption>,
 ) -> Result<Response, ApiError> {
-    let writer = caller.writer(&state, &owner, &name).await?;
-    let style = style(&asked.style)?;
-    let by = signature(account(&caller.viewer)?, now(&state));
-    let message = match asked.commit_message.trim() {
-        "" => format!("Merge branch '{}' into {}\n", asked.head, asked.base),
+    let writer = caller.writer(&state, repo);
+    let style = parse_style(&body.style)?;
+    let author = signature(require_user(&caller.viewer)?, now(&state));
+    let message = match body.commit_message.trim() {
+        "" => format!("Merge branch '{}' into {}\n", body.head, body.base),
         message => format!("{message}\n"),
     };
-    let made = writer.make(move |context| {
+    let write = writer.make(move |context| {
         let missing = |name: &str| CommitWriteError::NoBranch {
             name: name.to_owned(),
         };
-        let name = branch_name(&asked.base)?;
+        let name = branch_name(&body.base)?;
         let onto = context
             .refs
             .get(&name)
-            .ok_or_else(|| missing(&asked.base))?
+            .ok_or_else(|| missing(&body.base))?
             .id;
-        let tip = find(context.refs, Some(&asked.head)).ok_or_else(|| missing(&asked.head))?;
-        let wanted = Integration {
+        let tip =
+            resolve_start(context.refs, Some(&body.head)).ok_or_else(|| missing(&body.head))?;
+        let integration = Integration {
             style,
             onto,
             tip,
-            author: by.clone(),
-            committer: by.clone(),
+            author: author.clone(),
+            committer: author.clone(),
             message: message.clone().into_bytes(),
             options: MergeOptions {
-                ours: &asked.base,
-                theirs: &asked.head,
+                ours: &body.base,
+                theirs: &body.head,
                 style: ConflictStyle::Merge,
             },
         };
-        match context.services.integrate(context.draft, &wanted)? {
+        match context.services.integrate(context.draft, &integration)? {
             Integrated::Done(new) => Ok(RefUpdate {
                 name,
                 old: Some(onto),
@@ -99,14 +118,14 @@ pub(crate) async fn merge(
             }),
         }
     });
-    let tip = match made.await {
+    let tip = match write.await {
         Ok(update) => update.new.ok_or_else(ApiError::not_found)?,
         Err(CommitWriteError::Nothing) => return Ok(StatusCode::NO_CONTENT.into_response()),
         Err(error) => return Err(error.into()),
     };
-    let addresses = Addresses::new(caller.base.as_str(), &writer.row.full_name());
+    let urls = RepoUrls::new(caller.base.as_str(), &writer.row.full_name());
     let view = View::open(&state.git, &writer.row).await?;
-    let read = view.read(move |objects| Commit::read(objects, &tip, &addresses));
+    let read = view.read(move |objects| Commit::read(objects, &tip, &urls));
     let commit = read.await?.ok_or_else(ApiError::not_found)?;
     Ok((StatusCode::CREATED, Json(commit)).into_response())
 }

@@ -1,22 +1,16 @@
-//! Changes by REST instead of a push: files written and deleted, patches, branches brought up to date.
+//! Routes that change a repository's content: files, patches, merges, branches and tags.
 //!
-//! Whatever is made here goes the way of a push, by the same right.
+//! Every change takes the same path as a push and needs the same permission.
 
-mod branches;
+pub(super) mod branches;
 mod caller;
-mod files;
-mod merge;
+pub(super) mod files;
+pub(super) mod merge;
 mod options;
-mod patch;
+pub(super) mod patch;
 mod response;
-mod tags;
-mod upstream;
+pub(super) mod tags;
+pub(super) mod upstream;
 
-pub(super) use branches::{create as create_branch, delete as delete_branch};
 pub(super) use caller::Caller;
-pub(super) use files::{change_many, create, delete, update};
-pub(super) use merge::merge;
 pub(super) use options::initial_commit;
-pub(super) use patch::apply;
-pub(super) use tags::{create as create_tag, delete as delete_tag};
-pub(super) use upstream::merge_upstream;

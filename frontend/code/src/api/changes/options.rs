@@ -2,43 +2,50 @@ use std::sync::Arc;
 
 use axum::extract::{FromRequest, Request};
 use domain::{User, Viewer};
-use git_pack::Signature;
-use git_services::{FileAction, FileEdit, edit_files};
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
-
-use crate::content::{NewCommit, now, signature};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::{parse, read};
 use frontend_core::limits::FILES_JSON_BYTES;
 use frontend_core::time::parse_rfc3339;
+use git_pack::Signature;
+use git_services::{FileAction, FileEdit, edit_files};
 use git_store::CommitWriter;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
-/// What all requests say that make a commit.
-#[derive(Clone, Debug, Default, Deserialize)]
+use crate::content::{NewCommit, now, signature};
+
+/// Options shared by all requests that create a commit.
+#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(default)]
 pub(super) struct CommitOptions {
+    /// The branch to commit on; by default the default branch.
     branch: String,
+    /// A branch to create for the commit, starting from `branch`.
     new_branch: String,
+    /// Whether `new_branch` may replace an existing branch.
     force_push: bool,
     message: String,
     author: Identity,
     committer: Identity,
-    dates: Dates,
+    dates: CommitDates,
+    /// Whether to append a `Signed-off-by` line for the committer.
     signoff: bool,
 }
 
-/// A request for a change, and for the commit that it is to be in: both in one body. They are read apart,
-/// since serde keeps all that it does not know where it puts structures together, and that can be a
-/// hundred times as large as the body.
-#[derive(Debug)]
-pub(crate) struct Asked<T> {
+// The two parts are parsed separately, because serde buffers all unknown fields when it flattens,
+// which can take a hundred times the size of the body. The attributes only shape the schema.
+/// A change and the options of its commit, in one JSON object.
+#[derive(Debug, ToSchema)]
+pub(crate) struct CommitRequest<T> {
+    #[serde(flatten)]
     pub(super) change: T,
+    #[serde(flatten)]
     pub(super) commit: CommitOptions,
 }
 
-impl<T: DeserializeOwned> FromRequest<Arc<AppState>> for Asked<T> {
+impl<T: DeserializeOwned> FromRequest<Arc<AppState>> for CommitRequest<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, state: &Arc<AppState>) -> Result<Self, ApiError> {
@@ -50,45 +57,47 @@ impl<T: DeserializeOwned> FromRequest<Arc<AppState>> for Asked<T> {
     }
 }
 
-#[derive(Clone, Debug, Default, Deserialize)]
+/// An author or committer. Empty fields default to the signed-in user's.
+#[derive(Clone, Debug, Default, Deserialize, Serialize, ToSchema)]
 #[serde(default)]
 struct Identity {
     name: String,
     email: String,
 }
 
-/// In the form of RFC 3339; nothing for now.
-#[derive(Clone, Debug, Default, Deserialize)]
+/// Commit dates in RFC 3339 format. An empty date means the current time.
+#[derive(Clone, Debug, Default, Deserialize, Serialize, ToSchema)]
 #[serde(default)]
-struct Dates {
+struct CommitDates {
     author: String,
     committer: String,
 }
 
-/// The account of somebody who makes a commit.
-pub(super) fn account(viewer: &Viewer) -> Result<&User, ApiError> {
+/// Returns the signed-in user, who is needed to create a commit.
+pub(super) fn require_user(viewer: &Viewer) -> Result<&User, ApiError> {
     let message = "only somebody with an account makes commits here";
     viewer.user().ok_or_else(|| ApiError::invalid(message))
 }
 
 impl CommitOptions {
-    pub(super) fn read(
+    pub(super) fn into_commit(
         self,
         state: &AppState,
         viewer: &Viewer,
         default_message: String,
     ) -> Result<NewCommit, ApiError> {
-        let caller = signature(account(viewer)?, now(state));
-        // Whoever is not named is the other one, or else the caller.
+        let caller = signature(require_user(viewer)?, now(state));
+        // A missing author or committer defaults to the other one, and then to the caller.
         let (author, committer) = (&self.author, &self.committer);
-        let is_named = |who: &Identity| !who.name.is_empty() || !who.email.is_empty();
+        let is_named =
+            |identity: &Identity| !identity.name.is_empty() || !identity.email.is_empty();
         let (author, committer) = match (is_named(author), is_named(committer)) {
             (true, false) => (author, author),
             (false, true) => (committer, committer),
             _ => (author, committer),
         };
-        let author = person(author, &caller, &self.dates.author)?;
-        let committer = person(committer, &caller, &self.dates.committer)?;
+        let author = to_signature(author, &caller, &self.dates.author)?;
+        let committer = to_signature(committer, &caller, &self.dates.committer)?;
         let message = match self.message.trim() {
             "" => default_message,
             message => message.to_owned(),
@@ -102,10 +111,10 @@ impl CommitOptions {
             message.push(b'>');
         }
         message.push(b'\n');
-        let given = |text: String| Some(text).filter(|text| !text.is_empty());
+        let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());
         Ok(NewCommit {
-            branch: given(self.branch),
-            new_branch: given(self.new_branch),
+            branch: non_empty(self.branch),
+            new_branch: non_empty(self.new_branch),
             force: self.force_push,
             author,
             committer,
@@ -114,13 +123,17 @@ impl CommitOptions {
     }
 }
 
-fn person(who: &Identity, caller: &Signature, date: &str) -> Result<Signature, ApiError> {
-    let or = |text: &str, default: &[u8]| match text.trim() {
+fn to_signature(
+    identity: &Identity,
+    caller: &Signature,
+    date: &str,
+) -> Result<Signature, ApiError> {
+    let or_default = |text: &str, default: &[u8]| match text.trim() {
         "" => default.to_vec(),
         text => text.as_bytes().to_vec(),
     };
     let (time, offset_minutes) = match date {
-        // The second is what clients in Go send for none.
+        // Go clients send the zero time for an unset date.
         "" | "0001-01-01T00:00:00Z" => (caller.time, caller.offset_minutes),
         date => parse_rfc3339(date)
             .filter(|(time, _)| *time >= 0)
@@ -130,21 +143,21 @@ fn person(who: &Identity, caller: &Signature, date: &str) -> Result<Signature, A
                 )
             })?,
     };
-    let is_clean = |text: &str| !text.contains(['<', '>', '\n', '\0']);
-    if !is_clean(&who.name) || !is_clean(&who.email) {
+    let is_valid = |text: &str| !text.contains(['<', '>', '\n', '\0']);
+    if !is_valid(&identity.name) || !is_valid(&identity.email) {
         return Err(ApiError::invalid(
             "names and addresses have no \"<\", \">\" or line ends",
         ));
     }
     Ok(Signature {
-        name: or(&who.name, &caller.name),
-        email: or(&who.email, &caller.email),
+        name: or_default(&identity.name, &caller.name),
+        email: or_default(&identity.email, &caller.email),
         time,
         offset_minutes,
     })
 }
 
-/// The first commit of a new repository: a README that says what it is.
+/// Creates a new repository's initial commit: a README with its name and description.
 pub(crate) async fn initial_commit(
     state: &AppState,
     writer: &CommitWriter,
@@ -155,9 +168,9 @@ pub(crate) async fn initial_commit(
         text.push_str(&format!("\n{description}\n"));
     }
     let options = CommitOptions::default();
-    let commit = options.read(state, &writer.viewer, "Initial commit".to_owned())?;
-    let made = writer.make(move |context| {
-        commit.make(context, |tree| {
+    let commit = options.into_commit(state, &writer.viewer, "Initial commit".to_owned())?;
+    let write = writer.make(move |context| {
+        commit.create(context, |tree| {
             let content = text.clone().into_bytes();
             let readme = FileEdit {
                 path: b"README.md".to_vec(),
@@ -167,6 +180,6 @@ pub(crate) async fn initial_commit(
             Ok(edit_files(context.draft, tree, vec![readme])?)
         })
     });
-    made.await?;
+    write.await?;
     Ok(())
 }

@@ -1,40 +1,51 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{Path, State};
-use git_services::{Services as _, apply_patch};
-use serde::Deserialize;
-
-use super::caller::Caller;
-use super::options::Asked;
-use super::response::{FileAnswer, FilesAnswer};
+use axum::extract::State;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
+use frontend_core::permission::{Repo, Write};
+use git_services::{Services as _, apply_patch};
+use serde::Deserialize;
+use utoipa::ToSchema;
 
-/// A patch, as text.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Patch {
+use crate::api::changes::caller::Caller;
+use crate::api::changes::options::CommitRequest;
+use crate::api::changes::response::{FileResponse, FilesResponse};
+
+/// A patch to apply.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct PatchOptions {
+    /// The patch, as plain text.
     content: String,
 }
 
-/// `POST /repos/{owner}/{name}/diffpatch`: a commit of what a patch changes.
+/// Applies a patch as a new commit.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/diffpatch",
+    tag = "repository",
+    operation_id = "repoApplyDiffPatch",
+    request_body = CommitRequest<PatchOptions>,
+    responses((status = 200, body = FileResponse)),
+)]
 pub(crate) async fn apply(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    Path((owner, name)): Path<(String, String)>,
-    Asked { change, commit }: Asked<Patch>,
-) -> Result<Json<FileAnswer>, ApiError> {
-    let writer = caller.writer(&state, &owner, &name).await?;
+    repo: Repo<Write>,
+    CommitRequest { change, commit }: CommitRequest<PatchOptions>,
+) -> Result<Json<FileResponse>, ApiError> {
+    let writer = caller.writer(&state, repo);
     let message = "Apply a patch".to_owned();
-    let commit = commit.read(&state, &caller.viewer, message)?;
-    let made = writer.make(move |context| {
+    let commit = commit.into_commit(&state, &caller.viewer, message)?;
+    let write = writer.make(move |context| {
         let patch = change.content.as_bytes();
         let cancel = context.services.cancel();
-        commit.make(context, |tree| {
+        commit.create(context, |tree| {
             Ok(apply_patch(context.draft, tree, patch, cancel)?)
         })
     });
-    let update = made.await?;
-    let answer = FilesAnswer::read(&caller, &writer, &update, Vec::new()).await?;
-    Ok(Json(answer.one()))
+    let update = write.await?;
+    let response = FilesResponse::read(&caller, &writer, &update, Vec::new()).await?;
+    Ok(Json(response.into_single()))
 }

@@ -1,16 +1,17 @@
-use git_id::ObjectId;
-use serde::Serialize;
-
-use super::caller::Caller;
-use crate::api::contents::file_at;
-use crate::api::model::{Addresses, Commit, CommitMeta, CommitUser, Contents, Verification};
-use crate::content::Revision;
 use frontend_core::api::ApiError;
+use git_id::ObjectId;
 use git_store::{CommitWriter, RefUpdate, View};
+use serde::Serialize;
+use utoipa::ToSchema;
 
-/// A commit that was made for a client.
-#[derive(Clone, Debug, Serialize)]
-pub(super) struct MadeCommit {
+use crate::api::changes::caller::Caller;
+use crate::api::contents::read_file;
+use crate::api::model::{Commit, CommitMeta, CommitUser, Contents, RepoUrls, Verification};
+use crate::content::Revision;
+
+/// The commit that a file change created.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(super) struct FileCommit {
     url: String,
     sha: String,
     created: String,
@@ -22,24 +23,24 @@ pub(super) struct MadeCommit {
     tree: CommitMeta,
 }
 
-/// One changed file, gone or there.
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct FileAnswer {
+/// The result of changing one file. `content` is null if no file remains.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct FileResponse {
     content: Option<Contents>,
-    commit: MadeCommit,
+    commit: FileCommit,
     verification: Verification,
 }
 
-/// Several changed files; nothing in the place of those that are gone.
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct FilesAnswer {
+/// The result of changing several files. Deleted files are null.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct FilesResponse {
     files: Vec<Option<Contents>>,
-    commit: MadeCommit,
+    commit: FileCommit,
     verification: Verification,
 }
 
-impl FilesAnswer {
-    /// Reads what a change made of these files.
+impl FilesResponse {
+    /// Reads the new commit and the state of the given files in it.
     pub(super) async fn read(
         caller: &Caller,
         writer: &CommitWriter,
@@ -49,7 +50,7 @@ impl FilesAnswer {
         let Some(tip) = update.new else {
             return Err(ApiError::not_found());
         };
-        let addresses = Addresses::new(caller.base.as_str(), &writer.row.full_name());
+        let urls = RepoUrls::new(caller.base.as_str(), &writer.row.full_name());
         let revision = Revision {
             name: update.name.as_branch().unwrap_or_default().to_owned(),
             kind: Some("branch"),
@@ -60,13 +61,13 @@ impl FilesAnswer {
         let read = view.work(move |services| {
             let mut files = Vec::with_capacity(paths.len());
             for path in paths {
-                files.push(file_at(services, &revision, &addresses, path)?);
+                files.push(read_file(services, &revision, &urls, path)?);
             }
-            Ok((files, Commit::read(services.objects, &tip, &addresses)?))
+            Ok((files, Commit::read(services.objects, &tip, &urls)?))
         });
         let (files, commit) = read.await?;
         let commit = commit.ok_or_else(ApiError::not_found)?;
-        let (commit, verification) = MadeCommit::of(commit, &tip);
+        let (commit, verification) = FileCommit::split(commit, &tip);
         Ok(Self {
             files,
             commit,
@@ -74,9 +75,9 @@ impl FilesAnswer {
         })
     }
 
-    /// The answer to a change of one file.
-    pub(super) fn one(mut self) -> FileAnswer {
-        FileAnswer {
+    /// Converts this into the response for a change of one file.
+    pub(super) fn into_single(mut self) -> FileResponse {
+        FileResponse {
             content: self.files.pop().flatten(),
             commit: self.commit,
             verification: self.verification,
@@ -84,10 +85,10 @@ impl FilesAnswer {
     }
 }
 
-impl MadeCommit {
-    fn of(commit: Commit, id: &ObjectId) -> (Self, Verification) {
+impl FileCommit {
+    fn split(commit: Commit, id: &ObjectId) -> (Self, Verification) {
         let content = commit.commit;
-        let made = Self {
+        let model = Self {
             url: commit.url,
             sha: id.to_string(),
             created: commit.created,
@@ -98,6 +99,6 @@ impl MadeCommit {
             message: content.message,
             tree: content.tree,
         };
-        (made, content.verification)
+        (model, content.verification)
     }
 }

@@ -2,63 +2,74 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use git_id::RefName;
-use git_pack::Tag as NewTagObject;
-use http::StatusCode;
-use serde::Deserialize;
-
-use super::branches::find;
-use super::caller::Caller;
-use super::options::account;
-use crate::api::model::Tag;
-use crate::api::tags::show;
-use crate::content::{now, signature};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
+use frontend_core::permission::{Repo, Write};
+use git_id::RefName;
+use git_pack::Tag as TagObject;
 use git_store::{CommitWriteError, RefUpdate};
+use http::StatusCode;
+use serde::Deserialize;
+use utoipa::ToSchema;
 
-/// A tag to be made.
-#[derive(Debug, Deserialize)]
-pub(crate) struct NewTag {
+use crate::api::changes::branches::resolve_start;
+use crate::api::changes::caller::Caller;
+use crate::api::changes::options::require_user;
+use crate::api::model::Tag;
+use crate::api::tags::load;
+use crate::content::{now, signature};
+
+/// Options for creating a tag.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct CreateTagOption {
     tag_name: String,
-    /// Without one the tag is only a name.
+    /// The message of an annotated tag. Without one, the tag is lightweight.
     #[serde(default)]
     message: String,
+    /// The branch, tag or object to tag; by default the tip of the default branch.
     #[serde(default)]
     target: String,
 }
 
-/// `POST /repos/{owner}/{name}/tags`: names a commit, by default that of the default branch.
+/// Creates a tag.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/tags",
+    tag = "repository",
+    operation_id = "repoCreateTag",
+    request_body = CreateTagOption,
+    responses((status = 200, body = Tag), (status = 409, description = "The tag exists")),
+)]
 pub(crate) async fn create(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    Path((owner, name)): Path<(String, String)>,
-    Body(asked): Body<NewTag>,
+    repo: Repo<Write>,
+    Body(body): Body<CreateTagOption>,
 ) -> Result<Json<Tag>, ApiError> {
-    let writer = caller.writer(&state, &owner, &name).await?;
-    let tagger = signature(account(&caller.viewer)?, now(&state));
-    let tag = asked.tag_name.clone();
-    let made = writer.make(move |context| {
-        let name = tag_name(&asked.tag_name)?;
+    let writer = caller.writer(&state, repo);
+    let tagger = signature(require_user(&caller.viewer)?, now(&state));
+    let tag = body.tag_name.clone();
+    let write = writer.make(move |context| {
+        let name = tag_name(&body.tag_name)?;
         if context.refs.get(&name).is_some() {
             return Err(CommitWriteError::TagExists {
-                name: asked.tag_name.clone(),
+                name: body.tag_name.clone(),
             });
         }
-        let wanted = Some(asked.target.as_str()).filter(|target| !target.is_empty());
+        let requested = Some(body.target.as_str()).filter(|target| !target.is_empty());
         let missing = || CommitWriteError::NoBranch {
-            name: asked.target.clone(),
+            name: body.target.clone(),
         };
-        let target = find(context.refs, wanted).ok_or_else(missing)?;
+        let target = resolve_start(context.refs, requested).ok_or_else(missing)?;
         let header = context.draft.objects().header(&target)?;
         let target_kind = header.ok_or_else(missing)?.kind;
-        let new = match asked.message.trim() {
+        let new = match body.message.trim() {
             "" => target,
-            message => context.draft.make_tag(&NewTagObject {
+            message => context.draft.make_tag(&TagObject {
                 target,
                 target_kind,
-                name: asked.tag_name.clone().into_bytes(),
+                name: body.tag_name.clone().into_bytes(),
                 tagger: tagger.clone(),
                 message: format!("{message}\n").into_bytes(),
             })?,
@@ -69,28 +80,37 @@ pub(crate) async fn create(
             new: Some(new),
         })
     });
-    made.await?;
-    Ok(Json(show(&state, &caller.base, &writer.row, &tag).await?))
+    write.await?;
+    Ok(Json(load(&state, &caller.base, &writer.row, &tag).await?))
 }
 
-/// `DELETE /repos/{owner}/{name}/tags/{tag}`.
+/// Deletes a tag.
+#[utoipa::path(
+    delete,
+    path = "/repos/{owner}/{repo}/tags/{*tag}",
+    tag = "repository",
+    operation_id = "repoDeleteTag",
+    params(("tag" = String, Path, description = "The tag name")),
+    responses((status = 204)),
+)]
 pub(crate) async fn delete(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    Path((owner, name, tag)): Path<(String, String, String)>,
+    Path((_, _, tag)): Path<(String, String, String)>,
+    repo: Repo<Write>,
 ) -> Result<StatusCode, ApiError> {
-    let writer = caller.writer(&state, &owner, &name).await?;
-    let made = writer.make(move |context| {
+    let writer = caller.writer(&state, repo);
+    let write = writer.make(move |context| {
         let name = tag_name(&tag)?;
-        let found = context.refs.get(&name);
-        let found = found.ok_or_else(|| CommitWriteError::NoTag { name: tag.clone() })?;
+        let entry = context.refs.get(&name);
+        let entry = entry.ok_or_else(|| CommitWriteError::NoTag { name: tag.clone() })?;
         Ok(RefUpdate {
-            old: Some(found.id),
+            old: Some(entry.id),
             new: None,
             name,
         })
     });
-    made.await?;
+    write.await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

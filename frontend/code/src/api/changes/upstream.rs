@@ -1,9 +1,12 @@
-use std::io::{self, Write};
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{Path, State};
+use axum::extract::State;
 use domain::{Action, authorize};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::api::json::Body;
+use frontend_core::permission::{Repo, Write};
 use git_id::ObjectId;
 use git_pack::{
     Draft, DraftPack, NoProgress, Objects, PackOptions, Selection, Signature, WriteError, plan,
@@ -12,49 +15,62 @@ use git_serve::RefSnapshot;
 use git_services::{
     ConflictStyle, Integrated, Integration, MergeOptions, MergeStyle, Services as _, integrate,
 };
-use serde::{Deserialize, Serialize};
-
-use super::caller::Caller;
-use super::options::account;
-use crate::content::{branch_name, now, signature};
-use crate::limits::UPSTREAM_BYTES;
-use frontend_core::AppState;
-use frontend_core::api::ApiError;
-use frontend_core::api::json::Body;
 use git_store::{Change, CommitWriteError, EditContext, RefUpdate, View};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct Wanted {
+use crate::api::changes::caller::Caller;
+use crate::api::changes::options::require_user;
+use crate::content::{BoundedBuffer, branch_name, now, signature};
+use crate::limits::MAX_UPSTREAM_PACK_BYTES;
+
+/// Options for syncing a fork.
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct MergeUpstreamRequest {
+    /// The branch to update; by default the default branch.
     #[serde(default)]
     branch: String,
+    /// Whether to fail instead of creating a merge commit.
     #[serde(default)]
     ff_only: bool,
 }
 
-#[derive(Debug, Serialize)]
-pub(crate) struct Merged {
+/// The result of syncing a fork.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct MergeUpstreamResponse {
+    /// `fast-forward`, `merge` or `up-to-date`.
     merge_type: &'static str,
 }
 
-/// What a fork is brought up to date with.
+/// The parent repository that a fork is synced with.
 struct Upstream {
     name: String,
     refs: Arc<RefSnapshot>,
     objects: Objects,
-    /// Only if the fork has nothing of its own.
-    only_ahead: bool,
-    by: Signature,
+    /// Whether to fail if the fork has commits of its own.
+    fast_forward_only: bool,
+    author: Signature,
 }
 
-/// `POST /repos/{owner}/{name}/merge-upstream`: brings a branch of a fork up to date with the same branch of the
-/// repository that it was forked from.
+/// Syncs a fork's branch with the same branch of its parent repository.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/merge-upstream",
+    tag = "repository",
+    operation_id = "repoMergeUpstream",
+    request_body = MergeUpstreamRequest,
+    responses(
+        (status = 200, body = MergeUpstreamResponse),
+        (status = 409, description = "The branches conflict"),
+    ),
+)]
 pub(crate) async fn merge_upstream(
     State(state): State<Arc<AppState>>,
     caller: Caller,
-    Path((owner, name)): Path<(String, String)>,
-    Body(asked): Body<Wanted>,
-) -> Result<Json<Merged>, ApiError> {
-    let writer = caller.writer(&state, &owner, &name).await?;
+    repo: Repo<Write>,
+    Body(body): Body<MergeUpstreamRequest>,
+) -> Result<Json<MergeUpstreamResponse>, ApiError> {
+    let writer = caller.writer(&state, repo);
     let parent = match writer.row.fork_of {
         Some(key) => state.forge.repositories.by_key(key).await?,
         None => return Err(ApiError::invalid("the repository is no fork")),
@@ -66,34 +82,34 @@ pub(crate) async fn merge_upstream(
         name: parent.full_name(),
         refs: view.snapshot(),
         objects: view.objects().await?,
-        only_ahead: asked.ff_only,
-        by: signature(account(&caller.viewer)?, now(&state)),
+        fast_forward_only: body.ff_only,
+        author: signature(require_user(&caller.viewer)?, now(&state)),
     };
     let default = View::open(&state.git, &writer.row).await?.snapshot();
     let default = default.head_target().and_then(|name| name.as_branch());
-    let branch = match asked.branch.as_str() {
+    let branch = match body.branch.as_str() {
         "" => default.unwrap_or("main").to_owned(),
         branch => branch.to_owned(),
     };
     let tip = upstream.tip(&branch).ok_or_else(ApiError::not_found)?;
-    // Before what names them.
+    // The LFS objects must exist before the commits that point to them.
     state.forge.lfs.catch_up(writer.row.key).await?;
-    let made = writer.make(move |context| upstream.merge(context, &branch, &tip));
-    let merge_type = match made.await {
+    let write = writer.make(move |context| upstream.merge(context, &branch, &tip));
+    let merge_type = match write.await {
         Ok(update) if update.new == Some(tip) => "fast-forward",
         Ok(_) => "merge",
         Err(CommitWriteError::Nothing) => "up-to-date",
         Err(error) => return Err(error.into()),
     };
-    Ok(Json(Merged { merge_type }))
+    Ok(Json(MergeUpstreamResponse { merge_type }))
 }
 
 impl Upstream {
-    /// The branch of that name, or else the default one.
+    /// Returns the tip of the named branch, or of the default branch if there is no such branch.
     fn tip(&self, branch: &str) -> Option<ObjectId> {
         let name = branch_name(branch).ok()?;
-        let found = self.refs.get(&name).map(|found| found.id);
-        found.or_else(|| self.refs.head_id())
+        let entry = self.refs.get(&name).map(|entry| entry.id);
+        entry.or_else(|| self.refs.head_id())
     }
 
     fn merge(
@@ -103,22 +119,22 @@ impl Upstream {
         tip: &ObjectId,
     ) -> Result<Change, CommitWriteError> {
         let name = branch_name(branch)?;
-        let old = context.refs.get(&name).map(|found| found.id);
+        let old = context.refs.get(&name).map(|entry| entry.id);
         let old = old.ok_or_else(|| CommitWriteError::NoBranch {
             name: branch.to_owned(),
         })?;
-        // Both repositories as one.
+        // Read the objects of both repositories as one store.
         let mut packs = context.services.objects.packs();
         packs.extend(self.objects.packs());
         let objects = Objects::open_packs(self.objects.hash(), &packs)?;
         let draft = Draft::new(&objects, git_services::limits::DRAFT_BYTES);
         let message = format!("Merge branch '{branch}' of {} into {branch}\n", self.name);
-        let mut wanted = Integration {
+        let mut integration = Integration {
             style: MergeStyle::FastForward,
             onto: old,
             tip: *tip,
-            author: self.by.clone(),
-            committer: self.by.clone(),
+            author: self.author.clone(),
+            committer: self.author.clone(),
             message: message.into_bytes(),
             options: MergeOptions {
                 ours: branch,
@@ -127,10 +143,10 @@ impl Upstream {
             },
         };
         let cancel = context.services.cancel();
-        let mut integrated = integrate(&draft, &wanted, cancel)?;
-        if integrated == Integrated::NotFastForward && !self.only_ahead {
-            wanted.style = MergeStyle::Merge;
-            integrated = integrate(&draft, &wanted, cancel)?;
+        let mut integrated = integrate(&draft, &integration, cancel)?;
+        if integrated == Integrated::NotFastForward && !self.fast_forward_only {
+            integration.style = MergeStyle::Merge;
+            integrated = integrate(&draft, &integration, cancel)?;
         }
         let new = match integrated {
             Integrated::Done(new) => new,
@@ -141,9 +157,9 @@ impl Upstream {
                 return Err(CommitWriteError::Conflicts { conflicts });
             }
         };
-        let brought = bring(&objects, context, tip)?;
+        let missing = pack_missing(&objects, context, tip)?;
         Ok(Change {
-            pack: Some(draft.pack_after(brought, &[new], cancel)?),
+            pack: Some(draft.pack_after(missing, &[new], cancel)?),
             update: RefUpdate {
                 name,
                 old: Some(old),
@@ -153,8 +169,8 @@ impl Upstream {
     }
 }
 
-/// What a commit reaches that the fork lacks.
-fn bring(
+/// Packs the objects that `tip` reaches and the fork lacks.
+fn pack_missing(
     objects: &Objects,
     context: &EditContext<'_>,
     tip: &ObjectId,
@@ -171,29 +187,13 @@ fn bring(
     };
     let cancel = context.services.cancel();
     let plan = plan(objects, &selection, &options, &NoProgress, cancel)?;
-    let mut out = Bounded(Vec::new());
+    let mut out = BoundedBuffer::new(MAX_UPSTREAM_PACK_BYTES);
     match plan.write(&mut out, &NoProgress, cancel) {
         Ok(_) => Ok(DraftPack {
-            bytes: out.0,
+            bytes: out.into_bytes(),
             objects: plan.objects(),
         }),
         Err(WriteError::Read(error)) => Err(error.into()),
         Err(_) => Err(CommitWriteError::TooFar),
-    }
-}
-
-struct Bounded(Vec<u8>);
-
-impl Write for Bounded {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.0.len() + bytes.len() > UPSTREAM_BYTES {
-            return Err(io::ErrorKind::FileTooLarge.into());
-        }
-        self.0.extend_from_slice(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
     }
 }

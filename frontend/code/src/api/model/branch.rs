@@ -1,12 +1,13 @@
+use frontend_core::time::rfc3339_at;
 use git_pack::{Commit, Signature};
 use serde::Serialize;
+use utoipa::ToSchema;
 
-use super::Verification;
+use crate::api::model::Verification;
 use crate::content::truncate_lossy;
-use frontend_core::time::rfc3339_at;
 
 /// A branch.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct Branch {
     name: String,
     commit: BranchCommit,
@@ -19,14 +20,14 @@ pub(crate) struct Branch {
     effective_branch_protection_name: &'static str,
 }
 
-/// The commit that a branch names.
-#[derive(Clone, Debug, Serialize)]
+/// The commit at the tip of a branch.
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct BranchCommit {
     id: String,
     message: String,
     url: String,
-    author: Person,
-    committer: Person,
+    author: BranchCommitUser,
+    committer: BranchCommitUser,
     verification: Verification,
     timestamp: String,
     added: Option<Vec<String>>,
@@ -34,8 +35,9 @@ pub(crate) struct BranchCommit {
     modified: Option<Vec<String>>,
 }
 
-#[derive(Clone, Debug, Serialize)]
-struct Person {
+/// The author or committer of a branch's commit.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+struct BranchCommitUser {
     name: String,
     email: String,
     username: &'static str,
@@ -58,17 +60,17 @@ impl Branch {
 }
 
 impl BranchCommit {
-    /// `url` is the commit's page.
+    /// Builds the model. `url` is the commit's web page.
     pub(crate) fn new(id: String, commit: &Commit, url: String) -> Self {
         let committer = &commit.committer;
         Self {
             id,
             message: truncate_lossy(&commit.message),
             url,
-            author: Person::of(&commit.author),
+            author: BranchCommitUser::new(&commit.author),
             timestamp: rfc3339_at(committer.time, committer.offset_minutes),
-            committer: Person::of(committer),
-            verification: Verification::of(None),
+            committer: BranchCommitUser::new(committer),
+            verification: Verification::new(None),
             added: None,
             removed: None,
             modified: None,
@@ -76,8 +78,8 @@ impl BranchCommit {
     }
 }
 
-impl Person {
-    fn of(signature: &Signature) -> Self {
+impl BranchCommitUser {
+    fn new(signature: &Signature) -> Self {
         Self {
             name: truncate_lossy(&signature.name),
             email: truncate_lossy(&signature.email),

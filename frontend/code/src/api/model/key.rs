@@ -1,12 +1,13 @@
 use domain::keys::Key;
-use serde::Serialize;
-
-use crate::api::model::Repository;
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
+use serde::Serialize;
+use utoipa::ToSchema;
 
-/// A key of a repository.
-#[derive(Clone, Debug, Serialize)]
+use crate::api::model::Repository;
+
+/// An SSH key that grants access to one repository.
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct DeployKey {
     id: i64,
     key_id: i64,
@@ -20,7 +21,7 @@ pub(crate) struct DeployKey {
 }
 
 impl DeployKey {
-    pub(crate) fn of(key: &Key, full_name: &str, repository: Repository, base: &BaseUrl) -> Self {
+    pub(crate) fn new(key: &Key, full_name: &str, repository: Repository, base: &BaseUrl) -> Self {
         Self {
             id: key.id.0,
             key_id: key.id.0,

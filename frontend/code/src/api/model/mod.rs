@@ -1,4 +1,4 @@
-//! The shapes of answers, after Gitea's published description of its API.
+//! Response bodies, as in Gitea's API description.
 
 mod branch;
 mod commit;
@@ -8,11 +8,11 @@ mod tag;
 
 pub(super) use branch::{Branch, BranchCommit};
 pub(super) use commit::{
-    Addresses, Commit, CommitMeta, CommitUser, Comparison, Verification, date,
+    Commit, CommitMeta, CommitUser, Comparison, RepoUrls, Verification, format_date,
 };
 pub(super) use frontend_core::api::repository::{Permission, Repository, describe, describe_all};
 pub(super) use key::DeployKey;
 pub(super) use object::{
-    AnnotatedTag, Blob, ContentLinks, Contents, Reference, Target, Tree, TreeEntry,
+    AnnotatedTag, Blob, ContentLinks, Contents, GitObject, Reference, Tree, TreeEntry,
 };
 pub(super) use tag::{Tag, TagCommit};

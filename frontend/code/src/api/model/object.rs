@@ -1,9 +1,10 @@
 use serde::Serialize;
+use utoipa::ToSchema;
 
-use super::{CommitUser, Verification};
+use crate::api::model::{CommitUser, Verification};
 
-/// A tree, or a page of all that is below it.
-#[derive(Clone, Debug, Serialize)]
+/// A page of a tree's entries.
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct Tree {
     pub(crate) sha: String,
     pub(crate) url: String,
@@ -14,10 +15,10 @@ pub(crate) struct Tree {
 }
 
 /// An entry of a tree.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct TreeEntry {
     pub(crate) path: String,
-    /// Six octal digits.
+    /// The file mode, as six octal digits.
     pub(crate) mode: String,
     #[serde(rename = "type")]
     pub(crate) kind: &'static str,
@@ -27,9 +28,9 @@ pub(crate) struct TreeEntry {
 }
 
 /// A blob.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct Blob {
-    /// In base64; nothing if it is over the limit.
+    /// The content in base64; null if the blob is too large.
     pub(crate) content: Option<String>,
     pub(crate) encoding: Option<&'static str>,
     pub(crate) url: String,
@@ -38,37 +39,37 @@ pub(crate) struct Blob {
 }
 
 /// A ref.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct Reference {
     #[serde(rename = "ref")]
     pub(crate) name: String,
     pub(crate) url: String,
-    pub(crate) object: Target,
+    pub(crate) object: GitObject,
 }
 
-/// An object that a ref or a tag names.
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct Target {
+/// The object that a ref or tag points to.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct GitObject {
     #[serde(rename = "type")]
     pub(crate) kind: &'static str,
     pub(crate) sha: String,
     pub(crate) url: String,
 }
 
-/// A tag object.
-#[derive(Clone, Debug, Serialize)]
+/// An annotated tag object.
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct AnnotatedTag {
     pub(crate) tag: String,
     pub(crate) sha: String,
     pub(crate) url: String,
     pub(crate) message: String,
     pub(crate) tagger: CommitUser,
-    pub(crate) object: Target,
+    pub(crate) object: GitObject,
     pub(crate) verification: Verification,
 }
 
-/// What is at a path.
-#[derive(Clone, Debug, Serialize)]
+/// A file, directory, symlink or submodule.
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct Contents {
     pub(crate) name: String,
     pub(crate) path: String,
@@ -91,11 +92,11 @@ pub(crate) struct Contents {
     pub(crate) links: ContentLinks,
 }
 
-/// The same addresses once more.
-#[derive(Clone, Debug, Serialize)]
+/// The URLs of a `Contents`, repeated as links.
+#[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct ContentLinks {
     #[serde(rename = "self")]
-    pub(crate) own: Option<String>,
+    pub(crate) self_url: Option<String>,
     pub(crate) git: Option<String>,
     pub(crate) html: Option<String>,
 }

@@ -1,37 +1,20 @@
-use domain::{Access, Action, Repository, authorize};
-use git_id::{ObjectId, RefName};
+//! The ref and path that a page URL names.
 
-use frontend_core::AppState;
 use frontend_core::request::encode_path;
-use frontend_ui::error::PageError;
-use frontend_ui::visitor::Visitor;
+use git_id::{ObjectId, RefName};
 use git_store::View;
 
-/// The repository that an address names, if the visitor may see it.
-pub(super) async fn repository(
-    state: &AppState,
-    visitor: &Visitor,
-    owner: &str,
-    name: &str,
-) -> Result<Repository, PageError> {
-    let found = state.forge.repositories.find(owner, name).await?;
-    match authorize(&visitor.viewer, Action::Read, found.as_ref()) {
-        Access::Granted => found.ok_or_else(PageError::not_found),
-        Access::Hidden | Access::SignIn | Access::Forbidden(_) => Err(PageError::not_found()),
-    }
-}
-
-/// What kind of ref an address names.
+/// The kind of revision in a page URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RefKind {
     Branch,
     Tag,
-    /// No ref at all, but a commit's id.
+    /// A commit id instead of a ref.
     Commit,
 }
 
 impl RefKind {
-    /// As addresses say it.
+    /// Parses the `{kind}` segment of a URL.
     pub(super) fn parse(text: &str) -> Option<Self> {
         match text {
             "branch" => Some(Self::Branch),
@@ -49,7 +32,7 @@ impl RefKind {
         }
     }
 
-    fn full(self, short: &str) -> Option<RefName> {
+    fn ref_name(self, short: &str) -> Option<RefName> {
         match self {
             Self::Branch => RefName::branch(short).ok(),
             Self::Tag => RefName::tag(short).ok(),
@@ -58,21 +41,21 @@ impl RefKind {
     }
 }
 
-/// A place within a repository.
+/// A path at a branch, tag or commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct Location {
     pub(super) kind: RefKind,
     /// The short name of the branch or tag.
     pub(super) name: String,
-    /// What it names in the end, mostly a commit.
+    /// The object after peeling tags, usually a commit.
     pub(super) tip: ObjectId,
-    /// The path below the root, without slashes around it.
+    /// The path from the root, without leading or trailing slashes.
     pub(super) path: String,
 }
 
-impl Place {
-    /// Splits `name/of/ref/path/to/file` where a ref ends. There is only one
-    /// way: no ref's name is a directory of another's.
+impl Location {
+    /// Splits `name/of/ref/path/to/file` into a ref and a path. The split is unambiguous, because
+    /// no ref name is a directory prefix of another.
     pub(super) fn find(view: &View, kind: RefKind, rest: &str) -> Option<Self> {
         let rest = rest.trim_matches('/');
         if kind == RefKind::Commit {
@@ -89,12 +72,12 @@ impl Place {
             .map(|(at, _)| at)
             .chain([rest.len()]);
         for end in ends {
-            let Some(full) = kind.full(&rest[..end]) else {
+            let Some(ref_name) = kind.ref_name(&rest[..end]) else {
                 continue;
             };
-            if let Some(found) = view.refs().get(&full) {
+            if let Some(entry) = view.refs().get(&ref_name) {
                 let path = rest[end..].trim_matches('/').to_owned();
-                let tip = found.peeled.unwrap_or(found.id);
+                let tip = entry.peeled.unwrap_or(entry.id);
                 return Some(Self {
                     kind,
                     name: rest[..end].to_owned(),
@@ -106,19 +89,19 @@ impl Place {
         None
     }
 
-    /// The root of the branch that HEAD names, if it exists.
+    /// Returns the root of the default branch, if that branch exists.
     pub(super) fn default_branch(view: &View) -> Option<Self> {
         let head = view.refs().head_target()?.as_branch()?;
         Self::find(view, RefKind::Branch, head)
     }
 
-    /// The address of a path at this ref, below the repository's.
-    pub(super) fn address(&self, view: &str, path: &str) -> String {
-        let mut address = format!("{view}/{}/{}", self.kind.as_str(), encode_path(&self.name));
+    /// Returns the URL of a page for a path at this ref, relative to the repository's URL.
+    pub(super) fn url(&self, page: &str, path: &str) -> String {
+        let mut url = format!("{page}/{}/{}", self.kind.as_str(), encode_path(&self.name));
         if !path.is_empty() {
-            address.push('/');
-            address.push_str(&encode_path(path));
+            url.push('/');
+            url.push_str(&encode_path(path));
         }
-        address
+        url
     }
 }
