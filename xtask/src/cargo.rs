@@ -8,6 +8,13 @@ use std::process::Command;
 /// dependencies with a build of the whole workspace; `features.rs` checks that.
 pub(crate) const ALL_FEATURES: [&str; 2] = ["--package", "devflow"];
 
+/// Selects the optimised build of the simulation and the model: both packages, so that they share their dependencies.
+pub(crate) const SIMULATION: [&str; 3] = [
+    "--profile=simulation",
+    "--package=jepsen-simulation",
+    "--package=jepsen-collection-model",
+];
+
 /// Runs cargo, which must succeed.
 pub(crate) fn run(arguments: &[&str]) -> Result<(), String> {
     let command = format!("cargo {}", arguments.join(" "));

@@ -14,7 +14,10 @@ pub(crate) fn serve(arguments: &[String]) -> Result<(), String> {
 /// Runs a subcommand of the black-box tests in `jepsen/`.
 pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), String> {
     setup::for_testing()?;
-    build_like_tests(&["--package=jepsen", "--bins"])?;
+    // Selecting a test makes cargo resolve features as in `./dev test`, so that nothing is compiled twice.
+    let build = ["build", "--frozen", "--profile=test", "--test=cli"];
+    let programs = ["--package=jepsen", "--bins"];
+    cargo::run(&[&build[..], &programs, &cargo::ALL_FEATURES].concat())?;
     cargo::exec("debug/jepsen", &[subcommand], arguments)
 }
 
@@ -51,16 +54,14 @@ pub(crate) fn upgrade(arguments: &[String]) -> Result<(), String> {
 
 /// `./dev simulate`.
 pub(crate) fn simulate(arguments: &[String]) -> Result<(), String> {
-    setup::for_building()?;
-    build_like_tests(&["--package=jepsen-simulation", "--bin=jepsen-simulation"])?;
-    cargo::exec("debug/jepsen-simulation", &[], arguments)
+    build_simulation("--bin=jepsen-simulation")?;
+    cargo::exec("simulation/jepsen-simulation", &[], arguments)
 }
 
 /// `./dev model SCENARIO DEPTH`.
 pub(crate) fn model(arguments: &[String]) -> Result<(), String> {
-    setup::for_building()?;
-    build_like_tests(&["--package=jepsen-collection-model", "--example=check"])?;
-    cargo::exec("debug/examples/check", &[], arguments)
+    build_simulation("--example=check")?;
+    cargo::exec("simulation/examples/check", &[], arguments)
 }
 
 /// `./dev bench registry …`, or `./dev bench REPOSITORY…` for git.
@@ -79,9 +80,7 @@ pub(crate) fn benches(subcommand: &str, arguments: &[String]) -> Result<(), Stri
     cargo::exec("release/benches", &[subcommand], arguments)
 }
 
-/// Builds targets exactly as `./dev test` does, so that nothing is compiled twice. Selecting a test makes cargo include
-/// the features of dev-dependencies.
-fn build_like_tests(targets: &[&str]) -> Result<(), String> {
-    let build = ["build", "--frozen", "--profile=test", "--test=cli"];
-    cargo::run(&[&build[..], &cargo::ALL_FEATURES, targets].concat())
+fn build_simulation(target: &str) -> Result<(), String> {
+    setup::for_building()?;
+    cargo::run(&[&["build", "--frozen", target][..], &cargo::SIMULATION].concat())
 }

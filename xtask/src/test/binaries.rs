@@ -62,6 +62,23 @@ pub(crate) fn build_package(package: &str) -> Result<Vec<TestBinary>, String> {
     build(&[&arguments[..], &cargo::ALL_FEATURES].concat(), &selected)
 }
 
+/// Replaces the binaries of the simulation and the model by optimised ones, for their long tests.
+pub(super) fn optimise(binaries: &mut [TestBinary]) -> Result<(), String> {
+    let members = tidy::members()?;
+    for binary in binaries {
+        let Some((package, target)) = binary.name.split_once('/') else {
+            continue;
+        };
+        if cargo::SIMULATION.contains(&format!("--package={package}").as_str()) {
+            let selection = [&["--test", target][..], &cargo::SIMULATION].concat();
+            let mut built = build(&selection, &members)?.into_iter();
+            let optimised = built.find(|other| other.name == binary.name);
+            *binary = optimised.ok_or(format!("{} was not built", binary.name))?;
+        }
+    }
+    Ok(())
+}
+
 /// Builds the selected targets and returns the test binaries of `members`.
 fn build(selection: &[&str], members: &[Member]) -> Result<Vec<TestBinary>, String> {
     let format = "--message-format=json-render-diagnostics";

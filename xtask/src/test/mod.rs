@@ -24,15 +24,16 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     if options.selects_everything() {
         run_checks(&mut phases, &mut total);
     }
-    let binaries = phases.time("build", || match &options.package {
+    let mut binaries = phases.time("build", || match &options.package {
         Some(package) => binaries::build_package(package),
         None => binaries::build_workspace(),
     })?;
-    let mut run = |name, tier| phases.time(name, || runner::run(&binaries, tier, &options));
-    total.add(run("tests", Tier::Default)?);
+    total.add(phases.time("tests", || runner::run(&binaries, Tier::Default, &options))?);
     if options.all {
         total.long = 0;
-        total.add(run("long tests", Tier::Long)?);
+        phases.time("optimised build", || binaries::optimise(&mut binaries))?;
+        let run = || runner::run(&binaries, Tier::Long, &options);
+        total.add(phases.time("long tests", run)?);
     }
     if total.passed + total.failed.len() + total.skipped.len() == 0 {
         let hint = format!(", except {} that run with --all", total.long);
