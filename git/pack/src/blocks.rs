@@ -2,6 +2,9 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+/// The stack of a worker. Comparing trees recurses 512 levels deep, which overflows the default in an unoptimised build.
+const STACK_BYTES: usize = 8 << 20;
+
 /// Divides so many pieces of work into blocks of neighbours and has threads take them, each with a state of its own
 /// that `start` makes. Gives what came of each block, in order, or the first failure.
 pub(crate) fn in_blocks<S, T: Send, E: Send>(
@@ -26,7 +29,12 @@ pub(crate) fn in_blocks<S, T: Send, E: Send>(
         }
     };
     std::thread::scope(|scope| {
-        let workers: Vec<_> = (0..threads.max(1)).map(|_| scope.spawn(take)).collect();
+        let spawn = |_| {
+            let builder = std::thread::Builder::new().stack_size(STACK_BYTES);
+            let worker = builder.spawn_scoped(scope, take);
+            worker.expect("failed to spawn a worker thread")
+        };
+        let workers: Vec<_> = (0..threads.max(1)).map(spawn).collect();
         workers.into_iter().try_for_each(|worker| {
             worker
                 .join()
