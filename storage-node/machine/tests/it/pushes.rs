@@ -1,4 +1,4 @@
-use std::time::Instant;
+use std::time::Duration;
 
 use git_id::ObjectId;
 use storage_node_api::UploadId;
@@ -296,8 +296,16 @@ fn the_event_has_what_took_effect() {
     );
 }
 
+/// Returns the CPU time of this thread, which unlike elapsed time does not depend on the tests that run beside it.
+fn cpu_time() -> Duration {
+    let stat = std::fs::read_to_string("/proc/thread-self/stat").expect("/proc is mounted");
+    let (_, fields) = stat.rsplit_once(") ").expect("the fields follow the name");
+    let user_and_system = fields.split(' ').skip(11).take(2);
+    let ticks = user_and_system.map(|field| field.parse::<u32>().expect("a number of ticks"));
+    Duration::from_millis(10) * ticks.sum::<u32>()
+}
+
 #[test]
-#[expect(clippy::disallowed_methods, reason = "the test measures")]
 fn ten_thousand_refs_move_in_well_under_a_second() {
     let mut group = group_with(&[]);
     let id = repository(1);
@@ -312,9 +320,9 @@ fn ten_thousand_refs_move_in_well_under_a_second() {
         big.commands = commands;
         big.options = vec!["once".into()];
         big.atomic = true;
-        let started = Instant::now();
+        let started = cpu_time();
         let pushed = group.pushed(big);
-        let took = started.elapsed();
+        let took = cpu_time() - started;
         assert!(took.as_millis() < 1_000, "{took:?} for {old} to {new}");
         assert_eq!(pushed.outcomes, vec![Updated; 10_000]);
         assert_eq!(pushed.version, 2 + u64::from(old));

@@ -2,7 +2,7 @@
 //! the way is true.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use runtime::Survives;
@@ -23,6 +23,7 @@ use crate::world::{Place, World};
 /// Somebody who pushes all the time.
 pub(crate) struct Traffic {
     stop: Arc<AtomicBool>,
+    acknowledged: Arc<AtomicUsize>,
     pushing: JoinHandle<Pusher>,
 }
 
@@ -31,14 +32,30 @@ impl Traffic {
         let mut pusher = Pusher::begin(world.storage(), world.runtime.clone()).await;
         let stop = Arc::new(AtomicBool::new(false));
         let told = Arc::clone(&stop);
+        let acknowledged = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&acknowledged);
         let pushing = tokio::spawn(async move {
             while !told.load(Ordering::SeqCst) {
                 pusher.push().await;
+                if pusher.pushes.last() == Some(&Outcome::Acknowledged) {
+                    counter.fetch_add(1, Ordering::SeqCst);
+                }
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
             pusher
         });
-        Self { stop, pushing }
+        Self {
+            stop,
+            acknowledged,
+            pushing,
+        }
+    }
+
+    /// Waits until `count` more pushes are acknowledged.
+    pub(crate) async fn wait_for_pushes(&self, world: &World, count: usize) {
+        let acknowledged = || self.acknowledged.load(Ordering::SeqCst);
+        let goal = acknowledged() + count;
+        eventually(world, "pushes continue", async || acknowledged() >= goal).await;
     }
 
     /// Ends it, and holds what is there against what was told.

@@ -319,6 +319,7 @@ async fn content_follows_policies_that_change_and_regions_that_move_while_pushes
         ..Policies::default()
     };
     assert_eq!(set(&world, &everywhere(1)).await, Reply::Done);
+    traffic.wait_for_pushes(&world, 3).await;
     adopted(&world, &everywhere(1)).await;
     world.whole(&all).await;
     // The second node of a region goes to another, and what is placed follows it.
@@ -329,11 +330,13 @@ async fn content_follows_policies_that_change_and_regions_that_move_while_pushes
         capacity: None,
     };
     assert_eq!(world.change(moved).await, Reply::Done);
+    traffic.wait_for_pushes(&world, 3).await;
     world.whole(&all).await;
     let map = world.map();
     let of_us = map.nodes.iter().filter(|node| node.region == "us");
     assert_eq!(of_us.count(), 2);
     assert_eq!(set(&world, &Policies::default()).await, Reply::Done);
+    traffic.wait_for_pushes(&world, 3).await;
     adopted(&world, &Policies::default()).await;
     world.whole(&all).await;
     traffic.end(10).await;
