@@ -107,7 +107,7 @@ pub enum CommitWriteError {
     #[error("{0}")]
     Rejected(RefRejection),
     #[error("it takes too long; do it in a working copy and push the result")]
-    TooLong,
+    TimedOut,
     #[error("the branch has commits of its own; merge instead, or without \"ff_only\"")]
     OwnCommits,
     #[error("there is too much to bring over; fetch it to a working copy and push from there")]
@@ -167,7 +167,7 @@ impl CommitWriteError {
             Self::Apply(ApplyError::Malformed { .. })
             | Self::BadName { .. }
             | Self::Nothing
-            | Self::TooLong
+            | Self::TimedOut
             | Self::TooFar
             | Self::Push(PushPackError::Refused { .. }) => Failure::Invalid,
             Self::NoBranch { .. } | Self::NoTag { .. } => Failure::NotFound,
@@ -284,7 +284,7 @@ impl CommitWriter {
         });
         tokio::select! {
             prepared = prepared => prepared?,
-            () = self.store.cache.runtime.clock.sleep(WRITE_TIMEOUT) => Err(CommitWriteError::TooLong),
+            () = self.store.cache.runtime.clock.sleep(WRITE_TIMEOUT) => Err(CommitWriteError::TimedOut),
         }
     }
 

@@ -28,7 +28,7 @@ impl NameCache {
     }
 
     /// Records the result of a lookup. `None` removes the entry.
-    pub fn learn(&self, owner: &str, name: &str, found: Option<&Repository>) {
+    pub fn update(&self, owner: &str, name: &str, found: Option<&Repository>) {
         let mut names = self.names();
         let Some(found) = found else {
             names.remove(&key(owner, name));

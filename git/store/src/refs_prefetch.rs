@@ -27,7 +27,7 @@ impl RefsPrefetch {
             drop(sender.send(task_cache.refs_at(&entry, point).await));
         };
         let tasks = &cache.runtime.tasks;
-        tasks.spawn("read refs ahead", Box::pin(read));
+        tasks.spawn("prefetch refs", Box::pin(read));
         Self {
             id: repository.id,
             point,

@@ -57,7 +57,7 @@ impl StorageRepository {
     }
 
     /// Rechecks the read permission on every request of a stateful session except the first.
-    pub fn for_reader(mut self, authorization: Authorization) -> Self {
+    pub fn with_read_rechecks(mut self, authorization: Authorization) -> Self {
         let has_started = AtomicBool::new(false);
         self.reader = Some(Reader {
             authorization,

@@ -34,7 +34,7 @@ pub enum ViewError {
     Read(#[from] ReadError),
     /// The time limit was exceeded.
     #[error("this takes too long: ask for less at a time")]
-    TooLong,
+    TimedOut,
     /// The requested archive could not be created.
     #[error(transparent)]
     Archive(#[from] ArchiveError),
@@ -46,7 +46,7 @@ impl ViewError {
         match self {
             Self::Cache(error) => error.failure(),
             Self::Read(_) => Failure::Internal,
-            Self::TooLong => Failure::Invalid,
+            Self::TimedOut => Failure::Invalid,
             Self::Archive(error) => match error {
                 ArchiveError::NotATree { .. } | ArchiveError::NoSuchPath { .. } => {
                     Failure::NotFound
@@ -129,7 +129,7 @@ impl View {
                 // Wait for the thread, so that the caller holds its permit until the work stops.
                 match reading.await {
                     Ok(Ok(value)) => return Ok(value),
-                    _ => return Err(ViewError::TooLong),
+                    _ => return Err(ViewError::TimedOut),
                 }
             }
         };

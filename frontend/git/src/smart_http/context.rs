@@ -85,7 +85,7 @@ impl GitRequestContext {
         let refs = cached.map(|cached| RefsPrefetch::begin(&state.git.cache, cached, point));
         let found = async { Ok(state.forge.repositories.find(owner, name).await?) };
         let (viewer, found) = tokio::try_join!(viewer, found)?;
-        state.git.names.learn(owner, name, found.as_ref());
+        state.git.names.update(owner, name, found.as_ref());
         Ok(Self {
             viewer,
             found,

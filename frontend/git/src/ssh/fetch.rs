@@ -36,7 +36,7 @@ pub(super) async fn fetch(served: Served<'_>) -> Result<Result<(), ServeError>, 
     };
     let repository = StorageRepository::new(state.git.cache.clone(), &row)
         .with_prefetched_refs(asked.refs)
-        .for_reader(authorization);
+        .with_read_rechecks(authorization);
     let policy = state.git.config.policy(id);
     let policy = with_pack_uris(policy, state, proof, &row, version, base);
     tracing::debug!(repo.id = %row.storage, ?version, "fetch");

@@ -32,7 +32,7 @@ pub struct SshListener {
 pub enum OpenSshError {
     /// The host keys could not be read or stored.
     #[error("read the host keys")]
-    Facts(#[from] DbError),
+    Db(#[from] DbError),
     /// A stored host key is damaged, or a new one could not be generated.
     #[error(transparent)]
     HostKey(#[from] HostKeyError),

@@ -150,7 +150,7 @@ impl PackCache {
         };
         self.runtime
             .tasks
-            .spawn("look for derived files", Box::pin(refresh));
+            .spawn("refresh derived files", Box::pin(refresh));
     }
 
     /// Moves newly published derived files into the cache and starts using them.
@@ -162,7 +162,7 @@ impl PackCache {
         let moves: Vec<(PathBuf, PathBuf)> = (files.iter())
             .filter_map(|file| Some((file.path.clone(), self.artefact_path(entry, &file.name)?)))
             .collect();
-        let moved = self.blocking("keep derived files", move || {
+        let moved = self.blocking("install derived files", move || {
             let mut bytes = 0;
             for (from, to) in moves {
                 bytes += fs::metadata(&from).map_err(CacheError::io(&from))?.len();

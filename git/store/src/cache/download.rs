@@ -78,7 +78,7 @@ impl PackCache {
         let name = UploadId::random(&*self.runtime.random).to_string();
         let path = self.layout.incoming().join(name);
         let temp_path = path.clone();
-        let temp = self.blocking("make a file", move || {
+        let temp = self.blocking("create a file", move || {
             TempDownload::create(temp_path, blob, manifest.length)
         });
         let temp = temp.await?.map_err(CacheError::io(&path))?;
@@ -100,10 +100,10 @@ impl PackCache {
         let ActiveDownload { temp, .. } = active;
         let (blob, length) = (temp.blob, temp.length);
         let (path, target) = (temp.path.clone(), target.to_owned());
-        let persisted = self.blocking("keep a pack", move || temp.persist(&target));
+        let persisted = self.blocking("install a pack", move || temp.persist(&target));
         if !persisted.await?.map_err(CacheError::io(&path))? {
             self.metrics.corrupt.inc();
-            return Err(CacheError::Mismatch(blob));
+            return Err(CacheError::HashMismatch(blob));
         }
         self.metrics.fetched_bytes.inc_by(length);
         Ok(length)
@@ -140,7 +140,7 @@ impl PackCache {
             match self.storage.read(id.slot(), point, query.clone()).await? {
                 Answer::Manifest(Some(manifest)) => return Ok(manifest),
                 Answer::Manifest(None) => {}
-                _ => return Err(CacheError::UnexpectedAnswer),
+                _ => return Err(CacheError::UnexpectedResponse),
             }
         }
         Err(CacheError::NoManifest(blob))

@@ -12,13 +12,13 @@ use storage_node_api::order::ReadError;
 pub enum CacheError {
     /// The repository was deleted from its Raft group.
     #[error("repository {0} does not exist")]
-    Gone(RepositoryId),
+    NotFound(RepositoryId),
     /// The repository's Raft group could not be read.
     #[error("read the repository's refs or packs: the storage is unavailable; try again")]
     Read(#[from] ReadError),
     /// The response type does not match the query.
     #[error("read a repository: the storage's answer is of another kind than the query")]
-    UnexpectedAnswer,
+    UnexpectedResponse,
     /// The pack list references a blob that has no manifest.
     #[error("fetch blob {0}: the storage does not know it")]
     NoManifest(BlobId),
@@ -27,7 +27,7 @@ pub enum CacheError {
     Download(#[from] DownloadError),
     /// A downloaded file failed hash verification.
     #[error("fetch blob {0}: its bytes have another hash")]
-    Mismatch(BlobId),
+    HashMismatch(BlobId),
     /// The cache directory could not be read or written.
     #[error("use the cache at {path}")]
     Io {
@@ -39,7 +39,7 @@ pub enum CacheError {
     },
     /// Pack downloads were interrupted repeatedly.
     #[error("fetch the packs of repository {0}: they did not arrive whole; try again")]
-    CutOff(RepositoryId),
+    DownloadInterrupted(RepositoryId),
     /// Another frontend uses the directory.
     #[error("the cache directory {0} is used by another process: give each frontend its own")]
     InUse(PathBuf),
@@ -61,14 +61,15 @@ impl CacheError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::Gone(_) => Failure::NotFound,
-            Self::Read(_) | Self::Download(_) | Self::CutOff(_) | Self::ShuttingDown => {
-                Failure::Unavailable
-            }
+            Self::NotFound(_) => Failure::NotFound,
+            Self::Read(_)
+            | Self::Download(_)
+            | Self::DownloadInterrupted(_)
+            | Self::ShuttingDown => Failure::Unavailable,
             Self::Io { source, .. } if source.kind() == io::ErrorKind::StorageFull => Failure::Full,
-            Self::UnexpectedAnswer
+            Self::UnexpectedResponse
             | Self::NoManifest(_)
-            | Self::Mismatch(_)
+            | Self::HashMismatch(_)
             | Self::Io { .. }
             | Self::InUse(_)
             | Self::Open { .. } => Failure::Internal,

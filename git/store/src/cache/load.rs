@@ -40,7 +40,7 @@ impl PackCache {
                 return Ok(open);
             }
         }
-        Err(CacheError::CutOff(entry.id))
+        Err(CacheError::DownloadInterrupted(entry.id))
     }
 
     /// Like [`PackCache::open_packs`], but large packs may still be downloading. A read of missing
@@ -64,7 +64,7 @@ impl PackCache {
         let list = match (self.pack_list(entry, known, at_least).await?, &*open) {
             (Some(list), _) => list,
             (None, Some(current)) => return Ok(current.clone()),
-            (None, None) => return Err(CacheError::UnexpectedAnswer),
+            (None, None) => return Err(CacheError::UnexpectedResponse),
         };
         let current = open.clone();
         let loaded = self.load_latest(entry, current.clone(), list).await?;
@@ -122,8 +122,8 @@ impl PackCache {
         let newest = ReadPoint::Linearizable;
         match self.storage.read(entry.id.slot(), newest, query).await? {
             Answer::Packs(Some(list)) => Ok(list),
-            Answer::Packs(None) => Err(CacheError::Gone(entry.id)),
-            _ => Err(CacheError::UnexpectedAnswer),
+            Answer::Packs(None) => Err(CacheError::NotFound(entry.id)),
+            _ => Err(CacheError::UnexpectedResponse),
         }
     }
 
@@ -150,13 +150,13 @@ impl PackCache {
                 Answer::Packs(Some(list)) if is_last || list.version >= at_least => {
                     return Ok(Some(list));
                 }
-                Answer::Packs(None) if is_last => return Err(CacheError::Gone(entry.id)),
+                Answer::Packs(None) if is_last => return Err(CacheError::NotFound(entry.id)),
                 Answer::Unchanged if is_last => return Ok(None),
                 Answer::Packs(_) | Answer::Unchanged => {}
-                _ => return Err(CacheError::UnexpectedAnswer),
+                _ => return Err(CacheError::UnexpectedResponse),
             }
         }
-        Err(CacheError::UnexpectedAnswer)
+        Err(CacheError::UnexpectedResponse)
     }
 
     /// Returns the repository's deduplication domain.
@@ -172,10 +172,10 @@ impl PackCache {
                     return Ok(*entry.domain.get_or_init(|| record.domain));
                 }
                 Answer::Repository(None) => {}
-                _ => return Err(CacheError::UnexpectedAnswer),
+                _ => return Err(CacheError::UnexpectedResponse),
             }
         }
-        Err(CacheError::Gone(entry.id))
+        Err(CacheError::NotFound(entry.id))
     }
 
     /// Downloads the missing packs of a list (only the start of large ones) and the derived files,
@@ -187,7 +187,7 @@ impl PackCache {
         list: &PackList,
     ) -> Result<OpenPacks, CacheError> {
         let (id, hash, layout) = (entry.id, entry.hash, self.layout.clone());
-        self.blocking("make a repository", move || {
+        self.blocking("create a repository", move || {
             layout.init_repository(id, hash)
         })
         .await??;
@@ -273,7 +273,7 @@ impl PackCache {
             }
             Ok::<u64, io::Error>(bytes)
         };
-        let moved = self.blocking("take a pushed pack", move || {
+        let moved = self.blocking("move a pushed pack", move || {
             let result = match move_files() {
                 // This is the repository's first cached pack.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -314,7 +314,7 @@ impl PackCache {
             }),
             Some(previous) => {
                 let objects = previous.objects.clone();
-                let opened = self.blocking("adopt a pack", move || objects.with_packs(&new));
+                let opened = self.blocking("open a pushed pack", move || objects.with_packs(&new));
                 let opened = opened.await?;
                 Some(OpenPacks {
                     version: reached,

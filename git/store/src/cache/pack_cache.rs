@@ -193,8 +193,8 @@ impl PackCache {
                 Ok(refs)
             }
             (Answer::Unchanged, Some(cached)) => Ok(cached),
-            (Answer::Refs(None), _) => Err(CacheError::Gone(entry.id)),
-            _ => Err(CacheError::UnexpectedAnswer),
+            (Answer::Refs(None), _) => Err(CacheError::NotFound(entry.id)),
+            _ => Err(CacheError::UnexpectedResponse),
         }
     }
 
@@ -221,7 +221,7 @@ impl PackCache {
     /// Creates a quarantine directory.
     pub(crate) async fn quarantine(&self) -> Result<Quarantine, CacheError> {
         let layout = self.layout.clone();
-        self.blocking("make a quarantine", move || layout.quarantine())
+        self.blocking("create a quarantine", move || layout.quarantine())
             .await?
     }
 

@@ -30,7 +30,7 @@ impl PackCache {
                 (source.with_extension(extension), to)
             })
             .collect();
-        let moved = self.blocking("keep a pack", move || {
+        let moved = self.blocking("install a pack", move || {
             let mut bytes = 0;
             for (from, to) in moves {
                 let length = match fs::metadata(&from) {

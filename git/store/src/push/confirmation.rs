@@ -31,7 +31,9 @@ impl Confirmation {
             });
             sender.send_replace(Some(read));
         };
-        runtime.tasks.spawn("confirm a right", Box::pin(read));
+        runtime
+            .tasks
+            .spawn("confirm push permission", Box::pin(read));
         Self(receiver)
     }
 
