@@ -3,13 +3,20 @@
 use std::sync::Arc;
 
 use frontend::{AppState, Module};
+use registry_core::{Registry, RegistryModule};
+use registry_oci::OciModule;
 
 use crate::config::Config;
 
 /// Returns the feature modules, in the order of their navigation entries.
 pub(crate) fn features(
-    _state: &Arc<AppState>,
-    _config: &Config,
+    state: &Arc<AppState>,
+    config: &Config,
 ) -> anyhow::Result<Vec<Box<dyn Module>>> {
-    Ok(Vec::new())
+    config.registry.validate()?;
+    let registry = Registry::new(state, config.registry.clone());
+    Ok(vec![
+        Box::new(RegistryModule::new(&registry)),
+        Box::new(OciModule::new(state, &registry)),
+    ])
 }

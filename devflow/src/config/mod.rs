@@ -38,6 +38,8 @@ pub(crate) struct Config {
     pub(crate) node: storage_node_server::Config,
     /// Git, REST and pages.
     pub(crate) frontend: frontend::Config,
+    /// The package registry.
+    pub(crate) registry: registry_core::Config,
     /// How patient the storage tier's client is.
     pub(crate) storage: storage_node_client::tier::Config,
 }
@@ -93,6 +95,7 @@ impl Default for Config {
             log: LogConfig::default(),
             node: storage_node_server::Config::default(),
             frontend: frontend::Config::default(),
+            registry: registry_core::Config::default(),
             storage: storage_node_client::tier::Config::default(),
         }
     }

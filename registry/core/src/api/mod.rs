@@ -1,0 +1,33 @@
+//! The REST API below `/api/v1/packages`: Gitea's routes, and ours for settings and deleted items.
+
+mod deleted;
+mod extract;
+mod model;
+mod packages;
+mod versions;
+
+use std::sync::Arc;
+
+use frontend_core::AppState;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
+    OpenApiRouter::new()
+        .routes(routes!(packages::list))
+        .routes(routes!(packages::versions, packages::delete))
+        .routes(routes!(packages::latest))
+        .routes(routes!(packages::link))
+        .routes(routes!(packages::unlink))
+        .routes(routes!(packages::settings, packages::edit_settings))
+        .routes(routes!(versions::get, versions::delete))
+        .routes(routes!(versions::files))
+        .routes(routes!(versions::dependencies))
+        .routes(routes!(versions::set_state))
+        .routes(routes!(deleted::packages))
+        .routes(routes!(deleted::restore_package))
+        .routes(routes!(deleted::purge_package))
+        .routes(routes!(deleted::versions))
+        .routes(routes!(deleted::restore_version))
+        .routes(routes!(deleted::purge_version))
+}

@@ -1,0 +1,152 @@
+//! Finding a version's file in one query, and counting downloads.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use chunking::BlobId;
+use domain::AccountId;
+use platform_blobs::Blob;
+use platform_db::{Batch, Failure, sql};
+use serde::Deserialize;
+use storage_node_api::DedupDomain;
+
+use crate::content::parse_blob_id;
+use crate::limits::{FLUSH_VERSIONS, MAX_PENDING_COUNTS};
+use crate::package::{JOIN_REPOSITORY, VISIBILITY};
+use crate::registry::search_text;
+use crate::{
+    Authorized, Guarded, PackageId, PackageKey, Registry, RegistryError, VersionId, VersionState,
+    Visibility,
+};
+
+/// A file of a live version.
+#[derive(Debug, Deserialize)]
+pub struct Download {
+    owner_id: i64,
+    visibility: Visibility,
+    package_id: PackageId,
+    version_id: VersionId,
+    /// The version's name. For a tag, the name of its target.
+    pub version: String,
+    /// The state of the tag, or of its target if the tag is active.
+    pub state: VersionState,
+    /// The reason for that state.
+    pub reason: String,
+    /// The version's type-specific data.
+    pub metadata: String,
+    domain: DedupDomain,
+    #[serde(deserialize_with = "parse_blob_id")]
+    sha256: BlobId,
+    size: u64,
+}
+
+impl Download {
+    /// The file's content.
+    pub fn blob(&self) -> Blob {
+        Blob::new(self.domain, self.sha256, self.size)
+    }
+}
+
+type Counts = BTreeMap<(PackageId, VersionId), u64>;
+
+/// Downloads that this frontend has not yet written to the database.
+#[derive(Debug, Default)]
+pub(crate) struct PendingDownloads(Mutex<Counts>);
+
+impl PendingDownloads {
+    fn lock(&self) -> MutexGuard<'_, Counts> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn add(&self, key: (PackageId, VersionId), count: u64) {
+        let mut counts = self.lock();
+        if counts.len() < MAX_PENDING_COUNTS || counts.contains_key(&key) {
+            *counts.entry(key).or_default() += count;
+        }
+    }
+}
+
+impl Registry {
+    /// Finds a file of a live version or tag.
+    pub async fn find_download(
+        &self,
+        key: &PackageKey,
+        version: &str,
+        file: &str,
+    ) -> Result<Option<Guarded<Download>>, RegistryError> {
+        let query = format!(
+            "SELECT p.owner_id, {VISIBILITY} AS visibility, p.id AS package_id, t.id AS version_id, t.version, \
+             CASE v.state WHEN 'active' THEN t.state ELSE v.state END AS state, \
+             CASE v.state WHEN 'active' THEN t.reason ELSE v.reason END AS reason, \
+             t.metadata, b.domain, b.sha256, b.size \
+             FROM users u JOIN registry_packages p ON p.owner_id = u.id {JOIN_REPOSITORY} \
+             JOIN registry_versions v ON v.package_id = p.id \
+             JOIN registry_versions t ON t.id = v.target_id \
+             JOIN registry_files f ON f.version_id = t.id JOIN registry_blobs b ON b.id = f.blob_id \
+             WHERE u.name_key = $1 AND u.is_active = 1 AND p.type = $2 AND p.name_key = $3 \
+             AND p.tombstone = 0 AND v.version = $4 AND v.deletion IS NULL AND f.name = $5"
+        );
+        let query = sql!(
+            query,
+            key.owner_key(),
+            key.type_key(),
+            key.name_key(),
+            search_text(version),
+            search_text(file)
+        );
+        let found: Option<Download> = self.db.fetch_optional(query).await?;
+        Ok(found.map(|download| Guarded {
+            owner: AccountId(download.owner_id),
+            visibility: download.visibility,
+            value: download,
+        }))
+    }
+
+    /// Reads a whole file of at most `limit` bytes.
+    pub async fn read_file<P>(
+        &self,
+        access: &Authorized<P>,
+        version: &str,
+        file: &str,
+        limit: u64,
+    ) -> Result<Option<(Download, Bytes)>, RegistryError> {
+        let Some(found) = self.find_download(&access.key, version, file).await? else {
+            return Ok(None);
+        };
+        let download = found.read(&access.viewer)?;
+        let content = self.blobs.read_to_bytes(&download.blob(), limit).await?;
+        Ok(Some((download, content)))
+    }
+
+    /// Counts a download in memory.
+    pub fn count_download(&self, download: &Download) {
+        self.downloads
+            .add((download.package_id, download.version_id), 1);
+    }
+
+    /// Writes the counted downloads to the database. Counts that were certainly not written are
+    /// kept for the next flush.
+    pub async fn flush_downloads(&self) {
+        let counts: Vec<_> = std::mem::take(&mut *self.downloads.lock())
+            .into_iter()
+            .collect();
+        for (index, chunk) in counts.chunks(FLUSH_VERSIONS).enumerate() {
+            let mut batch = Batch::new();
+            for ((package, version), count) in chunk {
+                let add =
+                    |table| format!("UPDATE {table} SET downloads = downloads + $1 WHERE id = $2");
+                batch.push(sql!(add("registry_packages"), count, package));
+                batch.push(sql!(add("registry_versions"), count, version));
+            }
+            if let Err(error) = self.db.execute(batch).await {
+                tracing::warn!(%error, "failed to write download counts, retrying at the next flush");
+                let done = index + usize::from(error.failure() == Failure::Uncertain);
+                for (key, count) in counts.iter().skip(done * FLUSH_VERSIONS) {
+                    self.downloads.add(*key, *count);
+                }
+                return;
+            }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! The part of the package registry that all package types share: packages, versions, tags, files
+//! and dependencies; visibility and permissions; publishing, deletion and purging; the REST API
+//! below `/api/v1/packages`; and the page of an owner's packages.
+//!
+//! A package type implements its wire protocol on [`Registry`]. It reaches a package only through
+//! [`Authorized`] or [`Guarded`], so it cannot forget the permission check.
+
+mod access;
+mod api;
+mod config;
+mod content;
+mod delete;
+mod download;
+mod error;
+mod limits;
+mod list;
+mod module;
+mod package;
+pub mod pages;
+mod permission;
+mod publish;
+mod purge;
+mod registry;
+mod schema;
+mod settings;
+mod tag_patterns;
+mod version;
+
+pub use access::{Authorized, Guarded, OwnerAccess};
+pub use config::Config;
+pub use content::{ContentDigest, PackageBlob};
+pub use delete::Cascade;
+pub use download::Download;
+pub use error::RegistryError;
+pub use list::{Listing, PackageFilter};
+pub use module::RegistryModule;
+pub use package::{Package, PackageId, PackageKey, Visibility, VisibilitySetting};
+pub use permission::authorize;
+pub use publish::{FileContent, NewTag, NewVersion};
+pub use registry::Registry;
+pub use schema::SCHEMA;
+pub use tag_patterns::TagPatterns;
+pub use version::{Dependency, Version, VersionId, VersionState};

@@ -1,0 +1,45 @@
+//! Limits shared by all package types.
+
+use std::time::Duration;
+
+/// The longest package name, version or file name.
+pub(crate) const MAX_NAME_BYTES: usize = 255;
+
+/// The most files, parts or dependencies of one version.
+pub(crate) const MAX_VERSION_ITEMS: usize = 1024;
+
+/// The largest type-specific metadata of one version.
+pub(crate) const MAX_METADATA_BYTES: usize = 256 << 10;
+
+/// The most tags set by one publish.
+pub(crate) const MAX_TAGS_PER_PUBLISH: usize = 32;
+
+/// The most versions deleted or restored together: a version with its tags, parts and signatures.
+pub(crate) const MAX_VERSIONS_PER_CHANGE: usize = 1500;
+
+/// The most immutable-tag patterns of one package.
+pub(crate) const MAX_TAG_PATTERNS: usize = 32;
+
+/// The longest reason for deprecating or yanking a version.
+pub(crate) const MAX_REASON_BYTES: usize = 1000;
+
+/// How often a write is planned again after a concurrent change invalidated it.
+pub(crate) const MAX_ATTEMPTS: usize = 8;
+
+/// The rows of one `INSERT`, which keeps it below the limit on parameters.
+pub(crate) const INSERT_ROWS: usize = 256;
+
+/// How often the purge job looks for expired versions and blobs.
+pub(crate) const PURGE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The versions purged by one batch.
+pub(crate) const PURGE_VERSIONS: u32 = 16;
+
+/// The unused blobs released by one batch.
+pub(crate) const PURGE_BLOBS: u32 = 256;
+
+/// The most versions with download counts waiting in memory. Further downloads are not counted.
+pub(crate) const MAX_PENDING_COUNTS: usize = 100_000;
+
+/// The versions whose download counts one batch writes.
+pub(crate) const FLUSH_VERSIONS: usize = 100;

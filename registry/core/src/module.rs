@@ -1,0 +1,60 @@
+//! The registry as a frontend module.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use axum::{Extension, Router};
+use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
+use platform_db::Schema;
+use platform_jobs::Schedule;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::limits::PURGE_INTERVAL;
+use crate::purge::Purge;
+use crate::{Registry, SCHEMA, api, pages};
+
+/// The tables, REST API, owner page and purge job of the package registry.
+#[derive(Debug)]
+pub struct RegistryModule(Arc<Registry>);
+
+impl RegistryModule {
+    /// Creates the module.
+    pub fn new(registry: &Arc<Registry>) -> Self {
+        Self(Arc::clone(registry))
+    }
+}
+
+#[async_trait]
+impl Module for RegistryModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(SCHEMA)
+    }
+
+    fn register_jobs(&self, jobs: &mut platform_jobs::Registry) {
+        jobs.schedule(
+            Schedule::every(PURGE_INTERVAL),
+            Arc::clone(&self.0),
+            Purge::run,
+        );
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(Arc::clone(&self.0)))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(Arc::clone(&self.0)))
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        vec![NavigationEntry {
+            area: NavigationArea::Owner,
+            label: pages::TAB_LABEL,
+            path: "/-/packages",
+        }]
+    }
+
+    async fn flush(&self) {
+        self.0.flush_downloads().await;
+    }
+}

@@ -1,0 +1,127 @@
+//! Packages and their visibility.
+
+use platform_db::{Statement, id_type, sql, text_enum};
+use runtime::Timestamp;
+use serde::Deserialize;
+
+use crate::TagPatterns;
+use crate::registry::search_text;
+
+id_type! {
+    /// The id of a package.
+    pub struct PackageId;
+}
+
+text_enum! {
+    /// The audience of a package, ordered from the widest to the narrowest.
+    #[derive(PartialOrd, Ord, utoipa::ToSchema)]
+    #[schema(as = PackageVisibility)]
+    pub enum Visibility {
+        /// Everyone, without signing in.
+        Public = "public",
+        /// Every signed-in account.
+        Internal = "internal",
+        /// The owner and site administrators.
+        Private = "private",
+    }
+}
+
+text_enum! {
+    /// The visibility that the owner chose.
+    #[derive(utoipa::ToSchema)]
+    #[schema(as = PackageVisibilitySetting)]
+    pub enum VisibilitySetting {
+        /// Public while linked to a public repository, otherwise private.
+        Inherit = "inherit",
+        /// Always public.
+        Public = "public",
+        /// Always internal.
+        Internal = "internal",
+        /// Always private.
+        Private = "private",
+    }
+}
+
+/// The address of a package.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Path)]
+pub struct PackageKey {
+    /// The owner's account name, in any case.
+    pub owner: String,
+    /// The package type, such as `container`.
+    #[serde(rename = "type")]
+    pub package_type: String,
+    /// The package's name, in any case.
+    pub name: String,
+}
+
+/// A package.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Package {
+    /// Its id.
+    pub id: PackageId,
+    /// Its type, such as `container`.
+    #[serde(rename = "type")]
+    pub package_type: String,
+    /// Its name as first published.
+    pub name: String,
+    /// The visibility in effect.
+    pub visibility: Visibility,
+    /// The visibility that the owner chose.
+    pub setting: VisibilitySetting,
+    /// The linked repository, unless that is deleted.
+    pub(crate) repository_id: Option<i64>,
+    /// Whether a publish may still link it to its source repository.
+    pub auto_link: bool,
+    /// The tags that cannot be moved or deleted.
+    pub immutable_tags: TagPatterns,
+    /// Downloads of all its versions.
+    pub downloads: u64,
+    /// The time of the last publish.
+    pub updated: Timestamp,
+    /// When it was deleted.
+    pub deleted: Option<Timestamp>,
+    /// The end of its undelete window, if it is deleted.
+    pub purge_after: Option<Timestamp>,
+}
+
+/// Joins a package `p` to its repository `r`.
+pub(crate) const JOIN_REPOSITORY: &str =
+    "LEFT JOIN repositories r ON r.id = p.repository_id AND r.state = 'active'";
+
+/// The visibility in effect for `p` and `r`. Missing rows give `private`, so deleting a repository
+/// never reveals a package.
+pub(crate) const VISIBILITY: &str = "CASE WHEN p.visibility <> 'inherit' THEN p.visibility \
+     WHEN r.is_private = 0 THEN 'public' ELSE 'private' END";
+
+/// Selects [`Package`] rows as `p`.
+pub(crate) fn select_packages() -> Statement {
+    sql!(format!(
+        "SELECT p.id, p.type, p.name, {VISIBILITY} AS visibility, p.visibility AS setting, \
+         r.id AS repository_id, p.auto_link, p.immutable_tags, p.downloads, p.updated, p.deleted, \
+         p.purge_after FROM registry_packages p {JOIN_REPOSITORY}"
+    ))
+}
+
+/// The condition that `p` is no more restricted than `clearance`.
+pub(crate) fn visible_at(clearance: Visibility) -> String {
+    match clearance {
+        Visibility::Public => format!("{VISIBILITY} = 'public'"),
+        Visibility::Internal => format!("{VISIBILITY} <> 'private'"),
+        Visibility::Private => "1 = 1".to_owned(),
+    }
+}
+
+impl PackageKey {
+    pub(crate) fn owner_key(&self) -> String {
+        search_text(&self.owner).to_ascii_lowercase()
+    }
+
+    pub(crate) fn type_key(&self) -> String {
+        search_text(&self.package_type)
+    }
+
+    pub(crate) fn name_key(&self) -> String {
+        search_text(&self.name).to_lowercase()
+    }
+}

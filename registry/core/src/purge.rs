@@ -1,0 +1,136 @@
+//! The job that removes what is past its undelete window and releases unused blobs.
+//!
+//! Each step is one bounded batch that checks its own preconditions, so the job can run on several
+//! frontends at once and can be killed at any point.
+
+use std::sync::Arc;
+
+use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
+use platform_jobs::{Job, JobError, Progress};
+use serde::{Deserialize, Serialize};
+
+use crate::content::REFERENCE_KIND;
+use crate::limits::{PURGE_BLOBS, PURGE_VERSIONS};
+use crate::version::with_ids;
+use crate::{PackageId, Registry, RegistryError, VersionId};
+
+const NO_PARENT: &str = "NOT EXISTS (SELECT 1 FROM registry_edges e WHERE e.child_id = v.id)";
+
+/// The purge job. It runs on a schedule and whenever an owner purges something.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Purge;
+
+impl Job for Purge {
+    const NAME: &'static str = "registry.purge";
+
+    fn dedup_key(&self) -> Option<String> {
+        Some("requested".to_owned())
+    }
+}
+
+impl Purge {
+    /// Runs one batch of each step.
+    pub(crate) async fn run(registry: Arc<Registry>, _: Self) -> Result<Progress, JobError> {
+        let packages = registry.purge_packages().await?;
+        let versions = registry.purge_versions().await?;
+        let blobs = registry.purge_blobs().await?;
+        Ok(Progress::more_if(packages || versions || blobs))
+    }
+}
+
+impl Registry {
+    async fn purge_packages(&self) -> Result<bool, RegistryError> {
+        let now = self.db.now();
+        let due = "SELECT id FROM registry_packages WHERE purge_after <= $1 ORDER BY purge_after, id LIMIT 1";
+        let Some(id) = self.db.fetch_optional::<PackageId>(sql!(due, now)).await? else {
+            return Ok(false);
+        };
+        // From here on no frontend can restore the package, whatever its clock says.
+        let claim =
+            "UPDATE registry_packages SET purge_after = 0 WHERE id = $1 AND purge_after <= $2";
+        let mut batch = Batch::from(sql!(claim, id, now).guarded(Guard::Rows(1)));
+        let roots = format!(
+            "SELECT v.id FROM registry_versions v WHERE v.package_id = $1 AND {NO_PARENT} LIMIT {PURGE_VERSIONS}"
+        );
+        let versions: Vec<VersionId> = self.db.fetch_all(sql!(roots, id)).await?;
+        if versions.is_empty() {
+            batch.push(sql!("DELETE FROM registry_packages WHERE id = $1", id));
+        } else {
+            batch.extend(remove_versions(&versions));
+        }
+        self.try_execute(batch).await?;
+        Ok(true)
+    }
+
+    async fn purge_versions(&self) -> Result<bool, RegistryError> {
+        let now = self.db.now();
+        let due = format!(
+            "SELECT v.id FROM registry_versions v WHERE v.purge_after <= $1 AND {NO_PARENT} \
+             ORDER BY v.purge_after, v.id LIMIT {PURGE_VERSIONS}"
+        );
+        let versions: Vec<VersionId> = self.db.fetch_all(sql!(due, now)).await?;
+        if versions.is_empty() {
+            return Ok(false);
+        }
+        let still_due = SqlBuilder::new(sql!(
+            "SELECT id FROM registry_versions WHERE purge_after + 0 <= $1",
+            now
+        ))
+        .push_in("AND id", &versions)
+        .build();
+        let mut batch = Batch::from(still_due.guarded(Guard::Rows(versions.len() as u64)));
+        batch.extend(remove_versions(&versions));
+        self.try_execute(batch).await?;
+        Ok(true)
+    }
+
+    async fn purge_blobs(&self) -> Result<bool, RegistryError> {
+        let due = format!(
+            "SELECT id FROM registry_blobs WHERE expires <= $1 ORDER BY expires, id LIMIT {PURGE_BLOBS}"
+        );
+        let ids: Vec<String> = self.db.fetch_all(sql!(due, self.db.now())).await?;
+        if !ids.is_empty() {
+            self.db.execute(self.release_unused_blobs(&ids)).await?;
+        }
+        Ok(!ids.is_empty())
+    }
+
+    /// Statements that drop those of the given blobs that have expired and that no file uses.
+    pub(crate) fn release_unused_blobs(&self, ids: &[String]) -> Vec<Statement> {
+        let mut expired = with_ids("id IN ({ids})", ids.iter().cloned());
+        expired.params.push(platform_db::time(self.db.now()));
+        let condition = format!(
+            "{} AND expires + 0 <= ${}",
+            expired.sql,
+            expired.params.len()
+        );
+        let statement = |sql: String| Statement::new(sql, expired.params.iter().cloned());
+        let mut statements = vec![statement(format!(
+            "UPDATE registry_blobs SET expires = NULL WHERE {condition} \
+             AND EXISTS (SELECT 1 FROM registry_files f WHERE f.blob_id = registry_blobs.id)"
+        ))];
+        let holders = format!("SELECT id FROM registry_blobs WHERE {condition}");
+        statements.extend(
+            self.blobs
+                .release(REFERENCE_KIND, &holders, expired.params.clone()),
+        );
+        statements.push(statement(format!(
+            "DELETE FROM registry_blobs WHERE {condition}"
+        )));
+        statements
+    }
+}
+
+/// Statements that remove versions without parents, and mark their blobs for the next check.
+fn remove_versions(ids: &[VersionId]) -> impl Iterator<Item = Statement> {
+    [
+        "UPDATE registry_blobs SET expires = 0 WHERE expires IS NULL \
+         AND id IN (SELECT blob_id FROM registry_files WHERE version_id IN ({ids}))",
+        "DELETE FROM registry_files WHERE version_id IN ({ids})",
+        "DELETE FROM registry_dependencies WHERE version_id IN ({ids})",
+        "DELETE FROM registry_edges WHERE parent_id IN ({ids})",
+        "DELETE FROM registry_versions WHERE id IN ({ids})",
+    ]
+    .into_iter()
+    .map(|sql| with_ids(sql, ids.iter().copied()))
+}

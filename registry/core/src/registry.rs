@@ -1,0 +1,49 @@
+//! The registry service. Its operations are in the files named after them.
+
+use std::sync::Arc;
+
+use frontend_core::AppState;
+use platform_blobs::Blobs;
+use platform_db::{Batch, Db, Failure};
+
+use crate::download::PendingDownloads;
+use crate::{Config, RegistryError};
+
+/// The package registry of one frontend, shared by the modules of all package types.
+#[derive(Debug)]
+pub struct Registry {
+    pub(crate) state: Arc<AppState>,
+    pub(crate) config: Config,
+    pub(crate) db: Db,
+    pub(crate) blobs: Blobs,
+    pub(crate) downloads: PendingDownloads,
+}
+
+impl Registry {
+    /// Creates the service. It reads nothing from storage.
+    pub fn new(state: &Arc<AppState>, config: Config) -> Arc<Self> {
+        Arc::new(Self {
+            state: Arc::clone(state),
+            config,
+            db: state.forge.db.clone(),
+            blobs: state.forge.blobs.clone(),
+            downloads: PendingDownloads::default(),
+        })
+    }
+
+    /// Commits a batch. Returns `false` if a guard or constraint failed, which means that the rows
+    /// it was planned from have changed.
+    pub(crate) async fn try_execute(&self, batch: Batch) -> Result<bool, RegistryError> {
+        match self.db.execute(batch).await {
+            Ok(_) => Ok(true),
+            Err(error) if error.failure() == Failure::Conflict => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+}
+
+/// Prepares client input for comparison with stored names. The database refuses NUL, so it becomes
+/// another control character, which no stored name contains either.
+pub(crate) fn search_text(text: &str) -> String {
+    text.replace('\0', "\u{1}")
+}

@@ -1,0 +1,178 @@
+//! Changes to a package as a whole: visibility, link, tag rules, version states, deletion.
+
+use domain::permissions::SignedIn;
+use domain::{Access, Action, Repository, Scopes, Viewer};
+use frontend_core::permission::Write;
+use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
+use platform_jobs::Job;
+
+use crate::limits::MAX_REASON_BYTES;
+use crate::package::select_packages;
+use crate::purge::Purge;
+use crate::registry::search_text;
+use crate::{
+    Authorized, OwnerAccess, Package, PackageId, Registry, RegistryError, TagPatterns,
+    VersionState, VisibilitySetting,
+};
+
+impl Registry {
+    /// Changes the given settings and returns the package.
+    pub async fn configure(
+        &self,
+        target: &Authorized<Write>,
+        visibility: Option<VisibilitySetting>,
+        immutable_tags: Option<&TagPatterns>,
+    ) -> Result<Package, RegistryError> {
+        let id = target.package()?.id;
+        let update = sql!(
+            "UPDATE registry_packages SET visibility = coalesce($1, visibility), \
+             immutable_tags = coalesce($2, immutable_tags) WHERE id = $3 AND tombstone = 0",
+            visibility,
+            immutable_tags.map(TagPatterns::as_str),
+            id,
+        );
+        let select = SqlBuilder::new(select_packages())
+            .push(sql!("WHERE p.id = $1 AND p.tombstone = 0", id))
+            .build();
+        let changed = self.db.execute(vec![update, select]).await?.optional(1)?;
+        changed.ok_or(RegistryError::PackageNotFound)
+    }
+
+    /// Finds a repository of the package's owner that the viewer's account may write. The token
+    /// needs no repository scope, because nothing in the repository is read or changed.
+    pub async fn linkable_repository(
+        &self,
+        target: &Authorized<Write>,
+        name: &str,
+    ) -> Result<Option<Repository>, RegistryError> {
+        let Some(account) = target.viewer.signed_in() else {
+            return Ok(None);
+        };
+        let unscoped = Viewer::SignedIn(Box::new(SignedIn {
+            scopes: Scopes::all(),
+            ..account.clone()
+        }));
+        let found = self
+            .state
+            .forge
+            .repositories
+            .find(&target.owner.name, name)
+            .await?;
+        Ok(found.filter(|repository| {
+            domain::authorize(&unscoped, Action::Write, Some(repository)) == Access::Granted
+                && !(repository.is_private && account.scopes.public_only())
+        }))
+    }
+
+    /// Links the package to the named repository of its owner, or unlinks it.
+    pub async fn link(
+        &self,
+        target: &Authorized<Write>,
+        repository: Option<&str>,
+    ) -> Result<(), RegistryError> {
+        let id = match repository {
+            Some(name) => {
+                let found = self.linkable_repository(target, name).await?;
+                Some(found.ok_or(RegistryError::RepositoryNotFound)?.key.0)
+            }
+            None => None,
+        };
+        let link = "UPDATE registry_packages SET repository_id = $1, auto_link = 0 WHERE id = $2 AND tombstone = 0";
+        self.update_package(sql!(link, id, target.package()?.id))
+            .await
+    }
+
+    /// Marks a version or tag as active, deprecated or yanked.
+    pub async fn set_state(
+        &self,
+        target: &Authorized<Write>,
+        version: &str,
+        state: VersionState,
+        reason: &str,
+    ) -> Result<(), RegistryError> {
+        let invalid = |field, rule| Err(RegistryError::Invalid { field, rule });
+        if state == VersionState::Deleted {
+            return invalid(
+                "state",
+                "use active, deprecated or yanked; DELETE deletes a version",
+            );
+        }
+        if state == VersionState::Active && !reason.is_empty() {
+            return invalid("reason", "an active version has none");
+        }
+        if reason.len() > MAX_REASON_BYTES || reason.contains(char::is_control) {
+            return invalid("reason", "use one line of at most 1000 bytes");
+        }
+        let update = sql!(
+            "UPDATE registry_versions SET state = $1, reason = $2 \
+             WHERE package_id = $3 AND version = $4 AND deletion IS NULL",
+            state,
+            reason,
+            target.package()?.id,
+            search_text(version),
+        );
+        match self.db.execute(update).await?.changed(0) {
+            0 => Err(RegistryError::VersionNotFound),
+            _ => Ok(()),
+        }
+    }
+
+    /// Deletes a package and frees its name. It can be restored until the undelete window ends.
+    pub async fn delete_package(&self, target: &Authorized<Write>) -> Result<(), RegistryError> {
+        let package = target.package()?;
+        if !package.immutable_tags.as_str().is_empty() {
+            return Err(RegistryError::ImmutablePackage);
+        }
+        self.update_package(sql!(
+            "UPDATE registry_packages SET tombstone = id, deleted = $1, purge_after = $2 \
+             WHERE id = $3 AND tombstone = 0 AND immutable_tags = ''",
+            self.db.now(),
+            self.db.now().plus(self.config.undelete_window),
+            package.id,
+        ))
+        .await
+    }
+
+    /// Restores a deleted package under its old name.
+    pub async fn restore_package(
+        &self,
+        owner: &OwnerAccess<Write>,
+        id: PackageId,
+    ) -> Result<(), RegistryError> {
+        let set = "tombstone = 0, deleted = NULL, purge_after = NULL";
+        match self.db.execute(self.update_deleted(set, owner, id)).await {
+            Ok(_) => Ok(()),
+            Err(error) if error.failed_constraint().is_some() => Err(RegistryError::NameTaken),
+            Err(error) if error.failed_guard().is_some() => Err(RegistryError::PackageNotFound),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Ends the undelete window of a deleted package.
+    pub async fn purge_package(
+        &self,
+        owner: &OwnerAccess<Write>,
+        id: PackageId,
+    ) -> Result<(), RegistryError> {
+        let mut batch = Batch::from(self.update_deleted("purge_after = 0", owner, id));
+        Purge.enqueue(&self.db, &mut batch)?;
+        match self.try_execute(batch).await? {
+            true => Ok(()),
+            false => Err(RegistryError::PackageNotFound),
+        }
+    }
+
+    fn update_deleted(&self, set: &str, owner: &OwnerAccess<Write>, id: PackageId) -> Statement {
+        let update = format!(
+            "UPDATE registry_packages SET {set} WHERE id = $1 AND owner_id = $2 AND purge_after > $3"
+        );
+        sql!(update, id, owner.owner.id.0, self.db.now()).guarded(Guard::Rows(1))
+    }
+
+    async fn update_package(&self, update: Statement) -> Result<(), RegistryError> {
+        match self.db.execute(update).await?.changed(0) {
+            0 => Err(RegistryError::PackageNotFound),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! The registry's core, with a made-up package type, tested through its Rust and REST APIs.
+
+#![allow(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+mod deletion;
+mod harness;
+mod rest;
+mod visibility;

@@ -1,0 +1,201 @@
+//! Visibility, links to repositories, and the owner's page.
+
+use platform_testkit::Request;
+use serde_json::{Value, json};
+
+use crate::harness::{DAY, Harness, column};
+
+async fn with_each_visibility() -> Harness {
+    let h = Harness::start().await;
+    for name in ["private", "internal", "public"] {
+        h.publish(name, "1").await;
+        h.send(
+            "alice",
+            &format!("PATCH generic/{name}/-/settings"),
+            json!({"visibility": name}),
+            200,
+        )
+        .await;
+    }
+    h
+}
+
+#[tokio::test]
+async fn lists_and_lookups_agree_on_what_a_viewer_sees() {
+    let h = with_each_visibility().await;
+    h.forge.account("root", true).await;
+    let all = ["public", "internal", "private"];
+    for (user, visible) in [("", 1), ("bob", 2), ("alice", 3), ("root", 3)] {
+        let list = h.send(user, "GET /packages/alice", Value::Null, 200).await;
+        assert_eq!(column(&list, "name"), json!(all[..visible]));
+        assert_eq!(list.header("x-total-count"), Some(&*visible.to_string()));
+        for (index, name) in all.iter().enumerate() {
+            for path in [
+                "",
+                "/1",
+                "/1/files",
+                "/1/dependencies",
+                "/-/latest",
+                "/-/settings",
+            ] {
+                let status = if index < visible { 200 } else { 404 };
+                h.send(
+                    user,
+                    &format!("GET generic/{name}{path}"),
+                    Value::Null,
+                    status,
+                )
+                .await;
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn changes_need_the_owner_and_the_write_scope() {
+    let h = with_each_visibility().await;
+    let reader = h
+        .forge
+        .token(h.alice.user().unwrap(), &["read:package"])
+        .await;
+    let routes = [
+        ("DELETE", ""),
+        ("DELETE", "/1"),
+        ("PUT", "/1/state"),
+        ("PATCH", "/-/settings"),
+        ("POST", "/-/link/code"),
+        ("POST", "/-/unlink"),
+        ("GET", "/-/deleted"),
+        ("POST", "/-/deleted/1/restore"),
+        ("DELETE", "/-/deleted/1"),
+    ];
+    for (method, path) in routes {
+        h.send(
+            "bob",
+            &format!("{method} generic/public{path}"),
+            Value::Null,
+            403,
+        )
+        .await;
+        h.send(
+            "bob",
+            &format!("{method} generic/private{path}"),
+            Value::Null,
+            404,
+        )
+        .await;
+        let request = Request::new(
+            method,
+            &format!("/api/v1/packages/alice/generic/private{path}"),
+        );
+        assert!(
+            h.forge
+                .send(request.token(&reader))
+                .await
+                .message()
+                .contains("write:package")
+        );
+    }
+    h.send("bob", "GET -/deleted", Value::Null, 404).await;
+}
+
+#[tokio::test]
+async fn a_linked_package_follows_its_repository_and_never_becomes_more_visible() {
+    let h = Harness::start().await;
+    h.publish("lib", "1").await;
+    let anonymous = async |status| h.send("", "GET generic/lib/1", Value::Null, status).await;
+    h.send(
+        "bob",
+        "POST /user/repos",
+        json!({"name": "bobs", "private": false}),
+        201,
+    )
+    .await;
+    h.call("POST generic/lib/-/link/bobs", 404).await;
+    h.send(
+        "alice",
+        "POST /user/repos",
+        json!({"name": "code", "private": false}),
+        201,
+    )
+    .await;
+    h.call("POST generic/lib/-/link/code", 201).await;
+    assert_eq!(
+        anonymous(200).await.json()["repository"]["full_name"],
+        "alice/code"
+    );
+    h.call("POST generic/lib/-/unlink", 201).await;
+    anonymous(404).await;
+
+    h.call("POST generic/lib/-/link/code", 201).await;
+    h.send(
+        "alice",
+        "PATCH /repos/alice/code",
+        json!({"private": true}),
+        200,
+    )
+    .await;
+    anonymous(404).await;
+    h.send(
+        "alice",
+        "PATCH generic/lib/-/settings",
+        json!({"visibility": "public"}),
+        200,
+    )
+    .await;
+    assert_eq!(anonymous(200).await.json()["repository"], Value::Null);
+
+    h.send(
+        "alice",
+        "PATCH generic/lib/-/settings",
+        json!({"visibility": "inherit"}),
+        200,
+    )
+    .await;
+    h.call("DELETE /repos/alice/code", 204).await;
+    anonymous(404).await;
+    h.pass(365 * DAY).await;
+    h.send(
+        "alice",
+        "POST /user/repos",
+        json!({"name": "code", "private": false}),
+        201,
+    )
+    .await;
+    anonymous(404).await;
+    assert_eq!(
+        h.call("GET generic/lib/1", 200).await.json()["repository"],
+        Value::Null
+    );
+}
+
+#[tokio::test]
+async fn the_owners_page_is_searchable_paged_and_hides_private_packages() {
+    let h = with_each_visibility().await;
+    for number in 0..31 {
+        h.publish(&format!("<b>{number}"), "1").await;
+        let settings = format!("PATCH generic/%3Cb%3E{number}/-/settings");
+        h.send("alice", &settings, json!({"visibility": "public"}), 200)
+            .await;
+    }
+    assert!(
+        h.forge
+            .get("/alice")
+            .await
+            .text()
+            .contains("href=\"/alice/-/packages\"")
+    );
+    let page = async |query: &str| {
+        h.forge
+            .get(&format!("/alice/-/packages{query}"))
+            .await
+            .text()
+    };
+    let first = page("?q=%3Cb").await;
+    assert!(first.contains("31 packages") && first.contains("?q=%3Cb&amp;type=&amp;page=2"));
+    assert!(first.contains("&lt;b&gt;30") && !first.contains("<b>"));
+    let second = page("?page=2").await;
+    assert!(second.contains("32 packages") && second.contains("generic/public"));
+    assert!(!second.contains("generic/internal") && !second.contains("generic/private"));
+    assert_eq!(h.forge.get("/nobody/-/packages").await.status, 404);
+}

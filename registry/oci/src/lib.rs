@@ -1,0 +1,79 @@
+//! A container registry: the OCI Distribution API 1.1 at `/v2/`, and a page per image.
+//!
+//! This crate has no tables. It validates what clients send and maps it to the packages, versions
+//! and blobs of `registry-core`, which also decides who may do what.
+
+mod auth;
+mod context;
+mod digest;
+mod endpoint;
+mod error;
+mod limits;
+mod lists;
+mod manifest;
+mod metrics;
+mod name;
+mod pages;
+mod pull;
+mod push;
+mod routes;
+mod scope;
+mod summary;
+mod uploads;
+
+use std::sync::Arc;
+
+use axum::middleware::{from_fn, from_fn_with_state};
+use axum::routing::any;
+use axum::{Extension, Router};
+use frontend_core::request::{Area, observe, security_headers};
+use frontend_core::{AppState, Module};
+use registry_core::Registry;
+
+use crate::metrics::Metrics;
+
+/// The container registry. It needs `registry_core::RegistryModule` in the same frontend.
+#[derive(Clone, Debug)]
+pub struct OciModule {
+    state: Arc<AppState>,
+    registry: Arc<Registry>,
+    metrics: Metrics,
+}
+
+impl OciModule {
+    /// Creates the module on the frontend's package registry.
+    pub fn new(state: &Arc<AppState>, registry: &Arc<Registry>) -> Self {
+        Self {
+            state: Arc::clone(state),
+            registry: Arc::clone(registry),
+            metrics: Metrics::new(),
+        }
+    }
+}
+
+impl Module for OciModule {
+    fn schema(&self) -> Option<platform_db::Schema> {
+        Some(registry_core::SCHEMA)
+    }
+
+    fn protocol_routes(&self) -> Router<Arc<AppState>> {
+        Router::new()
+            .route("/v2", any(routes::handle))
+            .route("/v2/", any(routes::handle))
+            .route("/v2/{*path}", any(routes::handle))
+            .with_state(Arc::new(self.clone()))
+            .layer(from_fn(security_headers))
+            .layer(from_fn_with_state(
+                (Arc::clone(&self.state), Area("oci")),
+                observe,
+            ))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(Arc::clone(&self.registry)))
+    }
+
+    fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {
+        self.metrics.register(registry);
+    }
+}

@@ -1,0 +1,42 @@
+//! Limits of the OCI registry. docs/packages.md lists them.
+
+use std::time::Duration;
+
+/// The longest image name, including the owner.
+pub(crate) const MAX_NAME_BYTES: usize = 255;
+
+/// The longest tag.
+pub(crate) const MAX_TAG_BYTES: usize = 128;
+
+/// The largest manifest or index.
+pub(crate) const MAX_MANIFEST_BYTES: usize = 4 << 20;
+
+/// The most layers of a manifest, and the most manifests of an index.
+pub(crate) const MAX_DESCRIPTORS: usize = 1000;
+
+/// The longest media type (RFC 6838).
+pub(crate) const MAX_MEDIA_TYPE_BYTES: usize = 255;
+
+/// The largest image configuration that is read for its platform and labels.
+pub(crate) const MAX_CONFIG_BYTES: u64 = 1 << 20;
+
+/// The most platforms kept in the summary of an index.
+pub(crate) const MAX_SUMMARY_PLATFORMS: usize = 32;
+
+/// The longest platform, in characters, kept in a summary.
+pub(crate) const MAX_PLATFORM_CHARS: usize = 64;
+
+/// The most tags or image names in one response.
+pub(crate) const MAX_LIST_ENTRIES: u32 = 5000;
+
+/// The most referrers in one response.
+pub(crate) const MAX_REFERRERS: u32 = 100;
+
+/// The most scopes of one registry token.
+pub(crate) const MAX_SCOPES: usize = 64;
+
+/// The largest body of a token request.
+pub(crate) const MAX_TOKEN_FORM_BYTES: usize = 64 << 10;
+
+/// How long a registry token is valid. Every request checks the credential behind it again.
+pub(crate) const TOKEN_LIFETIME: Duration = Duration::from_secs(60 * 60);

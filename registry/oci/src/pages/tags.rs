@@ -1,0 +1,79 @@
+//! The table of an image's tags and untagged manifests.
+
+use frontend_ui::error::PageError;
+use frontend_ui::format::byte_size;
+use maud::{Markup, html};
+use registry_core::Listing;
+use registry_core::pages::{PageNumber, date, delete_version_button, state_badge};
+
+use crate::pages::{ImagePage, SIGNATURE, attachment_label};
+use crate::summary::Summary;
+
+/// The most attachments examined for the "signed" badges of one page.
+const MAX_ATTACHMENTS: u32 = 1000;
+
+impl ImagePage<'_> {
+    pub(super) async fn tags(&self, number: PageNumber) -> Result<Markup, PageError> {
+        let page = self
+            .registry
+            .versions(self.access, Listing::Primary, number.slice())
+            .await?;
+        let digests: Vec<_> = page
+            .items
+            .iter()
+            .map(|version| version.target.clone())
+            .collect();
+        let mut signatures = self
+            .registry
+            .attachments(self.access, &digests, None, ("", MAX_ATTACHMENTS))
+            .await?;
+        signatures.retain(|version| attachment_label(version) == SIGNATURE);
+        let is_signed = |digest| {
+            signatures
+                .iter()
+                .any(|signature| signature.subject.as_ref() == Some(digest))
+        };
+        let may_write = self.access.may_write();
+        Ok(html! {
+            h2 { "Tags" }
+            @if page.items.is_empty() {
+                p.faint { "This image has no tags." }
+            } @else {
+                div.card.scroll { table.data {
+                    thead { tr {
+                        th { "Tag" } th { "Digest" } th { "Platforms" } th.number { "Size" }
+                        th.number { "Pulls" } th.number { "Pushed" } @if may_write { th {} }
+                    } }
+                    @for version in &page.items { tr {
+                        td {
+                            @if version.is_tag() {
+                                a.name href=(self.path_of(&version.name)) { (version.name) }
+                            } @else {
+                                span.faint { "untagged" }
+                            }
+                            (state_badge(version))
+                            @if is_signed(&version.target) {
+                                " " span.badge.good title="A signature is attached. The registry does not verify it." { "signed" }
+                            }
+                        }
+                        td { (self.digest_link(&version.target)) }
+                        td { (Summary::decode(&version.metadata).platforms.join(", ")) }
+                        td.number { (byte_size(version.size)) }
+                        td.number { (version.downloads) }
+                        td.number { (date(version.created)) }
+                        @if may_write {
+                            td.number {
+                                @if version.is_tag() && self.package.immutable_tags.matches(&version.name) {
+                                    span.faint { "Immutable" }
+                                } @else {
+                                    (delete_version_button(self.visitor, self.owner, self.package, &version.name))
+                                }
+                            }
+                        }
+                    } }
+                } }
+            }
+            (number.links(page.total, ""))
+        })
+    }
+}

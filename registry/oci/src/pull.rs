@@ -1,0 +1,144 @@
+//! `GET` and `HEAD` of manifests and blobs: one query for the content, beside one for the caller.
+
+use axum::body::Body;
+use axum::response::{IntoResponse, Response};
+use frontend_core::admission::Cost;
+use frontend_core::permission::Read;
+use http::{HeaderName, HeaderValue, Method, StatusCode, header};
+use platform_blobs::Blob;
+use registry_core::{Authorized, Download, Registry, RegistryError, VersionState};
+
+use crate::auth::Caller;
+use crate::context::Context;
+use crate::digest::Digest;
+use crate::error::{Code, OciError, excerpt};
+use crate::limits::MAX_MANIFEST_BYTES;
+use crate::manifest::Manifest;
+use crate::name::{ImageName, Reference};
+use crate::summary::{MANIFEST_FILE, Summary};
+
+pub(crate) const CONTENT_DIGEST: HeaderName = HeaderName::from_static("docker-content-digest");
+
+/// The largest download that is admitted as an ordinary request instead of as a fetch.
+const SMALL_DOWNLOAD_BYTES: u64 = 1 << 20;
+
+/// `GET` and `HEAD /v2/{name}/manifests/{reference}`.
+pub(crate) async fn manifest(
+    context: &Context,
+    image: &ImageName,
+    reference: &str,
+) -> Result<Response, OciError> {
+    let unknown =
+        || Code::ManifestUnknown.error(format!("{image} has no manifest {}", excerpt(reference)));
+    match reference.parse::<Reference>() {
+        Err(error) if error.code == Code::DigestInvalid => return Err(error),
+        Err(_) => return Err(unknown()),
+        Ok(_) => {}
+    }
+    let key = image.key();
+    let lookup = context
+        .registry
+        .find_download(&key, reference, MANIFEST_FILE);
+    let (caller, found) = context.pull(image, lookup).await?;
+    let download = found.ok_or_else(unknown)?;
+    let mut response = serve(context, &caller, &download.blob(), &download.version).await?;
+    if response.status() == StatusCode::OK && context.parts.method == Method::GET {
+        context.registry.count_download(&download);
+    }
+    let headers = response.headers_mut();
+    if let Ok(media_type) = Summary::decode(&download.metadata).media_type.try_into() {
+        headers.insert(header::CONTENT_TYPE, media_type);
+    }
+    headers.extend(warning(&download).map(|value| (header::WARNING, value)));
+    Ok(response)
+}
+
+/// The `Warning` header of a deprecated or yanked version.
+fn warning(download: &Download) -> Option<HeaderValue> {
+    if download.state == VersionState::Active {
+        return None;
+    }
+    let reason = download.reason.replace('\\', "\\\\").replace('"', "\\\"");
+    let separator = if reason.is_empty() { "" } else { ": " };
+    let state = download.state.as_str();
+    format!("299 - \"This image is {state}{separator}{reason}\"")
+        .try_into()
+        .ok()
+}
+
+/// `GET` and `HEAD /v2/{name}/blobs/{digest}`.
+pub(crate) async fn blob(
+    context: &Context,
+    image: &ImageName,
+    digest: &Digest,
+) -> Result<Response, OciError> {
+    let (key, content) = (image.key(), digest.content());
+    let (caller, found) = context
+        .pull(image, context.registry.find_blob(&key, &content))
+        .await?;
+    let found = found.ok_or_else(|| unknown_blob(image, digest))?;
+    if context.parts.method == Method::HEAD {
+        context.registry.keep_blob(&caller.viewer, &found).await?;
+    }
+    serve(context, &caller, &found.blob(), &digest.to_string()).await
+}
+
+pub(crate) fn unknown_blob(image: &ImageName, digest: &Digest) -> OciError {
+    Code::BlobUnknown.error(format!("{image} has no blob {digest}"))
+}
+
+async fn serve(
+    context: &Context,
+    caller: &Caller,
+    blob: &Blob,
+    digest: &str,
+) -> Result<Response, OciError> {
+    let (state, parts) = (&context.state, &context.parts);
+    let is_large = parts.method == Method::GET && blob.size > SMALL_DOWNLOAD_BYTES;
+    let permit = match is_large {
+        true => {
+            state
+                .fetches
+                .enter(
+                    context.tenant(&caller.viewer),
+                    Cost::of_fetch(Some(blob.size)),
+                )
+                .await?
+        }
+        false => context.admit(&caller.viewer).await?,
+    };
+    let served = state
+        .forge
+        .blobs
+        .serve_tagged(blob, digest, &parts.method, &parts.headers)
+        .await?;
+    if served.status() == StatusCode::RANGE_NOT_SATISFIABLE {
+        let error = Code::SizeInvalid.error(format!(
+            "the range is outside the content's {} bytes",
+            blob.size
+        ));
+        let range = [(header::CONTENT_RANGE, format!("bytes */{}", blob.size))];
+        return Ok((range, error.with_status(served.status())).into_response());
+    }
+    let response = match is_large {
+        true => served.map(|body| permit.hold_while_streaming(&state.runtime, Body::new(body))),
+        false => permit.hold_until_sent(served.map(Body::new)),
+    };
+    Ok(([(CONTENT_DIGEST, digest)], response).into_response())
+}
+
+/// Reads and parses a stored manifest.
+pub(crate) async fn read_manifest(
+    registry: &Registry,
+    access: &Authorized<Read>,
+    digest: &str,
+) -> Result<Option<Manifest>, RegistryError> {
+    let Some((download, content)) = registry
+        .read_file(access, digest, MANIFEST_FILE, MAX_MANIFEST_BYTES as u64)
+        .await?
+    else {
+        return Ok(None);
+    };
+    let media_type = Summary::decode(&download.metadata).media_type;
+    Ok(Manifest::parse(&content, Some(&media_type)).ok())
+}

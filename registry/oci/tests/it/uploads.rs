@@ -1,0 +1,176 @@
+//! Blob uploads, mounts and downloads.
+
+use platform_testkit::Request;
+
+use crate::harness::{BOBS_DOMAIN, Client, Expect, Harness};
+use crate::image::{Image, sha256, sha512};
+
+#[tokio::test]
+async fn monolithic_uploads_accept_both_algorithms_and_empty_blobs() {
+    let Harness {
+        alice,
+        forge: _forge,
+        ..
+    } = Harness::start().await;
+    for content in ["", "layer"] {
+        for digest in [sha256(content), sha512(content)] {
+            let location = alice.start_upload("alice/put").await;
+            let responses = [
+                alice.finish(&location, &digest, content).await,
+                alice.upload_as("alice/post", &digest, content).await,
+            ];
+            for created in responses {
+                let created = created.ok(201);
+                let pulled = alice.get(created.header("location").unwrap()).await.ok(200);
+                assert_eq!(pulled.text(), content);
+                assert_eq!(pulled.header("docker-content-digest"), Some(&*digest));
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_chunked_upload_resumes_on_another_frontend() {
+    let mut h = Harness::start().await;
+    let second = h.forge.add_frontend("second").await;
+    let first = h.alice.login("scope=repository:alice/app:pull,push").await;
+    let location = first.start_upload("alice/app").await;
+    let accepted = first.patch(&location, "0-3", "abcd").await.ok(202);
+    assert_eq!(accepted.header("range"), Some("0-3"));
+    h.forge.stop().await;
+
+    let second = first.at(second.http);
+    assert_eq!(
+        second.get(&location).await.ok(204).header("range"),
+        Some("0-3")
+    );
+    second.patch(&location, "4-5", "ef").await.ok(202);
+    second
+        .finish(&location, &sha512("abcdefg"), "g")
+        .await
+        .ok(201);
+    assert_eq!(
+        second
+            .blob("GET", "alice/app", "abcdefg")
+            .await
+            .ok(200)
+            .text(),
+        "abcdefg"
+    );
+    second
+        .get(&location)
+        .await
+        .fails(404, "BLOB_UPLOAD_UNKNOWN");
+}
+
+#[tokio::test]
+async fn a_cancelled_upload_is_gone() {
+    let h = Harness::start().await;
+    let location = h.alice.start_upload("alice/app").await;
+    h.alice.patch(&location, "0-3", "abcd").await.ok(202);
+    h.alice.call("DELETE", &location).await.ok(204);
+    h.alice
+        .finish(&location, &sha256("abcd"), "")
+        .await
+        .fails(404, "BLOB_UPLOAD_UNKNOWN");
+    h.pass(std::time::Duration::ZERO).await;
+    h.assert_nothing_stored().await;
+}
+
+#[tokio::test]
+async fn blobs_support_head_ranges_and_revalidation() {
+    let h = Harness::start().await;
+    let content: Vec<u8> = (0..2_000_000_u32).map(|n| (n % 251) as u8).collect();
+    let digest = sha256(&content);
+    h.alice
+        .upload_as("alice/app", &digest, &content)
+        .await
+        .ok(201);
+    let head = h.alice.blob("HEAD", "alice/app", &content).await.ok(200);
+    assert_eq!(
+        (head.header("content-length"), head.body.len()),
+        (Some("2000000"), 0)
+    );
+
+    let get =
+        |name, value| Request::get(&format!("/v2/alice/app/blobs/{digest}")).header(name, value);
+    let part = h.alice.send(get("Range", "bytes=1000-1999")).await.ok(206);
+    assert_eq!(part.body, content[1000..2000]);
+    assert_eq!(
+        part.header("content-range"),
+        Some("bytes 1000-1999/2000000")
+    );
+    h.alice
+        .send(get("Range", "bytes=2000000-"))
+        .await
+        .fails(416, "SIZE_INVALID");
+    h.alice
+        .send(get("If-None-Match", head.header("etag").unwrap()))
+        .await
+        .ok(304);
+}
+
+async fn mount(client: &Client, name: &str, from: &str) -> platform_testkit::Response {
+    let path = format!(
+        "/v2/{name}/blobs/uploads/?mount={}&from={from}",
+        sha256("base")
+    );
+    client.call("POST", &path).await
+}
+
+#[tokio::test]
+async fn only_readable_blobs_are_mounted() {
+    let h = Harness::start().await;
+    h.alice.push("alice/base", "v1", &Image::new("base")).await;
+    h.alice
+        .blob("GET", "alice/app", "base")
+        .await
+        .fails(404, "BLOB_UNKNOWN");
+    mount(&h.alice, "alice/app", "alice/base").await.ok(201);
+    mount(&h.alice, "alice/without-from", "").await.ok(201);
+    assert_eq!(
+        h.alice
+            .blob("GET", "alice/app", "base")
+            .await
+            .ok(200)
+            .text(),
+        "base"
+    );
+
+    for from in ["alice/base", "alice/missing", "ubuntu", ""] {
+        mount(&h.bob, "bob/app", from).await.ok(202);
+    }
+    h.bob
+        .blob("GET", "bob/app", "base")
+        .await
+        .fails(404, "BLOB_UNKNOWN");
+
+    h.alice.set_visibility("alice/base", "internal").await;
+    mount(&h.bob, "bob/app", "alice/base").await.ok(201);
+    assert_eq!(
+        h.bob.blob("GET", "bob/app", "base").await.ok(200).text(),
+        "base"
+    );
+    assert_eq!(
+        h.count(&format!("blobs WHERE domain = {}", BOBS_DOMAIN.0))
+            .await,
+        1
+    );
+}
+
+#[tokio::test]
+async fn a_mount_needs_a_token_for_its_source() {
+    let h = Harness::start().await;
+    h.alice.push("alice/base", "v1", &Image::new("base")).await;
+    let narrow = h.alice.login("scope=repository:alice/app:push").await;
+    let refused = mount(&narrow, "alice/app", "alice/base")
+        .await
+        .fails(401, "UNAUTHORIZED");
+    let scope = "repository:alice/app:pull,push repository:alice/base:pull";
+    assert!(refused.header("www-authenticate").unwrap().contains(scope));
+    let wide = h
+        .alice
+        .login(&format!("scope={}", scope.replace(' ', "+")))
+        .await;
+    mount(&wide, "alice/app", "alice/base").await.ok(201);
+}
