@@ -7,6 +7,7 @@ use runtime::Runtime;
 use storage_node_api::metadata::MigrateError;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
+use crate::lfs::PurgeLfs;
 use crate::{
     Accounts, Commits, Keys, Leases, Lfs, PasswordCost, PushCertificates, Repositories, Tokens,
     migrations,
@@ -43,14 +44,16 @@ impl Forge {
         let db = Db::new(Arc::clone(&storage), runtime.clone());
         let commits = Commits::new(Arc::clone(&storage), runtime);
         let blobs = Blobs::new(db.clone(), Default::default(), Default::default());
+        let repositories = Repositories::new(db.clone(), commits, Arc::clone(&storage));
+        repositories.add_purge_step(Arc::new(PurgeLfs(db.clone())));
         Self {
             accounts: Accounts::new(db.clone(), cost),
             tokens: Tokens::new(db.clone()),
             keys: Keys::new(db.clone()),
-            lfs: Lfs::new(db.clone(), commits.clone(), Arc::clone(&storage)),
+            lfs: Lfs::new(db.clone(), blobs.clone()),
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
-            repositories: Repositories::new(db.clone(), commits, Arc::clone(&storage)),
+            repositories,
             blobs,
             db,
             storage,
@@ -80,6 +83,7 @@ impl Forge {
     /// Replaces the blob service, which by default has no disk cache and no registered metrics.
     #[must_use]
     pub fn with_blobs(mut self, blobs: Blobs) -> Self {
+        self.lfs = Lfs::new(self.db.clone(), blobs.clone());
         self.blobs = blobs;
         self
     }

@@ -4,7 +4,7 @@ use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use serde::{Deserialize, Serialize};
 
 use crate::Forge;
-use crate::limits::{RECONCILE_INTERVAL, RECONCILED, SESSION_SWEEP_INTERVAL};
+use crate::limits::{LFS_RECONCILE_BATCH, RECONCILE_INTERVAL, RECONCILED, SESSION_SWEEP_INTERVAL};
 use crate::repositories::PurgeRepository;
 
 /// Runs the repository and LFS reconcilers. They share one job because each tick costs SQL writes.
@@ -26,6 +26,7 @@ impl Job for SweepSessions {
 impl Forge {
     /// Registers the domain's job handlers and cron jobs.
     pub fn register_jobs(&self, registry: &mut Registry) {
+        self.blobs.register_jobs(registry);
         registry.register(self.repositories.clone(), PurgeRepository::run);
         registry.schedule(
             Schedule::every(RECONCILE_INTERVAL),
@@ -42,9 +43,10 @@ impl Forge {
     /// Runs the reconcilers once. A frontend calls this itself while the job tables do not exist.
     pub async fn reconcile(&self) -> Result<Progress, JobError> {
         let repositories = self.repositories.reconcile().await;
-        self.lfs.reconcile().await?;
+        let released = self.lfs.reconcile().await?;
         let reconciled = repositories?;
         let handled = reconciled.finished + reconciled.undone;
-        Ok(Progress::more_if(handled >= RECONCILED))
+        let has_more = handled >= RECONCILED || released >= LFS_RECONCILE_BATCH.into();
+        Ok(Progress::more_if(has_more))
     }
 }

@@ -63,17 +63,14 @@ pub const CERTIFICATE_BYTES: usize = 32 << 10;
 /// Large files that are looked for at once.
 pub const LFS_BATCH: usize = 1000;
 
-/// How often a large file is named before its sender is told to send it again.
-pub const LFS_ATTEMPTS: u32 = 4;
-
-/// How long the owner of a large file may be on its way to an object.
+/// How long an LFS upload without the blob tables may take from its intent row to its commit.
 pub const LFS_GIVEN_UP_AFTER: Duration = Duration::from_secs(3600);
 
-/// How long what came of a large file is kept after its sending broke off.
+/// How long the parts that an earlier release kept of unfinished LFS uploads remain.
 pub const LFS_UNFINISHED_FOR: Duration = Duration::from_secs(24 * 3600);
 
-/// Parts of large files that are read at once. Who has sent more is asked for some again.
-pub const LFS_PARTS_READ: usize = 10_000;
+/// LFS objects that the reconciler releases in one SQL batch.
+pub const LFS_RECONCILE_BATCH: u32 = 256;
 
 /// Locks of one repository.
 pub const LFS_LOCKS: i64 = 10_000;

@@ -1,53 +1,52 @@
-//! Large files of repositories (Git LFS): which of them a repository has, and who has locked
-//! which path.
+//! Git LFS: the objects that a repository has, and its file locks.
 //!
-//! The bytes are blobs of the storage tier, kept in the slot of the repository's whole network of
-//! forks, so that equal ones are stored once. What a repository has is said here alone: that a
-//! blob is stored somewhere gives nobody a right to it, and who wants it in a repository of their
-//! own sends its bytes.
+//! A row in `lfs_objects` is the only thing that gives a repository an object. That the same
+//! content is stored elsewhere grants nothing: a client must send the bytes.
 //!
-//! A blob lives by owner records in its group. A row in `lfs_owners` says that a record may be
-//! there which no object has, yet or any more; [`Lfs::reconcile`] removes those. The object's row
-//! comes after its record and goes before it, so that nothing is named whose bytes may go.
+//! The row's `owner` column identifies the upload that brought the object. Forks copy the row, so
+//! they share that id, and purging the last copy queues the id in `lfs_owners` for
+//! [`Lfs::reconcile`]. The id keeps the bytes alive in one of two ways:
 //!
-//! Not here: HTTP, SSH and the protocols of LFS.
+//! * as the holder of a blob reference, or
+//! * as an owner record in the repository's slot, for objects stored before the blob tables
+//!   existed (machine version 13).
+//!
+//! The protocols are in the frontend.
 
-mod begun;
 mod lock;
+#[cfg(test)]
+mod lock_tests;
 mod objects;
-mod owners;
+mod purge;
+mod reconcile;
 mod store;
 #[cfg(test)]
 mod tests;
+mod uploads;
 
-use std::sync::Arc;
-
+use platform_blobs::Blobs;
 use platform_db::Db;
-use storage_node_api::Storage;
 
-use crate::Commits;
-
-pub use begun::{Begun, Sending};
 pub use lock::{Lock, LockError, LockFilter, NewLock, UnlockError};
 pub use objects::LfsObject;
 pub use store::StoreError;
+pub use uploads::{ReceivedParts, ResumableTransfer, UploadKey};
 
-pub(crate) use objects::{copy_to_fork, drop_of_repository};
+pub(crate) use objects::copy_to_fork;
+pub(crate) use purge::PurgeLfs;
 
-/// Large files. Cheap to clone.
+/// The kind of the blob references that LFS holds.
+const REFERENCE_KIND: &str = "lfs";
+
+/// The LFS service. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Lfs {
     db: Db,
-    commits: Commits,
-    storage: Arc<dyn Storage>,
+    blobs: Blobs,
 }
 
 impl Lfs {
-    pub(crate) fn new(db: Db, commits: Commits, storage: Arc<dyn Storage>) -> Self {
-        Self {
-            db,
-            commits,
-            storage,
-        }
+    pub(crate) fn new(db: Db, blobs: Blobs) -> Self {
+        Self { db, blobs }
     }
 }

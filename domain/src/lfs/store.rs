@@ -1,213 +1,179 @@
-use chunking::{BlobId, Chunk, ChunkRef, Manifest};
-use platform_db::{DbError, time};
-use storage_node_api::blob::{Finished, StoredBlob};
-use storage_node_api::content::{BeginError, Certificate, GetError, PutError};
-use storage_node_api::limits::CHUNK_BATCH;
-use storage_node_api::metadata::{ExecuteError, Statement, Value};
-use storage_node_api::order::{Command, Refusal};
-use storage_node_api::{BlobOwner, DedupDomain, OwnerId, UploadId};
+//! Adding an object to a repository.
 
-use crate::CommitError;
-use crate::lfs::owners::take_owner;
-use crate::lfs::{Lfs, LfsObject};
-use crate::limits::LFS_ATTEMPTS;
+use platform_blobs::{BlobContent, BlobError, Expected, Reference, StagedBlob, WriteOptions};
+use platform_db::{DbError, Guard, Statement, sql};
+use storage_node_api::OwnerId;
+
+use crate::lfs::{Lfs, LfsObject, REFERENCE_KIND};
 use crate::repositories::ContentError;
 use crate::{Failure, Repository, RepositoryKey};
 
-/// Why an object did not become a repository's.
+/// An error from storing an object.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
     /// The repository was deleted meanwhile.
     #[error("the repository does not exist")]
     Gone,
+    /// Upload sessions need tables that the cluster cannot create yet.
+    #[error("resumable uploads are available once all storage nodes are upgraded; try again")]
+    UpgradePending,
     /// The repository's record could not be read.
     #[error(transparent)]
     Content(#[from] ContentError),
-    /// The blob was not named.
+    /// The bytes were refused or could not be stored.
     #[error(transparent)]
-    Commit(#[from] CommitError),
-    /// Its chunks could not be pinned again.
-    #[error(
-        "store a large file: the collector has passed, and its parts are not all there; send it again"
-    )]
-    NotPinned,
-    /// The database could not be written.
+    Blob(#[from] BlobError),
+    /// A query or batch failed.
     #[error(transparent)]
     Db(#[from] DbError),
 }
 
 impl StoreError {
-    /// What kind of failure this is.
+    /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
             Self::Gone => Failure::NotFound,
+            Self::UpgradePending => Failure::Unavailable,
             Self::Content(error) => error.failure(),
-            Self::Commit(error) => error.failure(),
-            Self::NotPinned => Failure::Unavailable,
+            Self::Blob(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }
 }
 
-impl From<BeginError> for StoreError {
-    fn from(_: BeginError) -> Self {
-        Self::NotPinned
-    }
-}
-
-impl From<PutError> for StoreError {
-    fn from(_: PutError) -> Self {
-        Self::NotPinned
-    }
-}
-
-impl From<GetError> for StoreError {
-    fn from(_: GetError) -> Self {
-        Self::NotPinned
+impl From<LfsObject> for Expected {
+    fn from(object: LfsObject) -> Self {
+        Self {
+            sha256: Some(object.id),
+            size: Some(object.size),
+            ..Self::default()
+        }
     }
 }
 
 impl Lfs {
-    /// The repository has this object from now on, whose bytes are durable. That it has it
-    /// already is fine. On a crash either that is so, or nothing is left once the reconciler
-    /// has run.
+    /// Returns the options for writing a repository's objects. New blobs go to the repository's
+    /// slot, where reads look first.
+    pub async fn write_options(
+        &self,
+        repository: &Repository,
+    ) -> Result<WriteOptions, ContentError> {
+        Ok(WriteOptions {
+            slot: Some(repository.slot()),
+            ..WriteOptions::new(self.domain(repository).await?)
+        })
+    }
+
+    /// Adds written content to the repository. Storing an object again succeeds. After a crash
+    /// the repository either has the object, or nothing remains once collection has run.
     pub async fn store(
         &self,
         repository: &Repository,
-        content: Finished,
-    ) -> Result<LfsObject, StoreError> {
+        content: &BlobContent,
+    ) -> Result<(), StoreError> {
+        if !self.blobs.is_ready().await? {
+            return self.store_as_owner_record(repository, content).await;
+        }
+        let staged = self.blobs.stage(content).await?;
+        self.attach(repository.key, &staged).await
+    }
+
+    /// Adds a staged blob to the repository.
+    pub async fn attach(
+        &self,
+        repository: RepositoryKey,
+        staged: &StagedBlob,
+    ) -> Result<(), StoreError> {
         let object = LfsObject {
-            id: content.manifest.blob,
-            size: content.manifest.length,
+            id: staged.blob.digest,
+            size: staged.blob.size,
         };
-        let owner = OwnerId::random(&*self.db.runtime().random);
-        self.begin_owner(repository, object.id, owner).await?;
-        self.name(repository, content, owner).await?;
-        match self.make_visible(repository.key, object, owner).await {
-            Ok(()) => Ok(object),
-            // Someone else was faster, or the repository is gone: our record is in the way.
-            Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
-                self.give_up_owner(owner).await?;
-                match self.find(repository.key, &[object.id]).await?.pop() {
-                    Some(object) => Ok(object),
-                    None => Err(StoreError::Gone),
-                }
+        let owner = self.new_owner();
+        let reference = Reference::new(REFERENCE_KIND, owner);
+        let insert = self.insert(repository, object, owner);
+        match self.blobs.commit(staged, &reference, insert).await {
+            Ok(_) => Ok(()),
+            Err(BlobError::Db(error)) if error.failure() == Failure::Conflict => {
+                self.confirm(repository, object).await
             }
-            Err(error) => Err(DbError::from(error).into()),
+            Err(error) => Err(error.into()),
         }
     }
 
-    /// Gives the blob its owner in the group.
-    pub(super) async fn name(
+    /// Stores an object without the blob tables, during a rolling upgrade. A `storing` row in
+    /// `lfs_owners` precedes the owner record, so that the reconciler finds it after a crash.
+    async fn store_as_owner_record(
         &self,
         repository: &Repository,
-        content: Finished,
-        owner: OwnerId,
+        content: &BlobContent,
     ) -> Result<(), StoreError> {
-        let domain = self.domain(repository).await?;
-        let slot = repository.slot();
-        let Finished {
-            manifest,
-            mut certificate,
-            ..
-        } = content;
-        for attempt in 1.. {
-            let upload = UploadId::random(&*self.db.runtime().random);
-            let (blob, staged) =
-                StoredBlob::staged(manifest.clone(), certificate.clone(), upload, 0);
-            let put = Command::PutBlob {
-                slot,
-                blob,
-                owner: BlobOwner::Named(owner),
-                domain,
-            };
-            let mut committed = Ok(());
-            for command in staged.into_iter().chain([put]) {
-                committed = self.commits.commit(slot, command).await.map(|_| ());
-                if committed.is_err() {
-                    break;
-                }
+        let object = LfsObject {
+            id: content.digest(),
+            size: content.size(),
+        };
+        let (slot, owner) = (repository.slot(), self.new_owner());
+        let intent = sql!(
+            "INSERT INTO lfs_owners (owner, oid, slot, state, updated) \
+             VALUES ($1, $2, $3, 'storing', $4)",
+            owner.to_string(),
+            object.id.to_string(),
+            slot.0,
+            self.db.now(),
+        );
+        self.db.execute(intent).await?;
+        self.blobs.add_owner(content, slot, owner).await?;
+        let claim = sql!(
+            "DELETE FROM lfs_owners WHERE owner = $1 AND state = 'storing'",
+            owner.to_string()
+        );
+        let mut batch = self.insert(repository.key, object, owner);
+        let claim_index = batch.len();
+        batch.push(claim.guarded(Guard::Rows(1)));
+        match self.db.execute(batch).await {
+            Ok(_) => Ok(()),
+            Err(error) if error.failed_guard() == Some(claim_index) => {
+                Err(BlobError::Expired.into())
             }
-            match committed {
-                Ok(()) => break,
-                Err(CommitError::Refused(
-                    Refusal::SessionExpired
-                    | Refusal::NotDurable { .. }
-                    | Refusal::NotStaged { .. },
-                )) if attempt < LFS_ATTEMPTS => {
-                    certificate = self.pin_again(domain, &manifest).await?;
-                }
-                Err(error) => return Err(error.into()),
+            Err(error) if error.failure() == Failure::Conflict => {
+                self.confirm(repository.key, object).await
             }
+            Err(error) => Err(error.into()),
         }
-        Ok(())
     }
 
-    /// The collector or the map has moved on since the chunks were put: puts them again, from
-    /// where they are.
-    async fn pin_again(
-        &self,
-        domain: DedupDomain,
-        manifest: &Manifest,
-    ) -> Result<Certificate, StoreError> {
-        let session = self.storage.begin(domain).await?;
-        let mut certificate = Certificate::default();
-        for refs in manifest.chunks.chunks(CHUNK_BATCH) {
-            let refs: &[ChunkRef] = refs;
-            let bytes = self.storage.get(domain, refs).await?;
-            let chunks = refs.iter().zip(bytes);
-            let chunks = chunks.map(|(chunk, bytes)| Chunk {
-                id: chunk.id,
-                bytes,
-            });
-            for held in self.storage.put(&session, chunks.collect()).await? {
-                certificate.push(&held);
-            }
-        }
-        Ok(certificate)
+    fn new_owner(&self) -> OwnerId {
+        OwnerId::random(&*self.db.runtime().random)
     }
 
-    /// The object's row in place of its owner's, if neither was given up.
-    async fn make_visible(
+    /// Returns the statements that add the object's row. They conflict if the repository is not
+    /// active or already has the object.
+    fn insert(
         &self,
         repository: RepositoryKey,
         object: LfsObject,
         owner: OwnerId,
-    ) -> Result<(), ExecuteError> {
-        let LfsObject { id, size } = object;
-        let mut statements = take_owner(repository, owner).to_vec();
-        statements.push(Statement::new(
+    ) -> Vec<Statement> {
+        let insert = sql!(
             "INSERT INTO lfs_objects (repository_id, oid, size, owner, created) \
-                 VALUES ($1, $2, $3, $4, $5)",
-            [
-                repository.into(),
-                id.to_string().into(),
-                Value::Integer(i64::try_from(size).unwrap_or(i64::MAX)),
-                owner.to_string().into(),
-                time(self.db.now()),
-            ],
-        ));
-        self.db.execute_raw(statements).await?;
-        Ok(())
+             SELECT id, $2, $3, $4, $5 FROM repositories WHERE id = $1 AND state = 'active'",
+            repository,
+            object.id.to_string(),
+            object.size,
+            owner.to_string(),
+            self.db.now(),
+        );
+        vec![insert.guarded(Guard::Rows(1))]
     }
 
-    pub(super) async fn begin_owner(
+    /// Decides whether a conflict means that another upload was faster.
+    async fn confirm(
         &self,
-        repository: &Repository,
-        id: BlobId,
-        owner: OwnerId,
-    ) -> Result<(), DbError> {
-        let insert = Statement::new(
-            "INSERT INTO lfs_owners (owner, oid, slot, state, updated) \
-             VALUES ($1, $2, $3, 'storing', $4)",
-            [
-                owner.to_string().into(),
-                id.to_string().into(),
-                Value::Integer(repository.slot().0.into()),
-                time(self.db.now()),
-            ],
-        );
-        self.db.execute_raw(vec![insert]).await?;
-        Ok(())
+        repository: RepositoryKey,
+        object: LfsObject,
+    ) -> Result<(), StoreError> {
+        match self.find(repository, &[object.id]).await?.is_empty() {
+            true => Err(StoreError::Gone),
+            false => Ok(()),
+        }
     }
 }

@@ -17,7 +17,7 @@ use crate::limits::DELETE_BATCH;
 use crate::repositories::removed::{KIND, REMOVED};
 use crate::repositories::repository::{ROW, read_row};
 use crate::repositories::{Repositories, Repository};
-use crate::{CommitError, RepositoryKey, keys, lfs};
+use crate::{CommitError, RepositoryKey, keys};
 
 /// A module's part of erasing a repository. Every step is called until all report
 /// [`Progress::Done`] in one round; then the repository's row is deleted.
@@ -129,7 +129,6 @@ impl Repositories {
         }
         let key = repository.key;
         let mut batch = Batch::from(keys::delete_of_repository(key));
-        batch.extend(lfs::drop_of_repository(&self.db, repository));
         batch.extend([
             sql!(
                 "DELETE FROM repositories WHERE id = $1 AND state = 'deleting'",

@@ -55,6 +55,7 @@ failing! {
     git_store::CacheError,
     git_store::CommitWriteError,
     git_store::ViewError,
+    platform_blobs::BlobError,
 }
 
 impl ToFailure for BodyError {

@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use domain::Forge;
 use git_store::{CacheError, GitStore};
+use platform_blobs::Blobs;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
@@ -67,6 +68,9 @@ impl AppState {
             domains.map(|(owner, domain)| (owner.to_ascii_lowercase(), DedupDomain(*domain)));
         let forge = Forge::new(Arc::clone(&storage), runtime.clone(), config.password_cost)
             .with_domains(domains.collect());
+        let blob_metrics = platform_blobs::Metrics::register(registry);
+        let blobs = Blobs::new(forge.db.clone(), config.blob_service(), blob_metrics);
+        let forge = forge.with_blobs(blobs);
         let git = GitStore::open(
             config.git_store(),
             forge.clone(),

@@ -31,7 +31,7 @@ pub(crate) struct GitState {
     /// Packs whose URIs were issued to clients.
     pack_pins: smart_http::PackUriPins,
     /// Resumable LFS uploads that this frontend is receiving.
-    uploads: lfs::UnderWay,
+    uploads: lfs::ActiveUploads,
 }
 
 impl Deref for GitState {
@@ -48,7 +48,7 @@ impl GitModule {
         let state = Arc::new(GitState {
             app: Arc::clone(app),
             pack_pins: smart_http::PackUriPins::default(),
-            uploads: lfs::UnderWay::default(),
+            uploads: lfs::ActiveUploads::default(),
         });
         Self { state }
     }

@@ -15,6 +15,7 @@ mod faults;
 mod forks;
 mod jobs;
 mod lfs;
+mod lfs_blobs;
 mod links;
 mod maintenance;
 mod merging;

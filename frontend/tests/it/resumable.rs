@@ -96,13 +96,18 @@ async fn ask(forge: &TestForge, request: Request) -> Response {
     forge.send(request.by("alice")).await
 }
 
-async fn offset(forge: &TestForge, path: &str) -> Option<String> {
+pub(crate) async fn offset(forge: &TestForge, path: &str) -> Option<String> {
     let answer = ask(forge, Request::new("HEAD", path)).await;
     assert_eq!(answer.status, 200);
     answer.header("upload-offset").map(str::to_owned)
 }
 
-async fn patch(forge: &TestForge, path: &str, offset: usize, content: &[u8]) -> Response {
+pub(crate) async fn patch(
+    forge: &TestForge,
+    path: &str,
+    offset: usize,
+    content: &[u8],
+) -> Response {
     let request = Request::new("PATCH", path).header("Upload-Offset", &offset.to_string());
     ask(forge, request.body(OCTETS, content)).await
 }

@@ -5,11 +5,13 @@ use std::time::Duration;
 use chunking::BlobId;
 use futures_util::future::join_all;
 use platform_db::{CommitError, Guard, SqlBuilder, Statement, sql};
+use platform_jobs::{Job, Progress, Registry};
 use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
 use storage_node_api::order::{Command, Refusal};
 use storage_node_api::{BlobOwner, OwnerId, Slot};
 
-use crate::limits::{COLLECT_BATCH, COLLECT_BATCHES, COLLECT_CONCURRENCY};
+use crate::limits::{COLLECT_BATCH, COLLECT_CONCURRENCY};
 use crate::schema::from_hex;
 use crate::session::close_session;
 use crate::{BlobError, Blobs};
@@ -23,23 +25,43 @@ pub struct Collected {
     pub blobs: u64,
 }
 
+/// The cron job. Each run handles one batch.
+#[derive(Default, Serialize, Deserialize)]
+struct Collect;
+
+impl Job for Collect {
+    const NAME: &'static str = "blob.collect";
+}
+
 impl Blobs {
-    /// Runs one bounded pass: expires sessions and removes the owner records of blobs that have
-    /// had no reference for the grace period. Several passes may run at once, and a pass that
-    /// finds nothing writes nothing.
+    /// Schedules collection.
+    pub fn register_jobs(&self, registry: &mut Registry) {
+        let schedule = self.0.config.collect_schedule.clone();
+        registry.schedule(schedule, self.clone(), |blobs, Collect| async move {
+            match blobs.is_ready().await? {
+                true => Ok(blobs.collect_batch(&mut Collected::default()).await?),
+                false => Ok(Progress::Done),
+            }
+        });
+    }
+
+    /// Does the cron job's work now: expires sessions and removes the owner records of blobs that
+    /// have had no reference for the grace period. Several passes may run at once, and a pass
+    /// that finds nothing writes nothing.
     pub async fn collect(&self) -> Result<Collected, BlobError> {
         let mut collected = Collected::default();
-        for _ in 0..COLLECT_BATCHES {
-            let sessions = self.expire_sessions().await?;
-            let examined = self.bury_idle().await?;
-            let blobs = self.remove_buried().await?;
-            collected.sessions += sessions;
-            collected.blobs += blobs;
-            if sessions.max(examined).max(blobs) < COLLECT_BATCH.into() {
-                break;
-            }
-        }
+        while self.collect_batch(&mut collected).await? == Progress::More {}
         Ok(collected)
+    }
+
+    async fn collect_batch(&self, collected: &mut Collected) -> Result<Progress, BlobError> {
+        let sessions = self.expire_sessions().await?;
+        let examined = self.bury_idle().await?;
+        let blobs = self.remove_buried().await?;
+        collected.sessions += sessions;
+        collected.blobs += blobs;
+        let largest = sessions.max(examined).max(blobs);
+        Ok(Progress::more_if(largest == u64::from(COLLECT_BATCH)))
     }
 
     /// Removes an owner record. Returns false if it has to stay until a backup has finished.
@@ -167,7 +189,7 @@ impl Blobs {
     }
 }
 
-#[derive(serde::Deserialize)]
+#[derive(Deserialize)]
 struct Tombstone {
     id: i64,
     slot: u16,

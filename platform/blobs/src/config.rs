@@ -3,23 +3,31 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use platform_jobs::Schedule;
+use serde::Deserialize;
+
 /// Settings of the blob service. The defaults are for production.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct Config {
     /// The directory of the disk cache, or `None` for no disk cache. It can be deleted at any
     /// time. No two processes share one.
+    #[serde(skip)]
     pub cache_directory: Option<PathBuf>,
     /// The size of the disk cache in bytes.
     pub cache_bytes: u64,
     /// The size of the memory cache for small blobs in bytes.
     pub memory_bytes: u64,
     /// How long a blob without references is kept.
+    #[serde(with = "humantime_serde")]
     pub grace: Duration,
     /// How long an upload session is kept after its last part.
+    #[serde(with = "humantime_serde")]
     pub session_expiry: Duration,
-    /// When collection runs, as a cron expression in UTC with optional seconds.
-    pub collect_schedule: String,
+    /// When collection runs.
+    pub collect_schedule: Schedule,
     /// Threads that hash and chunk one upload.
+    #[serde(skip)]
     pub threads: usize,
 }
 
@@ -31,7 +39,7 @@ impl Default for Config {
             memory_bytes: 32 << 20,
             grace: Duration::from_secs(3600),
             session_expiry: Duration::from_secs(24 * 3600),
-            collect_schedule: "* * * * *".to_owned(),
+            collect_schedule: Schedule::every(Duration::from_secs(600)),
             threads: 2,
         }
     }

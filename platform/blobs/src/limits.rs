@@ -35,9 +35,6 @@ pub(crate) const PARTS_AHEAD: usize = 4;
 /// Rows that collection handles in one SQL batch.
 pub const COLLECT_BATCH: u32 = 256;
 
-/// Batches of each kind in one collection pass.
-pub(crate) const COLLECT_BATCHES: u32 = 64;
-
 /// Owner records that collection removes concurrently.
 pub(crate) const COLLECT_CONCURRENCY: usize = 16;
 

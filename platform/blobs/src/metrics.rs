@@ -31,7 +31,7 @@ impl Metrics {
     /// Creates the metrics and adds them to `registry`.
     pub fn register(registry: &mut Registry) -> Self {
         let metrics = Self::default();
-        let registry = registry.sub_registry_with_prefix("blob");
+        let registry = registry.sub_registry_with_prefix("devflow_blob");
         let mut counter = |name, help, counter: &Counter| {
             registry.register(name, help, counter.clone());
         };

@@ -1,15 +1,17 @@
 //! The handle of the blob service.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
-use platform_db::{Commits, Db};
+use platform_db::{Commits, Db, DbError, sql};
 use runtime::Runtime;
 use storage_node_api::Storage;
+use storage_node_api::metadata::QueryError;
 
 use crate::cache::Cache;
 use crate::source::Source;
-use crate::{Blob, Config, Metrics};
+use crate::{Blob, BlobError, Config, Metrics};
 
 /// The blob service. Cheap to clone; clones share the cache.
 #[derive(Clone, Debug)]
@@ -26,6 +28,7 @@ pub(crate) struct Inner {
     pub(crate) cache: Arc<Cache>,
     /// The blobs that readers are fetching.
     pub(crate) sources: Mutex<HashMap<Blob, Weak<Source>>>,
+    is_ready: AtomicBool,
 }
 
 impl Blobs {
@@ -36,11 +39,26 @@ impl Blobs {
             commits: Commits::new(Arc::clone(&storage), runtime.clone()),
             cache: Arc::new(Cache::new(&config, runtime.clone(), metrics.clone())),
             sources: Mutex::default(),
+            is_ready: AtomicBool::new(false),
             db,
             storage,
             runtime,
             config,
             metrics,
         }))
+    }
+
+    /// Returns whether the tables exist. They do not during a rolling upgrade from machine
+    /// version 13; only content with a slot hint can be read then.
+    pub async fn is_ready(&self) -> Result<bool, BlobError> {
+        if !self.0.is_ready.load(Ordering::Relaxed) {
+            let probe = sql!("SELECT id FROM blobs LIMIT 1");
+            match self.0.db.fetch_all::<i64>(probe).await {
+                Ok(_) => self.0.is_ready.store(true, Ordering::Relaxed),
+                Err(DbError::Query(QueryError::BadStatement { .. })) => return Ok(false),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(true)
     }
 }

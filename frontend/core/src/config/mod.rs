@@ -88,6 +88,8 @@ pub struct Config {
     /// In which domain of deduplication new repositories are kept, by the owner's name; the others are in 0.
     /// Domains have the policies that `devflow cluster policy assign` gives them.
     pub domains: BTreeMap<String, u64>,
+    /// Stored files: LFS objects, image layers and packages.
+    pub blobs: platform_blobs::Config,
     /// Git over SSH.
     pub ssh: SshConfig,
     /// How dear it is to try a password.
@@ -125,6 +127,7 @@ impl Default for Config {
             undelete_hours: 7 * 24,
             fetch_staleness_seconds: 0,
             domains: BTreeMap::new(),
+            blobs: platform_blobs::Config::default(),
             ssh: SshConfig::default(),
             password_cost: PasswordCost::Production,
         }
@@ -210,6 +213,9 @@ impl Config {
         at_least("fetch_threads", self.fetch_threads as u64, 1)?;
         at_least("push_threads", self.push_threads as u64, 1)?;
         at_least("maintenance_threads", self.maintenance_threads as u64, 1)?;
+        at_least("blobs.grace (seconds)", self.blobs.grace.as_secs(), 1)?;
+        let expiry = self.blobs.session_expiry.as_secs();
+        at_least("blobs.session_expiry (seconds)", expiry, 1)?;
         let ssh = &self.ssh;
         at_least("ssh.max_connections", ssh.max_connections as u64, 1)?;
         let of_address = ssh.max_connections_of_address as u64;
@@ -245,6 +251,15 @@ impl std::ops::Deref for CheckedConfig {
 }
 
 impl CheckedConfig {
+    /// Returns the settings of the blob service.
+    pub fn blob_service(&self) -> platform_blobs::Config {
+        platform_blobs::Config {
+            cache_directory: Some(self.cache_directory.join("blobs")),
+            threads: self.push_threads,
+            ..self.blobs.clone()
+        }
+    }
+
     /// Returns the settings of the git store.
     pub fn git_store(&self) -> git_store::Config {
         let hours = u64::from(self.unreachable_hours);

@@ -1,41 +1,42 @@
+//! The batch API, which tells a client where to download or upload each object.
+
 use std::sync::Arc;
 
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use chunking::BlobId;
-use domain::lfs::{Begun, LfsObject};
+use domain::lfs::{LfsObject, ReceivedParts, ResumableTransfer};
 use domain::limits::LFS_BATCH;
+use frontend_core::admission::Cost;
+use frontend_core::request::BaseUrl;
 use frontend_ssh::Operation;
-use git_wire::lfs::{Batch, Named, Operation as Wanted, SHA256, Transfer};
+use git_wire::lfs::{self, Batch, Named, SHA256, Transfer};
 use http::{HeaderValue, StatusCode, header};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::LfsError;
-use super::enter::{Entered, enter};
-use super::error::answer;
+use super::context::LfsContext;
+use super::error::json_response;
 use super::json::read_json;
-use super::parts;
-use super::store::too_large;
+use super::upload::check_size;
+use super::{LfsError, multipart, no_object};
 use crate::GitState;
 use crate::limits::LFS_GRANT_LIFE;
-use frontend_core::admission::Cost;
-use frontend_core::request::BaseUrl;
 
-/// What a client names, if it is a name.
-pub(super) fn object(named: &Named) -> Option<LfsObject> {
+/// Parses an object of a request.
+pub(super) fn parse_object(named: &Named) -> Option<LfsObject> {
     let id = parse_id(&named.oid)?;
     let size = u64::try_from(named.size).ok()?;
     Some(LfsObject { id, size })
 }
 
-/// A SHA-256 as LFS writes it: in lower case.
+/// Parses a SHA-256 in lower case, as LFS writes it.
 pub(crate) fn parse_id(text: &str) -> Option<BlobId> {
     let is_lower = !text.bytes().any(|byte| byte.is_ascii_uppercase());
     is_lower.then(|| text.parse().ok()).flatten()
 }
 
-/// Where an object can be sent to or had from.
+/// A request that the client is to make.
 #[derive(Debug, Serialize)]
 pub(super) struct Action {
     href: String,
@@ -44,111 +45,130 @@ pub(super) struct Action {
     expires_in: u64,
 }
 
+/// Builds the actions of one repository.
+pub(super) struct Links {
+    /// The repository's LFS URL, without a trailing slash.
+    root: String,
+    /// The batch request's credentials, which the client repeats for each action.
+    authorization: Option<HeaderValue>,
+}
+
+impl Links {
+    pub(super) fn action(&self, path: String) -> Action {
+        let credentials = self.authorization.as_ref();
+        let credentials = credentials.and_then(|value| value.to_str().ok());
+        Action {
+            href: format!("{}/{path}", self.root),
+            header: credentials.map(|value| json!({ "Authorization": value })),
+            expires_in: LFS_GRANT_LIFE.as_secs(),
+        }
+    }
+}
+
 /// `POST …/info/lfs/objects/batch`.
 pub(super) async fn batch(
     State(state): State<Arc<GitState>>,
     Path((owner, name)): Path<(String, String)>,
     request: Request,
 ) -> Result<Response, LfsError> {
-    let (parts, body) = request.into_parts();
-    let batch = read_json(&state, &parts, body, |body| Batch::read(body, LFS_BATCH)).await?;
+    let (head, body) = request.into_parts();
+    let batch = read_json(&state, &head, body, |body| Batch::read(body, LFS_BATCH)).await?;
     let operation = match batch.operation {
-        Wanted::Download => Operation::Download,
-        Wanted::Upload => Operation::Upload,
+        lfs::Operation::Download => Operation::Download,
+        lfs::Operation::Upload => Operation::Upload,
     };
-    let entered = enter(&state, &parts, (&owner, &name), operation).await?;
-    let _permit = state.requests.enter(entered.tenant, Cost::ONE).await?;
-    let ids: Vec<BlobId> = batch
-        .objects
-        .iter()
-        .filter_map(|named| Some(object(named)?.id))
-        .collect();
-    let known = Known {
-        present: state.forge.lfs.find(entered.repository.key, &ids).await?,
-        begun: match batch.transfer() {
-            Transfer::Multipart => Some(entered.begun(&state, &ids).await?),
-            Transfer::Basic | Transfer::Tus => None,
-        },
+    let context = LfsContext::authorize(&state, &head, (&owner, &name), operation).await?;
+    let _permit = state.requests.enter(context.tenant, Cost::ONE).await?;
+    let (forge, repository) = (&state.forge, &context.repository);
+    let transfer = match batch.transfer() {
+        Transfer::Basic => Transfer::Basic,
+        // Upload sessions are unavailable during a rolling upgrade. Every client knows `basic`.
+        _ if !forge.blobs.is_ready().await? => Transfer::Basic,
+        resumable => resumable,
     };
-    let links = Links {
-        root: root(&BaseUrl::from_parts(&parts), &entered),
-        authorization: parts.headers.get(header::AUTHORIZATION).cloned(),
+    let objects: Vec<_> = batch.objects.iter().filter_map(parse_object).collect();
+    let ids: Vec<_> = objects.iter().map(|object| object.id).collect();
+    let received = match transfer {
+        Transfer::Multipart => {
+            let key = |object| context.upload_key(object, ResumableTransfer::Multipart);
+            let keys: Vec<_> = objects.into_iter().map(key).collect::<Result<_, _>>()?;
+            Some(forge.lfs.received_parts(&keys).await?)
+        }
+        Transfer::Basic | Transfer::Tus => None,
     };
-    let most = state.config.lfs_max_object_bytes;
-    let objects: Vec<Value> = batch
-        .objects
-        .iter()
-        .map(|named| describe(named, batch.operation, &known, &links, most))
-        .collect();
-    Ok(answer(
-        StatusCode::OK,
-        &json!({ "transfer": batch.transfer().name(), "objects": objects, "hash_algo": SHA256 }),
-    ))
-}
-
-/// The address of LFS in a repository, without a slash at its end.
-pub(super) fn root(base: &BaseUrl, entered: &Entered) -> String {
-    let repository = &entered.repository;
+    let base = BaseUrl::from_parts(&head);
     let (owner, name) = (&repository.owner.name, &repository.name);
-    format!("{}/{owner}/{name}.git/info/lfs", base.as_str())
-}
-
-/// What the repository has of the objects in a batch.
-struct Known {
-    present: Vec<LfsObject>,
-    /// What came of others, if they travel in parts.
-    begun: Option<Begun>,
-}
-
-pub(super) struct Links {
-    root: String,
-    /// What the client proved itself with, which it shows again with each object.
-    authorization: Option<HeaderValue>,
-}
-
-impl Links {
-    pub(super) fn action(&self, path: String) -> Action {
-        let shown = self.authorization.as_ref();
-        let shown = shown.and_then(|value| value.to_str().ok());
-        Action {
-            href: format!("{}/{path}", self.root),
-            header: shown.map(|value| json!({ "Authorization": value })),
-            expires_in: LFS_GRANT_LIFE.as_secs(),
-        }
-    }
-}
-
-fn describe(named: &Named, wanted: Wanted, known: &Known, links: &Links, most: u64) -> Value {
-    let (oid, size) = (&named.oid, named.size);
-    let refuse = |code: u16, message: &str| json!({ "oid": oid, "size": size, "error": { "code": code, "message": message } });
-    let Some(object) = object(named) else {
-        return refuse(
-            422,
-            "an oid is a SHA-256 in lower case, and a size not negative",
-        );
-    };
-    let has = known.present.iter().find(|has| has.id == object.id);
-    if has.is_some_and(|has| has.size != object.size) {
-        return refuse(422, "the object has another size");
-    }
-    let actions = match (wanted, has.is_some()) {
-        (Wanted::Download, true) => {
-            json!({ "download": links.action(format!("objects/{oid}")) })
-        }
-        (Wanted::Download, false) => return refuse(404, "the repository has no such object"),
-        // Nothing to do.
-        (Wanted::Upload, true) => return json!({ "oid": oid, "size": size }),
-        (Wanted::Upload, false) if object.size > most => {
-            return refuse(422, &too_large(object.size, most).message);
-        }
-        (Wanted::Upload, false) => match &known.begun {
-            Some(begun) => parts::actions(links, object, begun),
-            None => json!({
-                "upload": links.action(format!("objects/{oid}/{size}")),
-                "verify": links.action("verify".to_owned()),
-            }),
+    let plan = Plan {
+        state: &state,
+        operation,
+        stored: forge.lfs.find(repository.key, &ids).await?,
+        received,
+        links: Links {
+            root: format!("{}/{owner}/{name}.git/info/lfs", base.as_str()),
+            authorization: head.headers.get(header::AUTHORIZATION).cloned(),
         },
     };
-    let authenticated = links.authorization.is_some();
-    json!({ "oid": oid, "size": size, "authenticated": authenticated, "actions": actions })
+    let objects: Vec<_> = batch
+        .objects
+        .iter()
+        .map(|named| plan.entry(named))
+        .collect();
+    let body = json!({ "transfer": transfer.name(), "objects": objects, "hash_algo": SHA256 });
+    Ok(json_response(StatusCode::OK, &body))
+}
+
+/// Everything needed to respond for each object of a batch.
+struct Plan<'a> {
+    state: &'a GitState,
+    operation: Operation,
+    stored: Vec<LfsObject>,
+    /// Set for the multipart transfer.
+    received: Option<ReceivedParts>,
+    links: Links,
+}
+
+impl Plan<'_> {
+    fn entry(&self, named: &Named) -> Value {
+        let mut entry = json!({ "oid": named.oid, "size": named.size });
+        match self.actions(named) {
+            Ok(None) => {}
+            Ok(Some(actions)) => {
+                entry["authenticated"] = self.links.authorization.is_some().into();
+                entry["actions"] = actions;
+            }
+            Err(LfsError { status, message }) => {
+                entry["error"] = json!({ "code": status.as_u16(), "message": message });
+            }
+        }
+        entry
+    }
+
+    /// Returns `None` for an upload of an object that is already stored.
+    fn actions(&self, named: &Named) -> Result<Option<Value>, LfsError> {
+        let object = parse_object(named).ok_or_else(|| {
+            LfsError::invalid("the oid must be a SHA-256 in lower case, and the size not negative")
+        })?;
+        let (LfsObject { id, size }, links) = (object, &self.links);
+        let stored = self.stored.iter().find(|stored| stored.id == id);
+        if stored.is_some_and(|stored| stored.size != size) {
+            return Err(LfsError::invalid("the object has another size"));
+        }
+        Ok(Some(match (self.operation, stored) {
+            (Operation::Download, Some(_)) => {
+                json!({ "download": links.action(format!("objects/{id}")) })
+            }
+            (Operation::Download, None) => return Err(no_object()),
+            (Operation::Upload, Some(_)) => return Ok(None),
+            (Operation::Upload, None) => {
+                check_size(self.state, size)?;
+                match &self.received {
+                    Some(received) => multipart::actions(links, object, received),
+                    None => json!({
+                        "upload": links.action(format!("objects/{id}/{size}")),
+                        "verify": links.action("verify".to_owned()),
+                    }),
+                }
+            }
+        }))
+    }
 }

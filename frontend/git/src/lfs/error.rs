@@ -1,3 +1,5 @@
+//! Error and JSON responses of the LFS API.
+
 use axum::response::{IntoResponse, Response};
 use git_wire::lfs::RequestError;
 use http::{HeaderValue, StatusCode, header};
@@ -6,13 +8,13 @@ use serde_json::json;
 use crate::smart_http::GitError;
 use frontend_core::error::{ToFailure, public_message, set_retry_after};
 
-/// The type of all bodies but the objects' own.
+/// The media type of all bodies except object content.
 pub(super) const MEDIA_TYPE: &str = "application/vnd.git-lfs+json";
 
 const CHALLENGE: HeaderValue =
     HeaderValue::from_static("Basic realm=\"DevFlow Code\", charset=\"UTF-8\"");
 
-/// What a client of LFS is told instead of an answer.
+/// An error response in the format of the LFS API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LfsError {
     pub(crate) status: StatusCode,
@@ -27,13 +29,11 @@ impl LfsError {
         }
     }
 
-    /// For what breaks a rule of the protocol, or is not what it says it is.
+    /// Creates a 422, for a request that breaks the protocol or content that fails verification.
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     }
-}
 
-impl LfsError {
     /// Converts the error of parsing a request body.
     pub(super) fn from_request(error: RequestError) -> Self {
         let status = match error {
@@ -59,7 +59,7 @@ impl<E: ToFailure> From<E> for LfsError {
 
 impl IntoResponse for LfsError {
     fn into_response(self) -> Response {
-        let mut response = answer(self.status, &json!({ "message": self.message }));
+        let mut response = json_response(self.status, &json!({ "message": self.message }));
         let headers = response.headers_mut();
         if self.status == StatusCode::UNAUTHORIZED {
             headers.insert("lfs-authenticate", CHALLENGE);
@@ -70,8 +70,12 @@ impl IntoResponse for LfsError {
     }
 }
 
-/// A body in the form of LFS.
-pub(super) fn answer(status: StatusCode, body: &serde_json::Value) -> Response {
+pub(crate) fn no_object() -> LfsError {
+    LfsError::new(StatusCode::NOT_FOUND, "the repository has no such object")
+}
+
+/// Builds a JSON response of the LFS API.
+pub(super) fn json_response(status: StatusCode, body: &serde_json::Value) -> Response {
     let mut response = (status, body.to_string()).into_response();
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));

@@ -1,3 +1,5 @@
+//! The file locking API.
+
 use std::sync::Arc;
 
 use axum::extract::{Path, Query, Request, State};
@@ -12,8 +14,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::LfsError;
-use super::enter::{Entered, enter};
-use super::error::answer;
+use super::context::LfsContext;
+use super::error::json_response;
 use super::json::read_json;
 use crate::GitState;
 use crate::limits::LFS_LOCK_PAGE;
@@ -21,7 +23,7 @@ use frontend_core::admission::{Cost, Permit};
 use frontend_core::time::rfc3339;
 
 #[derive(Debug, Default, Deserialize)]
-pub(super) struct Listing {
+pub(super) struct ListParams {
     path: Option<String>,
     id: Option<String>,
     cursor: Option<String>,
@@ -34,15 +36,15 @@ pub(super) async fn create(
     Path((owner, name)): Path<(String, String)>,
     request: Request,
 ) -> Result<Response, LfsError> {
-    let (entered, _permit, create) =
-        take::<NewLock>(&state, (&owner, &name), request, Operation::Upload).await?;
+    let (context, _permit, create) =
+        read_request::<NewLock>(&state, (&owner, &name), request, Operation::Upload).await?;
     let new = domain::lfs::NewLock {
-        repository: entered.repository.key,
+        repository: context.repository.key,
         path: &create.path,
-        owner: account(&entered)?,
+        owner: account(&context)?,
     };
     match state.forge.lfs.lock(new).await {
-        Ok(lock) => Ok(answer(
+        Ok(lock) => Ok(json_response(
             StatusCode::CREATED,
             &json!({ "lock": to_json(&lock) }),
         )),
@@ -52,7 +54,7 @@ pub(super) async fn create(
                 return Err(error.into());
             };
             let body = json!({ "lock": to_json(&lock), "message": message });
-            Ok(answer(StatusCode::CONFLICT, &body))
+            Ok(json_response(StatusCode::CONFLICT, &body))
         }
         Err(error) => Err(error.into()),
     }
@@ -62,44 +64,45 @@ pub(super) async fn create(
 pub(super) async fn list(
     State(state): State<Arc<GitState>>,
     Path((owner, name)): Path<(String, String)>,
-    Query(listing): Query<Listing>,
+    Query(params): Query<ListParams>,
     request: Request,
 ) -> Result<Response, LfsError> {
     let (parts, _) = request.into_parts();
-    let entered = enter(&state, &parts, (&owner, &name), Operation::Download).await?;
-    let _permit = state.requests.enter(entered.tenant, Cost::ONE).await?;
+    let context =
+        LfsContext::authorize(&state, &parts, (&owner, &name), Operation::Download).await?;
+    let _permit = state.requests.enter(context.tenant, Cost::ONE).await?;
     let filter = LockFilter {
-        path: listing.path,
-        id: listing.id.as_deref().map(parse_id).transpose()?,
-        after: cursor(listing.cursor.as_deref())?,
+        path: params.path,
+        id: params.id.as_deref().map(parse_id).transpose()?,
+        after: cursor(params.cursor.as_deref())?,
     };
-    let page = LockPage::read(&state, &entered.repository, &filter, listing.limit).await?;
+    let page = LockPage::read(&state, &context.repository, &filter, params.limit).await?;
     let locks: Vec<Value> = page.locks.iter().map(to_json).collect();
     let mut body = json!({ "locks": locks });
     page.put_cursor(&mut body);
-    Ok(answer(StatusCode::OK, &body))
+    Ok(json_response(StatusCode::OK, &body))
 }
 
-/// `POST …/info/lfs/locks/verify`: whose locks stand in the way of a push.
+/// `POST …/info/lfs/locks/verify`: lists the client's own locks and those of others.
 pub(super) async fn verify(
     State(state): State<Arc<GitState>>,
     Path((owner, name)): Path<(String, String)>,
     request: Request,
 ) -> Result<Response, LfsError> {
-    let (entered, _permit, verify) =
-        take::<VerifyLocks>(&state, (&owner, &name), request, Operation::Upload).await?;
+    let (context, _permit, verify) =
+        read_request::<VerifyLocks>(&state, (&owner, &name), request, Operation::Upload).await?;
     let filter = LockFilter {
         after: cursor(verify.cursor.as_deref())?,
         ..LockFilter::default()
     };
-    let by = account(&entered)?;
-    let page = LockPage::read(&state, &entered.repository, &filter, verify.limit).await?;
+    let by = account(&context)?;
+    let page = LockPage::read(&state, &context.repository, &filter, verify.limit).await?;
     let (ours, theirs): (Vec<&Lock>, Vec<&Lock>) =
         page.locks.iter().partition(|lock| lock.owner == by);
     let all = |locks: Vec<&Lock>| locks.into_iter().map(to_json).collect::<Vec<Value>>();
     let mut body = json!({ "ours": all(ours), "theirs": all(theirs) });
     page.put_cursor(&mut body);
-    Ok(answer(StatusCode::OK, &body))
+    Ok(json_response(StatusCode::OK, &body))
 }
 
 /// `POST …/info/lfs/locks/{id}/unlock`.
@@ -108,31 +111,34 @@ pub(super) async fn unlock(
     Path((owner, name, id)): Path<(String, String, String)>,
     request: Request,
 ) -> Result<Response, LfsError> {
-    let (entered, _permit, unlock) =
-        take::<Unlock>(&state, (&owner, &name), request, Operation::Upload).await?;
-    let force = unlock.force && entered.administers();
-    let by = account(&entered)?;
-    let key = entered.repository.key;
+    let (context, _permit, unlock) =
+        read_request::<Unlock>(&state, (&owner, &name), request, Operation::Upload).await?;
+    let force = unlock.force && context.is_administrator();
+    let by = account(&context)?;
+    let key = context.repository.key;
     let lock = state
         .forge
         .lfs
         .unlock(key, parse_id(&id)?, by, force)
         .await?;
-    Ok(answer(StatusCode::OK, &json!({ "lock": to_json(&lock) })))
+    Ok(json_response(
+        StatusCode::OK,
+        &json!({ "lock": to_json(&lock) }),
+    ))
 }
 
-/// Reads a request with a body in JSON, and finds out who asks.
-async fn take<T: DeserializeOwned>(
+/// Reads a JSON body, then authorizes and admits the request.
+async fn read_request<T: DeserializeOwned>(
     state: &Arc<GitState>,
     path: (&str, &str),
     request: Request,
     operation: Operation,
-) -> Result<(Entered, Permit, T), LfsError> {
+) -> Result<(LfsContext, Permit, T), LfsError> {
     let (parts, body) = request.into_parts();
     let read = read_json(state, &parts, body, lfs::read).await?;
-    let entered = enter(state, &parts, path, operation).await?;
-    let permit = state.requests.enter(entered.tenant, Cost::ONE).await?;
-    Ok((entered, permit, read))
+    let context = LfsContext::authorize(state, &parts, path, operation).await?;
+    let permit = state.requests.enter(context.tenant, Cost::ONE).await?;
+    Ok((context, permit, read))
 }
 
 /// One page of locks, and whether there are more.
@@ -156,7 +162,7 @@ impl LockPage {
         Ok(Self { locks, more })
     }
 
-    /// Behind which lock the next page begins, if there is one.
+    /// Returns the lock after which the next page starts, if there is a next page.
     pub(crate) fn cursor(&self) -> Option<LockId> {
         let last = self.locks.last().filter(|_| self.more);
         last.map(|lock| lock.id)
@@ -169,9 +175,9 @@ impl LockPage {
     }
 }
 
-fn account(entered: &Entered) -> Result<AccountId, LfsError> {
-    let nobody = || LfsError::new(StatusCode::UNAUTHORIZED, "locks are somebody's: sign in");
-    entered.viewer.account().ok_or_else(nobody)
+fn account(context: &LfsContext) -> Result<AccountId, LfsError> {
+    let nobody = || LfsError::new(StatusCode::UNAUTHORIZED, "sign in to use locks");
+    context.viewer.account().ok_or_else(nobody)
 }
 
 fn parse_id(text: &str) -> Result<LockId, LfsError> {
@@ -183,7 +189,7 @@ fn cursor(text: Option<&str>) -> Result<Option<LockId>, LfsError> {
     let Some(text) = text.filter(|text| !text.is_empty()) else {
         return Ok(None);
     };
-    let wrong = |_| LfsError::invalid("this cursor is not from here");
+    let wrong = |_| LfsError::invalid("the cursor is not valid");
     text.parse().map(|id| Some(LockId(id))).map_err(wrong)
 }
 

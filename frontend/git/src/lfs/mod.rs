@@ -1,29 +1,26 @@
-//! Git LFS over HTTP: the batch API with the basic and the resumable transfer and that in parts, and
-//! locks (git-lfs, `docs/api`). Over SSH it is `ssh/lfs`.
+//! Git LFS over HTTP: the batch API, the `basic`, `tus` and `multipart` transfers, and locks
+//! (git-lfs, `docs/api`). The SSH transfer is in `ssh/lfs`.
 //!
-//! Whether somebody may have an object is decided by the repository in the route and by what that
-//! repository has, never by what is stored: who knows an object's name alone gets nothing, and
-//! who wants it in another repository sends its bytes.
+//! Access to an object depends on the repository in the route and on the objects that it has,
+//! never on what is stored: knowing an object's id grants nothing.
 
+mod active;
+mod basic;
 mod batch;
-mod content;
-mod enter;
+mod context;
 mod error;
 mod json;
 mod locks;
-mod parts;
-mod resumable;
+mod multipart;
 mod routes;
-mod sent;
-mod store;
 mod token;
-mod under_way;
+mod tus;
+mod upload;
 
+pub(crate) use active::ActiveUploads;
 pub(crate) use batch::parse_id;
-pub(crate) use content::no_object;
-pub(crate) use error::LfsError;
+pub(crate) use error::{LfsError, no_object};
 pub(crate) use locks::LockPage;
 pub(crate) use routes::routes;
-pub(crate) use store::{Receiving, open};
 pub(crate) use token::Grant;
-pub(crate) use under_way::UnderWay;
+pub(crate) use upload::{finish_object, open_writer};

@@ -4,7 +4,7 @@ use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::{get, post, put};
 
-use super::{batch, content, locks, parts, resumable};
+use super::{basic, batch, locks, multipart, tus};
 use crate::GitState;
 use frontend_core::request::{Area, observe};
 
@@ -13,22 +13,20 @@ pub(crate) fn routes(state: &Arc<GitState>) -> Router<Arc<GitState>> {
     let at = |path: &str| format!("/{{owner}}/{{name}}/info/lfs/{path}");
     Router::new()
         .route(&at("objects/batch"), post(batch::batch))
-        .route(&at("objects/{oid}"), get(content::download))
+        .route(&at("objects/{oid}"), get(basic::download))
         .route(
             &at("objects/{oid}/{size}"),
-            put(content::upload)
-                .head(resumable::offset)
-                .patch(resumable::go_on),
+            put(basic::upload).head(tus::offset).patch(tus::append),
         )
         .route(
             &at("objects/{oid}/{size}/parts"),
-            post(parts::verify).delete(parts::abort),
+            post(multipart::verify).delete(multipart::abort),
         )
         .route(
             &at("objects/{oid}/{size}/parts/{pos}"),
-            put(content::upload_part),
+            put(multipart::upload_part),
         )
-        .route(&at("verify"), post(content::verify))
+        .route(&at("verify"), post(basic::verify))
         .route(&at("locks"), get(locks::list).post(locks::create))
         .route(&at("locks/verify"), post(locks::verify))
         .route(&at("locks/{id}/unlock"), post(locks::unlock))

@@ -1,4 +1,4 @@
-//! What stands for a key of SSH in requests over HTTP, for a short time.
+//! Short-lived HTTP credentials for clients that authenticated over SSH.
 
 use domain::permissions::Means;
 use domain::{DbError, RepositoryKey, Viewer};
@@ -12,10 +12,10 @@ use crate::limits::LFS_GRANT_LIFE;
 use frontend_core::auth::Proof;
 use frontend_core::signed_token::{Purpose, SigningKey};
 
-/// The scheme of its `Authorization`, which no other credentials have.
+/// The `Authorization` scheme of grants.
 const SCHEME: &str = "LFS";
 
-/// Who may do what: given over SSH, shown over HTTP. The right itself is read again each time.
+/// A signed token for one repository and operation. Permissions are checked again on each use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Grant {
     repository: i64,
@@ -24,7 +24,7 @@ pub(crate) struct Grant {
 }
 
 impl Grant {
-    /// What a viewer who came with a key may do; nothing for one who came otherwise.
+    /// Creates a grant, if the viewer authenticated with an SSH key or certificate.
     pub(crate) fn new(
         viewer: &Viewer,
         repository: RepositoryKey,
@@ -38,7 +38,7 @@ impl Grant {
         })
     }
 
-    /// As it stands in `Authorization`.
+    /// Returns the value of the `Authorization` header.
     pub(crate) async fn header(&self, state: &GitState) -> Result<String, DbError> {
         let life = u64::try_from(LFS_GRANT_LIFE.as_millis()).unwrap_or(u64::MAX);
         let until = state.runtime.clock.now().millis().saturating_add(life);
@@ -46,7 +46,7 @@ impl Grant {
         Ok(format!("{SCHEME} {}", key.sign(self, Timestamp(until))))
     }
 
-    /// The grant of a request; nothing if it has none, or one that is forged or over.
+    /// Returns a request's grant, if it has a valid, unexpired one.
     pub(super) async fn of(headers: &HeaderMap, state: &GitState) -> Result<Option<Self>, DbError> {
         let Some(text) = grant_text(headers) else {
             return Ok(None);
@@ -55,17 +55,17 @@ impl Grant {
         Ok(key.verify(text, state.runtime.clock.now()))
     }
 
-    /// Whether a request shows a grant, good or not.
+    /// Returns whether a request has a grant, valid or not.
     pub(super) fn is_in(headers: &HeaderMap) -> bool {
         grant_text(headers).is_some()
     }
 
-    /// Whether it is for that.
+    /// Returns whether the grant is for this repository and operation.
     pub(super) fn covers(&self, repository: RepositoryKey, operation: Operation) -> bool {
         self.repository == repository.0 && (self.upload || operation == Operation::Download)
     }
 
-    /// Who shows it, with the rights of now.
+    /// Returns the grant's holder, with current permissions.
     pub(super) async fn viewer(&self, state: &GitState) -> Result<Viewer, DbError> {
         self.proof.viewer(state).await
     }

@@ -1,12 +1,13 @@
 //! Turning a session's parts into one blob.
 
+use std::convert::Infallible;
 use std::fmt::Display;
 use std::future::ready;
 use std::pin::pin;
 
 use bytes::Bytes;
 use chunking::{DigestKind, DigestSet, Hashes};
-use futures_util::{Stream, StreamExt, TryStreamExt};
+use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use platform_db::sql;
 
 use super::UploadSession;
@@ -47,6 +48,17 @@ impl Blobs {
         let is_saved = session.unsaved.is_none();
         staged.session = is_saved.then_some((session.id, session.parts));
         Ok(staged)
+    }
+
+    /// Like [`Self::complete`] when all bytes have arrived as parts.
+    pub async fn join_parts(
+        &self,
+        session: &UploadSession,
+        options: &WriteOptions,
+        expected: &Expected,
+    ) -> Result<StagedBlob, BlobError> {
+        let nothing = stream::empty::<Result<Bytes, Infallible>>();
+        self.complete(session, options, expected, nothing).await
     }
 
     /// Uses a session's only part as its result.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use platform_blobs::limits::COLLECT_BATCH;
 use platform_blobs::{BlobError, Config};
 use platform_db::Commits;
+use platform_jobs::{Registry, Schedule, Worker};
 use storage_node_api::order::Command;
 use storage_node_api::{Order, OwnerId};
 
@@ -157,5 +158,25 @@ async fn collection_waits_for_a_backup() {
     assert_eq!(world.blobs.collect().await.unwrap().blobs, 0);
     assert_eq!(world.owner_records().await, 1);
     assert_eq!(world.collect_after_grace().await, 1);
+    world.assert_empty().await;
+}
+
+#[tokio::test]
+async fn the_cron_job_collects_on_the_configured_schedule() {
+    let world = World::new().await;
+    let second = Duration::from_secs(1);
+    let (blobs, metrics) = world.instance(Config {
+        grace: second,
+        collect_schedule: Schedule::every(second),
+        ..Config::default()
+    });
+    let mut registry = Registry::new();
+    blobs.register_jobs(&mut registry);
+    let worker = Worker::new(world.db.clone(), registry, Default::default());
+    worker.run_until_idle().await.unwrap();
+    world.stage(&content(1, 1000)).await.unwrap();
+    world.clock.advance(2 * second);
+    worker.run_until_idle().await.unwrap();
+    assert_eq!(metrics.collected.get(), 1);
     world.assert_empty().await;
 }

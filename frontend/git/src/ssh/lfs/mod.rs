@@ -1,9 +1,9 @@
-//! Git LFS over SSH: what stands for a key over HTTP, and the transfer over the very connection
+//! Git LFS over SSH: credentials for HTTP, and the transfer over the SSH connection itself
 //! (git-lfs, `docs/proposals/ssh_adapter.md`, version 1).
 
-mod ask;
 mod locks;
 mod objects;
+mod request;
 mod session;
 
 use frontend_ssh::Operation;
@@ -18,7 +18,7 @@ use crate::smart_http::{GitError, note};
 use crate::ssh::call::Served;
 use session::Session;
 
-/// `git-lfs-authenticate`: where LFS is over HTTP, and what to show there.
+/// `git-lfs-authenticate`: returns the LFS URL and credentials for it.
 pub(super) async fn authenticate(
     served: Served<'_>,
     operation: Operation,
@@ -34,20 +34,20 @@ pub(super) async fn authenticate(
     let grant = Grant::new(&asked.viewer, repository.key, operation);
     let unable = || GitError::new(StatusCode::FORBIDDEN, "sign in with a key to use LFS");
     let authorization = grant.ok_or_else(unable)?.header(state).await?;
-    let mut answer = json!({
+    let mut response = json!({
         "header": { "Authorization": authorization },
         "expires_in": LFS_GRANT_LIFE.as_secs(),
     });
     // Without a known address the client takes the host of SSH.
     if let Some(url) = &state.config.public_url {
         let (owner, name) = (&repository.owner.name, &repository.name);
-        answer["href"] = format!("{url}/{owner}/{name}.git/info/lfs").into();
+        response["href"] = format!("{url}/{owner}/{name}.git/info/lfs").into();
     }
-    let written = output.write_all(format!("{answer}\n").as_bytes()).await;
+    let written = output.write_all(format!("{response}\n").as_bytes()).await;
     Ok(written.map_err(|_| ServeError::ClientGone))
 }
 
-/// `git-lfs-transfer`: objects and locks as a conversation.
+/// `git-lfs-transfer`: serves objects and locks over the connection.
 pub(super) async fn transfer(
     served: Served<'_>,
     operation: Operation,

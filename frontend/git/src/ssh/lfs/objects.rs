@@ -1,3 +1,5 @@
+//! Object commands of the SSH transfer.
+
 use chunking::BlobId;
 use domain::lfs::LfsObject;
 use domain::limits::LFS_BATCH;
@@ -5,18 +7,22 @@ use frontend_ssh::Operation;
 use git_wire::pkt::Packet;
 use http::StatusCode;
 
-use super::ask::Ask;
-use super::session::{Fault, Say, Session, refused};
-use crate::lfs::{LfsError, Receiving, no_object, open, parse_id};
+use super::request::Request;
+use super::session::{Response, Session, SessionError, refused};
+use crate::lfs::{LfsError, finish_object, no_object, open_writer, parse_id};
 use frontend_core::admission::Cost;
 
-/// Bytes of a packet of an object: as many as the longest may have, rounded down.
+/// Object bytes per packet: just under the pkt-line limit.
 const PACKET_BYTES: usize = 65_000;
 
 impl Session<'_> {
-    /// What is to be done with each of the objects.
-    pub(super) async fn batch(&mut self, ask: &Ask, unread: &mut bool) -> Result<(), Fault> {
-        if ask
+    /// Returns the action for each listed object.
+    pub(super) async fn batch(
+        &mut self,
+        request: &Request,
+        unread: &mut bool,
+    ) -> Result<(), SessionError> {
+        if request
             .argument("hash-algo")
             .is_some_and(|hash| hash != "sha256")
         {
@@ -30,17 +36,17 @@ impl Session<'_> {
             if wanted.len() == LFS_BATCH {
                 let message = format!("a batch has at most {LFS_BATCH} objects");
                 let error = LfsError::new(StatusCode::PAYLOAD_TOO_LARGE, message);
-                return Err(Fault::Refused(error));
+                return Err(SessionError::Refused(error));
             }
-            wanted.push(named(&packet).ok_or_else(unnamed)?);
+            wanted.push(parse_object(&packet).ok_or_else(invalid_object)?);
         }
         let ids: Vec<BlobId> = wanted.iter().map(|object| object.id).collect();
         let permit = self.state.requests.enter(self.tenant, Cost::ONE).await?;
         let present = self.state.forge.lfs.find(self.repository.key, &ids).await?;
         drop(permit);
-        let mut say = Say::status(StatusCode::OK);
-        say.line(format_args!("hash-algo=sha256"));
-        say.delimiter();
+        let mut response = Response::status(StatusCode::OK);
+        response.line(format_args!("hash-algo=sha256"));
+        response.delimiter();
         for LfsObject { id, size } in wanted {
             let has = present.contains(&LfsObject { id, size });
             let action = match (self.operation, has) {
@@ -48,83 +54,96 @@ impl Session<'_> {
                 (Operation::Upload, false) => "upload",
                 _ => "noop",
             };
-            say.line(format_args!("{id} {size} {action}"));
+            response.line(format_args!("{id} {size} {action}"));
         }
-        say.flush();
-        self.say(&mut say).await.map_err(Fault::Over)
+        response.flush();
+        self.send(&mut response).await.map_err(SessionError::Fatal)
     }
 
-    pub(super) async fn get_object(&mut self, ask: &Ask) -> Result<(), Fault> {
-        let id = id(ask)?;
+    pub(super) async fn get_object(&mut self, request: &Request) -> Result<(), SessionError> {
+        let id = id(request)?;
         let object = self.find(id).await?;
         let cost = Cost::of_fetch(Some(object.size));
         let _permit = self.state.fetches.enter(self.tenant, cost).await?;
-        let mut download = open(self.state, &self.repository, id, 0..object.size).await?;
-        let mut say = Say::status(StatusCode::OK);
-        say.line(format_args!("size={}", object.size));
-        say.delimiter();
-        while let Some(bytes) = download.next().await.map_err(broken)? {
+        let forge = &self.state.forge;
+        let blob = forge.lfs.blob(&self.repository, object).await?;
+        let mut reader = forge.blobs.read(&blob, 0..blob.size);
+        // An unreadable object can still be refused before the status is sent.
+        let mut next = reader.next().await?;
+        let mut response = Response::status(StatusCode::OK);
+        response.line(format_args!("size={}", object.size));
+        response.delimiter();
+        while let Some(bytes) = next {
             for piece in bytes.chunks(PACKET_BYTES) {
-                say.data(piece);
+                response.data(piece);
             }
-            self.say(&mut say).await.map_err(Fault::Over)?;
+            self.send(&mut response)
+                .await
+                .map_err(SessionError::Fatal)?;
+            next = reader.next().await.map_err(broken)?;
         }
-        say.flush();
-        self.say(&mut say).await.map_err(Fault::Over)
+        response.flush();
+        self.send(&mut response).await.map_err(SessionError::Fatal)
     }
 
-    pub(super) async fn put_object(&mut self, ask: &Ask, unread: &mut bool) -> Result<(), Fault> {
-        self.must_write()?;
-        let size = ask.argument("size").and_then(|size| size.parse().ok());
+    pub(super) async fn put_object(
+        &mut self,
+        request: &Request,
+        unread: &mut bool,
+    ) -> Result<(), SessionError> {
+        self.require_upload()?;
+        let size = request.argument("size").and_then(|size| size.parse().ok());
         let size = size.ok_or_else(|| LfsError::invalid("put-object takes size=BYTES"))?;
-        let expected = LfsObject { id: id(ask)?, size };
+        let expected = LfsObject {
+            id: id(request)?,
+            size,
+        };
         let cost = Cost::of_push(Some(size));
         let _permit = self.state.pushes.enter(self.tenant, cost).await?;
-        let mut receiving = Receiving::begin(self.state, &self.repository, expected).await?;
+        let mut writer = open_writer(self.state, &self.repository, expected).await?;
         while *unread && let Some(packet) = self.next(unread).await? {
             let Packet::Data(bytes) = packet else {
                 continue;
             };
-            receiving.push(bytes).await?;
+            writer.write(bytes).await?;
         }
-        let finished = receiving.finish(self.state, &self.viewer, &self.repository);
-        finished.await?;
+        finish_object(self.state, &self.viewer, &self.repository, writer).await?;
         self.done().await
     }
 
-    pub(super) async fn verify_object(&mut self, ask: &Ask) -> Result<(), Fault> {
-        let object = self.find(id(ask)?).await?;
-        let operand = ask.operands.get(1).map(String::as_str);
-        let size = operand.or(ask.argument("size"));
+    pub(super) async fn verify_object(&mut self, request: &Request) -> Result<(), SessionError> {
+        let object = self.find(id(request)?).await?;
+        let operand = request.operands.get(1).map(String::as_str);
+        let size = operand.or(request.argument("size"));
         if size.and_then(|size| size.parse().ok()) != Some(object.size) {
             let message = format!("the object has {} bytes", object.size);
             let error = LfsError::new(StatusCode::CONFLICT, message);
-            return Err(Fault::Refused(error));
+            return Err(SessionError::Refused(error));
         }
         self.done().await
     }
 
-    async fn find(&mut self, id: BlobId) -> Result<LfsObject, Fault> {
+    async fn find(&mut self, id: BlobId) -> Result<LfsObject, SessionError> {
         let _permit = self.state.requests.enter(self.tenant, Cost::ONE).await?;
         let lfs = &self.state.forge.lfs;
         let object = lfs.find(self.repository.key, &[id]).await?.pop();
-        object.ok_or_else(|| Fault::Refused(no_object()))
+        object.ok_or_else(|| SessionError::Refused(no_object()))
     }
 }
 
-fn id(ask: &Ask) -> Result<BlobId, Fault> {
-    let id = ask.operands.first().and_then(|text| parse_id(text));
-    id.ok_or_else(unnamed)
+fn id(request: &Request) -> Result<BlobId, SessionError> {
+    let id = request.operands.first().and_then(|text| parse_id(text));
+    id.ok_or_else(invalid_object)
 }
 
-fn unnamed() -> Fault {
-    Fault::Refused(LfsError::invalid(
+fn invalid_object() -> SessionError {
+    SessionError::Refused(LfsError::invalid(
         "an object is named by its SHA-256 in lower case, and its size",
     ))
 }
 
-/// `OID SIZE`, and whatever else.
-fn named(packet: &Packet) -> Option<LfsObject> {
+/// Parses `OID SIZE`, ignoring further words.
+fn parse_object(packet: &Packet) -> Option<LfsObject> {
     let line = str::from_utf8(packet.line()?).ok()?;
     let mut words = line.split(' ');
     Some(LfsObject {
@@ -133,8 +152,8 @@ fn named(packet: &Packet) -> Option<LfsObject> {
     })
 }
 
-/// What was sent of it is right, and its end is missing: the client must not take it for whole.
-fn broken(error: storage_node_api::blob::DownloadError) -> Fault {
-    tracing::warn!(%error, "a large file broke off");
-    Fault::Over(git_serve::ServeError::ClientGone)
+/// Ends the session, so that the client cannot mistake a truncated object for a whole one.
+fn broken(error: platform_blobs::BlobError) -> SessionError {
+    tracing::warn!(%error, "LFS download failed midway");
+    SessionError::Fatal(git_serve::ServeError::ClientGone)
 }

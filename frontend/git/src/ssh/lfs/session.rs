@@ -1,3 +1,5 @@
+//! The request loop of the SSH transfer.
+
 use bytes::BytesMut;
 use domain::{Access, Action, Repository, Viewer, authorize};
 use frontend_ssh::Operation;
@@ -7,12 +9,12 @@ use http::StatusCode;
 use storage_node_api::ReadPoint;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
-use super::ask::Ask;
+use super::request::Request;
 use crate::GitState;
 use crate::lfs::LfsError;
 use frontend_core::admission::Tenant;
 
-/// One conversation about one repository.
+/// One connection, bound to a repository and an operation.
 pub(super) struct Session<'a> {
     pub(super) state: &'a GitState,
     pub(super) viewer: Viewer,
@@ -23,27 +25,27 @@ pub(super) struct Session<'a> {
     pub(super) output: Box<dyn AsyncWrite + Send + Unpin + 'a>,
 }
 
-/// Why a request has no answer of its own: it is told of, or the conversation is over.
-pub(super) enum Fault {
+/// A failed request: it is either refused with a status, or it ends the session.
+pub(super) enum SessionError {
     Refused(LfsError),
-    Over(ServeError),
+    Fatal(ServeError),
 }
 
-impl<E: Into<LfsError>> From<E> for Fault {
+impl<E: Into<LfsError>> From<E> for SessionError {
     fn from(error: E) -> Self {
         Self::Refused(error.into())
     }
 }
 
-/// An answer on its way.
+/// Buffered packets of a response.
 #[derive(Default)]
-pub(super) struct Say(BytesMut);
+pub(super) struct Response(BytesMut);
 
-impl Say {
+impl Response {
     pub(super) fn status(status: StatusCode) -> Self {
-        let mut say = Self::default();
-        say.line(format_args!("status {}", status.as_u16()));
-        say
+        let mut response = Self::default();
+        response.line(format_args!("status {}", status.as_u16()));
+        response
     }
 
     pub(super) fn line(&mut self, text: std::fmt::Arguments<'_>) {
@@ -64,18 +66,18 @@ impl Say {
 }
 
 impl Session<'_> {
-    /// Answers until the client quits.
+    /// Serves requests until the client quits.
     pub(super) async fn run(mut self) -> Result<(), ServeError> {
-        let mut offer = Say::default();
+        let mut offer = Response::default();
         offer.line(format_args!("version=1"));
         offer.line(format_args!("locking"));
         offer.flush();
-        self.say(&mut offer).await?;
-        while let Some((ask, form)) = Ask::read(&mut self.packets).await? {
-            let mut unread = ask.more;
-            let answered = match form {
-                Ok(()) => self.answer(&ask, &mut unread).await,
-                Err(error) => Err(Fault::Refused(LfsError::new(
+        self.send(&mut offer).await?;
+        while let Some((request, validity)) = Request::read(&mut self.packets).await? {
+            let mut unread = request.has_body;
+            let result = match validity {
+                Ok(()) => self.handle(&request, &mut unread).await,
+                Err(error) => Err(SessionError::Refused(LfsError::new(
                     StatusCode::BAD_REQUEST,
                     error.to_string(),
                 ))),
@@ -83,20 +85,20 @@ impl Session<'_> {
             if unread {
                 self.skip().await?;
             }
-            match answered {
+            match result {
                 Ok(()) => {}
-                Err(Fault::Refused(error)) => self.refuse(&error).await?,
-                Err(Fault::Over(error)) => return Err(error),
+                Err(SessionError::Refused(error)) => self.refuse(&error).await?,
+                Err(SessionError::Fatal(error)) => return Err(error),
             }
-            if ask.verb == "quit" {
+            if request.command == "quit" {
                 break;
             }
         }
         Ok(())
     }
 
-    /// Who was let in when the conversation began may have lost the right since.
-    async fn check_right(&mut self) -> Result<(), Fault> {
+    /// Checks the permission again, since it may have been revoked during the session.
+    async fn check_access(&mut self) -> Result<(), SessionError> {
         let action = match self.operation {
             Operation::Upload => Action::Write,
             Operation::Download => Action::Read,
@@ -112,42 +114,42 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Answers one request. `unread` tells whether lines or bytes of it are still to be read.
-    async fn answer(&mut self, ask: &Ask, unread: &mut bool) -> Result<(), Fault> {
-        if !matches!(ask.verb.as_str(), "version" | "quit") {
-            self.check_right().await?;
+    /// Handles one request. `unread` tracks whether some of its body is still to be read.
+    async fn handle(&mut self, request: &Request, unread: &mut bool) -> Result<(), SessionError> {
+        if !matches!(request.command.as_str(), "version" | "quit") {
+            self.check_access().await?;
         }
-        match ask.verb.as_str() {
-            "version" if ask.operands == ["1"] => self.done().await,
-            "version" => Err(refused(StatusCode::BAD_REQUEST, "the version here is 1")),
-            "quit" => self.done().await,
-            "batch" => self.batch(ask, unread).await,
-            "get-object" => self.get_object(ask).await,
-            "put-object" => self.put_object(ask, unread).await,
-            "verify-object" => self.verify_object(ask).await,
-            "lock" => self.lock(ask).await,
-            "list-lock" => self.list_locks(ask).await,
-            "unlock" => self.unlock(ask).await,
-            _ => Err(refused(
+        match request.command.as_str() {
+            "version" if request.operands == ["1"] => self.done().await,
+            "version" => Err(refused(
                 StatusCode::BAD_REQUEST,
-                "there is no such command here",
+                "this server supports version 1",
             )),
+            "quit" => self.done().await,
+            "batch" => self.batch(request, unread).await,
+            "get-object" => self.get_object(request).await,
+            "put-object" => self.put_object(request, unread).await,
+            "verify-object" => self.verify_object(request).await,
+            "lock" => self.lock(request).await,
+            "list-lock" => self.list_locks(request).await,
+            "unlock" => self.unlock(request).await,
+            _ => Err(refused(StatusCode::BAD_REQUEST, "unknown command")),
         }
     }
 
-    /// That it may be written is what the conversation was opened for.
-    pub(super) fn must_write(&self) -> Result<(), Fault> {
+    /// Refuses writes in a session that was opened for downloads.
+    pub(super) fn require_upload(&self) -> Result<(), SessionError> {
         match self.operation {
             Operation::Upload => Ok(()),
             Operation::Download => Err(refused(
                 StatusCode::FORBIDDEN,
-                "this connection is for downloads: ask for upload",
+                "this connection is for downloads; open one for uploads",
             )),
         }
     }
 
-    pub(super) async fn say(&mut self, say: &mut Say) -> Result<(), ServeError> {
-        let bytes = say.0.split();
+    pub(super) async fn send(&mut self, response: &mut Response) -> Result<(), ServeError> {
+        let bytes = response.0.split();
         let written = async {
             self.output.write_all(&bytes).await?;
             self.output.flush().await
@@ -155,23 +157,23 @@ impl Session<'_> {
         written.await.map_err(|_| ServeError::ClientGone)
     }
 
-    pub(super) async fn done(&mut self) -> Result<(), Fault> {
-        let mut say = Say::status(StatusCode::OK);
-        say.flush();
-        self.say(&mut say).await.map_err(Fault::Over)
+    pub(super) async fn done(&mut self) -> Result<(), SessionError> {
+        let mut response = Response::status(StatusCode::OK);
+        response.flush();
+        self.send(&mut response).await.map_err(SessionError::Fatal)
     }
 
     async fn refuse(&mut self, error: &LfsError) -> Result<(), ServeError> {
-        let mut say = Say::status(error.status);
-        say.delimiter();
-        say.line(format_args!("{}", error.message));
-        say.flush();
-        self.say(&mut say).await
+        let mut response = Response::status(error.status);
+        response.delimiter();
+        response.line(format_args!("{}", error.message));
+        response.flush();
+        self.send(&mut response).await
     }
 
-    /// The next packet of what follows a request; nothing at its end.
-    pub(super) async fn next(&mut self, unread: &mut bool) -> Result<Option<Packet>, Fault> {
-        match self.packets.next().await.map_err(Fault::Over)? {
+    /// Returns the next packet of a request's body, or `None` at its end.
+    pub(super) async fn next(&mut self, unread: &mut bool) -> Result<Option<Packet>, SessionError> {
+        match self.packets.next().await.map_err(SessionError::Fatal)? {
             Some(packet @ Packet::Data(_)) => Ok(Some(packet)),
             Some(Packet::Delimiter) => Err(refused(
                 StatusCode::BAD_REQUEST,
@@ -181,11 +183,11 @@ impl Session<'_> {
                 *unread = false;
                 Ok(None)
             }
-            None => Err(Fault::Over(ServeError::ClientGone)),
+            None => Err(SessionError::Fatal(ServeError::ClientGone)),
         }
     }
 
-    /// Reads the rest of a refused request away, to be where the next one begins.
+    /// Discards the rest of a refused request's body.
     async fn skip(&mut self) -> Result<(), ServeError> {
         loop {
             match self.packets.next().await? {
@@ -197,6 +199,6 @@ impl Session<'_> {
     }
 }
 
-pub(super) fn refused(status: StatusCode, message: &str) -> Fault {
-    Fault::Refused(LfsError::new(status, message))
+pub(super) fn refused(status: StatusCode, message: &str) -> SessionError {
+    SessionError::Refused(LfsError::new(status, message))
 }

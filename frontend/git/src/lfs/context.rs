@@ -1,0 +1,91 @@
+//! Authentication and authorization of LFS requests.
+
+use domain::lfs::{LfsObject, ResumableTransfer, UploadKey};
+use domain::{Access, Action, Repository, Viewer, authorize};
+use frontend_ssh::Operation;
+use git_serve::Service;
+use http::request::Parts;
+
+use super::LfsError;
+use super::no_object;
+use super::token::Grant;
+use crate::GitState;
+use crate::smart_http::{GitError, GitRequestContext, Needs, resolve};
+use frontend_core::admission::Tenant;
+use frontend_core::request::Peer;
+
+/// An authorized client and the repository of its request.
+pub(super) struct LfsContext {
+    pub(super) viewer: Viewer,
+    pub(super) tenant: Tenant,
+    pub(super) repository: Box<Repository>,
+}
+
+impl LfsContext {
+    /// Authorizes a download like a fetch and an upload like a push. An upload also creates a
+    /// repository that a push would create, since git-lfs uploads before git pushes.
+    pub(super) async fn authorize(
+        state: &GitState,
+        head: &Parts,
+        path: (&str, &str),
+        operation: Operation,
+    ) -> Result<Self, LfsError> {
+        let peer = Peer::of(&head.extensions);
+        let service = match operation {
+            Operation::Download => Service::UploadPack,
+            Operation::Upload => Service::ReceivePack,
+        };
+        let request = match Grant::is_in(&head.headers) {
+            true => authenticate_grant(state, head, path, operation).await?,
+            false => {
+                let wanted = (service, Needs::Nothing);
+                GitRequestContext::read(state, &head.headers, peer, path, wanted).await?
+            }
+        };
+        let target = resolve(state, &request.viewer, service, path, request.found)?;
+        let repository = target.made(state, &request.viewer).await?;
+        Ok(Self {
+            tenant: Tenant::of(&request.viewer, peer).named(&head.headers),
+            viewer: request.viewer,
+            repository,
+        })
+    }
+
+    /// Identifies this viewer's upload of an object.
+    pub(super) fn upload_key(
+        &self,
+        object: LfsObject,
+        transfer: ResumableTransfer,
+    ) -> Result<UploadKey, LfsError> {
+        Ok(UploadKey {
+            repository: self.repository.key,
+            account: self.viewer.account().ok_or_else(no_object)?,
+            object,
+            transfer,
+        })
+    }
+
+    /// Returns whether the viewer may change the repository's settings.
+    pub(super) fn is_administrator(&self) -> bool {
+        authorize(&self.viewer, Action::Administer, Some(&*self.repository)) == Access::Granted
+    }
+}
+
+/// Authenticates by a grant. A grant for another repository or operation counts as none.
+async fn authenticate_grant(
+    state: &GitState,
+    head: &Parts,
+    path: (&str, &str),
+    operation: Operation,
+) -> Result<GitRequestContext, LfsError> {
+    let Some(grant) = Grant::of(&head.headers, state).await? else {
+        return Err(GitError::sign_in().into());
+    };
+    let viewer = async { Ok(grant.viewer(state).await?) };
+    let mut request = GitRequestContext::with(state, viewer, path, Needs::Nothing).await?;
+    let is_covered = |found: &Repository| grant.covers(found.key, operation);
+    if !request.found.as_ref().is_some_and(is_covered) {
+        request.viewer = Viewer::Anonymous;
+    }
+    Ok(request)
+}

@@ -1,0 +1,116 @@
+//! LFS on the blob service: the cache, upload sessions, and a cluster that is being upgraded.
+
+use std::sync::Arc;
+
+use domain::lfs::{LfsObject, ResumableTransfer, UploadKey};
+use platform_blobs::Expected;
+use runtime::Runtime;
+use serde_json::json;
+use storage_node_memory::MemoryStorage;
+use storage_node_metadata::MemoryMetadata;
+
+use crate::clone_and_push::create;
+use crate::forge::TestForge;
+use crate::http::{Request, Response};
+use crate::lfs::{batch, bytes, oid};
+use crate::resumable::{offset, patch};
+
+/// Returns the download path and the upload path of an object of alice/project.
+fn paths(content: &[u8]) -> (String, String) {
+    let download = format!("/alice/project.git/info/lfs/objects/{}", oid(content));
+    let upload = format!("{download}/{}", content.len());
+    (download, upload)
+}
+
+async fn put(forge: &TestForge, path: &str, content: &[u8]) -> Response {
+    let request = Request::new("PUT", path).by("alice");
+    let request = request.body("application/octet-stream", content);
+    forge.send(request).await
+}
+
+async fn fetched_bytes(forge: &TestForge) -> usize {
+    let metrics = forge.get("/metrics").await.text();
+    let mut lines = metrics.lines();
+    let value = lines.find_map(|line| line.strip_prefix("devflow_blob_fetched_bytes_total "));
+    value.unwrap().parse().unwrap()
+}
+
+#[tokio::test]
+async fn tus_parts_are_read_once_and_downloads_are_cached() {
+    let mut forge = TestForge::start().await;
+    create(&forge, &forge.user("alice").await, "project", false).await;
+    let content = bytes(1, 1_000_000);
+    let (download, upload) = paths(&content);
+    for (index, part) in content.chunks(100_000).enumerate() {
+        if index == 3 {
+            assert_eq!(fetched_bytes(&forge).await, 0);
+            forge.restart("second").await;
+        }
+        let response = patch(&forge, &upload, index * 100_000, part).await;
+        assert_eq!(response.status, 204, "{}", response.text());
+    }
+    assert_eq!(fetched_bytes(&forge).await, content.len());
+    for _ in 0..2 {
+        assert!(forge.get(&download).await.body == content);
+        assert_eq!(fetched_bytes(&forge).await, 2 * content.len());
+    }
+    let etag = format!("\"{}\"", oid(&content));
+    let conditional = Request::get(&download).header("If-None-Match", &etag);
+    assert_eq!(forge.send(conditional).await.status, 304);
+}
+
+#[tokio::test]
+async fn a_tus_upload_interrupted_after_its_last_part_is_completed_on_resume() {
+    let forge = TestForge::start().await;
+    let alice = forge.user("alice").await;
+    create(&forge, &alice, "project", false).await;
+    let content = bytes(2, 1000);
+    let (lfs, blobs) = (&forge.forge.lfs, &forge.forge.blobs);
+    let repository = forge.forge.repositories.find("alice", "project").await;
+    let repository = repository.unwrap().unwrap();
+    let key = UploadKey {
+        repository: repository.key,
+        account: alice.id,
+        object: LfsObject {
+            id: oid(&content).parse().unwrap(),
+            size: 1000,
+        },
+        transfer: ResumableTransfer::Tus,
+    };
+    let options = lfs.write_options(&repository).await.unwrap();
+    let session = lfs.session(&key, &options).await.unwrap();
+    let mut writer = blobs.writer(&options, &Expected::default()).await.unwrap();
+    writer.write(content.clone().into()).await.unwrap();
+    let part = writer.finish().await.unwrap();
+    blobs.put_part(&session, 0, &part).await.unwrap();
+
+    let (download, upload) = paths(&content);
+    assert_eq!(forge.get(&download).await.status, 404);
+    assert_eq!(offset(&forge, &upload).await.as_deref(), Some("1000"));
+    assert_eq!(forge.get(&download).await.body, content);
+}
+
+#[tokio::test]
+async fn at_machine_version_13_clients_use_the_basic_transfer() {
+    let metadata = MemoryMetadata::new(Runtime::real());
+    let old = MemoryStorage::with_metadata(Arc::new(metadata.at_machine_version(13)));
+    let forge = TestForge::builder().storage(Arc::new(old)).start().await;
+    create(&forge, &forge.user("alice").await, "project", false).await;
+    let content = bytes(3, 100_000);
+    let (download, upload) = paths(&content);
+    let request = json!({
+        "operation": "upload",
+        "transfers": ["basic", "tus"],
+        "objects": [{ "oid": oid(&content), "size": content.len() }],
+    });
+    let response = batch(&forge, Some("alice"), "alice/project.git", &request).await;
+    assert_eq!(response.json()["transfer"], "basic");
+
+    let refused = patch(&forge, &upload, 0, &content).await;
+    assert_eq!(refused.status, 503);
+    assert!(refused.message().contains("storage nodes are upgraded"));
+    assert!(refused.header("retry-after").is_some());
+
+    assert_eq!(put(&forge, &upload, &content).await.status, 200);
+    assert_eq!(forge.get(&download).await.body, content);
+}
