@@ -1,5 +1,4 @@
-//! What machines ask about the process: whether it lives, whether it can
-//! serve, and its metrics.
+//! Liveness, readiness and metrics.
 
 use std::sync::Arc;
 
@@ -24,7 +23,7 @@ pub(crate) fn routes(registry: Arc<Registry>) -> Router<Arc<AppState>> {
         .route("/metrics", get(metrics).with_state(registry))
 }
 
-/// Ready is who can read a fact and the cluster map.
+/// Reports ready if the database and the cluster map can be read.
 async fn ready(State(state): State<Arc<AppState>>) -> Response {
     let statement = Statement::new("SELECT 1", []);
     let probe = async {

@@ -1,3 +1,5 @@
+//! Limits on open connections, shared by the HTTP and SSH listeners.
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -7,22 +9,22 @@ use crate::admission::Tenant;
 #[derive(Clone, Debug)]
 pub struct ConnectionLimiter {
     counts: Arc<Mutex<Counts>>,
-    most: ConnectionLimits,
+    limits: ConnectionLimits,
 }
 
-/// How many connections may be open.
+/// The numbers of connections that may be open.
 #[derive(Clone, Copy, Debug)]
 pub struct ConnectionLimits {
-    /// In all.
+    /// In total.
     pub all: usize,
-    /// Of one address, or one network of version 6.
+    /// Per address or IPv6 network.
     pub of_address: usize,
-    /// Of those of which it is not yet known who they are.
+    /// Not yet authenticated.
     pub strangers: usize,
 }
 
-/// The places of strangers are divided into so many shares, of which one address has one at most, so that
-/// it cannot keep everybody else from saying who they are.
+/// One address may use at most 1/SHARES of the unauthenticated slots, so it cannot keep other users
+/// from signing in.
 const SHARES: usize = 2;
 
 #[derive(Debug, Default)]
@@ -38,36 +40,37 @@ struct OfAddress {
     strangers: usize,
 }
 
-/// A connection's place, until it is dropped.
+/// A connection's slot, released on drop.
 #[derive(Debug)]
 pub struct ConnectionSlot {
-    places: ConnectionLimiter,
+    limiter: ConnectionLimiter,
     address: Tenant,
-    is_stranger: bool,
+    is_unauthenticated: bool,
 }
 
 impl ConnectionLimiter {
-    pub fn new(most: ConnectionLimits) -> Self {
+    /// Creates a limiter with no open connections.
+    pub fn new(limits: ConnectionLimits) -> Self {
         Self {
             counts: Arc::default(),
-            most,
+            limits,
         }
     }
 
-    /// A place for a connection from there, or which limit stands against it.
+    /// Takes a slot for a connection, or returns the metric label of the limit that is reached.
     pub fn take(&self, address: Tenant) -> Result<ConnectionSlot, &'static str> {
         let mut counts = self.lock();
-        if counts.all >= self.most.all {
+        if counts.all >= self.limits.all {
             return Err("connections");
         }
-        if counts.strangers >= self.most.strangers {
+        if counts.strangers >= self.limits.strangers {
             return Err("strangers");
         }
         let of_address = counts.of_address.entry(address).or_default();
-        if of_address.all >= self.most.of_address {
+        if of_address.all >= self.limits.of_address {
             return Err("connections_of_address");
         }
-        if of_address.strangers >= self.most.strangers.div_ceil(SHARES) {
+        if of_address.strangers >= self.limits.strangers.div_ceil(SHARES) {
             return Err("strangers_of_address");
         }
         of_address.all += 1;
@@ -75,9 +78,9 @@ impl ConnectionLimiter {
         counts.all += 1;
         counts.strangers += 1;
         Ok(ConnectionSlot {
-            places: self.clone(),
+            limiter: self.clone(),
             address,
-            is_stranger: true,
+            is_unauthenticated: true,
         })
     }
 
@@ -87,10 +90,10 @@ impl ConnectionLimiter {
 }
 
 impl ConnectionSlot {
-    /// It is known who it is.
+    /// Marks the connection as authenticated.
     pub fn is_known(&mut self) {
-        if std::mem::take(&mut self.is_stranger) {
-            let mut counts = self.places.lock();
+        if std::mem::take(&mut self.is_unauthenticated) {
+            let mut counts = self.limiter.lock();
             counts.strangers -= 1;
             if let Some(of_address) = counts.of_address.get_mut(&self.address) {
                 of_address.strangers -= 1;
@@ -102,7 +105,7 @@ impl ConnectionSlot {
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         self.is_known();
-        let mut counts = self.places.lock();
+        let mut counts = self.limiter.lock();
         counts.all -= 1;
         if let Some(of_address) = counts.of_address.get_mut(&self.address) {
             of_address.all -= 1;
@@ -120,15 +123,15 @@ mod tests {
 
     #[test]
     fn each_limit_turns_away_what_is_over_it() {
-        let places = ConnectionLimiter::new(ConnectionLimits {
+        let limiter = ConnectionLimiter::new(ConnectionLimits {
             all: 10,
             of_address: 4,
             strangers: 6,
         });
-        let take = |number| places.take(Tenant::numbered(number));
+        let take = |number| limiter.take(Tenant::numbered(number));
         let mut of_first: Vec<_> = (0..3).map(|_| take(1).unwrap()).collect();
         assert_eq!(take(1).unwrap_err(), "strangers_of_address");
-        // Those who have said who they are leave room for others of their address.
+        // Authenticated connections free unauthenticated slots.
         of_first.iter_mut().for_each(|place| place.is_known());
         of_first[0].is_known();
         of_first.push(take(1).unwrap());
@@ -140,8 +143,8 @@ mod tests {
         assert_eq!(take(8).unwrap_err(), "connections");
         drop(of_first);
         let _last = take(1).unwrap();
-        assert_eq!(places.lock().of_address.len(), 6);
+        assert_eq!(limiter.lock().of_address.len(), 6);
         drop(strangers);
-        assert_eq!(places.lock().strangers, 1);
+        assert_eq!(limiter.lock().strangers, 1);
     }
 }

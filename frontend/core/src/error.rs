@@ -1,4 +1,4 @@
-//! The domain's and the cache's errors as every protocol sees them.
+//! The mapping from errors to HTTP statuses and client messages, shared by all protocols.
 
 use axum::response::Response;
 use domain::Failure;
@@ -8,12 +8,12 @@ use http::{HeaderValue, StatusCode, header};
 use crate::limits::RETRY_AFTER_SECONDS;
 use crate::request::BodyError;
 
-/// An error of an operation, with its kind.
+/// An error that knows its kind of failure.
 pub trait ToFailure: std::error::Error {
-    /// What kind of failure it is.
+    /// Returns the kind of failure.
     fn failure(&self) -> Failure;
 
-    /// The status that it has in every protocol over HTTP.
+    /// Returns the HTTP status.
     fn status(&self) -> StatusCode {
         status(self.failure())
     }
@@ -88,7 +88,7 @@ fn status(failure: Failure) -> StatusCode {
     }
 }
 
-/// Tells the client of a refusal when to try again, where that may help.
+/// Adds `Retry-After` to a response if retrying may help.
 pub fn set_retry_after(refusal: &mut Response) {
     if let StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS = refusal.status() {
         let seconds = HeaderValue::from(RETRY_AFTER_SECONDS);
@@ -96,8 +96,7 @@ pub fn set_retry_after(refusal: &mut Response) {
     }
 }
 
-/// What a client may read of an error: the message itself unless it tells of
-/// the inside. Those are logged here, where they end.
+/// Returns the message for the client. Internal errors are logged and replaced by a generic text.
 pub fn public_message(error: &dyn ToFailure) -> String {
     match error.failure() {
         Failure::Internal => {

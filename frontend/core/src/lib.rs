@@ -3,8 +3,6 @@
 //!
 //! Not here: listeners (`frontend`), page layout (`frontend-ui`) and any route of its own.
 
-#![allow(missing_docs, reason = "temporary")]
-
 pub mod admission;
 pub mod api;
 pub mod auth;

@@ -1,3 +1,5 @@
+//! The frontend's Prometheus metrics.
+
 use std::time::Duration;
 
 use prometheus_client::encoding::EncodeLabelSet;
@@ -9,19 +11,19 @@ use prometheus_client::registry::Registry;
 
 use crate::admission::AdmissionMetrics;
 
-/// What a frontend counts. Cheap to clone.
+/// A frontend's metrics. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Metrics {
     requests: Family<RequestLabels, Counter>,
     durations: Family<AreaLabel, Histogram>,
     /// Open connections.
     pub connections: Gauge,
-    /// Connections turned away or cut, by reason.
+    /// Connections refused or cut, by reason.
     pub(crate) cut: Family<ReasonLabel, Counter>,
     /// When the certificate of HTTPS expires, in seconds since the Unix epoch;
     /// 0 without one.
     pub certificate_expires: Gauge,
-    /// Who is served, waits, and is told to come back.
+    /// Running, queued and refused requests.
     pub(crate) admission: AdmissionMetrics,
     /// Git services, by outcome.
     pub(crate) services: Family<ServiceLabels, Counter>,
@@ -29,11 +31,11 @@ pub struct Metrics {
     pub(crate) failed_sign_ins: Counter,
     /// The pack cache and maintenance.
     pub(crate) git: git_store::Metrics,
-    /// What happens over SSH.
+    /// SSH connections and commands.
     pub ssh: frontend_ssh::Metrics,
 }
 
-/// A part of the frontend, and how a request of it ended.
+/// A request's area and status.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct RequestLabels {
     area: &'static str,
@@ -46,7 +48,7 @@ struct AreaLabel {
     area: &'static str,
 }
 
-/// Why a connection was cut.
+/// The reason why a connection was cut.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(crate) struct ReasonLabel {
     pub reason: &'static str,

@@ -1,9 +1,8 @@
-//! What this server gives out and later knows for its own.
+//! Signed, expiring tokens that any frontend can verify.
 //!
-//! All frontends share one secret, which the first that needs it makes. Each purpose has a key of its
-//! own that follows from it, so that what is good for one is nothing for another. Whoever holds a sealed
-//! text can read it, and use it until it ends: nothing secret is in one, and what it is good for is
-//! decided anew each time.
+//! All frontends share one secret, generated on first use. Each purpose derives its own key from
+//! it, so a token is valid for one purpose only. Tokens are not encrypted and must hold nothing
+//! secret. Permissions are checked again at every use.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -16,21 +15,21 @@ use tokio::sync::OnceCell;
 
 use crate::AppState;
 
-/// Under which name the facts keep the secret.
+/// The name under which the secret is stored.
 const SECRET: &str = "seal";
 
-/// The secret of all frontends, once it was read.
+/// The shared secret, cached after the first read.
 #[derive(Debug, Default)]
 pub(crate) struct SigningSecret(OnceCell<[u8; 32]>);
 
-/// What something is given out for.
+/// The purpose of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// Requests of LFS by those who came over SSH.
+    /// LFS requests over HTTP by clients that authenticated over SSH.
     Lfs,
-    /// What those sign who sign their pushes.
+    /// Nonces of signed pushes.
     Nonce,
-    /// Addresses of stored packs.
+    /// URIs of stored packs.
     Pack,
     /// A purpose of a module. The text is the BLAKE3 key derivation context: unique, and never changed.
     Module(&'static str),
@@ -40,16 +39,16 @@ pub enum Purpose {
 #[derive(Clone)]
 pub struct SigningKey([u8; 32]);
 
-/// What is sealed, and until when it is good.
+/// A token's payload and expiry.
 #[derive(Serialize, Deserialize)]
-struct Sealed<T> {
+struct Payload<T> {
     /// Milliseconds since the Unix epoch.
     until: u64,
     what: T,
 }
 
 impl Purpose {
-    /// The context of the key, as BLAKE3 wants it: never to be changed, nor used for anything else.
+    /// Returns the BLAKE3 key derivation context. It must never change or be reused.
     const fn context(self) -> &'static str {
         match self {
             Self::Lfs => "DevFlow Code 2026-12-18 grants of LFS",
@@ -61,13 +60,13 @@ impl Purpose {
 }
 
 impl SigningKey {
-    /// Reads the secret, the first time, and takes from it the key of a purpose.
+    /// Returns the key of a purpose, reading the secret on first use.
     pub async fn of(state: &AppState, purpose: Purpose) -> Result<Self, DbError> {
         let secret = state.secret.0.get_or_try_init(|| read(state)).await?;
         Ok(Self::derived(secret, purpose))
     }
 
-    /// The same without waiting, if the secret was read already.
+    /// Returns the key of a purpose if the secret is cached.
     pub fn known(state: &AppState, purpose: Purpose) -> Option<Self> {
         let secret = state.secret.0.get()?;
         Some(Self::derived(secret, purpose))
@@ -77,31 +76,32 @@ impl SigningKey {
         Self(blake3::derive_key(purpose.context(), secret))
     }
 
+    /// Returns the raw key.
     pub const fn bytes(&self) -> &[u8; 32] {
         &self.0
     }
 
-    /// Seals something until then, as text that fits into addresses and headers.
+    /// Signs a payload with an expiry. The token is safe in URLs and headers.
     pub fn sign<T: Serialize>(&self, what: &T, until: Timestamp) -> String {
         let until = until.millis();
-        let text = serde_json::to_vec(&Sealed { until, what });
+        let text = serde_json::to_vec(&Payload { until, what });
         let text = text.expect("what is sealed is plain data");
-        let mark = blake3::keyed_hash(&self.0, &text);
+        let mac = blake3::keyed_hash(&self.0, &text);
         let encode = |bytes: &[u8]| URL_SAFE_NO_PAD.encode(bytes);
-        format!("{}.{}", encode(&text), encode(mark.as_bytes()))
+        format!("{}.{}", encode(&text), encode(mac.as_bytes()))
     }
 
-    /// What was sealed; nothing if it was not, was for something else, or is good no more.
+    /// Returns a token's payload, unless the token is forged, expired or for another purpose.
     pub fn verify<T: DeserializeOwned>(&self, text: &str, now: Timestamp) -> Option<T> {
-        let (text, mark) = text.split_once('.')?;
+        let (text, mac) = text.split_once('.')?;
         let decode = |text: &str| URL_SAFE_NO_PAD.decode(text).ok();
-        let (text, mark) = (decode(text)?, decode(mark)?);
+        let (text, mac) = (decode(text)?, decode(mac)?);
         let right = blake3::keyed_hash(&self.0, &text);
-        if !bool::from(right.as_bytes().as_slice().ct_eq(&mark)) {
+        if !bool::from(right.as_bytes().as_slice().ct_eq(&mac)) {
             return None;
         }
-        let sealed: Sealed<T> = serde_json::from_slice(&text).ok()?;
-        (now.millis() < sealed.until).then_some(sealed.what)
+        let payload: Payload<T> = serde_json::from_slice(&text).ok()?;
+        (now.millis() < payload.until).then_some(payload.what)
     }
 }
 
@@ -118,7 +118,7 @@ async fn read(state: &AppState) -> Result<[u8; 32], DbError> {
         Ok::<_, DbError>(blake3::Hash::from_bytes(bytes).to_hex().to_string())
     };
     let text = state.forge.keys.host_key(SECRET, generate).await?;
-    // Whatever text is kept stands for the same secret in every frontend.
+    // Every frontend derives the same secret from the stored text.
     Ok(*blake3::hash(text.as_bytes()).as_bytes())
 }
 
@@ -129,7 +129,7 @@ mod tests {
     use super::SigningKey;
 
     #[test]
-    fn only_what_was_sealed_is_opened_and_only_in_time() {
+    fn only_authentic_unexpired_tokens_verify() {
         let (key, other) = (SigningKey([1; 32]), SigningKey([2; 32]));
         let text = key.sign(&("a", 7), Timestamp(1000));
         let open =
@@ -141,7 +141,7 @@ mod tests {
             let mut forged = text.clone().into_bytes();
             forged[at] = if forged[at] == b'A' { b'B' } else { b'A' };
             let forged = String::from_utf8(forged).unwrap();
-            // The last character of each part has bits that say nothing, and must be 0.
+            // The last character of each part has padding bits, which must be 0.
             assert_eq!(open(&key, &forged, 0), None, "{forged}");
         }
         for nothing in ["", ".", "a.b", text.trim_end_matches(|byte| byte != '.')] {

@@ -28,8 +28,8 @@ use crate::limits::{
     HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, HTTP_BUFFER_BYTES, HTTP_HEADERS, HTTP2_HEADER_BYTES,
     HTTP2_IDLE_TIMEOUT, HTTP2_REQUESTS, HTTP2_UNSENT_BYTES, STALL_WINDOW,
 };
-use crate::server::h2_downgrade::would_be_spoiled;
-use crate::server::stall::TakenBody;
+use crate::server::h2_downgrade::needs_http1;
+use crate::server::stall::ProgressBody;
 use crate::server::streams::Streams;
 use frontend_core::config::Proxies;
 use frontend_core::metrics::Metrics;
@@ -236,12 +236,12 @@ fn service(
     connection: (Peer, Scheme),
     proxies: Proxies,
     answered: CancellationToken,
-) -> impl HttpService<Incoming, ResBody = TakenBody, Error = h2::Error, Future: Send + 'static> {
+) -> impl HttpService<Incoming, ResBody = ProgressBody, Error = h2::Error, Future: Send + 'static> {
     // What a proxy is told does not reach its client.
     let is_client = connection.1 == Scheme::Https && !proxies.includes(connection.0.0);
     service_fn(move |mut request: Request<Incoming>| {
         let (peer, scheme) = proxies.origin(connection, request.headers());
-        let is_spoiled = is_client && would_be_spoiled(&request);
+        let is_spoiled = is_client && needs_http1(&request);
         request.extensions_mut().insert(peer);
         request.extensions_mut().insert(scheme);
         let answering = router.clone().oneshot(request.map(Body::new));
@@ -252,7 +252,7 @@ fn service(
             }
             let Ok(answer): Result<Response<Body>, Infallible> = answering.await;
             answered.cancel();
-            Ok(answer.map(TakenBody::new))
+            Ok(answer.map(ProgressBody::new))
         }
     })
 }

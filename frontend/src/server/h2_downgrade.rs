@@ -1,18 +1,18 @@
-//! Uploads that git would spoil over HTTP/2.
+//! Moves git's large uploads from HTTP/2 to HTTP/1.1.
 //!
-//! Once their socket is full, libcurl 7.88 and 8.0 send damaged data over HTTP/2, give up, or wait for
-//! ever. Debian 12 has the first, and git there pushes by it. `HTTP_1_1_REQUIRED` (RFC 9113, section 7)
-//! makes git ask again over HTTP/1.1 at once, with nobody the wiser. It says nothing of its libcurl, so
-//! every git is told, while it has sent nothing yet: the same answer to an upload by curl itself makes
-//! it send half a file.
+//! Once their socket is full, libcurl 7.88 (Debian 12) and 8.0 corrupt HTTP/2 uploads, give up or
+//! hang. `HTTP_1_1_REQUIRED` (RFC 9113, section 7) makes git retry over HTTP/1.1 transparently. Git
+//! does not report its libcurl version, so this applies to every git, and only before it has sent
+//! data: curl itself reacts to the same error by sending half a file.
 
 use http::{Request, Uri, Version, header};
 
-/// Before git sends more than `http.postBuffer` it sends a flush packet alone, to learn whether it may.
+/// The length of the lone flush packet with which git probes before it sends more than
+/// `http.postBuffer`.
 const PROBE: &str = "4";
 
-/// Whether a request begins such an upload: it must come over HTTP/1.1.
-pub(super) fn would_be_spoiled<B>(request: &Request<B>) -> bool {
+/// Returns whether a request starts such an upload.
+pub(super) fn needs_http1<B>(request: &Request<B>) -> bool {
     let text = |name| request.headers().get(name)?.to_str().ok();
     request.version() == Version::HTTP_2
         && text(header::USER_AGENT).is_some_and(|agent| agent.starts_with("git/2."))
@@ -29,7 +29,7 @@ fn is_push(uri: &Uri) -> bool {
 mod tests {
     use http::{Request, Version};
 
-    use super::would_be_spoiled;
+    use super::needs_http1;
 
     #[test]
     fn only_long_uploads_by_git_are_sent_away() {
@@ -48,9 +48,9 @@ mod tests {
                 let request = request.header("user-agent", agent);
                 request.header("content-length", length).body(()).unwrap()
             };
-            let truncate_lossy = would_be_spoiled(&request(Version::HTTP_2));
+            let truncate_lossy = needs_http1(&request(Version::HTTP_2));
             assert_eq!(truncate_lossy, expected, "{agent} {path} {length}");
-            assert!(!would_be_spoiled(&request(Version::HTTP_11)));
+            assert!(!needs_http1(&request(Version::HTTP_11)));
         }
     }
 }

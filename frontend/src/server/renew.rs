@@ -7,15 +7,14 @@ use crate::server::certificate::ServerCertificate;
 use frontend_core::AppState;
 use frontend_core::error::error_chain;
 
-/// So long before a certificate expires that is told.
+/// How long before a certificate expires a warning is logged.
 const WARNED_BEFORE: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// Shows what the certificate's files hold whenever they change, and tells in
-/// time that it expires. Never ends.
+/// Reloads the certificate whenever its files change, and warns before it expires. Never returns.
 pub(super) async fn renew(state: &AppState, certificate: &ServerCertificate) {
     let clock = &state.runtime.clock;
     let metrics = &state.metrics;
-    // A fault that stays is told once.
+    // A persistent error is logged once.
     let mut fault = None;
     let mut warned = None;
     loop {

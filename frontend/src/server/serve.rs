@@ -139,8 +139,8 @@ impl Room {
         let tenant = Tenant::of(&Viewer::Anonymous, Peer(peer.ip()));
         // A proxy has the connections of many.
         let is_proxy = self.state.config.proxies.includes(peer.ip());
-        let taken = (!is_proxy).then(|| self.places.take(tenant)).transpose();
-        let (router, counted): (_, Box<dyn Any + Send>) = match taken {
+        let progress = (!is_proxy).then(|| self.places.take(tenant)).transpose();
+        let (router, counted): (_, Box<dyn Any + Send>) = match progress {
             Ok(place) => (&self.router, Box::new(place)),
             Err(reason) => {
                 metrics.cut(reason);

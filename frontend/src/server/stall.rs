@@ -11,73 +11,69 @@ use hyper::body::{Body as HttpBody, Frame, SizeHint};
 use runtime::{BoxFuture, Clock};
 
 tokio::task_local! {
-    /// What is known of the answer that the task of a stream sends.
-    static TAKEN: Arc<Taken>;
+    /// The progress of the response that this stream's task sends.
+    static PROGRESS: Arc<Progress>;
 }
 
-/// The most bytes of an answer that are given to a connection at once: what its
-/// client has not taken is counted, and known to be in memory, in pieces of this
-/// size.
+/// The largest chunk handed to a connection at once. Unsent data is counted in chunks of this size.
 const PIECE: usize = 64 << 10;
 
-/// How far the answer on a stream of HTTP/2 is.
+/// The progress of a response on an HTTP/2 stream.
 ///
-/// On a connection of its own a client that takes nothing is noticed by the
-/// socket, which fills up. Here it may keep one stream shut and go on with the
-/// others, so that the connection is well and the answer waits for ever.
+/// On HTTP/1.1 a client that stops reading fills the socket. On HTTP/2 it can stall one stream and
+/// keep using the others, so the connection looks healthy while the response waits for ever.
 #[derive(Debug, Default)]
-pub(super) struct Taken {
-    /// All of it was given.
+pub(super) struct Progress {
+    /// The whole body was handed over.
     is_whole: AtomicBool,
-    /// How often more of it was asked for. Odd while a piece waits to be taken.
-    turns: AtomicU64,
+    /// Counts polls for more data. Odd while a chunk waits for the client.
+    polls: AtomicU64,
 }
 
-/// The body of an answer, in pieces. On a stream of HTTP/2 it tells how far it is
-/// taken.
-pub(super) struct TakenBody {
+/// A response body in bounded chunks that reports its progress on HTTP/2.
+pub(super) struct ProgressBody {
     inner: Body,
-    /// What is left of a piece too large to be given at once.
+    /// The remainder of an oversized chunk.
     rest: Bytes,
-    taken: Option<Arc<Taken>>,
+    progress: Option<Arc<Progress>>,
 }
 
-impl Taken {
+impl Progress {
     pub(super) fn is_whole(&self) -> bool {
         self.is_whole.load(Ordering::Relaxed)
     }
 
-    /// The piece that waits for the client, if one does.
+    /// Returns the number of the chunk that waits for the client, if any.
     fn waiting(&self) -> Option<u64> {
-        let turns = self.turns.load(Ordering::Relaxed);
-        (turns % 2 == 1).then_some(turns)
+        let polls = self.polls.load(Ordering::Relaxed);
+        (polls % 2 == 1).then_some(polls)
     }
 
     fn asked(&self) {
-        self.turns
+        self.polls
             .fetch_add(u64::from(self.waiting().is_some()), Ordering::Relaxed);
     }
 
     fn given(&self) {
-        self.turns.fetch_add(1, Ordering::Relaxed);
+        self.polls.fetch_add(1, Ordering::Relaxed);
     }
 }
 
-impl TakenBody {
-    /// The body of an answer that this task sends.
+impl ProgressBody {
+    /// Wraps the body that this task sends.
     pub(super) fn new(inner: Body) -> Self {
         let body = Self {
             inner,
             rest: Bytes::new(),
-            taken: TAKEN.try_with(Arc::clone).ok(),
+            progress: PROGRESS.try_with(Arc::clone).ok(),
         };
         body.note_end(body.is_end_stream());
         body
     }
 
     fn note_end(&self, is_end: bool) {
-        if let (true, Some(taken)) = (is_end, &self.taken) {
-            taken.is_whole.store(true, Ordering::Relaxed);
+        if let (true, Some(progress)) = (is_end, &self.progress) {
+            progress.is_whole.store(true, Ordering::Relaxed);
         }
     }
 
@@ -99,7 +95,7 @@ impl TakenBody {
     }
 }
 
-impl HttpBody for TakenBody {
+impl HttpBody for ProgressBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -108,12 +104,12 @@ impl HttpBody for TakenBody {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let this = self.get_mut();
-        if let Some(taken) = &this.taken {
-            taken.asked();
+        if let Some(progress) = &this.progress {
+            progress.asked();
         }
         let piece = this.poll_piece(context);
-        if let (Some(taken), Poll::Ready(Some(Ok(_)))) = (&this.taken, &piece) {
-            taken.given();
+        if let (Some(progress), Poll::Ready(Some(Ok(_)))) = (&this.progress, &piece) {
+            progress.given();
         }
         this.note_end(matches!(piece, Poll::Ready(None)) || this.is_end_stream());
         piece
@@ -134,26 +130,26 @@ impl HttpBody for TakenBody {
     }
 }
 
-/// Runs the task of a stream until it ends, or until its client has taken
-/// nothing of an answer for so long. Says whether it ended.
+/// Runs a stream's task until it ends or its client has read nothing for the timeout. Returns
+/// whether it ended.
 pub(super) async fn watch(
     stream: impl Future<Output = ()>,
-    taken: &Arc<Taken>,
+    progress: &Arc<Progress>,
     clock: &dyn Clock,
-    patience: Duration,
+    timeout: Duration,
 ) -> bool {
-    let mut stream = std::pin::pin!(TAKEN.scope(Arc::clone(taken), stream));
+    let mut stream = std::pin::pin!(PROGRESS.scope(Arc::clone(progress), stream));
     let mut wait: Option<(u64, BoxFuture<'static, ()>)> = None;
     poll_fn(|context| {
         if stream.as_mut().poll(context).is_ready() {
             return Poll::Ready(true);
         }
-        let Some(piece) = taken.waiting() else {
+        let Some(piece) = progress.waiting() else {
             wait = None;
             return Poll::Pending;
         };
         if wait.as_ref().is_none_or(|(since, _)| *since != piece) {
-            wait = Some((piece, clock.sleep(patience)));
+            wait = Some((piece, clock.sleep(timeout)));
         }
         let over = wait.as_mut().map(|(_, over)| over.as_mut().poll(context));
         match over {
@@ -176,13 +172,13 @@ mod tests {
     use runtime::Runtime;
     use tokio::sync::mpsc;
 
-    use super::{PIECE, Taken, TakenBody, watch};
+    use super::{PIECE, Progress, ProgressBody, watch};
 
     const PATIENCE: Duration = Duration::from_secs(60);
 
-    /// A stream whose client takes a piece for each word from the test.
+    /// Sends a body to a client that reads one chunk per message from the test.
     async fn send(body: Body, mut wanted: mpsc::Receiver<()>) {
-        let mut body = Body::new(TakenBody::new(body)).into_data_stream();
+        let mut body = Body::new(ProgressBody::new(body)).into_data_stream();
         while let Some(piece) = body.next().await {
             assert!(piece.unwrap().len() <= PIECE);
             wanted.recv().await.unwrap();
@@ -193,8 +189,8 @@ mod tests {
     async fn who_takes_nothing_of_an_answer_is_given_up_and_who_is_slow_is_not() {
         let (runtime, clock) = Runtime::simulated(1);
         let (want, wanted) = mpsc::channel(1);
-        let taken = Arc::new(Taken::default());
-        let seen = Arc::clone(&taken);
+        let progress = Arc::new(Progress::default());
+        let seen = Arc::clone(&progress);
         let watched = tokio::spawn(async move {
             let body = Body::from(vec![0; 3 * PIECE]);
             watch(send(body, wanted), &seen, &*runtime.clock, PATIENCE).await
@@ -206,7 +202,7 @@ mod tests {
             tokio::task::yield_now().await;
             assert!(!watched.is_finished());
         }
-        assert!(taken.is_whole(), "the last piece waits");
+        assert!(progress.is_whole(), "the last piece waits");
         clock.advance(PATIENCE);
         assert!(!watched.await.unwrap());
     }
@@ -219,10 +215,10 @@ mod tests {
         let body = futures_util::stream::unfold(coming, |mut coming| async {
             Some((Ok::<_, std::io::Error>(coming.recv().await?), coming))
         });
-        let taken = Arc::new(Taken::default());
+        let progress = Arc::new(Progress::default());
         let watched = tokio::spawn(async move {
             let stream = send(Body::from_stream(body), wanted);
-            watch(stream, &taken, &*runtime.clock, PATIENCE).await
+            watch(stream, &progress, &*runtime.clock, PATIENCE).await
         });
         for _ in 0..2 {
             tokio::task::yield_now().await;
@@ -237,8 +233,8 @@ mod tests {
 
     #[test]
     fn a_body_outside_a_stream_is_not_watched() {
-        let body = TakenBody::new(Body::from("12345"));
-        assert!(body.taken.is_none());
+        let body = ProgressBody::new(Body::from("12345"));
+        assert!(body.progress.is_none());
         assert_eq!(body.size_hint().exact(), Some(5));
     }
 }

@@ -8,11 +8,11 @@ use tokio::sync::watch;
 
 use crate::limits::{ABANDONED_REQUESTS, STALL_WINDOW};
 use crate::server::stall;
-use crate::server::stall::Taken;
+use crate::server::stall::Progress;
 use frontend_core::metrics::Metrics;
 
-/// The requests of one connection of HTTP/2, each in a task of its own, and what
-/// is to be known of them all. Clones share it.
+/// Runs the streams of one HTTP/2 connection, each in its own task, and counts them. Clones share
+/// the counts.
 #[derive(Clone, Debug)]
 pub(super) struct Streams {
     runtime: Runtime,
@@ -23,16 +23,16 @@ pub(super) struct Streams {
 #[derive(Clone, Copy, Debug, Default)]
 struct Counts {
     open: usize,
-    /// Sent to their end.
+    /// Completed.
     answered: u64,
-    /// Taken back before.
+    /// Reset before completion.
     abandoned: u64,
 }
 
-/// A request under way, until it is dropped.
+/// An open stream, counted until drop.
 struct Open {
     counts: watch::Sender<Counts>,
-    taken: Arc<Taken>,
+    progress: Arc<Progress>,
 }
 
 impl Streams {
@@ -44,48 +44,48 @@ impl Streams {
         }
     }
 
-    /// Completes when nothing was under way for so long.
-    pub(super) async fn idle(&self, patience: Duration) {
+    /// Completes once no stream has been open for the timeout.
+    pub(super) async fn idle(&self, timeout: Duration) {
         let mut changes = self.counts.subscribe();
         loop {
             let is_busy = changes.borrow_and_update().open > 0;
             let over = async {
                 match is_busy {
                     true => pending().await,
-                    false => self.runtime.clock.sleep(patience).await,
+                    false => self.runtime.clock.sleep(timeout).await,
                 }
             };
             tokio::select! {
                 () = over => return,
-                // The sender is here.
+                // Cannot fail: `self` holds the sender.
                 _changed = changes.changed() => {}
             }
         }
     }
 
-    /// Completes when the client takes back far more requests than it lets be
-    /// answered, which costs it little and the server much (CVE-2023-44487).
+    /// Completes when the client resets far more streams than it completes, which is cheap for it
+    /// and expensive for the server (CVE-2023-44487).
     pub(super) async fn flooded(&self) {
         let mut changes = self.counts.subscribe();
         let flooded = |counts: &Counts| counts.abandoned > counts.answered + ABANDONED_REQUESTS;
-        // The sender is here.
+        // Cannot fail: `self` holds the sender.
         let _counts = changes.wait_for(flooded).await;
     }
 }
 
 impl<F: Future<Output = ()> + Send + 'static> Executor<F> for Streams {
     fn execute(&self, stream: F) {
-        let taken = Arc::new(Taken::default());
+        let progress = Arc::new(Progress::default());
         self.counts.send_modify(|counts| counts.open += 1);
         let open = Open {
             counts: self.counts.clone(),
-            taken: Arc::clone(&taken),
+            progress: Arc::clone(&progress),
         };
         let (clock, metrics) = (Arc::clone(&self.runtime.clock), self.metrics.clone());
         let task = async move {
             let _open = open;
             let clock: &dyn Clock = &*clock;
-            if !stall::watch(stream, &taken, clock, STALL_WINDOW).await {
+            if !stall::watch(stream, &progress, clock, STALL_WINDOW).await {
                 metrics.cut("stalled");
             }
         };
@@ -95,7 +95,7 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for Streams {
 
 impl Drop for Open {
     fn drop(&mut self) {
-        let is_whole = self.taken.is_whole();
+        let is_whole = self.progress.is_whole();
         self.counts.send_modify(|counts| {
             counts.open -= 1;
             match is_whole {

@@ -4,7 +4,7 @@ use http::header;
 /// The only style sheet.
 const STYLE: &str = include_str!("style.css");
 
-/// Where the style sheet is. The release in the address lets browsers keep it.
+/// The style sheet's path. It contains the version, so browsers can cache it.
 pub(crate) const STYLE_PATH: &str = concat!("/-/", env!("CARGO_PKG_VERSION"), "/style.css");
 
 /// `GET` the style sheet.

@@ -9,14 +9,17 @@ use crate::layout::Page;
 use crate::visitor::Visitor;
 use frontend_core::error::{ToFailure, public_message, set_retry_after};
 
-/// What a person sees instead of the page.
+/// An error that is shown as a page.
 #[derive(Clone, Debug)]
 pub struct PageError {
+    /// The HTTP status.
     pub status: StatusCode,
+    /// The text shown to the visitor.
     pub message: String,
 }
 
 impl PageError {
+    /// Creates an error page.
     pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
         Self {
             status,
@@ -24,13 +27,13 @@ impl PageError {
         }
     }
 
-    /// For what does not exist, or does not as far as the viewer may know.
+    /// Returns the error for a resource that is missing or hidden from the viewer.
     pub fn not_found() -> Self {
         let message = "There is nothing here, or nothing that you may see.";
         Self::new(StatusCode::NOT_FOUND, message)
     }
 
-    /// The page itself.
+    /// Renders the error.
     pub fn page(&self, visitor: &Visitor) -> Response {
         let title = match self.status {
             StatusCode::NOT_FOUND => "Not found",
@@ -69,8 +72,7 @@ impl<E: ToFailure> From<E> for PageError {
     }
 }
 
-/// Without a visitor there is no frame to put the page in: `routes` replaces
-/// this response by [`PageError::page`].
+/// The layout needs the visitor, so the middleware replaces this response by the rendered page.
 impl IntoResponse for PageError {
     fn into_response(self) -> Response {
         let mut response = self.status.into_response();

@@ -12,7 +12,7 @@ use crate::limits::FORM_BYTES;
 use frontend_core::AppState;
 use frontend_core::request::read_body;
 
-/// Reads what a form sent.
+/// Reads a submitted form.
 pub async fn read_form<T: DeserializeOwned>(
     state: &AppState,
     request: Request,
@@ -20,7 +20,7 @@ pub async fn read_form<T: DeserializeOwned>(
     read_long_form(state, request, FORM_BYTES).await
 }
 
-/// The same for a form of so many bytes.
+/// Reads a submitted form of up to `limit` bytes.
 pub async fn read_long_form<T: DeserializeOwned>(
     state: &AppState,
     request: Request,
@@ -34,7 +34,7 @@ pub async fn read_long_form<T: DeserializeOwned>(
     form.map(|Form(form)| form).map_err(malformed)
 }
 
-/// Refuses a form that no page of this session made.
+/// Rejects a form whose CSRF token is not the expected one.
 pub fn check_own(expected: Option<&str>, given: &str) -> Result<(), PageError> {
     match expected.is_some_and(|expected| equal(expected, given)) {
         true => Ok(()),
@@ -45,7 +45,7 @@ pub fn check_own(expected: Option<&str>, given: &str) -> Result<(), PageError> {
     }
 }
 
-/// Compares without telling by its time how much is equal.
+/// Compares in constant time.
 pub fn equal(expected: &str, given: &str) -> bool {
     expected.as_bytes().ct_eq(given.as_bytes()).into()
 }

@@ -12,14 +12,14 @@ use crate::visitor::Visitor;
 /// A page without its frame.
 #[derive(Debug)]
 pub struct Page<'a> {
-    /// What the browser's tab says.
+    /// The document title.
     pub title: &'a str,
-    /// What is in the frame.
+    /// The main content.
     pub content: Markup,
 }
 
 impl Page<'_> {
-    /// The whole page, for that visitor alone.
+    /// Renders the page for a visitor.
     pub fn render(self, visitor: &Visitor) -> Response {
         let page = html! {
             (DOCTYPE)

@@ -4,8 +4,6 @@
 //! none. Text from users never becomes markup, except Markdown, from which raw HTML and unknown
 //! link schemes are removed.
 
-#![allow(missing_docs, reason = "temporary")]
-
 mod asset;
 pub mod error;
 pub mod form;

@@ -1,4 +1,4 @@
 //! Fixed limits. Those that an operator may change are settings.
 
-/// The most bytes of a form that a page sends.
+/// The default size limit of a submitted form.
 pub const FORM_BYTES: usize = 16 << 10;

@@ -1,21 +1,23 @@
+//! Markdown rendering.
+
 use maud::{Markup, PreEscaped};
 use pulldown_cmark::{CowStr, Event, LinkType, Options, Parser, Tag, html};
 
 use frontend_core::request::encode_path;
 
-/// Where relative links of a text lead.
+/// The base for a document's relative links.
 #[derive(Clone, Debug)]
 pub struct Links {
-    /// The address of files' pages at this ref, without a slash at its end.
+    /// The URL of file pages at this ref, without a trailing slash.
     pub pages: String,
-    /// The address of their bytes.
+    /// The URL of raw files at this ref.
     pub raw: String,
-    /// The directory of the text, without slashes around it.
+    /// The document's directory, without surrounding slashes.
     pub directory: String,
 }
 
-/// Renders Markdown. Raw HTML is shown as text, links lead nowhere but to the
-/// web, to mail and within the repository, and images only come from there.
+/// Renders Markdown. Raw HTML is shown as text. Links may lead only to the web, to mail and into
+/// the repository; images come only from the repository.
 pub fn render(text: &str, links: &Links) -> Markup {
     let options = Options::ENABLE_TABLES
         | Options::ENABLE_STRIKETHROUGH
@@ -37,7 +39,7 @@ fn clean<'a>(event: Event<'a>, links: &Links) -> Event<'a> {
             id,
         }) => {
             let dest_url = match link_type {
-                // An address without its scheme, which is put before it.
+                // An address without a scheme; the renderer adds it.
                 LinkType::Email => dest_url,
                 _ => link(&dest_url, &links.pages, links),
             };
@@ -101,7 +103,7 @@ fn link(target: &str, base: &str, links: &Links) -> CowStr<'static> {
     }
 }
 
-/// The path of a relative one; `None` if it leads out of the repository.
+/// Resolves a relative path; `None` if it leaves the repository.
 fn join(directory: &str, path: &str) -> Option<String> {
     let mut parts: Vec<&str> = Vec::new();
     for part in directory.split('/').chain(path.split('/')) {

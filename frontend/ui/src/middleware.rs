@@ -37,9 +37,9 @@ pub fn with_middleware(
 /// Handles a path that no route matches.
 pub async fn fallback(request: Request) -> Response {
     let path = request.uri().path();
-    // People and programs put a slash at the end of what has none.
+    // Redirects a path with a trailing slash.
     let trimmed = path.trim_end_matches('/');
-    // Browsers take two of these for the beginning of another host.
+    // Browsers read two leading slashes as the start of another host.
     let leaves = trimmed
         .chars()
         .nth(1)
@@ -51,7 +51,7 @@ pub async fn fallback(request: Request) -> Response {
     PageError::not_found().page(&visitor)
 }
 
-/// Finds out who looks, and puts errors into the frame of a page.
+/// Resolves the session, and renders errors as pages.
 async fn visit(
     State((state, navigation)): State<(Arc<AppState>, Arc<[NavigationEntry]>)>,
     mut request: Request,
@@ -84,7 +84,7 @@ async fn visit(
     let rejection = extensions.remove::<ApiError>().map(PageError::from_api);
     match extensions.remove::<PageError>().or(rejection) {
         Some(error) => error.page(&visitor),
-        // What the router itself refuses, such as a path that is no text.
+        // A rejection by the router itself, such as a path that is not UTF-8.
         None if response.status().is_client_error()
             && response
                 .headers()

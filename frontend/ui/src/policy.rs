@@ -1,11 +1,10 @@
 use http::{HeaderName, HeaderValue, header};
 
-/// What pages may load: this server's own styles and images, forms that go back
-/// to it, nothing else.
+/// The content security policy of pages: only this server's styles, images and form targets.
 pub(crate) const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; img-src 'self'; \
      form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// The header with such a policy.
+/// Returns the header for a policy.
 pub(crate) fn content_policy(policy: &'static str) -> (HeaderName, HeaderValue) {
     (
         header::CONTENT_SECURITY_POLICY,

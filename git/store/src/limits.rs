@@ -2,9 +2,6 @@
 
 use std::time::Duration;
 
-/// The length of an admission queue, counted separately for people and for automated clients.
-pub const WAITING: usize = 256;
-
 /// The number of repositories whose refs and open packs are kept in memory.
 pub const OPEN_REPOSITORIES: usize = 256;
 

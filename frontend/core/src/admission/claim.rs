@@ -2,17 +2,17 @@ use storage_node_api::RepositoryId;
 
 use super::{Cost, Tenant};
 
-/// What a request takes while it is served, and of whose.
+/// The capacity that a request needs, and the shares that it counts against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
     pub(super) tenant: Tenant,
     pub(super) cost: Cost,
-    /// The repository whose packs it reads or adds to, if it is about one.
+    /// The repository whose packs it reads or adds to, if any.
     pub(super) repository: Option<RepositoryId>,
 }
 
 impl Claim {
-    /// The same, which counts on a repository's share as well.
+    /// Also counts the claim against a repository's share.
     pub fn on(self, repository: RepositoryId) -> Self {
         Self {
             repository: Some(repository),
@@ -22,7 +22,7 @@ impl Claim {
 }
 
 impl Tenant {
-    /// What a request of that cost takes.
+    /// Returns the claim of a request with that cost.
     pub fn asks(self, cost: Cost) -> Claim {
         Claim {
             tenant: self,

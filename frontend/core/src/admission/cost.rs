@@ -1,46 +1,43 @@
 use crate::limits::{FILES_JSON_BYTES, RAW_FILE_BYTES};
 
-/// What a request takes of the server while it is served, in units of an
-/// ordinary small one.
+/// The capacity that a request holds while it runs, in units of one small request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cost(pub(super) u32);
 
-/// What a fetch asks for, as far as its cost depends on that.
+/// The kinds of fetch that differ in cost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchKind {
-    /// Refs, or something else that is read and not made.
+    /// Refs, or other data that needs no pack.
     Refs,
-    /// What is new since something that the client has.
+    /// An incremental fetch.
     News,
-    /// The latest commits without those before, or all without most files.
+    /// A shallow or partial clone.
     Part,
-    /// All that there is.
+    /// A full clone.
     Everything,
 }
 
-/// Bytes up to which something costs so much.
+/// Costs by size: the upper bound in bytes, and the cost.
 const STEPS: [(u64, u32); 3] = [(16 << 20, 1), (256 << 20, 2), (4 << 30, 4)];
-/// The longest push, in bytes, that costs no more than an ordinary request: git says of longer ones
-/// only that they are.
+/// The largest push that costs as much as a small request. Git sends larger ones without a length.
 const SHORT_PUSH: u64 = 1 << 20;
-/// What is larger than all steps.
-const MOST: u32 = 8;
-/// A search through all files of a repository, which keeps a processor busy for seconds.
+/// The cost of anything larger than all steps.
+const MAX_COST: u32 = 8;
+/// A search of all files of a repository, which takes seconds of CPU time.
 const SEARCH: Cost = Cost(16);
-/// A clone whose packs have to be fetched from the storage, however many they are.
+/// A clone whose packs are not cached, whatever their size.
 const COLD: u32 = 4;
 
 impl Cost {
     /// An ordinary request.
     pub const ONE: Self = Self(1);
 
-    /// A fetch of everything from a repository whose packs have so many bytes, as
-    /// far as is known without asking the storage.
+    /// Returns the cost of a full clone, given the size of the packs if they are cached.
     pub fn of_fetch(stored_bytes: Option<u64>) -> Self {
         stored_bytes.map_or(Self(COLD), by_bytes)
     }
 
-    /// A fetch of which it is known what it asks for.
+    /// Returns the cost of a fetch of a known kind.
     pub fn of(asks: FetchKind, stored_bytes: Option<u64>) -> Self {
         let Self(whole) = Self::of_fetch(stored_bytes);
         match asks {
@@ -50,29 +47,29 @@ impl Cost {
         }
     }
 
-    /// So many bytes of an answer that are in memory.
+    /// Returns the cost of holding this many bytes in memory.
     pub(crate) fn of_memory(bytes: u64) -> Self {
         Self(u32::try_from(bytes.div_ceil(2 << 20)).unwrap_or(u32::MAX))
     }
 
-    /// A page, or a request of the REST interface, whose body has so many bytes, if that is known. Of a
-    /// file that is asked for as it is, it is known only when it was read that it is small.
+    /// Returns the cost of a page or REST request, given its body size if known. A raw file counts
+    /// as the largest possible until it has been read.
     pub fn of_request(path: &str, body_bytes: Option<u64>) -> Self {
         let most = FILES_JSON_BYTES as u64;
         let body = Self::of_memory(body_bytes.map_or(most, |bytes| bytes.min(most)));
         let is_search = path.contains("/search/") || path.ends_with("/search");
-        let answer = if path.contains("/raw/") || path.contains("/media/") {
+        let response = if path.contains("/raw/") || path.contains("/media/") {
             Self::of_memory(RAW_FILE_BYTES)
         } else if is_search && !path.ends_with("/repos/search") {
             SEARCH
         } else {
             Self::ONE
         };
-        answer.max(body)
+        response.max(body)
     }
 
-    /// A push that says how long it is, or does not, as long ones do. A short one mostly waits for
-    /// disks, so that many go together.
+    /// Returns the cost of a push, given its length if announced. Small pushes mostly wait for
+    /// disks, so many run at once.
     pub fn of_push(announced_bytes: Option<u64>) -> Self {
         match announced_bytes {
             Some(..=SHORT_PUSH) => Self::ONE,
@@ -81,13 +78,13 @@ impl Cost {
         }
     }
 
-    /// A push over SSH, where none says how long it will be: most are short.
+    /// A push over SSH, whose length is never announced. Most are small.
     pub const SSH_PUSH: Self = Self(4);
 }
 
 fn by_bytes(bytes: u64) -> Cost {
     let step = STEPS.iter().find(|(most, _)| bytes <= *most);
-    Cost(step.map_or(MOST, |(_, cost)| *cost))
+    Cost(step.map_or(MAX_COST, |(_, cost)| *cost))
 }
 
 #[cfg(test)]
@@ -107,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_cost_what_they_bring_and_what_they_look_through() {
+    fn bodies_searches_and_raw_files_cost_more() {
         let of = |path, bytes| Cost::of_request(path, bytes).0;
         assert_eq!(of("/api/v1/repos/a/b", Some(0)), 1);
         assert_eq!(of("/api/v1/repos/search", Some(0)), 1);
@@ -121,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_for_less_pays_less() {
+    fn smaller_fetches_cost_less() {
         let of = |stored| {
             let asks = [
                 FetchKind::Refs,

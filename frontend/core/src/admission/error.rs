@@ -1,25 +1,25 @@
 use domain::Failure;
 
-/// Why a request is not served now.
+/// The reason why a request was not admitted.
 ///
-/// All of them tell the client to come back (429): git, from 2.54 on, and git-lfs
-/// do that by themselves for this status and no other.
+/// All map to 429, the only status on which git (from 2.54) and git-lfs retry by themselves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdmissionError {
-    /// The tenant has its share under way, and more of it waits.
+    /// The tenant is using its whole share.
     #[error(
         "too many requests of yours are being served; wait for some to end, or ask for fewer at a time"
     )]
     Share,
-    /// The repository has its share under way.
+    /// The repository is using its whole share.
     #[error("too many requests for this repository are being served; try again in a few seconds")]
     Repository,
-    /// The server has all it can do.
+    /// The server is at capacity.
     #[error("the server is busy; try again in a few seconds")]
     Overloaded,
 }
 
 impl AdmissionError {
+    /// Returns the kind of failure.
     pub fn failure(&self) -> Failure {
         Failure::Throttled
     }

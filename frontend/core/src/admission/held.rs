@@ -7,10 +7,10 @@ use axum::body::Body;
 use bytes::Bytes;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
 
-/// The body of an answer, and what is to be dropped with it.
+/// A response body that keeps a value alive until it is dropped.
 pub(super) struct Held<T> {
     inner: Body,
-    /// A piece of it was given, and no other was asked for since.
+    /// A frame was yielded and the next has not been polled for.
     is_waiting: Arc<AtomicBool>,
     _held: T,
 }
@@ -24,7 +24,7 @@ impl<T> Held<T> {
         }
     }
 
-    /// By which it is seen from elsewhere whether the client takes its time.
+    /// Returns a function that reports whether the body is waiting for the client.
     pub(super) fn watch(&self) -> impl Fn() -> bool + Send + 'static + use<T> {
         let is_waiting = Arc::clone(&self.is_waiting);
         move || is_waiting.load(Ordering::Relaxed)

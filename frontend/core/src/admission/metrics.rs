@@ -6,7 +6,7 @@ use prometheus_client::registry::Registry;
 
 use super::AdmissionError;
 
-/// What all kinds of requests count. Cheap to clone.
+/// Admission metrics of all kinds of request. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AdmissionMetrics {
     working: Family<Kind, Gauge>,
@@ -14,12 +14,12 @@ pub(crate) struct AdmissionMetrics {
     refused: Family<Reason, Counter>,
 }
 
-/// What one kind of request counts.
+/// Admission metrics of one kind of request.
 #[derive(Clone, Debug)]
 pub(crate) struct KindMetrics {
-    /// Those under way.
+    /// Running requests.
     pub(super) working: Gauge,
-    /// Those that wait.
+    /// Queued requests.
     pub(super) waiting: Gauge,
     over_share: Counter,
     busy_repository: Counter,
@@ -56,7 +56,7 @@ impl AdmissionMetrics {
         );
     }
 
-    /// The counts of one kind.
+    /// Returns the metrics of one kind.
     pub(crate) fn of(&self, kind: &'static str) -> KindMetrics {
         let refused = |reason| {
             let labels = Reason { kind, reason };
@@ -73,8 +73,8 @@ impl AdmissionMetrics {
 }
 
 impl KindMetrics {
-    pub(super) fn refused(&self, why: AdmissionError) {
-        match why {
+    pub(super) fn refused(&self, reason: AdmissionError) {
+        match reason {
             AdmissionError::Share => self.over_share.inc(),
             AdmissionError::Repository => self.busy_repository.inc(),
             AdmissionError::Overloaded => self.overloaded.inc(),

@@ -1,14 +1,12 @@
-//! Who is served now, who waits, and who is told to come back.
+//! Admission control: decides which requests run, wait or are refused.
 //!
-//! A kind of request (fetches, pushes, everything else) has so many units of
-//! work that may be under way; a request takes as many as it costs, and none
-//! while its client is slower than the server. One tenant, an account or an
-//! address, has at most a share of them, and so has one repository: a build farm
-//! that clones with one account delays itself, not its neighbours. People go
-//! before programs. Who is not served in time, or would not be, is told to come
-//! back (429).
+//! Each kind of request (fetches, pushes, all others) has a capacity in units of work. A request
+//! holds as many units as it costs, and none while its client is slower than the server. A tenant
+//! (an account or an address) and a repository each get at most a share, so a build farm that
+//! clones with one account delays only itself. People go before programs. A request that cannot be
+//! served in time gets 429.
 //!
-//! Not here: limits of bytes, of connections, and of wrong passwords.
+//! Not here: limits on bytes, connections and failed sign-ins.
 
 mod claim;
 mod cost;

@@ -13,39 +13,39 @@ use tokio::sync::oneshot;
 use super::held::Held;
 use super::queue::{Queue, Ticket};
 use super::{AdmissionError, Claim, Cost, KindMetrics, Limits, Tenant};
-use crate::limits::{LONG_QUEUE, QUEUE_TIMEOUT, SLOW_AFTER, SMALL_ANSWER_BYTES};
+use crate::limits::{LONG_QUEUE, QUEUE_TIMEOUT, SLOW_AFTER, SMALL_RESPONSE_BYTES};
 
-/// Lets requests of one kind work when it is their turn. Clones share it.
+/// Admission control for one kind of request. Clones share the queue.
 #[derive(Clone, Debug)]
 pub struct Admission {
     state: Arc<Mutex<State>>,
     metrics: KindMetrics,
     clock: Arc<dyn Clock>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 #[derive(Debug)]
 struct State {
     queue: Queue,
-    /// How those who wait are told.
-    calls: HashMap<Ticket, oneshot::Sender<()>>,
+    /// Wakes each queued request.
+    wakers: HashMap<Ticket, oneshot::Sender<()>>,
 }
 
-/// A turn; ends when dropped.
+/// Permission to run, released on drop.
 #[derive(Debug)]
 pub struct Permit {
     admission: Admission,
     claim: Claim,
-    /// Its client is slower than the server, so that others may work beside it.
-    is_resting: bool,
+    /// The client is slower than the server, so the capacity is lent to others.
+    is_lent: bool,
 }
 
-/// A place among those who wait, given up when dropped.
-struct Place<'a> {
+/// A request's entry in the queue, removed on drop.
+struct QueueEntry<'a> {
     admission: &'a Admission,
     claim: Claim,
     ticket: Ticket,
-    /// Whether the ticket was used or given back.
+    /// Whether the ticket was used or withdrawn.
     is_over: bool,
 }
 
@@ -53,42 +53,41 @@ impl Admission {
     pub(crate) fn new(limits: Limits, metrics: KindMetrics, clock: Arc<dyn Clock>) -> Self {
         let state = State {
             queue: Queue::new(limits),
-            calls: HashMap::new(),
+            wakers: HashMap::new(),
         };
         Self {
             state: Arc::new(Mutex::new(state)),
             metrics,
             clock,
-            patience: QUEUE_TIMEOUT,
+            timeout: QUEUE_TIMEOUT,
         }
     }
 
-    /// The same, where a request waits so long for its turn.
-    pub(crate) fn with_timeout(self, patience: Duration) -> Self {
-        Self { patience, ..self }
+    /// Sets how long a request may wait in the queue.
+    pub(crate) fn with_timeout(self, timeout: Duration) -> Self {
+        Self { timeout, ..self }
     }
 
-    /// Waits for a turn, and not for ever.
+    /// Waits for a permit, up to the timeout.
     pub async fn enter(&self, tenant: Tenant, cost: Cost) -> Result<Permit, AdmissionError> {
         self.admit(tenant.asks(cost)).await
     }
 
-    /// The same for a request that may be about a repository.
+    /// Like [`enter`](Self::enter), for a claim that may name a repository.
     pub async fn admit(&self, claim: Claim) -> Result<Permit, AdmissionError> {
-        let entered = self.enter_within(claim, self.patience).await;
+        let entered = self.enter_within(claim, self.timeout).await;
         if let Err(refused) = &entered {
             self.metrics.refused(*refused);
         }
         entered
     }
 
-    /// Refuses a request that only announces one of this kind, if those before it
-    /// wait for long. Git comes back when it is refused here, and gives up when it
-    /// is refused later.
+    /// Refuses a request that precedes one of this kind if the queue is already slow. Git retries
+    /// when its first request is refused, but gives up on a later one.
     pub fn check_capacity(&self, claim: Claim) -> Result<(), AdmissionError> {
         let now = self.clock.monotonic();
-        let foreseen = self.lock().queue.check_capacity(claim, now, LONG_QUEUE);
-        foreseen.map_or(Ok(()), |refused| {
+        let blocked = self.lock().queue.check_capacity(claim, now, LONG_QUEUE);
+        blocked.map_or(Ok(()), |refused| {
             self.metrics.refused(refused);
             Err(refused)
         })
@@ -97,21 +96,21 @@ impl Admission {
     async fn enter_within(
         &self,
         claim: Claim,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Permit, AdmissionError> {
-        let (call, called) = oneshot::channel();
+        let (waker, woken) = oneshot::channel();
         let mut place = {
             let mut state = self.lock();
-            let claim = state.queue.counted(claim);
+            let claim = state.queue.capped(claim);
             let ticket = state.queue.arrive(claim, self.clock.monotonic());
-            state.calls.insert(ticket, call);
+            state.wakers.insert(ticket, waker);
             state.admit();
-            if let Some(refused) = state.queue.turn_away(claim.tenant, ticket) {
-                state.calls.remove(&ticket);
+            if let Some(refused) = state.queue.reject_if_full(claim.tenant, ticket) {
+                state.wakers.remove(&ticket);
                 return Err(refused);
             }
             self.metrics.waiting.inc();
-            Place {
+            QueueEntry {
                 admission: self,
                 claim,
                 ticket,
@@ -120,8 +119,8 @@ impl Admission {
         };
         let in_time = tokio::select! {
             biased;
-            _ = called => true,
-            () = self.clock.sleep(patience) => false,
+            _ = woken => true,
+            () = self.clock.sleep(timeout) => false,
         };
         if in_time {
             Ok(place.permit())
@@ -138,18 +137,17 @@ impl Admission {
 impl State {
     fn admit(&mut self) {
         for ticket in self.queue.admit() {
-            if let Some(call) = self.calls.remove(&ticket) {
-                // Whoever does not listen any more gives the turn back.
-                let _gone = call.send(());
+            if let Some(waker) = self.wakers.remove(&ticket) {
+                // If the request is gone, dropping its entry releases the permit.
+                let _gone = waker.send(());
             }
         }
     }
 }
 
 impl Permit {
-    /// Does the work of a turn. While `is_behind` says that the client takes less
-    /// than there is for it, or sends less than is waited for, others work as
-    /// well: a hundred slow connections are no work.
+    /// Runs `work` under the permit. While `is_behind` reports that the client reads or sends
+    /// slowly, the capacity is lent to others: slow connections cost no work.
     pub async fn during<T>(
         mut self,
         work: impl Future<Output = T> + Send,
@@ -161,73 +159,72 @@ impl Permit {
             tokio::select! {
                 biased;
                 done = &mut work => return done,
-                () = clock.sleep(SLOW_AFTER) => self.set_resting(is_behind()),
+                () = clock.sleep(SLOW_AFTER) => self.set_lent(is_behind()),
             }
         }
     }
 
-    /// Keeps the turn until the client has taken a large answer, which is in memory
-    /// as long, and counts it by its length.
-    pub fn hold_until_sent(mut self, answer: Response) -> Response {
-        let bytes = answer.body().size_hint().lower();
-        if bytes <= SMALL_ANSWER_BYTES {
-            return answer;
+    /// Holds the permit, weighted by size, until a large in-memory response has been sent.
+    pub fn hold_until_sent(mut self, response: Response) -> Response {
+        let bytes = response.body().size_hint().lower();
+        if bytes <= SMALL_RESPONSE_BYTES {
+            return response;
         }
         let cost = Cost::of_memory(bytes);
         let mut state = self.admission.lock();
-        self.claim = state.queue.weigh(self.claim, cost);
-        // It may be less than was thought.
+        self.claim = state.queue.set_cost(self.claim, cost);
+        // The real cost may be lower than the estimate.
         state.admit();
         drop(state);
-        answer.map(|body| Body::new(Held::new(body, self)))
+        response.map(|body| Body::new(Held::new(body, self)))
     }
 
-    /// Lasts as long as an answer that is made while it is taken.
-    pub fn hold_while_streaming(self, runtime: &Runtime, answer: Body) -> Body {
+    /// Holds the permit for as long as a streamed body lives.
+    pub fn hold_while_streaming(self, runtime: &Runtime, response: Body) -> Body {
         let (held, dropped) = oneshot::channel::<()>();
-        let answer = Held::new(answer, held);
-        let is_behind = answer.watch();
+        let response = Held::new(response, held);
+        let is_behind = response.watch();
         let lasting = async move {
             let _dropped = self.during(dropped, is_behind).await;
         };
         runtime.tasks.spawn("turn", Box::pin(lasting));
-        Body::new(answer)
+        Body::new(response)
     }
 
-    fn set_resting(&mut self, is_resting: bool) {
-        if is_resting == self.is_resting {
+    fn set_lent(&mut self, is_lent: bool) {
+        if is_lent == self.is_lent {
             return;
         }
         let mut state = self.admission.lock();
-        if is_resting {
-            self.is_resting = state.queue.rest(self.claim);
+        if is_lent {
+            self.is_lent = state.queue.lend(self.claim);
             state.admit();
         } else {
             state.queue.resume(self.claim);
-            self.is_resting = false;
+            self.is_lent = false;
         }
     }
 }
 
-impl Place<'_> {
-    /// It is this one's turn.
+impl QueueEntry<'_> {
+    /// Turns the entry into a permit.
     fn permit(&mut self) -> Permit {
         self.is_over = true;
         self.admission.metrics.working.inc();
         Permit {
             admission: self.admission.clone(),
             claim: self.claim,
-            is_resting: false,
+            is_lent: false,
         }
     }
 
-    /// Waits no longer, unless the turn came just now.
+    /// Leaves the queue, unless the request has just been admitted.
     fn give_up(&mut self) -> Result<Permit, AdmissionError> {
         let refused = {
             let mut state = self.admission.lock();
             let refused = state.queue.give_up(self.claim.tenant, self.ticket);
             if refused.is_some() {
-                state.calls.remove(&self.ticket);
+                state.wakers.remove(&self.ticket);
                 // The next one may be one that fits where this did not.
                 state.admit();
             }
@@ -243,11 +240,11 @@ impl Place<'_> {
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for QueueEntry<'_> {
     fn drop(&mut self) {
         self.admission.metrics.waiting.dec();
         if !self.is_over {
-            // The client is gone. A turn that came just now ends at once.
+            // The client is gone. A permit that was just granted is released.
             let _permit = self.give_up();
         }
     }
@@ -257,7 +254,7 @@ impl Drop for Permit {
     fn drop(&mut self) {
         self.admission.metrics.working.dec();
         let mut state = self.admission.lock();
-        state.queue.leave(self.claim, self.is_resting);
+        state.queue.leave(self.claim, self.is_lent);
         state.admit();
     }
 }
@@ -276,14 +273,14 @@ mod tests {
 
     use super::{Admission, AdmissionError};
     use crate::admission::{AdmissionMetrics, Claim, Cost, Limits, Tenant};
-    use crate::limits::{LONG_QUEUE, SLOW_AFTER, SMALL_ANSWER_BYTES};
+    use crate::limits::{LONG_QUEUE, SLOW_AFTER, SMALL_RESPONSE_BYTES};
 
     const LIMITS: Limits = Limits {
         working: 2,
         share: 1,
         repository: 2,
         programs: 2,
-        resting: 2,
+        lent: 2,
         waiting: 8,
         waiting_of_tenant: 8,
     };
@@ -295,7 +292,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waits_too_long_is_turned_away_with_the_reason() {
+    async fn a_timeout_reports_the_blocking_limit() {
         let metrics = AdmissionMetrics::default().of("fetch");
         let admission = Admission::new(LIMITS, metrics.clone(), Runtime::real().clock);
         let enter = |number| admission.enter_within(claim(number), SOON);
@@ -320,12 +317,12 @@ mod tests {
         let third = admission.enter_within(claim(1), LATE);
         let mut third = Box::pin(third);
         assert!(third.as_mut().now_or_never().is_none());
-        // It goes after its turn has come, but before it has seen that.
+        // The request is dropped after it was admitted, but before it has noticed.
         drop(first);
         drop(second);
         assert!(third.await.is_ok());
         assert_eq!(metrics.working.get(), 0);
-        assert!(admission.lock().calls.is_empty());
+        assert!(admission.lock().wakers.is_empty());
     }
 
     #[tokio::test]
@@ -356,7 +353,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_answer_that_is_less_than_was_thought_makes_room() {
+    async fn a_response_below_its_estimate_frees_capacity() {
         let metrics = AdmissionMetrics::default().of("pages");
         let limits = Limits { share: 2, ..LIMITS };
         let admission = Admission::new(limits, metrics, Runtime::real().clock);
@@ -364,13 +361,13 @@ mod tests {
         let first = admission.admit(large).await.unwrap();
         let mut second = Box::pin(admission.enter_within(claim(2), LATE));
         assert!(second.as_mut().now_or_never().is_none());
-        let bytes = usize::try_from(SMALL_ANSWER_BYTES).unwrap() + 1;
+        let bytes = usize::try_from(SMALL_RESPONSE_BYTES).unwrap() + 1;
         let _answer = first.hold_until_sent(Response::new(Body::from(vec![0; bytes])));
         assert!(second.now_or_never().is_some());
     }
 
     #[tokio::test]
-    async fn who_announces_what_would_wait_for_long_is_told_so() {
+    async fn a_slow_queue_refuses_the_first_request() {
         let (runtime, clock) = Runtime::simulated(1);
         let metrics = AdmissionMetrics::default().of("fetch");
         let admission = Admission::new(LIMITS, metrics, runtime.clock);

@@ -4,38 +4,37 @@ use http::{HeaderMap, header};
 
 use crate::request::Peer;
 
-/// Whose share a request counts on.
+/// The account or address whose share a request counts against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tenant {
     pub(super) rank: Rank,
-    who: Who,
+    identity: Identity,
 }
 
-/// Who goes first. It follows from what was shown to prove who it is, since
-/// whatever else a client says of itself it may say to get ahead.
+/// Priority in the queue. It follows from the kind of credential, because a client could fake
+/// anything else.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Rank {
-    /// Someone who waits for the answer: signed in with a password, on the pages,
-    /// or with a key or certificate of their own.
+    /// A person: signed in with a password, a session, or their own key or certificate.
     Person,
-    /// Builds and other programs: access tokens, deploy keys, and strangers, of
-    /// whom nothing is known.
+    /// Automation: access tokens, deploy keys and anonymous clients.
     Program,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Who {
-    /// Someone with an account, wherever they come from.
+enum Identity {
+    /// An account, from any address.
     User(AccountId),
-    /// Strangers from one [site](Peer::site).
-    AppState(Peer),
+    /// Anonymous clients of one [network](Peer::network).
+    Network(Peer),
 }
 
-/// Words in the name of a client by which it says that nobody waits for it, such
-/// as `git/2.54.0 (github-actions-checkout)` and `gitlab-runner 18.2.0`.
+/// Words in a user agent that mark automation, as in `git/2.54.0 (github-actions-checkout)` and
+/// `gitlab-runner 18.2.0`.
 const PROGRAMS: [&str; 5] = ["actions", "bot", "ci", "jenkins", "runner"];
 
 impl Tenant {
+    /// Returns the tenant of a request.
     pub fn of(viewer: &Viewer, peer: Peer) -> Self {
         let rank = match viewer {
             Viewer::SignedIn(signed_in) => match signed_in.means {
@@ -46,15 +45,14 @@ impl Tenant {
             },
             Viewer::DeployKey(_) | Viewer::Anonymous => Rank::Program,
         };
-        let who = match viewer.user() {
-            Some(user) => Who::User(user.id),
-            None => Who::AppState(peer.state()),
+        let identity = match viewer.user() {
+            Some(user) => Identity::User(user.id),
+            None => Identity::Network(peer.network()),
         };
-        Self { rank, who }
+        Self { rank, identity }
     }
 
-    /// The same, behind people if its client says that it is a program. To say
-    /// so, or not to, puts nobody ahead.
+    /// Lowers the priority if the user agent marks automation. It never raises it.
     pub fn named(mut self, headers: &HeaderMap) -> Self {
         let name = headers.get(header::USER_AGENT);
         let name = name.and_then(|name| name.to_str().ok()).unwrap_or_default();
@@ -69,14 +67,14 @@ impl Tenant {
         self
     }
 
-    /// Someone of whom only a number is known.
+    /// Returns an anonymous tenant for tests.
     #[cfg(test)]
     pub fn numbered(number: u8) -> Self {
         let address = std::net::Ipv4Addr::new(192, 0, 2, number);
         Self::of(&Viewer::Anonymous, Peer(address.into()))
     }
 
-    /// The same as a person.
+    /// Gives it a person's priority.
     #[cfg(test)]
     pub(super) fn in_person(self) -> Self {
         Self {
@@ -95,7 +93,7 @@ mod tests {
     use crate::request::Peer;
 
     #[test]
-    fn strangers_are_told_apart_by_what_they_cannot_choose() {
+    fn anonymous_tenants_are_addresses_or_ipv6_networks() {
         let tenant = |address: &str| Tenant::of(&Viewer::Anonymous, Peer(address.parse().unwrap()));
         assert_eq!(tenant("192.0.2.1"), tenant("::ffff:192.0.2.1"));
         assert_ne!(tenant("192.0.2.1"), tenant("192.0.2.2"));
@@ -104,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_can_only_put_its_client_back() {
+    fn a_user_agent_can_only_lower_priority() {
         let rank = |tenant: Tenant, name: &str| {
             let mut headers = HeaderMap::new();
             headers.insert(header::USER_AGENT, HeaderValue::from_str(name).unwrap());

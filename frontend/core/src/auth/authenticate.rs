@@ -8,9 +8,8 @@ use crate::auth::AuthError;
 use crate::auth::credentials::Credentials;
 use crate::request::Peer;
 
-/// Who a request with these headers comes from. One without credentials comes
-/// from nobody in particular; one with wrong ones is refused, even where none
-/// are needed, so that nobody wonders why a right is missing.
+/// Returns the viewer of a request, anonymous if it has no credentials. Wrong credentials are an
+/// error even where none are needed, so that a missing permission is never a mystery.
 pub async fn authenticate(
     state: &AppState,
     headers: &HeaderMap,
@@ -22,7 +21,7 @@ pub async fn authenticate(
     verify(state, credentials, peer).await
 }
 
-/// Whose token a request has, by the word of `forge`, which may be behind.
+/// Returns the viewer of a request's access token according to `forge`, which may be stale.
 pub async fn holder(forge: &Forge, headers: &HeaderMap) -> Option<Viewer> {
     let Ok(Some(Credentials::Token(secret))) = Credentials::of(headers) else {
         return None;
@@ -31,7 +30,7 @@ pub async fn holder(forge: &Forge, headers: &HeaderMap) -> Option<Viewer> {
     found.ok().map(Viewer::with_token)
 }
 
-/// Signs in with a name and password, for the page that asks for them.
+/// Signs in with a user name and password.
 pub async fn sign_in(
     state: &AppState,
     name: &str,
@@ -64,8 +63,8 @@ async fn verify(
     verified
 }
 
-/// Only passwords can be guessed: tokens are not throttled, so that a forgotten
-/// job with an old one does not lock out everybody behind its address.
+/// Checks a password. Tokens cannot be guessed and are not throttled, so that a forgotten job with
+/// an old token does not lock out everyone behind its address.
 async fn check_password(
     state: &AppState,
     name: &str,
@@ -77,7 +76,7 @@ async fn check_password(
         return Err(AuthError::Throttled);
     }
     let found = state.forge.accounts.sign_in(name, password).await;
-    // Others may have been tried meanwhile: who tries many at once is not told which was right.
+    // Checked again, so that parallel guesses do not reveal which one was right.
     if !state.throttle.allows(peer, name, now) {
         return Err(AuthError::Throttled);
     }

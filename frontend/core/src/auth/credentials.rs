@@ -5,21 +5,21 @@ use http::{HeaderMap, header};
 
 use crate::auth::AuthError;
 
-/// What a request shows to prove who it comes from.
+/// The credentials of a request.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum Credentials {
     /// An access token.
     Token(TokenSecret),
-    /// A text where a token should be that has not the form of one.
+    /// A bearer value that is not a well-formed access token.
     NoToken,
     /// A user name and password.
     Password { name: String, password: String },
 }
 
 impl Credentials {
-    /// The credentials of a request; `None` if it has none. A token may stand
-    /// in `Bearer` or `token`, or in `Basic` in the place of either the user
-    /// name or the password, as git's helpers and CI systems variously do.
+    /// Parses a request's credentials, if any. A token is accepted as `Bearer`, as `token`, and in
+    /// `Basic` as either the user name or the password, because git's helpers and CI systems
+    /// differ.
     pub(super) fn of(headers: &HeaderMap) -> Result<Option<Self>, AuthError> {
         let Some(value) = headers.get(header::AUTHORIZATION) else {
             return Ok(None);

@@ -3,15 +3,15 @@ use domain::Failure;
 use domain::accounts::PasswordError;
 use domain::tokens::AuthenticateError;
 
-/// Why a request's credentials were not accepted.
+/// The reason why credentials were rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AuthError {
-    /// The header is not of a form that is understood.
+    /// The header is malformed.
     #[error(
         "the Authorization header is malformed: use Basic with user name and password or token, or \"token\" or \"Bearer\" with an access token"
     )]
     Malformed,
-    /// The name or password is wrong: which is not told.
+    /// The name or the password is wrong; the client does not learn which.
     #[error("the user name or password is wrong")]
     Wrong,
     /// The token is unknown or has expired.
@@ -29,6 +29,7 @@ pub enum AuthError {
 }
 
 impl AuthError {
+    /// Returns the kind of failure.
     pub fn failure(&self) -> Failure {
         match self {
             Self::Malformed | Self::Wrong => Failure::Unauthenticated,

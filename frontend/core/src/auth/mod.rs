@@ -1,9 +1,8 @@
-//! Who a request comes from.
+//! Authentication.
 //!
-//! Git and REST clients say so in the `Authorization` header; web pages have a
-//! session cookie, which nothing else accepts, so that no other site can make a
-//! browser use the REST interface. Wrong passwords and tokens are counted per
-//! account and address, and too many are turned away before any work is done.
+//! Git and REST clients use the `Authorization` header. Web pages use a session cookie, which
+//! nothing else accepts, so another site cannot make a browser call the REST API. Failed sign-ins
+//! are counted per account and address, and throttled before any work is done.
 
 mod authenticate;
 mod credentials;

@@ -5,16 +5,16 @@ use storage_node_api::{ReadPoint, Timestamp};
 
 use crate::AppState;
 
-/// How someone proved who they are, in a few words that can be written down. What they may do is read
-/// again each time.
+/// A serializable record of how a viewer authenticated. Permissions are read again at each use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the variants mirror `Means`")]
 pub enum Proof {
-    /// Nobody asked for one.
+    /// Anonymous.
     None,
     Password {
         account: i64,
-        /// When the account had been changed last, in milliseconds since the Unix epoch. The
-        /// release before did not say it.
+        /// The account's last change, in milliseconds since the Unix epoch. Absent in tokens of
+        /// earlier releases.
         #[serde(default)]
         updated: Option<u64>,
     },
@@ -26,7 +26,7 @@ pub enum Proof {
         account: i64,
         id: i64,
     },
-    /// Of an account or of one repository.
+    /// An account's SSH key or a deploy key.
     Key(i64),
     Certificate {
         account: i64,
@@ -36,7 +36,7 @@ pub enum Proof {
 }
 
 impl Proof {
-    /// That of a viewer.
+    /// Returns the record for a viewer.
     pub fn of(viewer: &Viewer) -> Self {
         let (Some(means), Some(account)) = (viewer.means(), viewer.account()) else {
             return Self::None;
@@ -57,7 +57,8 @@ impl Proof {
         }
     }
 
-    /// Whose it is, with the rights of now; nobody in particular if it is good no more.
+    /// Returns the viewer with current permissions, or an anonymous one if the credential is no
+    /// longer valid.
     pub async fn viewer(self, state: &AppState) -> Result<Viewer, DbError> {
         let point = ReadPoint::Linearizable;
         let mut known = Timestamp(u64::MAX);

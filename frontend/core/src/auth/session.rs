@@ -1,5 +1,4 @@
-use std::fmt::Write as _;
-
+use cookie::Cookie;
 use domain::tokens::{AuthenticateError, TokenSecret};
 use domain::{DbError, Viewer};
 use http::{HeaderMap, HeaderValue, header};
@@ -9,21 +8,20 @@ use crate::AppState;
 
 /// The cookie that holds the secret of a session.
 const SESSION: &str = "devflow_session";
-/// The cookie that ties a form to the browser that it was given to, before
-/// there is a session.
+/// The cookie that ties a form to its browser before there is a session.
 const FORM: &str = "devflow_form";
 
-/// Who looks at a page.
+/// A browser's session.
 #[derive(Clone, Debug)]
 pub struct Session {
-    /// Who it is.
+    /// The signed-in account, or anonymous.
     pub viewer: Viewer,
     /// The secret of the session, if there is one.
     pub secret: Option<TokenSecret>,
 }
 
 impl Session {
-    /// The session of a request. A cookie that is no longer good is as none.
+    /// Returns a request's session. An invalid or expired cookie counts as none.
     pub async fn of(state: &AppState, headers: &HeaderMap) -> Result<Self, DbError> {
         let none = Self {
             viewer: Viewer::Anonymous,
@@ -42,8 +40,7 @@ impl Session {
         }
     }
 
-    /// What the forms of this session carry, so that other sites cannot send
-    /// them in its name.
+    /// Returns the CSRF token of the session's forms.
     pub fn form_token(&self) -> Option<String> {
         self.secret
             .as_ref()
@@ -51,31 +48,30 @@ impl Session {
     }
 }
 
-/// The cookie's value for a form outside a session, of a request that has a
-/// well-formed one.
+/// Returns the request's form cookie, if it is well-formed.
 pub fn form_cookie(headers: &HeaderMap) -> Option<&str> {
     let is_well_formed =
         |value: &&str| value.len() == 32 && value.bytes().all(|byte| byte.is_ascii_hexdigit());
     cookie(headers, FORM).filter(is_well_formed)
 }
 
-/// What a form outside a session carries for this value of its cookie.
+/// Returns the CSRF token for a form cookie.
 pub fn form_token(cookie: &str) -> String {
     digest("form before a session", cookie)
 }
 
-/// The header that opens a session in the browser.
+/// Returns the header that starts a session.
 pub fn session_cookie(secret: &TokenSecret, is_secure: bool) -> HeaderValue {
     let life = domain::limits::SESSION_LIFE.as_secs();
     set_cookie(SESSION, secret.reveal(), life, is_secure)
 }
 
-/// The header that ties a form to the browser for an hour.
+/// Returns the header that ties a form to the browser for an hour.
 pub fn set_form_cookie(value: &str, is_secure: bool) -> HeaderValue {
     set_cookie(FORM, value, 3600, is_secure)
 }
 
-/// The header that ends a session in the browser.
+/// Returns the header that ends a session.
 pub fn clear_cookie(is_secure: bool) -> HeaderValue {
     set_cookie(SESSION, "", 0, is_secure)
 }
@@ -93,12 +89,8 @@ fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
         .get_all(header::COOKIE)
         .iter()
         .filter_map(|value| value.to_str().ok());
-    let mut pairs = values
-        .flat_map(|value| value.split(';'))
-        .filter_map(|pair| pair.split_once('='));
-    pairs
-        .find(|(key, _)| key.trim() == name)
-        .map(|(_, value)| value.trim())
+    let mut cookies = values.flat_map(Cookie::split_parse).flatten();
+    cookies.find(|cookie| cookie.name() == name)?.value_raw()
 }
 
 fn digest(purpose: &str, secret: &str) -> String {
@@ -107,10 +99,7 @@ fn digest(purpose: &str, secret: &str) -> String {
         .chain_update([0])
         .chain_update(secret)
         .finalize();
-    hash.iter().fold(String::new(), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("writing to a string cannot fail");
-        text
-    })
+    hex::encode(hash)
 }
 
 #[cfg(test)]

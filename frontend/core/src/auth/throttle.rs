@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::limits::{FAILED_SIGN_INS, FAILED_SIGN_INS_OF_ADDRESS, THROTTLE_WINDOW, THROTTLED};
 use crate::request::Peer;
 
-/// Counts wrong passwords per [site](Peer::site), and per site and account.
+/// Counts failed sign-ins per [network](Peer::network), and per network and account.
 #[derive(Debug, Default)]
 pub struct Throttle {
     counts: Mutex<HashMap<Key, Count>>,
@@ -25,22 +25,22 @@ struct Count {
 }
 
 impl Throttle {
-    /// Whether another try may be made at `now`, a monotonic time.
+    /// Returns whether another attempt is allowed at `now`, a monotonic time.
     pub(crate) fn allows(&self, peer: Peer, account: &str, now: Duration) -> bool {
         self.allow(&keys(peer, account), now)
     }
 
-    /// Whether another try may be made from there, whatever the account.
+    /// Returns whether the address may make another attempt, for any account.
     pub fn allows_address(&self, peer: Peer, now: Duration) -> bool {
         self.allow(&[address_key(peer)], now)
     }
 
-    /// Counts a failed try.
+    /// Counts a failed attempt.
     pub fn failed(&self, peer: Peer, account: &str, now: Duration) {
         self.count(keys(peer, account), now);
     }
 
-    /// Counts a failed try from there that is about no account.
+    /// Counts a failed attempt that names no account.
     pub fn record_address_failure(&self, peer: Peer, now: Duration) {
         self.count([address_key(peer)], now);
     }
@@ -85,13 +85,13 @@ fn keys(peer: Peer, account: &str) -> [(Key, u32); 2] {
     // No account has a longer name; cut ones may share a count.
     let account: String = account.chars().take(domain::limits::EMAIL).collect();
     let account = Some(account.to_lowercase());
-    let peer = peer.state();
+    let peer = peer.network();
     [address_key(peer), (Key { peer, account }, FAILED_SIGN_INS)]
 }
 
 fn address_key(peer: Peer) -> (Key, u32) {
     let key = Key {
-        peer: peer.state(),
+        peer: peer.network(),
         account: None,
     };
     (key, FAILED_SIGN_INS_OF_ADDRESS)

@@ -15,25 +15,24 @@ use serde::Deserialize;
 pub use proxies::Proxies;
 pub use ssh::SshConfig;
 
-/// What an operator may set. The defaults are for production.
+/// A frontend's settings. The defaults are for production.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Config {
-    /// The directory of the pack cache and of pushes that arrive. It can be
-    /// deleted while no frontend runs; no two frontends share one. No setting: it is in the data
-    /// directory.
+    /// The directory of caches and incoming pushes. It can be deleted while no frontend runs, and
+    /// cannot be shared. Not a setting: it is inside the data directory.
     #[serde(skip)]
     pub cache_directory: PathBuf,
-    /// What the pack cache may hold, in bytes. A repository in use may exceed it.
+    /// The size limit of the pack cache. A repository in use may exceed it.
     pub cache_bytes: u64,
-    /// What packs that are made for several clients may take of the disk, in bytes: those under
-    /// way, and those that were asked for more than once.
+    /// Disk space for generated packs that several clients share: those being sent and those
+    /// requested more than once.
     pub answer_bytes: u64,
-    /// Stored packs of so many bytes or more have an address of their own, which clients get that ask
-    /// for it (`fetch.uriProtocols`, `transfer.bundleURI`); 0 for none.
+    /// The size from which a stored pack gets its own URI, for clients that support it
+    /// (`fetch.uriProtocols`, `transfer.bundleURI`); 0 for none.
     pub linked_pack_bytes: u64,
-    /// The address that people use, such as `https://git.example.org`, without
-    /// a path. If unset, each request's own `Host` is taken.
+    /// The URL that users see, such as `https://git.example.org`, without a path. If unset, each
+    /// request's `Host` is used.
     pub public_url: Option<String>,
     /// The most bytes of one push's pack.
     pub max_push_bytes: u64,
@@ -41,8 +40,7 @@ pub struct Config {
     pub max_push_objects: u32,
     /// The most bytes of one object in a push.
     pub max_object_bytes: u64,
-    /// The most bytes of a fetch's request, and of what a compressed request of
-    /// either kind may unpack to.
+    /// The size limit of a fetch request, and of any compressed request after decompression.
     pub max_negotiation_bytes: u64,
     /// Fetches and clones that are served at the same time; those from large
     /// repositories count as several, up to eight.
@@ -52,14 +50,14 @@ pub struct Config {
     pub concurrent_pushes: u32,
     /// Requests of the API and of pages that are served at the same time.
     pub concurrent_requests: u32,
-    /// How much of each of these one account or address may have, in percent.
+    /// The share of each of these that one account or address may use, in percent.
     pub tenant_share_percent: u32,
     /// Open connections.
     pub max_connections: usize,
-    /// Open connections of one address, or of one network of version 6.
+    /// Open connections per address or IPv6 network.
     pub max_connections_of_address: usize,
-    /// Networks of proxies, such as `10.0.0.0/8,192.0.2.1`, that say in
-    /// `X-Forwarded-For` and `X-Forwarded-Proto` who their clients are.
+    /// Networks of proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are trusted, such as
+    /// `10.0.0.0/8,192.0.2.1`.
     pub trusted_proxies: String,
     /// Threads that work on one fetch.
     pub fetch_threads: usize,
@@ -67,12 +65,11 @@ pub struct Config {
     pub push_threads: usize,
     /// The most bytes of one large file (Git LFS).
     pub lfs_max_object_bytes: u64,
-    /// A repository that is opened with so many packs or more is maintained; 0 for none.
+    /// The number of packs at which an opened repository is maintained; 0 for never.
     pub maintenance_packs: u32,
-    /// Threads that maintain a repository, of which there is one at a time.
+    /// Threads for maintenance, which handles one repository at a time.
     pub maintenance_threads: usize,
-    /// For how many hours objects are kept that no reference reaches any more, from when maintenance
-    /// finds them; 0 for ever.
+    /// Hours for which unreachable objects are kept after maintenance finds them; 0 for ever.
     pub unreachable_hours: u32,
     /// Whether a push to a repository that does not exist in one's own
     /// namespace makes it.
@@ -82,17 +79,17 @@ pub struct Config {
     /// For how many hours a deleted repository can be restored; 0 deletes at
     /// once. What is deleted keeps the window it was deleted with.
     pub undelete_hours: u32,
-    /// How old, in seconds, the refs may be that git is shown over HTTP, and the rights that it is let in
-    /// by; 0 for as new as everything acknowledged.
+    /// The staleness allowed for refs and permissions of fetches over HTTP, in seconds; 0 for
+    /// linearizable reads.
     pub fetch_staleness_seconds: u64,
-    /// In which domain of deduplication new repositories are kept, by the owner's name; the others are in 0.
-    /// Domains have the policies that `devflow cluster policy assign` gives them.
+    /// The deduplication domain of new content, by owner name; the default is 0. `devflow cluster
+    /// policy assign` gives domains their policies.
     pub domains: BTreeMap<String, u64>,
     /// Stored files: LFS objects, image layers and packages.
     pub blobs: platform_blobs::Config,
     /// Git over SSH.
     pub ssh: SshConfig,
-    /// How dear it is to try a password.
+    /// The cost of password hashing.
     #[serde(skip)]
     pub password_cost: PasswordCost,
 }
@@ -134,20 +131,20 @@ impl Default for Config {
     }
 }
 
-/// A configuration that can be served with.
+/// A validated configuration.
 #[derive(Clone, Debug)]
 pub struct CheckedConfig {
-    /// As it was given.
+    /// The settings as given.
     config: Config,
     /// `scheme://authority`, if it was given.
     pub public_url: Option<String>,
-    /// Whose certificates stand for accounts.
+    /// The trusted SSH certificate authorities.
     pub authorities: Authorities,
-    /// Who is believed to speak for others.
+    /// The trusted proxies.
     pub proxies: Proxies,
 }
 
-/// Why a configuration cannot be served with.
+/// The reason why a configuration is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
     /// Not a URL of `http` or `https` without path.
@@ -162,12 +159,12 @@ pub enum ConfigError {
     /// Not a URL of SSH without path.
     #[error("ssh.public_url {0:?}: use the form ssh://git@git.example.org:2222, without a path")]
     SshUrl(String),
-    /// A limit under which nothing works.
+    /// A limit is too small to work.
     #[error("{name} must be at least {least}")]
     TooSmall {
         /// The field.
         name: &'static str,
-        /// What it must be at least.
+        /// Its minimum.
         least: u64,
     },
 }
@@ -190,7 +187,7 @@ impl Config {
         }
     }
 
-    /// Checks that the values can be served with.
+    /// Validates the settings.
     pub fn validate(self) -> Result<CheckedConfig, ConfigError> {
         let at_least = |name, value: u64, least| {
             if value < least {
@@ -279,7 +276,7 @@ impl CheckedConfig {
         }
     }
 
-    /// For how long a deleted repository can be restored.
+    /// Returns how long a deleted repository can be restored.
     pub fn undelete_window(&self) -> Duration {
         Duration::from_secs(u64::from(self.config.undelete_hours) * 3600)
     }

@@ -9,14 +9,12 @@ use crate::request::{Peer, Scheme};
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
-/// Proxies whose word is taken for who their clients are. What others say of
-/// themselves is passed over.
+/// The proxies whose forwarding headers are trusted. Such headers from other peers are ignored.
 #[derive(Clone, Debug, Default)]
 pub struct Proxies(Option<Arc<str>>);
 
 impl Proxies {
-    /// The proxies in these networks, such as `10.0.0.0/8,2001:db8::7`. `None` if
-    /// they are not understood.
+    /// Parses a list of networks, such as `10.0.0.0/8,2001:db8::7`.
     pub fn parse(networks: &str) -> Option<Self> {
         if networks.trim().is_empty() {
             return Some(Self::default());
@@ -25,13 +23,13 @@ impl Proxies {
         Some(Self(Some(networks.into())))
     }
 
-    /// Whether a connection from there is that of a proxy.
+    /// Returns whether the address is a trusted proxy.
     pub fn includes(&self, address: IpAddr) -> bool {
         let networks = self.0.as_deref();
         networks.is_some_and(|networks| is_in_networks(networks, address) == Some(true))
     }
 
-    /// Who sent a request, and what they speak, if it came over this connection.
+    /// Returns the client's address and scheme for a request that came over this connection.
     pub fn origin(&self, (peer, scheme): (Peer, Scheme), headers: &HeaderMap) -> (Peer, Scheme) {
         if !self.includes(peer.0) {
             return (peer, scheme);
@@ -42,7 +40,7 @@ impl Proxies {
             Some(b"http") => Scheme::Http,
             _ => scheme,
         };
-        // Each proxy adds whom it heard: the last that is none of ours is the client.
+        // Each proxy appends its peer: the last entry that is not a trusted proxy is the client.
         let lines = headers.get_all(FORWARDED_FOR).iter();
         let lines = lines.map(|line| line.to_str().unwrap_or_default());
         let heard: Vec<&str> = lines.flat_map(|line| line.split(',')).collect();

@@ -1,20 +1,20 @@
 use serde::Deserialize;
 
-/// What an operator may set of SSH.
+/// The `[frontend.ssh]` settings.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct SshConfig {
     /// Open connections.
     pub max_connections: usize,
-    /// Open connections of one address, or of one network of version 6.
+    /// Open connections per address or IPv6 network.
     pub max_connections_of_address: usize,
-    /// Open connections of which it is not yet known who it is.
+    /// Open connections that have not authenticated yet.
     pub max_strangers: usize,
-    /// The public keys, one a line, of authorities whose certificates stand for
-    /// the accounts that they name as principals.
+    /// Public keys of certificate authorities. A certificate signs in as the accounts that it names
+    /// as principals.
     pub user_authorities: Vec<String>,
-    /// The address that people use, such as `ssh://git@git.example.org:2222`,
-    /// without a path. If unset, none is shown.
+    /// The URL shown to users, such as `ssh://git@git.example.org:2222`, without a path. If unset,
+    /// none is shown.
     pub public_url: Option<String>,
 }
 

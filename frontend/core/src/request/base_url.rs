@@ -11,7 +11,7 @@ use crate::request::Scheme;
 pub struct BaseUrl(Arc<str>);
 
 impl BaseUrl {
-    /// The configured address, or else what the request was sent to.
+    /// Returns the configured URL, or else the one that the request was sent to.
     pub fn of(configured: Option<&str>, scheme: Scheme, uri: &Uri, headers: &HeaderMap) -> Self {
         if let Some(url) = configured {
             return Self(url.into());
@@ -27,7 +27,7 @@ impl BaseUrl {
         Self(format!("{}://{authority}", scheme.as_str()).into())
     }
 
-    /// The address of the request with these parts, which `observe` noted.
+    /// Returns the URL that `observe` stored in the request.
     pub fn from_parts(parts: &Parts) -> Self {
         let noted = parts.extensions.get::<Self>().cloned();
         noted.unwrap_or_else(|| {
@@ -36,7 +36,7 @@ impl BaseUrl {
         })
     }
 
-    /// Without a slash at its end.
+    /// Returns the URL, without a trailing slash.
     pub fn as_str(&self) -> &str {
         &self.0
     }

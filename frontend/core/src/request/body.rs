@@ -13,16 +13,16 @@ use runtime::{BoxFuture, Runtime};
 
 use crate::limits::{DRAINED_BYTES, PACE_BYTES, PACE_WINDOW};
 
-/// Why a request's body was not read to its end.
+/// The reason why a request body was not read to its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BodyError {
-    /// More bytes than are taken.
+    /// It is over the size limit.
     #[error("the request's body is over the limit of {limit} bytes")]
     TooLarge {
         /// The limit.
         limit: u64,
     },
-    /// It came too slowly.
+    /// It arrived too slowly.
     #[error("the request's body came too slowly; try again over a better connection")]
     TooSlow,
     /// The connection broke, or the compressed data is corrupt.
@@ -30,30 +30,29 @@ pub enum BodyError {
     Broken,
 }
 
-/// A request's body that fails if it comes too slowly while the server waits
-/// for it, and notes why it failed.
+/// A request body that fails if the client sends too slowly, and records why it failed.
 pub struct BodyStream {
     inner: BodyDataStream,
     runtime: Runtime,
     window: Option<BoxFuture<'static, ()>>,
     in_window: u64,
     fault: Fault,
-    /// It failed, and nothing more is waited for.
+    /// The stream has failed and yields nothing more.
     failed: bool,
 }
 
-/// What became of a body, shared with who serves the request.
+/// The state of a body, shared with the request's handler.
 #[derive(Clone, Debug, Default)]
-pub struct Fault(Arc<Noted>);
+pub struct Fault(Arc<BodyState>);
 
 #[derive(Debug, Default)]
-struct Noted {
+struct BodyState {
     error: OnceLock<BodyError>,
     is_awaited: AtomicBool,
 }
 
 impl Fault {
-    /// The first fault, if there was one.
+    /// Returns the first error, if any.
     pub fn get(&self) -> Option<BodyError> {
         self.0.error.get().copied()
     }
@@ -63,7 +62,7 @@ impl Fault {
         self.0.is_awaited.load(Ordering::Relaxed)
     }
 
-    /// Notes a fault, unless one was noted, and gives it as an error of I/O.
+    /// Records an error unless there is one already, and returns the first as an I/O error.
     pub fn note(&self, error: BodyError) -> io::Error {
         let first = *self.0.error.get_or_init(|| error);
         let kind = match first {
@@ -76,6 +75,7 @@ impl Fault {
 }
 
 impl BodyStream {
+    /// Wraps a body.
     pub fn new(body: Body, runtime: Runtime) -> Self {
         Self {
             inner: body.into_data_stream(),
@@ -87,11 +87,12 @@ impl BodyStream {
         }
     }
 
+    /// Returns a handle that reports why the body failed.
     pub fn fault(&self) -> Fault {
         self.fault.clone()
     }
 
-    /// Called while there is nothing to read: whether the client is too slow.
+    /// Polled while no data is ready. Completes if the client is too slow.
     fn poll_pace(&mut self, context: &mut Context<'_>) -> Poll<io::Error> {
         loop {
             let clock = &self.runtime.clock;
@@ -133,7 +134,7 @@ impl Stream for BodyStream {
     }
 }
 
-/// A whole small body.
+/// Reads a whole body of at most `limit` bytes.
 pub async fn read_body(body: Body, runtime: &Runtime, limit: usize) -> Result<Bytes, BodyError> {
     let mut stream = BodyStream::new(body, runtime.clone());
     let fault = stream.fault();
@@ -153,8 +154,8 @@ pub async fn read_body(body: Body, runtime: &Runtime, limit: usize) -> Result<By
     Ok(whole.freeze())
 }
 
-/// Reads some of a refused request's body away, so that its client gets to
-/// reading the answer; but not if the client waits to be told to send it.
+/// Discards the start of a rejected request's body, so that the client goes on to read the
+/// response. Skipped if the client waits for `100 Continue`.
 pub async fn drain_body(headers: &HeaderMap, body: Body, runtime: &Runtime) {
     if !headers.contains_key(header::EXPECT) {
         drain(BodyStream::new(body, runtime.clone())).await;

@@ -1,13 +1,14 @@
-/// Percent-encodes all of a path but its slashes and plain characters.
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+/// Everything except slashes and the unreserved characters of RFC 3986.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'/');
+
+/// Percent-encodes a path, keeping its slashes.
 pub fn encode_path(path: &str) -> String {
-    use std::fmt::Write as _;
-    path.bytes()
-        .fold(String::with_capacity(path.len()), |mut text, byte| {
-            if byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte) {
-                text.push(char::from(byte));
-            } else {
-                write!(text, "%{byte:02X}").expect("writing to a string cannot fail");
-            }
-            text
-        })
+    utf8_percent_encode(path, ESCAPED).to_string()
 }

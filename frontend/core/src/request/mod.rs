@@ -1,5 +1,5 @@
-//! What all requests have in common: an id, a span, an address of who asks and
-//! of what was asked for, and a body that comes at a decent pace.
+//! Parts that all requests share: an id, a tracing span, the peer and base URL, and bodies with a
+//! minimum pace.
 
 mod base_url;
 mod body;

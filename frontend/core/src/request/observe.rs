@@ -12,7 +12,7 @@ use crate::request::{BaseUrl, Peer, Scheme};
 
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
-/// What joins a request's log lines, and the answer that a person reports.
+/// The id that links a request's log lines to the response's `X-Request-Id`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestId(u64);
 
@@ -22,11 +22,11 @@ impl fmt::Display for RequestId {
     }
 }
 
-/// The part of the frontend that answers a request, as metrics name it.
+/// The metric label of the part of the frontend that handles a request.
 #[derive(Clone, Copy, Debug)]
 pub struct Area(pub &'static str);
 
-/// Gives every request an id, a span and a place in the metrics.
+/// Middleware that gives a request an id, a span and its base URL, and counts it.
 pub async fn observe(
     State((state, area)): State<(Arc<AppState>, Area)>,
     mut request: Request,
@@ -44,7 +44,7 @@ pub async fn observe(
     let peer = Peer::of(request.extensions());
     request.extensions_mut().insert(id);
     request.extensions_mut().insert(base);
-    // The query may hold secrets, and is not needed to tell requests apart.
+    // The query is not logged, since it may hold secrets.
     let span = tracing::info_span!(
         "request",
         req.id = %id,
@@ -71,7 +71,7 @@ pub async fn observe(
     response
 }
 
-/// Headers that keep browsers from guessing.
+/// Middleware that forbids content sniffing, framing and cross-site referrers.
 pub async fn security_headers(request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let headers = response.headers_mut();

@@ -1,16 +1,15 @@
 use std::ops::Range;
 
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use platform_blobs::ByteRange;
 
-use super::parse_range;
-
-/// Says how much is sent of something that never changes under its name, and notes it in the headers
-/// of the answer (RFC 9110, sections 13 and 14): all of it, one range, or nothing because the client has it or
-/// there is nothing at that range.
+/// Evaluates the conditional and range headers of a request for immutable content (RFC 9110,
+/// sections 13 and 14). Sets the response headers, and returns the status and the bytes to send:
+/// none for 304 and 416.
 ///
-/// `name` stands for the content, without quotes.
+/// `name` is the entity tag, without quotes.
 pub fn part(
-    asked: &HeaderMap,
+    request_headers: &HeaderMap,
     name: &str,
     bytes: u64,
     headers: &mut HeaderMap,
@@ -23,24 +22,27 @@ pub fn part(
     };
     put(header::ETAG, &tag);
     put(header::ACCEPT_RANGES, "bytes");
-    let asks_for = |name: HeaderName| asked.get(name)?.to_str().ok();
-    let known = asks_for(header::IF_NONE_MATCH).unwrap_or_default();
+    let field = |name: HeaderName| request_headers.get(name)?.to_str().ok();
+    let known = field(header::IF_NONE_MATCH).unwrap_or_default();
     let mut known = known.split(',').map(str::trim);
     if known.any(|known| known == tag || known == "*") {
         return (StatusCode::NOT_MODIFIED, None);
     }
-    let is_same = asks_for(header::IF_RANGE).is_none_or(|known| known == tag);
-    let range = asks_for(header::RANGE).filter(|_| is_same);
-    match range.and_then(|range| parse_range(range, bytes)) {
-        None => (StatusCode::OK, Some(0..bytes)),
-        Some(None) => {
+    let is_same = field(header::IF_RANGE).is_none_or(|known| known == tag);
+    let range = match is_same {
+        true => ByteRange::of(request_headers, bytes),
+        false => ByteRange::Whole,
+    };
+    match range {
+        ByteRange::Whole => (StatusCode::OK, Some(0..bytes)),
+        ByteRange::Unsatisfiable => {
             put(header::CONTENT_RANGE, &format!("bytes */{bytes}"));
             (StatusCode::RANGE_NOT_SATISFIABLE, None)
         }
-        Some(Some(range)) => {
+        ByteRange::Partial(range) => {
             let (first, last) = (range.start, range.end - 1);
-            let said = format!("bytes {first}-{last}/{bytes}");
-            put(header::CONTENT_RANGE, &said);
+            let content_range = format!("bytes {first}-{last}/{bytes}");
+            put(header::CONTENT_RANGE, &content_range);
             (StatusCode::PARTIAL_CONTENT, Some(range))
         }
     }
@@ -53,8 +55,8 @@ mod tests {
     use super::part;
 
     #[test]
-    fn what_is_sent_is_what_was_asked_for() {
-        for (asked, status, range, said) in [
+    fn conditions_and_ranges_select_the_response() {
+        for (request_headers, status, range, content_range) in [
             (vec![], 200, Some(0..10), None),
             (
                 vec![(header::IF_NONE_MATCH, "\"b\", \"a\"")],
@@ -94,14 +96,18 @@ mod tests {
             ),
         ] {
             let mut request = HeaderMap::new();
-            for (name, value) in &asked {
+            for (name, value) in &request_headers {
                 request.insert(name, HeaderValue::from_static(value));
             }
             let mut headers = HeaderMap::new();
             let (found, sent) = part(&request, "a", 10, &mut headers);
-            assert_eq!((found.as_u16(), sent), (status, range), "{asked:?}");
-            let noted = headers.get(header::CONTENT_RANGE);
-            assert_eq!(noted.map(|value| value.to_str().unwrap()), said);
+            assert_eq!(
+                (found.as_u16(), sent),
+                (status, range),
+                "{request_headers:?}"
+            );
+            let actual = headers.get(header::CONTENT_RANGE);
+            assert_eq!(actual.map(|value| value.to_str().unwrap()), content_range);
             assert_eq!(headers[header::ETAG], "\"a\"");
         }
     }

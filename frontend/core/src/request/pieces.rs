@@ -6,13 +6,13 @@ use bytes::Bytes;
 use futures_util::stream;
 use tokio::sync::mpsc;
 
-/// The answer broke off.
+/// The response ended early.
 #[derive(Debug, thiserror::Error)]
 #[error("the answer broke off")]
 struct BrokeOff;
 
-/// A body of pieces that come through a channel. One that is not `whole` when the channel ends is cut, so
-/// that it cannot be taken for a whole one.
+/// Returns a body whose chunks arrive through a channel. If `whole` is false when the channel
+/// closes, the body fails, so that the client cannot take it for complete.
 pub fn streaming_body(
     first: Bytes,
     pieces: mpsc::Receiver<Bytes>,
@@ -29,7 +29,8 @@ pub fn streaming_body(
         match whole.take()?.await {
             true => None,
             false => {
-                // Else the connection may be cut before the last piece has left, which says why.
+                // Lets the last chunk, which explains the failure, leave before the connection is
+                // cut.
                 tokio::task::yield_now().await;
                 Some((Err(io::Error::other(BrokeOff)), (None, pieces, None)))
             }

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 /// A cancellation flag that is never set: work that writes to a [`Pipe`] ends when the pipe closes.
 pub static NEVER: AtomicBool = AtomicBool::new(false);
 
-/// Hands on what is written, and fails once nobody takes it.
+/// A blocking writer into a channel. It fails once the receiver is dropped.
 pub struct Pipe(pub mpsc::Sender<Bytes>);
 
 impl Write for Pipe {

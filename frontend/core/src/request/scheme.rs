@@ -1,9 +1,9 @@
 use http::Extensions;
 
-/// What a connection speaks.
+/// The protocol of a connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Scheme {
-    /// HTTP in the clear, perhaps behind a proxy that does better.
+    /// Plain HTTP, possibly behind a proxy that terminates TLS.
     #[default]
     Http,
     /// HTTP over TLS.
@@ -11,11 +11,12 @@ pub enum Scheme {
 }
 
 impl Scheme {
-    /// That of the connection over which a request came.
+    /// Returns the scheme of the connection that a request came over.
     pub fn of(extensions: &Extensions) -> Self {
         extensions.get::<Self>().copied().unwrap_or_default()
     }
 
+    /// Returns the scheme as written in a URL.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Http => "http",

@@ -1,28 +1,29 @@
-use crate::limits::{PROGRAMS_PERCENT, REPOSITORY_PERCENT, RESTING, WAITING_OF_TENANT};
-use git_store::limits::WAITING;
+use crate::limits::{
+    LENT_PER_UNIT, PROGRAMS_PERCENT, REPOSITORY_PERCENT, WAITING, WAITING_OF_TENANT,
+};
 
-/// How much of a kind may be under way, and wait.
+/// The capacity and queue limits of one kind of request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Limits {
-    /// Units of work under way.
+    /// Running units of work.
     pub working: u32,
-    /// Those of one tenant, at most `working`.
+    /// Units of one tenant, at most `working`.
     pub(crate) share: u32,
-    /// Those on one repository.
+    /// Units of one repository.
     pub repository: u32,
-    /// Those of programs.
+    /// Units of all programs.
     pub programs: u32,
-    /// Those beside, whose clients are slower than the server; and for each
-    /// tenant as much of them as it has of the others.
-    pub(crate) resting: u32,
-    /// Requests that wait, of people and of programs each.
+    /// Additional units whose clients are slow. A tenant gets the same fraction of them as of
+    /// `working`.
+    pub(crate) lent: u32,
+    /// Queued requests per rank.
     pub waiting: usize,
-    /// Those of one tenant.
+    /// Queued requests of one tenant.
     pub(crate) waiting_of_tenant: usize,
 }
 
 impl Limits {
-    /// So much at a time, and of one tenant so many percent of it.
+    /// Derives all limits from the capacity and a tenant's share of it.
     pub(crate) fn of(working: u32, share_percent: u32) -> Self {
         let part = |percent: u32| {
             let part = u64::from(working) * u64::from(percent) / 100;
@@ -33,7 +34,7 @@ impl Limits {
             share: part(share_percent),
             repository: part(REPOSITORY_PERCENT),
             programs: part(PROGRAMS_PERCENT),
-            resting: working.saturating_mul(RESTING),
+            lent: working.saturating_mul(LENT_PER_UNIT),
             waiting: WAITING,
             waiting_of_tenant: WAITING_OF_TENANT,
         }

@@ -1,5 +1,5 @@
 mod limits;
-mod standing;
+mod tenant_queue;
 #[cfg(test)]
 mod tests;
 
@@ -8,48 +8,47 @@ use std::time::Duration;
 
 use storage_node_api::RepositoryId;
 
-use self::standing::{Standing, Waiting};
+use self::tenant_queue::{TenantQueue, Waiting};
 use super::tenant::Rank;
 use super::{AdmissionError, Claim, Cost, Tenant};
 use crate::limits::PEOPLE_IN_A_ROW;
 
 pub(crate) use limits::Limits;
 
-/// One that waits.
+/// Identifies a queued request.
 pub(super) type Ticket = u64;
 
-/// Who works and who waits for one kind of request. Pure: it is told what
-/// happens and answers whose turn it is.
+/// The scheduler for one kind of request. Pure: it receives events and returns the tickets to
+/// admit.
 ///
-/// People go before programs, of which one goes for every few people, and which
-/// never have all the room. Among either the turn is the tenant's who has the
-/// least under way, then that of who had none for longest; a tenant's own go in
-/// the order in which they came. The next one in turn is not overtaken by
-/// cheaper ones, only by those of others while it waits for its tenant's or
-/// repository's share, so nobody is passed over for ever.
+/// People go before programs, but one program is admitted after every few people, and programs
+/// never get all capacity. Within a rank, the tenant with the least running work goes first, then
+/// the one that was served least recently; each tenant's requests are served in order. Cheaper
+/// requests cannot overtake the next in line. Other tenants' requests can, but only while it waits
+/// for its tenant's or repository's share, so no request starves.
 #[derive(Debug)]
 pub(super) struct Queue {
     limits: Limits,
-    /// Units under way: in all, of programs, on each repository.
+    /// Running units: in total, of programs, and per repository.
     working: u32,
     programs: u32,
     repositories: BTreeMap<RepositoryId, u32>,
     /// Units whose clients are slower than the server.
-    resting: u32,
-    tenants: BTreeMap<Tenant, Standing>,
-    /// Counts arrivals and turns.
+    lent: u32,
+    tenants: BTreeMap<Tenant, TenantQueue>,
+    /// Counts arrivals and admissions.
     sequence: u64,
     people_in_a_row: u32,
 }
 
-/// What stands in the way of a request.
+/// The limit that blocks a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Obstacle {
     Share,
     Repository,
-    /// Programs have all that they may.
+    /// Programs are using their whole share.
     Programs,
-    Room,
+    Capacity,
 }
 
 impl From<Obstacle> for AdmissionError {
@@ -57,7 +56,7 @@ impl From<Obstacle> for AdmissionError {
         match obstacle {
             Obstacle::Share => Self::Share,
             Obstacle::Repository => Self::Repository,
-            Obstacle::Programs | Obstacle::Room => Self::Overloaded,
+            Obstacle::Programs | Obstacle::Capacity => Self::Overloaded,
         }
     }
 }
@@ -69,16 +68,15 @@ impl Queue {
             working: 0,
             programs: 0,
             repositories: BTreeMap::new(),
-            resting: 0,
+            lent: 0,
             tenants: BTreeMap::new(),
             sequence: 0,
             people_in_a_row: 0,
         }
     }
 
-    /// What a request is counted as: never more than may ever be free for it, so
-    /// that each is served at some time.
-    pub(super) fn counted(&self, claim: Claim) -> Claim {
+    /// Caps a claim's cost at the smallest share, so that every request can eventually run.
+    pub(super) fn capped(&self, claim: Claim) -> Claim {
         let Limits {
             share,
             repository,
@@ -89,14 +87,14 @@ impl Queue {
         Claim { cost, ..claim }
     }
 
-    /// Someone comes, and waits at least until [`Self::admit`]. What they take
-    /// has been [`counted`](Self::counted).
+    /// Queues a claim that has been [`capped`](Self::capped). It waits at least until
+    /// [`Self::admit`].
     pub(super) fn arrive(&mut self, claim: Claim, now: Duration) -> Ticket {
         self.sequence += 1;
         let ticket = self.sequence;
-        let standing = self.tenants.entry(claim.tenant);
-        let standing = standing.or_insert_with(|| Standing::new(ticket));
-        standing.waiting.push_back(Waiting {
+        let tenant_queue = self.tenants.entry(claim.tenant);
+        let tenant_queue = tenant_queue.or_insert_with(|| TenantQueue::new(ticket));
+        tenant_queue.waiting.push_back(Waiting {
             ticket,
             claim,
             since: now,
@@ -104,24 +102,29 @@ impl Queue {
         ticket
     }
 
-    /// Turns away one that came just now, was not admitted, and is one too many
-    /// to wait.
-    pub(super) fn turn_away(&mut self, tenant: Tenant, ticket: Ticket) -> Option<AdmissionError> {
-        let standing = self.tenants.get(&tenant)?;
-        standing.place_of(ticket)?;
-        if standing.waiting.len() > self.limits.waiting_of_tenant {
+    /// Rejects a request that has just arrived and was not admitted, if the queue is full.
+    pub(super) fn reject_if_full(
+        &mut self,
+        tenant: Tenant,
+        ticket: Ticket,
+    ) -> Option<AdmissionError> {
+        let tenant_queue = self.tenants.get(&tenant)?;
+        tenant_queue.position_of(ticket)?;
+        if tenant_queue.waiting.len() > self.limits.waiting_of_tenant {
             self.give_up(tenant, ticket);
             return Some(AdmissionError::Share);
         }
-        let of_rank = self.standings(tenant.rank);
-        let waiting: usize = of_rank.map(|(_, standing)| standing.waiting.len()).sum();
+        let of_rank = self.tenant_queues(tenant.rank);
+        let waiting: usize = of_rank
+            .map(|(_, tenant_queue)| tenant_queue.waiting.len())
+            .sum();
         if waiting > self.limits.waiting {
             return self.give_up(tenant, ticket);
         }
         None
     }
 
-    /// Lets those whose turn it is begin to work, and says who they are.
+    /// Admits every request that can run now, and returns their tickets.
     pub(super) fn admit(&mut self) -> Vec<Ticket> {
         let mut admitted = Vec::new();
         while let Some((tenant, place)) = self.next() {
@@ -130,113 +133,115 @@ impl Queue {
         admitted
     }
 
-    /// Someone who worked is done.
-    pub(super) fn leave(&mut self, claim: Claim, is_resting: bool) {
-        match is_resting {
-            true => self.count_resting(claim, |count, cost| *count -= cost),
+    /// Releases a running request's capacity.
+    pub(super) fn leave(&mut self, claim: Claim, is_lent: bool) {
+        match is_lent {
+            true => self.count_lent(claim, |count, cost| *count -= cost),
             false => self.count_working(claim, |count, cost| *count -= cost),
         }
         self.forget_idle(claim.tenant);
     }
 
-    /// The client of someone who works is slower than the server, so that there
-    /// is room for others. Says whether it is taken for that: what such clients
-    /// are sent takes memory, if nothing else.
-    pub(super) fn rest(&mut self, claim: Claim) -> bool {
-        let Some(standing) = self.tenants.get(&claim.tenant) else {
+    /// Lends out the capacity of a request whose client is slow. Returns false if too many are lent
+    /// already: their responses still take memory.
+    pub(super) fn lend(&mut self, claim: Claim) -> bool {
+        let Some(tenant_queue) = self.tenants.get(&claim.tenant) else {
             return false;
         };
-        let (most, cost) = (self.limits.resting, claim.cost.0);
+        let (most, cost) = (self.limits.lent, claim.cost.0);
         let of_tenant = u64::from(most) * u64::from(self.limits.share);
         let of_tenant = of_tenant / u64::from(self.limits.working.max(1));
-        let is_room =
-            self.resting + cost <= most && u64::from(standing.resting + cost) <= of_tenant;
+        let is_room = self.lent + cost <= most && u64::from(tenant_queue.lent + cost) <= of_tenant;
         if is_room {
             self.count_working(claim, |count, cost| *count -= cost);
-            self.count_resting(claim, |count, cost| *count += cost);
+            self.count_lent(claim, |count, cost| *count += cost);
         }
         is_room
     }
 
-    /// What someone who works takes turned out to be another thing.
-    pub(super) fn weigh(&mut self, claim: Claim, cost: Cost) -> Claim {
-        let weighed = Claim { cost, ..claim };
+    /// Changes the cost of a running request.
+    pub(super) fn set_cost(&mut self, claim: Claim, cost: Cost) -> Claim {
+        let changed = Claim { cost, ..claim };
         self.count_working(claim, |count, cost| *count -= cost);
-        self.count_working(weighed, |count, cost| *count += cost);
-        weighed
+        self.count_working(changed, |count, cost| *count += cost);
+        changed
     }
 
-    /// It is slower no more. There may be more under way now than should be, for
-    /// a while.
+    /// Takes lent capacity back. Running work may then exceed the limit for a while.
     pub(super) fn resume(&mut self, claim: Claim) {
-        self.count_resting(claim, |count, cost| *count -= cost);
+        self.count_lent(claim, |count, cost| *count -= cost);
         self.count_working(claim, |count, cost| *count += cost);
     }
 
-    /// Someone waits no longer. Why they were not served, or nothing if it was
-    /// their turn just now.
+    /// Removes a queued request and returns why it was waiting; `None` if it has just been
+    /// admitted.
     pub(super) fn give_up(&mut self, tenant: Tenant, ticket: Ticket) -> Option<AdmissionError> {
-        let standing = self.tenants.get_mut(&tenant)?;
-        let place = standing.place_of(ticket)?;
-        let claim = standing.waiting.remove(place)?.claim;
-        let why = self.why(claim);
+        let tenant_queue = self.tenants.get_mut(&tenant)?;
+        let place = tenant_queue.position_of(ticket)?;
+        let claim = tenant_queue.waiting.remove(place)?.claim;
+        let reason = self.reason(claim);
         self.forget_idle(tenant);
-        Some(why)
+        Some(reason)
     }
 
-    /// What one that comes now would wait for, if those before it have waited for
-    /// the same for so long already.
+    /// Returns the limit that a new request would wait for, if an earlier request has already
+    /// waited `timeout` for it.
     pub(super) fn check_capacity(
         &self,
         claim: Claim,
         now: Duration,
-        patience: Duration,
+        timeout: Duration,
     ) -> Option<AdmissionError> {
         let of = |waiting: &Waiting| {
             let before = waiting.claim;
-            if now.saturating_sub(waiting.since) < patience
-                || before.tenant.rank > claim.tenant.rank
+            if now.saturating_sub(waiting.since) < timeout || before.tenant.rank > claim.tenant.rank
             {
                 return None;
             }
-            let why = self.why(before);
-            let concerns = match why {
+            let reason = self.reason(before);
+            let concerns = match reason {
                 AdmissionError::Share => before.tenant == claim.tenant,
                 AdmissionError::Repository => before.repository == claim.repository,
                 AdmissionError::Overloaded => true,
             };
-            concerns.then_some(why)
+            concerns.then_some(reason)
         };
-        let waiting = self.tenants.values().flat_map(|standing| &standing.waiting);
+        let waiting = self
+            .tenants
+            .values()
+            .flat_map(|tenant_queue| &tenant_queue.waiting);
         waiting.filter_map(of).next()
     }
 
-    fn standings(&self, rank: Rank) -> impl Iterator<Item = (&Tenant, &Standing)> {
-        let of_rank = move |(tenant, _): &(&Tenant, &Standing)| tenant.rank == rank;
+    fn tenant_queues(&self, rank: Rank) -> impl Iterator<Item = (&Tenant, &TenantQueue)> {
+        let of_rank = move |(tenant, _): &(&Tenant, &TenantQueue)| tenant.rank == rank;
         self.tenants.iter().filter(of_rank)
     }
 
-    /// Whose turn it is, and their place among their tenant's own.
+    /// Returns the next tenant to admit, and the request's position in that tenant's queue.
     fn next(&self) -> Option<(Tenant, usize)> {
         let ranks = match self.people_in_a_row < PEOPLE_IN_A_ROW {
             true => [Rank::Person, Rank::Program],
             false => [Rank::Program, Rank::Person],
         };
-        // Repositories that someone waits for, whom others must not overtake.
+        // Repositories that an earlier request waits for; later ones must not overtake it.
         let mut awaited = BTreeSet::new();
         for rank in ranks {
-            let waits = |(_, standing): &(&Tenant, &Standing)| !standing.waiting.is_empty();
-            let mut in_turn: Vec<_> = self.standings(rank).filter(waits).collect();
-            in_turn.sort_by_key(|(_, standing)| (standing.working, standing.last_turn));
-            for (tenant, standing) in in_turn {
+            let waits =
+                |(_, tenant_queue): &(&Tenant, &TenantQueue)| !tenant_queue.waiting.is_empty();
+            let mut candidates: Vec<_> = self.tenant_queues(rank).filter(waits).collect();
+            candidates.sort_by_key(|(_, tenant_queue)| {
+                (tenant_queue.working, tenant_queue.last_admitted)
+            });
+            for (tenant, tenant_queue) in candidates {
                 let is_free = |waiting: &Waiting| self.is_free(waiting.claim, &mut awaited);
-                let first = standing.waiting.iter().position(is_free);
+                let first = tenant_queue.waiting.iter().position(is_free);
                 let Some(place) = first else { continue };
-                match self.obstacle(standing.waiting[place].claim) {
+                match self.obstacle(tenant_queue.waiting[place].claim) {
                     None => return Some((*tenant, place)),
                     Some(Obstacle::Share | Obstacle::Repository) => {}
                     Some(Obstacle::Programs) => break,
-                    Some(Obstacle::Room) => return None,
+                    Some(Obstacle::Capacity) => return None,
                 }
             }
         }
@@ -245,12 +250,12 @@ impl Queue {
 
     fn begin(&mut self, tenant: Tenant, place: usize) -> Option<Ticket> {
         self.sequence += 1;
-        let standing = self.tenants.get_mut(&tenant)?;
-        let Waiting { ticket, claim, .. } = standing.waiting.remove(place)?;
-        standing.last_turn = self.sequence;
+        let tenant_queue = self.tenants.get_mut(&tenant)?;
+        let Waiting { ticket, claim, .. } = tenant_queue.waiting.remove(place)?;
+        tenant_queue.last_admitted = self.sequence;
         self.count_working(claim, |count, cost| *count += cost);
-        let waits = |(_, standing): (&Tenant, &Standing)| !standing.waiting.is_empty();
-        let is_ahead = tenant.rank == Rank::Person && self.standings(Rank::Program).any(waits);
+        let waits = |(_, tenant_queue): (&Tenant, &TenantQueue)| !tenant_queue.waiting.is_empty();
+        let is_ahead = tenant.rank == Rank::Person && self.tenant_queues(Rank::Program).any(waits);
         self.people_in_a_row = match is_ahead {
             true => self.people_in_a_row + 1,
             false => 0,
@@ -258,8 +263,7 @@ impl Queue {
         Some(ticket)
     }
 
-    /// Whether a request need not wait for its repository. If it must, it is
-    /// awaited by others too.
+    /// Returns whether a request's repository has capacity. If not, adds it to `awaited`.
     fn is_free(&self, claim: Claim, awaited: &mut BTreeSet<RepositoryId>) -> bool {
         let Some(repository) = claim.repository else {
             return true;
@@ -288,14 +292,14 @@ impl Queue {
         } else if is_program && self.programs + cost > limits.programs {
             Some(Obstacle::Programs)
         } else if self.working + cost > limits.working {
-            Some(Obstacle::Room)
+            Some(Obstacle::Capacity)
         } else {
             None
         }
     }
 
-    /// What a request waits for; if for its turn alone, for the server.
-    fn why(&self, claim: Claim) -> AdmissionError {
+    /// Returns why a request waits. Waiting only for its position counts as overload.
+    fn reason(&self, claim: Claim) -> AdmissionError {
         self.obstacle(claim)
             .map_or(AdmissionError::Overloaded, AdmissionError::from)
     }
@@ -313,20 +317,20 @@ impl Queue {
                 self.repositories.remove(&repository);
             }
         }
-        if let Some(standing) = self.tenants.get_mut(&claim.tenant) {
-            count(&mut standing.working, cost);
+        if let Some(tenant_queue) = self.tenants.get_mut(&claim.tenant) {
+            count(&mut tenant_queue.working, cost);
         }
     }
 
-    fn count_resting(&mut self, claim: Claim, count: impl Fn(&mut u32, u32)) {
-        count(&mut self.resting, claim.cost.0);
-        if let Some(standing) = self.tenants.get_mut(&claim.tenant) {
-            count(&mut standing.resting, claim.cost.0);
+    fn count_lent(&mut self, claim: Claim, count: impl Fn(&mut u32, u32)) {
+        count(&mut self.lent, claim.cost.0);
+        if let Some(tenant_queue) = self.tenants.get_mut(&claim.tenant) {
+            count(&mut tenant_queue.lent, claim.cost.0);
         }
     }
 
     fn forget_idle(&mut self, tenant: Tenant) {
-        if self.tenants.get(&tenant).is_some_and(Standing::is_idle) {
+        if self.tenants.get(&tenant).is_some_and(TenantQueue::is_idle) {
             self.tenants.remove(&tenant);
         }
     }

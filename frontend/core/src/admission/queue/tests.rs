@@ -13,7 +13,7 @@ const LIMITS: Limits = Limits {
     share: 4,
     repository: 4,
     programs: 4,
-    resting: 0,
+    lent: 0,
     waiting: 6,
     waiting_of_tenant: 4,
 };
@@ -30,35 +30,35 @@ fn repository(number: u8) -> RepositoryId {
     RepositoryId([number; 16])
 }
 
-/// Comes, and works at once if it may.
-fn come(queue: &mut Queue, claim: Claim) -> Result<(Ticket, bool), AdmissionError> {
-    let claim = queue.counted(claim);
+/// Queues a claim and returns whether it was admitted at once.
+fn arrive(queue: &mut Queue, claim: Claim) -> Result<(Ticket, bool), AdmissionError> {
+    let claim = queue.capped(claim);
     let ticket = queue.arrive(claim, NOW);
     let admitted = queue.admit();
-    match queue.turn_away(claim.tenant, ticket) {
+    match queue.reject_if_full(claim.tenant, ticket) {
         Some(refused) => Err(refused),
         None => Ok((ticket, admitted == [ticket])),
     }
 }
 
-/// Comes and has to wait.
+/// Queues a claim that must wait.
 fn wait(queue: &mut Queue, claim: Claim) -> Ticket {
-    let (ticket, is_served) = come(queue, claim).unwrap();
+    let (ticket, is_served) = arrive(queue, claim).unwrap();
     assert!(!is_served);
     ticket
 }
 
 fn work(queue: &mut Queue, claim: Claim) {
-    assert!(come(queue, claim).unwrap().1);
+    assert!(arrive(queue, claim).unwrap().1);
 }
 
 fn leave(queue: &mut Queue, claim: Claim) -> Vec<Ticket> {
-    queue.leave(queue.counted(claim), false);
+    queue.leave(queue.capped(claim), false);
     queue.admit()
 }
 
 #[test]
-fn who_has_least_is_next_and_a_share_is_all_that_one_gets() {
+fn the_least_busy_tenant_is_next_up_to_its_share() {
     let mut queue = Queue::new(Limits { share: 3, ..LIMITS });
     for _ in 0..3 {
         work(&mut queue, program(1, 1));
@@ -142,7 +142,7 @@ fn a_busy_repository_keeps_no_other_waiting() {
 }
 
 #[test]
-fn cheap_requests_do_not_starve_a_dear_one() {
+fn cheap_requests_do_not_starve_an_expensive_one() {
     let mut queue = Queue::new(LIMITS);
     for _ in 0..3 {
         work(&mut queue, program(1, 1));
@@ -156,7 +156,7 @@ fn cheap_requests_do_not_starve_a_dear_one() {
 }
 
 #[test]
-fn a_request_dearer_than_any_share_is_served_all_the_same() {
+fn a_request_costlier_than_any_share_is_served() {
     let mut queue = Queue::new(Limits {
         share: 2,
         repository: 1,
@@ -177,12 +177,15 @@ fn waiting_is_bounded_for_each_and_for_all() {
     for _ in 0..4 {
         wait(&mut queue, program(1, 1));
     }
-    assert_eq!(come(&mut queue, program(1, 1)), Err(AdmissionError::Share));
+    assert_eq!(
+        arrive(&mut queue, program(1, 1)),
+        Err(AdmissionError::Share)
+    );
     for _ in 0..2 {
         wait(&mut queue, program(2, 1));
     }
     assert_eq!(
-        come(&mut queue, program(3, 1)),
+        arrive(&mut queue, program(3, 1)),
         Err(AdmissionError::Overloaded)
     );
     assert_eq!(queue.tenants.len(), 2, "nothing is kept of the refused");
@@ -192,7 +195,7 @@ fn waiting_is_bounded_for_each_and_for_all() {
 #[test]
 fn slow_clients_leave_room_up_to_a_limit() {
     let mut queue = Queue::new(Limits {
-        resting: 8,
+        lent: 8,
         share: 2,
         ..LIMITS
     });
@@ -201,13 +204,13 @@ fn slow_clients_leave_room_up_to_a_limit() {
             work(&mut queue, program(1, 1));
         }
         for _ in 0..2 {
-            assert!(queue.rest(program(1, 1)));
+            assert!(queue.lend(program(1, 1)));
         }
     }
     work(&mut queue, program(1, 1));
-    assert!(!queue.rest(program(1, 1)), "that is its share of the room");
+    assert!(!queue.lend(program(1, 1)), "that is its share of the room");
     work(&mut queue, program(2, 1));
-    assert!(queue.rest(program(2, 1)));
+    assert!(queue.lend(program(2, 1)));
     for _ in 0..4 {
         queue.resume(program(1, 1));
     }
@@ -235,14 +238,14 @@ proptest! {
                 0 => person(number, cost),
                 _ => program(number, cost),
             };
-            let claim = queue.counted(claim.on(repository(what >> 6)));
+            let claim = queue.capped(claim.on(repository(what >> 6)));
             let mut admitted = Vec::new();
             match what % 4 {
                 0 | 1 => {
                     let ticket = queue.arrive(claim, NOW);
                     waiting.insert(ticket, claim);
                     admitted = queue.admit();
-                    if queue.turn_away(claim.tenant, ticket).is_some() {
+                    if queue.reject_if_full(claim.tenant, ticket).is_some() {
                         prop_assert!(!admitted.contains(&ticket));
                         waiting.remove(&ticket);
                     }
@@ -272,11 +275,11 @@ proptest! {
                 let on = Some(repository(number));
                 prop_assert!(units(&|c| c.repository == on) <= limits.repository);
             }
-            let waits = queue.tenants.values().map(|standing| standing.waiting.len());
+            let waits = queue.tenants.values().map(|tenant_queue| tenant_queue.waiting.len());
             prop_assert_eq!(waits.sum::<usize>(), waiting.len());
             prop_assert!(waiting.len() <= 2 * limits.waiting);
         }
-        // Everyone who still waits is served in the end.
+        // Every queued request is eventually admitted.
         while let Some(done) = working.pop() {
             queue.leave(done, false);
             for ticket in queue.admit() {

@@ -3,19 +3,19 @@ use std::time::Duration;
 
 use super::{Claim, Ticket};
 
-/// What one tenant has under way and waiting.
+/// One tenant's running and queued requests.
 #[derive(Debug)]
-pub(super) struct Standing {
-    /// Units under way.
+pub(super) struct TenantQueue {
+    /// Running units.
     pub(super) working: u32,
     /// Units whose clients are slower than the server.
-    pub(super) resting: u32,
-    /// When it had its last turn, or else when it came, as the queue counts.
-    pub(super) last_turn: u64,
+    pub(super) lent: u32,
+    /// The sequence number of its last admission, or else of its arrival.
+    pub(super) last_admitted: u64,
     pub(super) waiting: VecDeque<Waiting>,
 }
 
-/// A request that waits.
+/// A queued request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Waiting {
     pub(super) ticket: Ticket,
@@ -23,22 +23,22 @@ pub(super) struct Waiting {
     pub(super) since: Duration,
 }
 
-impl Standing {
-    pub(super) fn new(last_turn: u64) -> Self {
+impl TenantQueue {
+    pub(super) fn new(last_admitted: u64) -> Self {
         Self {
             working: 0,
-            resting: 0,
-            last_turn,
+            lent: 0,
+            last_admitted,
             waiting: VecDeque::new(),
         }
     }
 
-    pub(super) fn place_of(&self, ticket: Ticket) -> Option<usize> {
+    pub(super) fn position_of(&self, ticket: Ticket) -> Option<usize> {
         let of = |waiting: &Waiting| waiting.ticket == ticket;
         self.waiting.iter().position(of)
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.working == 0 && self.resting == 0 && self.waiting.is_empty()
+        self.working == 0 && self.lent == 0 && self.waiting.is_empty()
     }
 }
