@@ -10,6 +10,7 @@
 mod figures;
 mod git;
 mod processes;
+mod registry;
 mod report;
 mod results;
 
@@ -28,6 +29,8 @@ struct Cli {
 enum Command {
     /// The forge beside git http-backend behind Apache.
     Git(git::Options),
+    /// The container registry beside docker-registry and Gitea.
+    Registry(registry::Options),
     /// The storage tier beside other stores and the bare disk.
     Figures(figures::Options),
     /// What a figure starts beside itself.
@@ -41,6 +44,7 @@ enum Command {
 fn main() -> ExitCode {
     let outcome = match Cli::parse().command {
         Command::Git(options) => git::run(&options),
+        Command::Registry(options) => registry::run(&options),
         Command::Figures(options) => figures::run(&options),
         Command::Synchronise(arguments) => figures::synchronise(&arguments),
         Command::Send(arguments) => figures::send(&arguments),

@@ -67,7 +67,9 @@ pub(crate) fn model(arguments: &[String]) -> Result<(), String> {
 /// `./dev bench registry …`, or `./dev bench REPOSITORY…` for git.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
     match arguments.split_first() {
-        Some((first, rest)) if first == "registry" => benches("registry", rest),
+        Some((first, rest)) if first == "registry" => {
+            benches("registry", &[&tools::registry_peers()?, rest].concat())
+        }
         _ => benches("git", arguments),
     }
 }

@@ -31,6 +31,19 @@ pub(crate) fn oci_clients() -> Result<Vec<String>, String> {
         .into())
 }
 
+/// Installs the peers of `./dev bench registry` and returns the arguments that locate them.
+pub(crate) fn registry_peers() -> Result<Vec<String>, String> {
+    if !Path::new("/usr/bin/docker-registry").exists() {
+        return Err("install Debian's docker-registry first; its service need not run".to_owned());
+    }
+    let prefix = directory("gitea")?;
+    report(conda(&prefix, &["gitea=1.25.5"]));
+    let gitea = Some(prefix.join("bin/gitea")).filter(|path| path.exists());
+    Ok(Vec::from_iter(
+        gitea.map(|path| format!("--gitea={}", path.display())),
+    ))
+}
+
 fn directory(name: &str) -> Result<PathBuf, String> {
     let home = || std::env::var_os("HOME").map(|home| Path::new(&home).join(".cache"));
     let cache = std::env::var_os("XDG_CACHE_HOME")

@@ -31,7 +31,7 @@ impl Daemon {
             .process_group(0)
             .spawn();
         let daemon = Self(spawned.with_context(|| format!("start {}", program.display()))?);
-        for _ in 0..100 {
+        for _ in 0..600 {
             if TcpStream::connect(address).is_ok() {
                 return Ok(daemon);
             }

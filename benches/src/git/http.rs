@@ -29,6 +29,8 @@ pub(crate) struct Target {
 pub(crate) struct Connection {
     reader: BufReader<Stream>,
     target: Target,
+    /// The `Location` of the last response that had one.
+    pub(crate) location: String,
 }
 
 /// One request.
@@ -75,6 +77,7 @@ impl Connection {
         Ok(Self {
             reader: BufReader::with_capacity(PIECE, stream),
             target: target.clone(),
+            location: String::new(),
         })
     }
 
@@ -144,6 +147,8 @@ impl Connection {
                 left = Left::Known(value.parse()?);
             } else if name.eq_ignore_ascii_case("transfer-encoding") {
                 left = Left::Chunk(0);
+            } else if name.eq_ignore_ascii_case("location") {
+                self.location = value.to_owned();
             }
         }
         Ok((status, if status == 204 { Left::Known(0) } else { left }))

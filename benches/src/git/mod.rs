@@ -6,12 +6,12 @@
 
 mod apache;
 mod certificate;
-mod child;
+pub(crate) mod child;
 mod commits;
 mod figures;
 mod forge;
 mod ground;
-mod http;
+pub(crate) mod http;
 mod installed;
 mod nginx;
 mod protocol;

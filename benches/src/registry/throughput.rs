@@ -1,0 +1,103 @@
+//! Request rates and transfer speeds. The servers take turns within each round, since the machine is noisy.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::anyhow;
+use jepsen::harness::serve;
+
+use super::client::{Content, Image, pull};
+use super::{Options, servers};
+use crate::report::{Goal, Report};
+
+const CLIENTS: usize = 16;
+const RATE_DURATION: Duration = Duration::from_secs(2);
+const SMALL_BLOB_BYTES: usize = 4 << 10;
+
+/// The name, unit and target ratio of each figure, in the order that [`round`] returns them.
+const FIGURES: [(&str, &str, f64); 4] = [
+    ("manifest pulls by tag, 16 clients", "/s", 5.0),
+    ("4 KiB blob pulls, 16 clients", "/s", 5.0),
+    ("layer push", "MB/s", 1.2),
+    ("layer pull, repeated", "MB/s", 1.2),
+];
+
+pub(super) fn measure(options: &Options) -> anyhow::Result<()> {
+    let directory = tempfile::tempdir()?;
+    let devflow = serve("devflow", directory.path())?;
+    let ours = servers::devflow(&devflow)?;
+    let mut peers = vec![(
+        "docker-registry",
+        servers::docker_registry(directory.path())?,
+    )];
+    match &options.gitea {
+        Some(program) => peers.push(("Gitea", servers::gitea(program, directory.path())?)),
+        None => println!("Gitea is skipped: pass --gitea PATH"),
+    }
+    let mut results = vec![Vec::new(); peers.len()];
+    for number in 0..options.rounds {
+        let (tag, small) = (format!("v{number}"), Content::random(SMALL_BLOB_BYTES)?);
+        let layer = Content::random(options.layer_mib << 20)?;
+        let our_figures = round(&ours, &tag, &small, &layer)?;
+        for ((_, (_, image)), rounds) in peers.iter().zip(&mut results) {
+            rounds.push((our_figures, round(image, &tag, &small, &layer)?));
+        }
+    }
+    for ((name, _), rounds) in peers.iter().zip(results) {
+        let title = format!(
+            "Registry beside {name}, layers of {} MiB",
+            options.layer_mib
+        );
+        let mut report = Report::new(&title, "DevFlow", name);
+        for (index, (what, unit, target)) in FIGURES.into_iter().enumerate() {
+            let pairs = rounds
+                .iter()
+                .map(|(ours, theirs)| (ours[index], theirs[index]));
+            report.pairs(what, unit, &pairs.collect::<Vec<_>>(), Goal::Least(target));
+        }
+        report.print();
+    }
+    Ok(())
+}
+
+fn round(image: &Image, tag: &str, small: &Content, layer: &Content) -> anyhow::Result<[f64; 4]> {
+    let speed = |transfer: fn(&Image, &Content) -> anyhow::Result<()>| {
+        let started = Instant::now();
+        transfer(image, layer)?;
+        anyhow::Ok(layer.bytes.len() as f64 / 1e6 / started.elapsed().as_secs_f64())
+    };
+    let manifest = image.push(tag, &[small])?;
+    let manifests = rate(image, &image.manifest_path(tag), &manifest)?;
+    let blobs = rate(image, &image.blob_path(small), small)?;
+    let push = speed(Image::push_blob)?;
+    image.pull_blob(layer)?;
+    Ok([manifests, blobs, push, speed(Image::pull_blob)?])
+}
+
+/// Returns the pulls per second of [`CLIENTS`] connections in a closed loop.
+fn rate(image: &Image, path: &str, content: &Content) -> anyhow::Result<f64> {
+    let started = Instant::now();
+    let counts = concurrently(CLIENTS, || {
+        let (mut connection, mut count) = (image.connect()?, 0_u32);
+        while started.elapsed() < RATE_DURATION {
+            pull(&mut connection, path, content)?;
+            count += 1;
+        }
+        Ok(count)
+    })?;
+    Ok(f64::from(counts.iter().sum::<u32>()) / started.elapsed().as_secs_f64())
+}
+
+/// Runs `client` on that many threads.
+pub(super) fn concurrently<T: Send>(
+    clients: usize,
+    client: impl Fn() -> anyhow::Result<T> + Sync,
+) -> anyhow::Result<Vec<T>> {
+    thread::scope(|scope| {
+        let threads: Vec<_> = (0..clients).map(|_| scope.spawn(&client)).collect();
+        let results = threads.into_iter().map(|thread| thread.join());
+        results
+            .map(|result| result.map_err(|_| anyhow!("a client panicked"))?)
+            .collect()
+    })
+}
