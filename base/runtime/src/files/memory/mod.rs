@@ -358,17 +358,23 @@ impl Content {
     }
 }
 
+/// Does what `Vec::resize` does, by a block copy: unoptimised, that fills byte by byte and dominates the storage tests.
+fn resize_with_zeros(bytes: &mut Vec<u8>, len: usize) {
+    bytes.truncate(len);
+    bytes.extend_from_slice(&vec![0; len - bytes.len()]);
+}
+
 impl Change {
     fn apply(&self, to: &mut Vec<u8>) {
         match self {
             Self::Write { offset, bytes } => {
                 let end = offset + bytes.len();
                 if to.len() < end {
-                    to.resize(end, 0);
+                    resize_with_zeros(to, end);
                 }
                 to[*offset..end].copy_from_slice(bytes);
             }
-            Self::SetLen(len) => to.resize(*len, 0),
+            Self::SetLen(len) => resize_with_zeros(to, *len),
         }
     }
 
@@ -410,7 +416,11 @@ impl File for MemoryFile {
     }
 
     fn write_vectored_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()> {
-        let mut bytes: Vec<u8> = parts.iter().flat_map(|part| part.iter().copied()).collect();
+        let mut bytes: Vec<u8> = parts
+            .iter()
+            .map(|part| &**part)
+            .collect::<Vec<_>>()
+            .concat();
         let (failed, mut tree) = match self.files.call() {
             Ok(tree) => (None, tree),
             // A failed write leaves a part of itself behind, as disks do.
