@@ -337,7 +337,10 @@ impl<'a> Window<'a> {
 
     fn fill(&mut self, offset: u64) -> io::Result<()> {
         self.start = offset;
-        self.bytes.resize(WINDOW_BYTES, 0);
+        if self.bytes.len() < WINDOW_BYTES {
+            // Not `resize`, which fills byte by byte in an unoptimised build.
+            self.bytes = vec![0; WINDOW_BYTES];
+        }
         let read = match self.file.read_at(&mut self.bytes, offset) {
             Err(error) if is_bad_sector(&error) => self.fill_by_block(offset)?,
             read => read?,
