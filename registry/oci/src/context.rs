@@ -174,7 +174,7 @@ impl Context {
 }
 
 fn authentication_required() -> OciError {
-    Code::Unauthorized.error("authentication required")
+    Code::Unauthorized.error("authentication required: log in to the registry")
 }
 
 /// An anonymous caller is challenged for hidden and missing images alike.

@@ -133,6 +133,8 @@ impl Harness {
 
     /// Advances the clock and runs the jobs that are due.
     pub(crate) async fn pass(&self, time: Duration) {
+        // A job that is still running would time out when the clock jumps.
+        self.forge.run_jobs().await;
         self.clock.advance(time);
         self.forge.run_jobs().await;
         self.blobs.collect().await.unwrap();

@@ -80,6 +80,8 @@ impl Harness {
 
     /// Advances the clock, runs the jobs that are due, and collects what they released.
     pub(crate) async fn pass(&self, time: Duration) {
+        // A job that is still running would time out when the clock jumps.
+        self.forge.run_jobs().await;
         for step in [time, HOUR] {
             self.clock.advance(step);
             self.forge.run_jobs().await;

@@ -313,11 +313,16 @@ async fn a_pull_takes_two_queries_and_is_counted() {
     h.alice.push(APP, "v1", &image).await;
     let client = h.alice.login("scope=repository:alice/app:pull").await;
     client.assert_pulls(APP, "v1", &image).await;
+    h.forge.run_jobs().await;
     h.storage.queries.lock().unwrap().clear();
     client.assert_pulls(APP, "v1", &image).await;
     let mut queries = std::mem::take(&mut *h.storage.queries.lock().unwrap());
     // The job workers poll in the background.
-    queries.retain(|sql| !sql.contains("job"));
+    queries.retain(|sql| {
+        !["job", "feed", "event"]
+            .iter()
+            .any(|table| sql.contains(table))
+    });
     assert_eq!(queries.len(), 2 * 3, "{queries:#?}");
 
     client.manifest("HEAD", APP, "v1").await.ok(200);

@@ -38,6 +38,24 @@ fn layout_blobs(index: &Image) -> Vec<(String, Vec<u8>)> {
         .collect()
 }
 
+fn write_layout(source: &Path, index: &Image) {
+    std::fs::create_dir_all(source.join("blobs/sha256")).unwrap();
+    let mut files = layout_blobs(index);
+    files.push((
+        "oci-layout".to_owned(),
+        br#"{"imageLayoutVersion":"1.0.0"}"#.to_vec(),
+    ));
+    files.push((
+        "index.json".to_owned(),
+        json!({"schemaVersion": 2, "manifests": [index.descriptor()]})
+            .to_string()
+            .into_bytes(),
+    ));
+    for (name, content) in files {
+        std::fs::write(source.join(name), content).unwrap();
+    }
+}
+
 /// Runs skopeo with the arguments in `line`, and returns its output or its error message.
 async fn skopeo(directory: &Path, line: &str) -> Result<String, String> {
     let mut command = Command::new("skopeo");
@@ -70,22 +88,7 @@ async fn skopeo_pushes_through_one_frontend_and_pulls_through_another() {
     let other = h.forge.add_frontend("second").await;
     let (directory, first, second) = (h.forge.scratch.path(), h.forge.address, other.http);
     let index = Image::index(&[&build_image("amd64", 1), &build_image("arm64", 2)]);
-    let source = directory.join("source");
-    std::fs::create_dir_all(source.join("blobs/sha256")).unwrap();
-    let mut files = layout_blobs(&index);
-    files.push((
-        "oci-layout".to_owned(),
-        br#"{"imageLayoutVersion":"1.0.0"}"#.to_vec(),
-    ));
-    files.push((
-        "index.json".to_owned(),
-        json!({"schemaVersion": 2, "manifests": [index.descriptor()]})
-            .to_string()
-            .into_bytes(),
-    ));
-    for (name, content) in files {
-        std::fs::write(source.join(name), content).unwrap();
-    }
+    write_layout(&directory.join("source"), &index);
 
     let token = h.forge.token(&h.alice_account, &["write:package"]).await;
     let run = async |line: String| skopeo(directory, &line).await;
@@ -107,7 +110,7 @@ async fn skopeo_pushes_through_one_frontend_and_pulls_through_another() {
     .unwrap();
     let pull = format!("{copy} docker://{second}/alice/team/app:v1 oci:pulled");
     let refused = run(pull.clone()).await.unwrap_err();
-    assert!(refused.contains("unauthorized"), "{refused}");
+    assert!(refused.contains("log in to the registry"), "{refused}");
     h.alice.set_visibility("alice/team/app", "public").await;
     run(pull).await.unwrap();
     for (name, content) in layout_blobs(&index) {
