@@ -37,7 +37,7 @@ pub use keys::Keys;
 pub use leases::Leases;
 pub use lfs::Lfs;
 pub use permissions::{Access, Action, Viewer, authorize};
-pub use platform_db::{CommitError, Commits, DbError, DbError as FactsError, Failure, Page, Slice};
+pub use platform_db::{CommitError, Commits, DbError, Failure, Page, Slice};
 pub use push_certificates::{NewPushCertificate, PushCertificate, PushCertificates};
 pub use repositories::{Repositories, Repository};
 pub use schema::migrations;

@@ -15,7 +15,7 @@ pub enum SignInError {
     Password(#[from] PasswordError),
     /// The account could not be read.
     #[error(transparent)]
-    Facts(#[from] DbError),
+    Db(#[from] DbError),
 }
 
 impl SignInError {
@@ -24,7 +24,7 @@ impl SignInError {
         match self {
             Self::Wrong => Failure::Unauthenticated,
             Self::Password(error) => error.failure(),
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }

@@ -31,7 +31,7 @@ pub enum AuthenticateError {
     },
     /// It could not be looked up.
     #[error(transparent)]
-    Facts(#[from] DbError),
+    Db(#[from] DbError),
 }
 
 impl AuthenticateError {
@@ -39,7 +39,7 @@ impl AuthenticateError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::Unknown | Self::Expired { .. } => Failure::Unauthenticated,
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }

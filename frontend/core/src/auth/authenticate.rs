@@ -50,7 +50,7 @@ async fn verify(
         Credentials::NoToken => Err(AuthError::Token(AuthenticateError::Unknown)),
         Credentials::Token(secret) => match state.forge.tokens.authenticate(&secret).await {
             Ok(found) => Ok(Viewer::with_token(found)),
-            Err(AuthenticateError::Facts(error)) => Err(error.into()),
+            Err(AuthenticateError::Db(error)) => Err(error.into()),
             Err(error) => Err(AuthError::Token(error)),
         },
         Credentials::Password { name, password } => {
@@ -87,6 +87,6 @@ async fn check_password(
             Err(AuthError::Wrong)
         }
         Err(SignInError::Password(error)) => Err(AuthError::Password(error)),
-        Err(SignInError::Facts(error)) => Err(error.into()),
+        Err(SignInError::Db(error)) => Err(error.into()),
     }
 }

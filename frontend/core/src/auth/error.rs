@@ -25,7 +25,7 @@ pub enum AuthError {
     Password(PasswordError),
     /// The account could not be read.
     #[error(transparent)]
-    Facts(#[from] DbError),
+    Db(#[from] DbError),
 }
 
 impl AuthError {
@@ -36,7 +36,7 @@ impl AuthError {
             Self::Token(error) => error.failure(),
             Self::Throttled => Failure::Throttled,
             Self::Password(error) => error.failure(),
-            Self::Facts(error) => error.failure(),
+            Self::Db(error) => error.failure(),
         }
     }
 }

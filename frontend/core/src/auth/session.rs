@@ -35,7 +35,7 @@ impl Session {
                 viewer: Viewer::with_session(found),
                 secret: Some(secret),
             }),
-            Err(AuthenticateError::Facts(error)) => Err(error),
+            Err(AuthenticateError::Db(error)) => Err(error),
             Err(AuthenticateError::Unknown | AuthenticateError::Expired { .. }) => Ok(none),
         }
     }

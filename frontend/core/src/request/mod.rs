@@ -9,7 +9,6 @@ mod part;
 mod peer;
 mod pieces;
 mod pipe;
-mod range;
 mod scheme;
 
 pub use base_url::BaseUrl;
@@ -20,5 +19,4 @@ pub use part::part;
 pub use peer::Peer;
 pub use pieces::streaming_body;
 pub use pipe::{NEVER, Pipe};
-pub use range::parse_range;
 pub use scheme::Scheme;
