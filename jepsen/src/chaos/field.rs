@@ -8,6 +8,7 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use rustix::process::Signal;
 
+use super::images::{FRONTEND_SETTINGS, NODE_SETTINGS};
 use crate::harness::{Cluster, Layout, Process};
 use crate::network::{Host, Link, Network};
 use crate::shim::Shim;
@@ -50,6 +51,8 @@ pub(super) struct Needs {
     pub(super) fast_disk: bool,
     /// How long nothing must be asked of a group before it sleeps; as nodes have it if it is not said.
     pub(super) hibernate_after: Option<Duration>,
+    /// The settings of the image workload: collection every few seconds.
+    pub(super) images: bool,
 }
 
 impl Field {
@@ -313,6 +316,20 @@ fn variables(nodes: usize, frontends: usize, needs: Needs, regions: &[&str]) -> 
         let (key, value) = ("DEVFLOW_NODE__RAFT__HIBERNATE_AFTER", after.as_millis());
         for own in &mut variables[..nodes] {
             own.push((key.to_owned(), format!("{value}ms")));
+        }
+    }
+    if needs.images {
+        for (number, own) in variables.iter_mut().enumerate() {
+            let settings = if number < nodes {
+                NODE_SETTINGS
+            } else {
+                FRONTEND_SETTINGS
+            };
+            own.extend(
+                settings
+                    .iter()
+                    .map(|&(key, value)| (key.to_owned(), value.to_owned())),
+            );
         }
     }
     variables

@@ -15,6 +15,9 @@
 //! | `pushes` | every acknowledged push is whole in a clone through every frontend, and none is there in part |
 //! | `clones` | every clone that ended while things broke is whole, with what was acknowledged before it began |
 //! | `churn` | repositories whose content others share that are purged, while collectors run, are whole |
+//! | `images` | every acknowledged image that was not deleted is pulled whole through every frontend; deleted ones are absent |
+//! | `manifests` | no manifest was ever visible with a missing or wrong blob |
+//! | `collection` | unreferenced blobs (layers and parts of uploads) were removed, and the nodes completed a collection |
 //! | `progress`, `survivors` | writes went on while a region was lost, and every call through a frontend elsewhere was answered |
 //! | `liveness` | in the end every register is read, and new ones are written, through every frontend |
 //! | `replicas` | all replicas of a group have one state hash at one index, and no node lacks a chunk |
@@ -24,6 +27,7 @@
 mod bug;
 mod field;
 mod foreign;
+mod images;
 mod nemesis;
 mod options;
 mod page;

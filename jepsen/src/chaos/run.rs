@@ -9,6 +9,7 @@ use anyhow::ensure;
 use super::bug::STALE_FOR;
 use super::field::{Field, NODES, Needs};
 use super::foreign::{self, Foreign};
+use super::images::Images;
 use super::nemesis::{self, KINDS, Kind};
 use super::schedule::{self, Hand};
 use super::trial::Trial;
@@ -73,9 +74,7 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
         return split_brain(options, place.path());
     }
     let kinds = choose(options)?;
-    let needs = kinds
-        .iter()
-        .fold(Needs::default(), |all, kind| all.and(kind.needs));
+    let needs = combine_needs(options, &kinds);
     let mut field = Field::start(place.path(), NODES, FRONTENDS, needs)?;
     let mut doors = doors_of(&field.cluster, "frontend")?;
     if options.bug == Some(Bug::StaleReads)
@@ -96,14 +95,24 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     );
     let clients = field.clients()?;
     let loses_regions = kinds.iter().any(|kind| kind.name == REGION);
+    let images = needs
+        .images
+        .then(|| Images::connect(doors.clone()))
+        .transpose()?;
     let mut hand = Hand::Field(&mut field, kinds);
-    let mut trial = Trial::run(options, place.path(), doors, clients, |recorder| {
-        if hand.lie(options.bug)? {
-            // So that there is something to lose.
-            thread::sleep(options.calm);
-        }
-        schedule::run(&mut hand, recorder, options.length, options.seed)
-    })?;
+    let run_trial = || {
+        Trial::run(options, place.path(), doors, clients, |recorder| {
+            if hand.lie(options.bug)? {
+                // So that there is something to lose.
+                thread::sleep(options.calm);
+            }
+            schedule::run(&mut hand, recorder, options.length, options.seed)
+        })
+    };
+    let mut trial = match &images {
+        Some(images) => images.run_during(run_trial),
+        None => run_trial(),
+    }?;
     let report = &mut trial.report;
     if loses_regions {
         let progress = check_progress(&report.events, REGION, LONGEST_STOP);
@@ -115,12 +124,27 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
         true => PATIENCE,
         false => NO_PATIENCE,
     };
+    if let Some(images) = &images {
+        report
+            .verdicts
+            .extend(images.judge(&field.cluster.operator(), patience));
+    }
     let settled = Verdict::of("replicas", field.settle(patience));
     report.verdicts.push(settled);
     let verified = field.cluster.wait_until_verified(patience);
     let verified = verified.map(|said| said.trim().replace('\n', "; "));
     report.verdicts.push(Verdict::of("content", verified));
     trial.finish()
+}
+
+/// Returns the requirements of the faults and of the image workload.
+fn combine_needs(options: &Options, kinds: &[Kind]) -> Needs {
+    // A planted bug is aimed at the other checkers.
+    let base = Needs {
+        images: options.bug.is_none(),
+        ..Needs::default()
+    };
+    kinds.iter().fold(base, |all, kind| all.and(kind.needs))
 }
 
 /// A cluster that we did not start.

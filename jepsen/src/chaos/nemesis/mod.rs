@@ -74,6 +74,7 @@ const NOTHING: Needs = Needs {
     regions: false,
     fast_disk: false,
     hibernate_after: None,
+    images: false,
 };
 const NETWORK: Needs = Needs {
     network: true,
@@ -245,6 +246,7 @@ impl Needs {
             regions: self.regions || other.regions,
             fast_disk: self.fast_disk || other.fast_disk,
             hibernate_after: self.hibernate_after.or(other.hibernate_after),
+            images: self.images || other.images,
         }
     }
 }

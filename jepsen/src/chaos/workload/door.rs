@@ -43,6 +43,8 @@ pub(crate) struct Answer {
     /// The HTTP status; 0 if there was no whole answer.
     pub(crate) status: u16,
     pub(crate) body: Vec<u8>,
+    /// The `Location` header, or an empty string.
+    pub(crate) location: String,
     /// Whether the server can have seen the request.
     pub(crate) sent: bool,
 }
@@ -110,7 +112,10 @@ impl Door {
             WHOLE,
         ])
         .args(["--user", &self.credentials, "--request", request.method])
-        .args(["--write-out", "\n%{http_code} %{time_connect}"]);
+        .args([
+            "--write-out",
+            "\n%{http_code} %{time_connect} %header{location}",
+        ]);
         for header in &request.headers {
             curl.args(["--header", header]);
         }
@@ -141,6 +146,7 @@ impl Door {
         Ok(Answer {
             status: if output.status.success() { status } else { 0 },
             body: body.to_vec(),
+            location: words.next().unwrap_or_default().to_owned(),
             sent: connected > 0.0,
         })
     }

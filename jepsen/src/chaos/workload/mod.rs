@@ -21,7 +21,7 @@ use crate::network::Host;
 
 pub(crate) use blobs::{Blobs, PREFIX as BLOB_PREFIX};
 pub(crate) use churn::Kept;
-pub(crate) use door::{Door, Stale};
+pub(crate) use door::{Answer, Door, Request, Stale};
 pub(crate) use names::Names;
 pub(crate) use packs::{Log, url};
 pub(crate) use probe::Probe;
