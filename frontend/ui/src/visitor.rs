@@ -12,7 +12,7 @@ pub struct Visitor {
     pub viewer: Viewer,
     /// The CSRF token that the session's forms carry; `None` without a session.
     pub form_token: Option<String>,
-    pub navigation: Arc<[NavigationEntry]>,
+    pub(crate) navigation: Arc<[NavigationEntry]>,
 }
 
 impl Visitor {
