@@ -288,7 +288,11 @@ impl Courier {
                 Either::Right(((), _)) => Err(PeerError::Timeout { to, after }),
             };
             let answers = response.and_then(|response| {
-                if !witness.admits(to, response.stamp) {
+                // A peer does not stamp its refusal of a removed node. Removal is permanent, so the
+                // refusal holds even if the peer's disk was rolled back.
+                let is_removed = |answer: &Answer| matches!(answer, Answer::Removed);
+                let is_refusal = response.answers.iter().all(is_removed);
+                if !is_refusal && !witness.admits(to, response.stamp) {
                     let reason = "its disk or this node's was rolled back".to_owned();
                     return Err(PeerError::Unreachable { to, reason });
                 }

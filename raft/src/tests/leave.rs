@@ -248,6 +248,12 @@ async fn goes_on_alone(has_tail: bool) {
         cluster.propose(&format!("{i}")).await;
     }
     cluster.converged().await;
+    // A node that has seen a peer's stamps must still accept that peer's unstamped refusal.
+    eventually("stamps from node 2 on both others", || {
+        let stamp = |node| cluster.nodes[&NodeId(node)].raft.witness().stamp(NodeId(2));
+        stamp(1)?.heard.and(stamp(3)?.heard)
+    })
+    .await;
     let mut survivor = cluster.stop(NodeId(2)).await;
     // The others go on without it: what they acknowledge now is lost to it.
     cluster.propose_among(&[NodeId(1), NodeId(3)], "lost").await;
