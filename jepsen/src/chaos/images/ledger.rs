@@ -3,7 +3,7 @@
 use super::client::Pull;
 use super::image::Image;
 
-/// What the clients know about an image.
+/// The state of an image, as known to the clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
     /// Its manifest was sent, and there is no acknowledgement.

@@ -119,7 +119,7 @@ impl Job for Task {
     }
 }
 
-/// What one run of a [`Task`] does.
+/// The behaviour of one run of a [`Task`].
 pub(crate) enum Action {
     More,
     Fail,
