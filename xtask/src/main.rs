@@ -14,6 +14,7 @@ mod features;
 mod fuzz;
 mod licences;
 mod programs;
+mod rocksdb;
 mod s3;
 mod setup;
 mod test;

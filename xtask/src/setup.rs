@@ -2,10 +2,10 @@
 //! generated `.cargo/config.toml`.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
-use crate::{backport, cargo};
+use crate::{backport, cargo, rocksdb};
 
 /// Debian packages and the file by which each is known to be there.
 const PACKAGES: &[(&str, &str)] = &[
@@ -22,9 +22,6 @@ const PACKAGES: &[(&str, &str)] = &[
     ("libclang-dev", "/usr/share/doc/libclang-dev"),
     ("librocksdb-dev", "/usr/include/rocksdb/c.h"),
 ];
-
-/// The RocksDB that the pinned crate's bindings fit.
-const ROCKSDB_SERIES: &str = "7.";
 
 const MARK: &str = "# Written by `./dev setup`; delete it to have it written again.";
 
@@ -127,12 +124,16 @@ fn cargo_configuration() -> Result<(), String> {
     let target = std::env::var("CARGO_TARGET_DIR")
         .map_err(|_| "CARGO_TARGET_DIR is not set: run this through ./dev".to_owned())?;
     let mut wanted = format!("{MARK}\n{openraft}\n\n[build]\ntarget-dir = {target:?}\n");
-    if let Some(directory) = system_rocksdb() {
-        wanted += &format!("\n[env]\nROCKSDB_LIB_DIR = {:?}\n", directory.display());
-    } else {
-        eprintln!(
-            "dev: no RocksDB {ROCKSDB_SERIES}x on this system: it is built from source, which takes long"
-        );
+    match rocksdb::link_directory(Path::new(&target))? {
+        Some(directory) => {
+            let directory = directory.display();
+            wanted += &format!(
+                "\n[env]\nROCKSDB_LIB_DIR = {directory:?}\nSNAPPY_LIB_DIR = {directory:?}\n"
+            );
+        }
+        None => eprintln!(
+            "dev: no usable RocksDB is installed: the bundled one is compiled, which takes long"
+        ),
     }
     if let Some(linker) = fast_linker() {
         let flags = format!("rustflags = [\"-Clink-arg=-fuse-ld={linker}\"]");
@@ -156,21 +157,4 @@ fn fast_linker() -> Option<&'static str> {
         cc.args([&format!("-fuse-ld={linker}"), "-Wl,--version"]);
         cc.output().is_ok_and(|output| output.status.success())
     })
-}
-
-fn system_rocksdb() -> Option<PathBuf> {
-    let version = fs::read_to_string("/usr/include/rocksdb/version.h").ok()?;
-    let major = version
-        .lines()
-        .find_map(|line| line.strip_prefix("#define ROCKSDB_MAJOR "))?;
-    if !format!("{}.", major.trim()).starts_with(ROCKSDB_SERIES) {
-        return None;
-    }
-    let triple = Command::new("cc").arg("-dumpmachine").output().ok()?;
-    let triple = String::from_utf8(triple.stdout).ok()?;
-    let directory = Path::new("/usr/lib").join(triple.trim());
-    directory
-        .join("librocksdb.so")
-        .exists()
-        .then_some(directory)
 }

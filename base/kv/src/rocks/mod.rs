@@ -9,8 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRawIterator,
-    DBRecoveryMode, LogLevel, Options, ReadOptions, Snapshot, WriteBatch, WriteOptions,
+    BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
+    DBRawIterator, DBRecoveryMode, LogLevel, Options, ReadOptions, Snapshot, WriteBatch,
+    WriteOptions,
 };
 use self_cell::self_cell;
 
@@ -21,6 +22,10 @@ use crate::{
 
 /// The family that RocksDB always has; nothing is kept in it.
 const DEFAULT_FAMILY: &str = "default";
+
+/// The newest table format that RocksDB 7 reads. With this and the compression fixed, a data directory can move
+/// between a build with Debian's library and one with the bundled RocksDB.
+const TABLE_FORMAT_VERSION: i32 = 5;
 
 /// What opening does about a write-ahead log that is damaged before its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,7 +120,7 @@ impl RocksDb {
             .collect::<Vec<_>>();
         let db = DB::open_cf_descriptors(&options, path, descriptors).map_err(|error| {
             let path = path.to_owned();
-            if error.kind() == rocksdb::ErrorKind::IOError && error.as_ref().contains("lock") {
+            if is_locked(&error) {
                 OpenError::Locked { path }
             } else {
                 let source = error.into();
@@ -148,6 +153,15 @@ impl fmt::Debug for RocksDb {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("RocksDb").field(&self.inner.path).finish()
     }
+}
+
+/// Whether opening failed because another process, or this one, holds the directory's `LOCK` file.
+fn is_locked(error: &rocksdb::Error) -> bool {
+    let starts = [
+        "IO error: While lock file: ",
+        "IO error: lock hold by current process",
+    ];
+    starts.iter().any(|start| error.as_ref().starts_with(start))
 }
 
 fn make_directory(path: &Path) -> std::io::Result<()> {
@@ -188,13 +202,12 @@ fn refuse_unknown(path: &Path, families: &[Family]) -> Result<(), OpenError> {
 
 fn options(tuning: Tuning) -> Options {
     let mut blocks = BlockBasedOptions::default();
-    match Cache::new_lru_cache(tuning.block_cache_bytes) {
-        Ok(cache) => blocks.set_block_cache(&cache),
-        Err(_) => blocks.disable_cache(),
-    }
+    blocks.set_block_cache(&Cache::new_lru_cache(tuning.block_cache_bytes));
+    blocks.set_format_version(TABLE_FORMAT_VERSION);
     blocks.set_bloom_filter(10.0, false);
     let mut options = Options::default();
     options.create_if_missing(true);
+    options.set_compression_type(DBCompressionType::Snappy);
     options.create_missing_column_families(true);
     options.set_block_based_table_factory(&blocks);
     options.set_db_write_buffer_size(tuning.write_buffer_bytes);

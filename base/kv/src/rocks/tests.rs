@@ -169,3 +169,34 @@ fn a_block_that_rotted_fails_its_read_and_the_store_is_known_to_be_damaged() {
     assert!(matches!(read, Err(KvError::Read { .. })), "{read:?}");
     assert!(store.is_damaged());
 }
+
+#[test]
+fn an_io_error_below_a_path_that_contains_lock_is_not_reported_as_locked() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("blockstore");
+    fs::create_dir_all(path.join("LOCK")).unwrap();
+    let error = RocksDb::open(&path, &FAMILIES).unwrap_err();
+    assert!(matches!(error, OpenError::Store { .. }), "{error:?}");
+}
+
+#[test]
+fn tables_use_the_compression_and_format_that_every_build_reads() {
+    let dir = tempfile::tempdir().unwrap();
+    let _store = RocksDb::open(dir.path(), &FAMILIES).unwrap();
+    let files = fs::read_dir(dir.path()).unwrap().map(Result::unwrap);
+    let newest = files
+        .filter(|file| file.file_name().to_string_lossy().starts_with("OPTIONS-"))
+        .max_by_key(fs::DirEntry::file_name)
+        .unwrap();
+    let options = fs::read_to_string(newest.path()).unwrap();
+    let (_, family) = options
+        .split_once(&format!("CFOptions \"{}\"", ALPHA.name()))
+        .unwrap();
+    let value = |name: &str| {
+        family
+            .lines()
+            .find_map(|line| line.trim().strip_prefix(name))
+    };
+    assert_eq!(value("compression="), Some("kSnappyCompression"));
+    assert_eq!(value("format_version="), Some("5"));
+}
