@@ -1,4 +1,4 @@
-//! A cluster that moves to another region, as docs/cluster.md has it.
+//! A cluster that moves to another region, as described in docs/regions.md.
 
 use std::thread;
 use std::time::Duration;
