@@ -88,7 +88,7 @@ async fn list_dead_jobs(
     ApiError::require(authorize_administration(&viewer))?;
     let page = DeadJobs(&state.forge.db).list(paging.slice()).await?;
     let jobs: Vec<DeadJob> = page.items.into_iter().map(Into::into).collect();
-    Ok(paging.answer(&jobs, page.total))
+    Ok(paging.respond(&jobs, page.total))
 }
 
 /// Queues a dead job again with all its attempts.

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{FromRequestParts, Path, Query};
+use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
 use domain::keys::{Key, KeyOwner, NewKey};
 use domain::tokens::{Category, Level};
@@ -13,7 +13,7 @@ use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
-use frontend_core::api::{ApiError, SiteAdmin, lookup};
+use frontend_core::api::{ApiError, Query, SiteAdmin, lookup};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
 use http::request::Parts;
@@ -104,7 +104,7 @@ impl KeyContext {
             .iter()
             .map(|key| self.to_model(key, account))
             .collect();
-        Ok(paging.answer(&items, page.total))
+        Ok(paging.respond(&items, page.total))
     }
 
     async fn add(

@@ -72,7 +72,7 @@ pub(super) async fn list(
         .iter()
         .map(|token| AccessToken::new(token, None))
         .collect();
-    Ok(paging.answer(&items, page.total))
+    Ok(paging.respond(&items, page.total))
 }
 
 /// Creates an access token.

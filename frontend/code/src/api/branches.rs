@@ -50,7 +50,7 @@ pub(super) async fn list(
     });
     let (branches, total) = paging.cut(branches.collect());
     let models = to_models(&viewer, &repo, &view, &base, branches).await?;
-    Ok(paging.answer(&models, total))
+    Ok(paging.respond(&models, total))
 }
 
 /// Gets a branch.

@@ -87,7 +87,7 @@ pub(super) async fn list(
         Ok(Some((commits, total as u64)))
     });
     let (commits, total) = read.await?.ok_or_else(ApiError::not_found)?;
-    Ok(paging.answer(&commits, total))
+    Ok(paging.respond(&commits, total))
 }
 
 /// Parses an optional date or RFC 3339 time into Unix seconds.

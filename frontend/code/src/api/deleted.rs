@@ -103,7 +103,7 @@ async fn list(
         .list_removed(viewer, owner, paging.slice())
         .await?;
     let items: Vec<DeletedRepository> = page.items.iter().map(DeletedRepository::new).collect();
-    Ok(paging.answer(&items, page.total))
+    Ok(paging.respond(&items, page.total))
 }
 
 /// Restores a deleted repository.

@@ -1,15 +1,15 @@
 use std::sync::Arc;
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::keys::KeyOwner;
 use domain::{KeyId, Viewer};
 use frontend_accounts::api::keys::{CreateKeyOption, KeyQuery, list_keys};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Administer, Repo};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
@@ -49,7 +49,7 @@ pub(super) async fn list(
         .iter()
         .map(|key| DeployKey::new(key, &repo.full_name(), repository.clone(), &base))
         .collect();
-    Ok(paging.answer(&items, page.total))
+    Ok(paging.respond(&items, page.total))
 }
 
 /// Gets a deploy key.

@@ -62,5 +62,5 @@ pub(super) async fn list(
     let certificates = &state.forge.push_certificates;
     let page = certificates.list(repo.key, paging.slice()).await?;
     let items: Vec<_> = page.items.into_iter().map(PushCertificate::new).collect();
-    Ok(paging.answer(&items, page.total))
+    Ok(paging.respond(&items, page.total))
 }

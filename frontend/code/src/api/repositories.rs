@@ -119,7 +119,7 @@ pub(super) async fn list(
         .list(viewer, filter, paging.slice())
         .await?;
     let items = describe_all(state, &page.items, viewer, base).await?;
-    Ok(paging.answer(&items, page.total))
+    Ok(paging.respond(&items, page.total))
 }
 
 /// Creates a repository for the signed-in user.

@@ -91,5 +91,5 @@ pub(super) async fn repositories(
         .list(&viewer, &filter, paging.slice())
         .await?;
     let data = describe_all(&state, &page.items, &viewer, &base).await?;
-    Ok(paging.answer(&SearchResults { ok: true, data }, page.total))
+    Ok(paging.respond(&SearchResults { ok: true, data }, page.total))
 }

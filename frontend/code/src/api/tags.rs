@@ -40,7 +40,7 @@ pub(super) async fn list(
     });
     let (tags, total) = paging.cut(tags.collect::<Vec<_>>());
     if tags.is_empty() {
-        return Ok(paging.answer(&Vec::<Tag>::new(), total));
+        return Ok(paging.respond(&Vec::<Tag>::new(), total));
     }
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.read(move |objects| {
@@ -51,7 +51,7 @@ pub(super) async fn list(
             .map(to_model)
             .collect::<Result<Vec<_>, _>>()
     });
-    Ok(paging.answer(&read.await?, total))
+    Ok(paging.respond(&read.await?, total))
 }
 
 /// Gets a tag.

@@ -5,13 +5,18 @@
 
 mod error;
 pub mod json;
+mod lenient;
 pub mod lookup;
 mod middleware;
 pub mod paging;
+mod query;
 pub mod repository;
 mod site_admin;
+mod unsupported;
 pub mod user;
 
 pub use error::{ApiError, ErrorBody};
 pub use middleware::with_middleware;
+pub use query::Query;
 pub use site_admin::SiteAdmin;
+pub use unsupported::{Unsupported, require_one_of};

@@ -1,7 +1,7 @@
 //! Paged lists: the `page` and `limit` parameters and Gitea's paging headers.
 
 use axum::Json;
-use axum::extract::{FromRequestParts, Query};
+use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use domain::Slice;
 use http::request::Parts;
@@ -9,7 +9,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, header};
 use serde::{Deserialize, Serialize};
 use utoipa::IntoParams;
 
-use crate::api::ApiError;
+use crate::api::{ApiError, Query};
 use crate::limits::{PAGE_DEFAULT, PAGE_MAX};
 use crate::request::BaseUrl;
 
@@ -19,6 +19,7 @@ const X_TOTAL_COUNT: HeaderName = HeaderName::from_static("x-total-count");
 #[derive(Clone, Debug)]
 pub struct Paging {
     page: u64,
+    requested_page: Option<u64>,
     limit: u32,
     /// The request URL without `page`, ending in `?` or `&`.
     url: String,
@@ -31,31 +32,34 @@ pub struct PageQuery {
     /// The page number, starting at 1.
     page: Option<u64>,
     /// The page size: 30 by default, at most 50.
-    limit: Option<u32>,
+    limit: Option<u64>,
 }
 
 impl<S: Send + Sync> FromRequestParts<S> for Paging {
     type Rejection = ApiError;
 
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
-        let query = Query::<PageQuery>::from_request_parts(parts, state).await;
-        let Query(query) =
-            query.map_err(|_| ApiError::invalid("page and limit are positive numbers"))?;
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
+        let Query(query) = Query::<PageQuery>::parse(&parts.uri)?;
         let limit = match query.limit {
             None | Some(0) => PAGE_DEFAULT,
-            Some(limit) => limit.min(PAGE_MAX),
+            Some(limit) => u32::try_from(limit).unwrap_or(PAGE_MAX).min(PAGE_MAX),
         };
         let base = BaseUrl::from_parts(parts);
         let original = parts.extensions.get::<axum::extract::OriginalUri>();
         let uri = original.map_or(&parts.uri, |original| &original.0);
         let pairs = uri.query().unwrap_or_default().split('&');
+        let is_page = |pair: &str| {
+            let name = pair.split_once('=').map_or(pair, |(name, _)| name);
+            name.eq_ignore_ascii_case("page")
+        };
         let other_params: String = pairs
-            .filter(|pair| !pair.is_empty() && !pair.starts_with("page=") && *pair != "page")
+            .filter(|pair| !pair.is_empty() && !is_page(pair))
             .map(|pair| format!("{pair}&"))
             .collect();
         let url = format!("{}{}?{other_params}", base.as_str(), uri.path());
         Ok(Self {
             page: query.page.unwrap_or(1).max(1),
+            requested_page: query.page,
             limit,
             url,
         })
@@ -63,6 +67,11 @@ impl<S: Send + Sync> FromRequestParts<S> for Paging {
 }
 
 impl Paging {
+    /// Returns the `page` parameter. It is 0 for a negative page, by which clients ask for all items.
+    pub fn requested_page(&self) -> Option<u64> {
+        self.requested_page
+    }
+
     /// Returns the limit and offset of the page.
     pub fn slice(&self) -> Slice {
         Slice {
@@ -82,8 +91,8 @@ impl Paging {
         )
     }
 
-    /// Returns a page as JSON, with the `X-Total-Count` and `Link` headers of Gitea's API.
-    pub fn answer<T: Serialize>(&self, items: &T, total: u64) -> Response {
+    /// Returns a page as JSON, with the paging headers of Gitea's API.
+    pub fn respond<T: Serialize>(&self, items: &T, total: u64) -> Response {
         let mut response = Json(items).into_response();
         self.set_headers(response.headers_mut(), total);
         response
@@ -91,9 +100,16 @@ impl Paging {
 
     fn set_headers(&self, headers: &mut HeaderMap, total: u64) {
         headers.insert(X_TOTAL_COUNT, HeaderValue::from(total));
-        let exposed = HeaderValue::from_static("X-Total-Count, Link");
+        let pages = total.div_ceil(self.limit.into());
+        headers.insert("x-page", self.page.into());
+        headers.insert("x-perpage", self.limit.into());
+        headers.insert("x-pagecount", pages.into());
+        let has_more = if self.page < pages { "true" } else { "false" };
+        headers.insert("x-hasmore", HeaderValue::from_static(has_more));
+        let exposed = "X-Total-Count, Link, X-Page, X-PerPage, X-PageCount, X-HasMore";
+        let exposed = HeaderValue::from_static(exposed);
         headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
-        let last = total.div_ceil(self.limit.into()).max(1);
+        let last = pages.max(1);
         let mut links = Vec::new();
         let mut link = |page: u64, rel: &str| {
             links.push(format!("<{}page={page}>; rel=\"{rel}\"", self.url));
@@ -161,6 +177,9 @@ mod tests {
         let far = paging(&format!("/a?page={}", u64::MAX)).await.unwrap();
         assert_eq!(far.cut(vec![1, 2, 3]), (vec![], 3));
         assert!(paging("/a?page=x").await.is_none());
-        assert!(paging("/a?limit=-1").await.is_none());
+        for uri in ["/a?limit=-1&page=-1", "/a?page=&limit="] {
+            let slice = paging(uri).await.unwrap().slice();
+            assert_eq!((slice.limit, slice.offset), (30, 0));
+        }
     }
 }

@@ -30,7 +30,7 @@ pub(super) async fn packages(
         .deleted_packages(&access, paging.slice())
         .await?;
     let items: Vec<_> = page.items.into_iter().map(DeletedPackage::from).collect();
-    Ok(paging.answer(&items, page.total))
+    Ok(paging.respond(&items, page.total))
 }
 
 /// Restore a deleted package
@@ -91,7 +91,7 @@ pub(super) async fn versions(
         .registry
         .deleted_versions(&access, paging.slice())
         .await?;
-    Ok(paging.answer(&api.describe(&access, page.items).await?, page.total))
+    Ok(paging.respond(&api.describe(&access, page.items).await?, page.total))
 }
 
 /// Restore a deleted version

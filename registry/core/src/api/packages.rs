@@ -1,11 +1,11 @@
 //! Routes of an owner's packages and of one package.
 
 use axum::Json;
-use axum::extract::{Path, Query};
+use axum::extract::Path;
 use axum::response::Response;
-use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Write};
 use http::StatusCode;
 use serde::Deserialize;
@@ -49,7 +49,7 @@ pub(super) async fn list(
     let items = api
         .describe_all(&access.owner, &packages, page.items)
         .await?;
-    Ok(paging.answer(&items, page.total))
+    Ok(paging.respond(&items, page.total))
 }
 
 /// List the versions of a package
@@ -70,7 +70,7 @@ pub(super) async fn versions(
         .registry
         .versions(&access, Listing::All, paging.slice())
         .await?;
-    Ok(paging.answer(&api.describe(&access, page.items).await?, page.total))
+    Ok(paging.respond(&api.describe(&access, page.items).await?, page.total))
 }
 
 /// Delete a package with all its versions

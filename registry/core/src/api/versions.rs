@@ -99,7 +99,7 @@ pub(super) async fn dependencies(
 ) -> Result<Response, ApiError> {
     let version = api.registry.version(&access, &path.version).await?;
     let page = api.registry.dependencies(&version, paging.slice()).await?;
-    Ok(paging.answer(&page.items, page.total))
+    Ok(paging.respond(&page.items, page.total))
 }
 
 /// Mark a version as active, deprecated or yanked
