@@ -16,7 +16,7 @@ impl AppState {
     pub fn commit_writer(
         &self,
         viewer: Viewer,
-        row: Repository,
+        repository: Repository,
         peer: Peer,
         request: RequestId,
     ) -> CommitWriter {
@@ -27,7 +27,7 @@ impl AppState {
                 tenant: Tenant::of(&viewer, peer),
             }),
             viewer,
-            row,
+            repository,
             session_id: request.to_string(),
         }
     }

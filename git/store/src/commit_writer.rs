@@ -31,7 +31,7 @@ pub struct CommitWriter {
     /// The viewer, whose permission is checked again right before the commit.
     pub viewer: Viewer,
     /// The repository.
-    pub row: Repository,
+    pub repository: Repository,
     /// Identifies the request in logs.
     pub session_id: String,
     /// Limits how many pushes run at once.
@@ -86,20 +86,20 @@ pub enum CommitWriteError {
     #[error(transparent)]
     Change(#[from] ChangeError),
     #[error("there is no branch {name}")]
-    NoBranch { name: String },
+    BranchNotFound { name: String },
     #[error("the branch {name} exists already")]
     BranchExists { name: String },
     #[error("there is no tag {name}")]
-    NoTag { name: String },
+    TagNotFound { name: String },
     #[error("the tag {name} exists already")]
     TagExists { name: String },
     #[error("{name:?} is no name for a branch or tag: {reason}")]
-    BadName {
+    InvalidName {
         name: String,
         reason: git_id::RefNameError,
     },
     #[error("nothing would change")]
-    Nothing,
+    NoChanges,
     #[error("it does not merge: {}; merge in a working copy, resolve this and push", format_conflicts(.conflicts))]
     Conflicts { conflicts: Vec<Conflict> },
     #[error("others push to {name} all the time; try again")]
@@ -109,9 +109,9 @@ pub enum CommitWriteError {
     #[error("it takes too long; do it in a working copy and push the result")]
     TimedOut,
     #[error("the branch has commits of its own; merge instead, or without \"ff_only\"")]
-    OwnCommits,
+    NotFastForward,
     #[error("there is too much to bring over; fetch it to a working copy and push from there")]
-    TooFar,
+    TooManyObjects,
     #[error("read another repository")]
     Open(#[from] OpenError),
     #[error("read another repository")]
@@ -162,15 +162,15 @@ impl CommitWriteError {
             | Self::Conflicts { .. }
             | Self::BranchExists { .. }
             | Self::TagExists { .. }
-            | Self::OwnCommits
+            | Self::NotFastForward
             | Self::Busy { .. } => Failure::Conflict,
             Self::Apply(ApplyError::Malformed { .. })
-            | Self::BadName { .. }
-            | Self::Nothing
+            | Self::InvalidName { .. }
+            | Self::NoChanges
             | Self::TimedOut
-            | Self::TooFar
+            | Self::TooManyObjects
             | Self::Push(PushPackError::Refused { .. }) => Failure::Invalid,
-            Self::NoBranch { .. } | Self::NoTag { .. } => Failure::NotFound,
+            Self::BranchNotFound { .. } | Self::TagNotFound { .. } => Failure::NotFound,
             Self::Open(_) | Self::Plan(_) => Failure::Internal,
             Self::Rejected(
                 RefRejection::Declined { .. }
@@ -227,7 +227,7 @@ impl CommitWriter {
     ///
     /// `build` computes the change from the repository's current state. It runs on a blocking
     /// thread, and runs again if the ref moves before the push.
-    pub async fn make<W, C>(&self, build: W) -> Result<RefUpdate, CommitWriteError>
+    pub async fn write<W, C>(&self, build: W) -> Result<RefUpdate, CommitWriteError>
     where
         W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
         C: Into<Change>,
@@ -262,9 +262,9 @@ impl CommitWriter {
         W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
         C: Into<Change>,
     {
-        let view = View::open(&self.store, &self.row).await?;
+        let view = View::open(&self.store, &self.repository).await?;
         let refs = view.snapshot();
-        let prepared = view.work(move |services| {
+        let prepared = view.run(move |services| {
             let draft = services.draft();
             let context = EditContext {
                 services,
@@ -296,7 +296,7 @@ impl CommitWriter {
     ) -> Result<RefOutcome, CommitWriteError> {
         let permit = self.admission.admit(pack.bytes.len() as u64).await?;
         let writer = self.clone();
-        let null = ObjectId::null(self.row.hash);
+        let null = ObjectId::null(self.repository.hash);
         let command = RefCommand {
             name: update.name.clone(),
             old: update.old.unwrap_or(null),
@@ -307,13 +307,15 @@ impl CommitWriter {
             let authorization = Authorization {
                 forge: writer.store.forge.clone(),
                 viewer: writer.viewer,
-                repository: writer.row.key,
+                repository: writer.repository.key,
                 action: Action::Write,
                 // Forces a linearizable permission check.
                 read_at: Duration::ZERO,
                 confirmation: None,
             };
-            let repository = writer.store.open_for_push(&writer.row, authorization);
+            let repository = writer
+                .store
+                .open_for_push(&writer.repository, authorization);
             let policy = writer.store.config.policy(writer.session_id);
             push_pack(&repository, &policy, Bytes::from(pack.bytes), vec![command]).await
         };

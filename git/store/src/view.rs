@@ -92,19 +92,19 @@ impl View {
         &self,
         work: impl FnOnce(&Objects) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, ViewError> {
-        self.work(move |services| work(services.objects)).await
+        self.run(move |services| work(services.objects)).await
     }
 
     /// Like [`View::read`], with the git services. They are cancelled if the future is dropped.
-    pub async fn work<T: Send + 'static>(
+    pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce(&CachedServices<'_>) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, ViewError> {
-        self.work_for(READ_TIMEOUT, work).await
+        self.run_with_timeout(READ_TIMEOUT, work).await
     }
 
-    /// Like [`View::work`], with a custom time limit.
-    pub async fn work_for<T: Send + 'static>(
+    /// Like [`View::run`], with a custom time limit.
+    pub async fn run_with_timeout<T: Send + 'static>(
         &self,
         timeout: Duration,
         work: impl FnOnce(&CachedServices<'_>) -> Result<T, ReadError> + Send + 'static,

@@ -86,7 +86,7 @@ pub(super) async fn search(
             .min(MAX_SEARCH_MATCHES),
     };
     let commit = tip.tip;
-    let work = view.work_for(SEARCH_TIMEOUT, move |services| {
+    let work = view.run_with_timeout(SEARCH_TIMEOUT, move |services| {
         let Some(commit) = services.objects.commit(&commit)? else {
             return Ok(None);
         };

@@ -70,7 +70,7 @@ pub(super) async fn list(
     };
     let with_changes = query.stat.unwrap_or(true) || query.files.unwrap_or(true);
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
-    let read = view.work(move |services| {
+    let read = view.run(move |services| {
         for commit in [&tip.tip].into_iter().chain(&options.not) {
             if Commit::read(services.objects, commit, &urls)?.is_none() {
                 return Ok(None);
@@ -146,7 +146,7 @@ pub(super) async fn get(
         let tip = resolve_revision(&view, sha)
             .ok_or_else(ApiError::not_found)?
             .tip;
-        let read = view.work(move |services| CommitPatch::read(services, &tip, format));
+        let read = view.run(move |services| CommitPatch::read(services, &tip, format));
         return match read.await? {
             CommitPatch::Text(text) => Ok(CommitPatch::response(text)),
             CommitPatch::NotFound => Err(ApiError::not_found()),
@@ -157,7 +157,7 @@ pub(super) async fn get(
         .ok_or_else(ApiError::not_found)?
         .tip;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
-    let read = view.work(move |services| Commit::read_with_changes(services, &tip, &urls));
+    let read = view.run(move |services| Commit::read_with_changes(services, &tip, &urls));
     let commit = read.await?.ok_or_else(ApiError::not_found)?;
     Ok(Json(commit).into_response())
 }
@@ -189,7 +189,7 @@ pub(super) async fn compare(
     let from = tip(from).ok_or_else(ApiError::not_found)?;
     let to = tip(to).ok_or_else(ApiError::not_found)?;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
-    let read = view.work(move |services| {
+    let read = view.run(move |services| {
         for id in [&from, &to] {
             if Commit::read(services.objects, id, &urls)?.is_none() {
                 return Ok(None);

@@ -81,7 +81,7 @@ async fn read_contents(
         revision,
         urls,
     };
-    let read = view.work(move |services| reader.read(services));
+    let read = view.run(move |services| reader.read(services));
     read.await?.map(Json).ok_or_else(ApiError::not_found)
 }
 

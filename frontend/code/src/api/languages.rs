@@ -28,7 +28,7 @@ pub(super) async fn get(
     let Some(revision) = resolve_or_default(&view, None) else {
         return Ok(Json(Map::new()));
     };
-    let read = view.work(move |services| {
+    let read = view.run(move |services| {
         let header = services.objects.header(&revision.tip)?;
         if header.is_none_or(|header| header.kind != Kind::Commit) {
             return Ok(Map::new());

@@ -64,7 +64,7 @@ pub(super) async fn tree(
         .per_page
         .unwrap_or(TREE_PAGE_SIZE)
         .clamp(1, TREE_PAGE_SIZE);
-    let read = view.work(move |services| {
+    let read = view.run(move |services| {
         let objects = services.objects;
         let Some(id) = resolve_tree(objects, &tip)? else {
             return Ok(None);

@@ -40,7 +40,7 @@ pub(crate) fn now(state: &AppState) -> i64 {
 
 /// Converts a short branch name to a full ref name.
 pub(crate) fn branch_name(name: &str) -> Result<RefName, CommitWriteError> {
-    RefName::branch(name).map_err(|reason| CommitWriteError::BadName {
+    RefName::branch(name).map_err(|reason| CommitWriteError::InvalidName {
         name: name.to_owned(),
         reason,
     })
@@ -59,7 +59,7 @@ impl NewCommit {
         let name = branch_name(branch)?;
         let base = context.refs.get(&name).map(|entry| entry.id);
         if base.is_none() && !context.refs.refs().is_empty() {
-            return Err(CommitWriteError::NoBranch {
+            return Err(CommitWriteError::BranchNotFound {
                 name: branch.to_owned(),
             });
         }

@@ -34,7 +34,7 @@ pub(super) async fn show(
     let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
     let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
     let (tip, path) = (location.tip, location.path.clone());
-    let read = view.work(move |services| Blame::read(services, tip, &path));
+    let read = view.run(move |services| Blame::read(services, tip, &path));
     let blame = match read.await? {
         Ok(blame) => blame,
         Err(BlameError::NoSuchFile) => return Err(PageError::not_found()),

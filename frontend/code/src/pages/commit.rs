@@ -33,7 +33,7 @@ pub(super) async fn show(
         let tip = resolve_revision(&view, revision)
             .ok_or_else(PageError::not_found)?
             .tip;
-        let read = view.work(move |services| CommitPatch::read(services, &tip, format));
+        let read = view.run(move |services| CommitPatch::read(services, &tip, format));
         return match read.await? {
             CommitPatch::Text(text) => Ok(CommitPatch::response(text)),
             CommitPatch::NotFound => Err(PageError::not_found()),
@@ -46,7 +46,7 @@ pub(super) async fn show(
     let tip = resolve_revision(&view, &revision)
         .ok_or_else(PageError::not_found)?
         .tip;
-    let read = view.work(move |services| {
+    let read = view.run(move |services| {
         let header = services.objects.header(&tip)?;
         if header.is_none_or(|header| header.kind != Kind::Commit) {
             return Ok(None);

@@ -46,7 +46,7 @@ pub(super) async fn list(
         ..LogOptions::default()
     };
     let tip = location.tip;
-    let read = view.work(move |services| {
+    let read = view.run(move |services| {
         let header = services.objects.header(&tip)?;
         if header.is_none_or(|header| header.kind != Kind::Commit) {
             return Ok(None);

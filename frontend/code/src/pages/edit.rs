@@ -136,7 +136,7 @@ pub(super) async fn submit(
         request,
     );
     let (submitted, from) = (form.clone(), location.path.clone());
-    let write = writer.make(move |context| {
+    let write = writer.write(move |context| {
         commit.create(context, |tree| {
             let old = context
                 .draft

@@ -92,7 +92,7 @@ impl RepoPage<'_> {
         let (tip, path) = (location.tip, location.path.clone());
         let content = self
             .view
-            .work(move |services| read_path(services, tip, &path, MAX_DISPLAYED_FILE_BYTES))
+            .run(move |services| read_path(services, tip, &path, MAX_DISPLAYED_FILE_BYTES))
             .await?;
         let content = match content.ok_or_else(PageError::not_found)? {
             PathContent::Directory(directory) => self.directory(&location, directory),

@@ -67,7 +67,7 @@ async fn run_search(view: &View, location: &Location, text: String) -> Result<Fo
         limit: MAX_SEARCH_MATCHES,
     };
     let tip = location.tip;
-    let work = view.work_for(SEARCH_TIMEOUT, move |services| {
+    let work = view.run_with_timeout(SEARCH_TIMEOUT, move |services| {
         let Some(commit) = services.objects.commit(&tip)? else {
             return Ok(None);
         };

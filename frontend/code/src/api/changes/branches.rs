@@ -50,7 +50,7 @@ pub(crate) async fn create(
     let from = [body.old_ref_name, body.old_branch_name];
     let from = from.into_iter().find(|name| !name.is_empty());
     let new_name = body.new_branch_name.clone();
-    let write = writer.make(move |context| {
+    let write = writer.write(move |context| {
         let name = branch_name(&new_name)?;
         if context.refs.get(&name).is_some() {
             return Err(CommitWriteError::BranchExists {
@@ -65,7 +65,7 @@ pub(crate) async fn create(
         };
         let is_commit = header.is_some_and(|header| header.kind == Kind::Commit);
         if !is_commit {
-            return Err(CommitWriteError::NoBranch {
+            return Err(CommitWriteError::BranchNotFound {
                 name: from.clone().unwrap_or_default(),
             });
         }
@@ -77,7 +77,14 @@ pub(crate) async fn create(
     });
     write.await?;
     let name = &body.new_branch_name;
-    let branch = load(&state, &caller.viewer, &caller.base, &writer.row, name).await?;
+    let branch = load(
+        &state,
+        &caller.viewer,
+        &caller.base,
+        &writer.repository,
+        name,
+    )
+    .await?;
     Ok((StatusCode::CREATED, Json(branch)))
 }
 
@@ -115,7 +122,7 @@ pub(crate) async fn delete(
     repo: Repo<Write>,
 ) -> Result<StatusCode, ApiError> {
     let writer = caller.writer(&state, repo);
-    let write = writer.make(move |context| {
+    let write = writer.write(move |context| {
         let name = branch_name(&branch)?;
         match context.refs.get(&name) {
             Some(entry) => Ok(RefUpdate {
@@ -123,7 +130,7 @@ pub(crate) async fn delete(
                 new: None,
                 name,
             }),
-            None => Err(CommitWriteError::NoBranch {
+            None => Err(CommitWriteError::BranchNotFound {
                 name: branch.clone(),
             }),
         }

@@ -191,7 +191,7 @@ async fn commit_files(
     let edits = edits.collect::<Result<Vec<FileEdit>, ApiError>>()?;
     let path = |edit: &FileEdit| String::from_utf8_lossy(&edit.path).into_owned();
     let paths = edits.iter().map(path).collect();
-    let write = writer.make(move |context| {
+    let write = writer.write(move |context| {
         commit.create(context, |tree| {
             Ok(edit_files(context.draft, tree, edits.clone())?)
         })

@@ -80,8 +80,8 @@ pub(crate) async fn merge(
         "" => format!("Merge branch '{}' into {}\n", body.head, body.base),
         message => format!("{message}\n"),
     };
-    let write = writer.make(move |context| {
-        let missing = |name: &str| CommitWriteError::NoBranch {
+    let write = writer.write(move |context| {
+        let missing = |name: &str| CommitWriteError::BranchNotFound {
             name: name.to_owned(),
         };
         let name = branch_name(&body.base)?;
@@ -111,8 +111,8 @@ pub(crate) async fn merge(
                 old: Some(onto),
                 new: Some(new),
             }),
-            Integrated::UpToDate => Err(CommitWriteError::Nothing),
-            Integrated::NotFastForward => Err(CommitWriteError::OwnCommits),
+            Integrated::UpToDate => Err(CommitWriteError::NoChanges),
+            Integrated::NotFastForward => Err(CommitWriteError::NotFastForward),
             Integrated::Conflicts { merged, .. } => Err(CommitWriteError::Conflicts {
                 conflicts: merged.conflicts,
             }),
@@ -120,11 +120,11 @@ pub(crate) async fn merge(
     });
     let tip = match write.await {
         Ok(update) => update.new.ok_or_else(ApiError::not_found)?,
-        Err(CommitWriteError::Nothing) => return Ok(StatusCode::NO_CONTENT.into_response()),
+        Err(CommitWriteError::NoChanges) => return Ok(StatusCode::NO_CONTENT.into_response()),
         Err(error) => return Err(error.into()),
     };
-    let urls = RepoUrls::new(caller.base.as_str(), &writer.row.full_name());
-    let view = View::open(&state.git, &writer.row).await?;
+    let urls = RepoUrls::new(caller.base.as_str(), &writer.repository.full_name());
+    let view = View::open(&state.git, &writer.repository).await?;
     let read = view.read(move |objects| Commit::read(objects, &tip, &urls));
     let commit = read.await?.ok_or_else(ApiError::not_found)?;
     Ok((StatusCode::CREATED, Json(commit)).into_response())

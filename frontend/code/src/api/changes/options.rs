@@ -162,14 +162,14 @@ pub(crate) async fn initial_commit(
     state: &AppState,
     writer: &CommitWriter,
 ) -> Result<(), ApiError> {
-    let (name, description) = (&writer.row.name, &writer.row.description);
+    let (name, description) = (&writer.repository.name, &writer.repository.description);
     let mut text = format!("# {name}\n");
     if !description.is_empty() {
         text.push_str(&format!("\n{description}\n"));
     }
     let options = CommitOptions::default();
     let commit = options.into_commit(state, &writer.viewer, "Initial commit".to_owned())?;
-    let write = writer.make(move |context| {
+    let write = writer.write(move |context| {
         commit.create(context, |tree| {
             let content = text.clone().into_bytes();
             let readme = FileEdit {

@@ -38,7 +38,7 @@ pub(crate) async fn apply(
     let writer = caller.writer(&state, repo);
     let message = "Apply a patch".to_owned();
     let commit = commit.into_commit(&state, &caller.viewer, message)?;
-    let write = writer.make(move |context| {
+    let write = writer.write(move |context| {
         let patch = change.content.as_bytes();
         let cancel = context.services.cancel();
         commit.create(context, |tree| {

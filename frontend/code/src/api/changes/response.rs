@@ -50,15 +50,15 @@ impl FilesResponse {
         let Some(tip) = update.new else {
             return Err(ApiError::not_found());
         };
-        let urls = RepoUrls::new(caller.base.as_str(), &writer.row.full_name());
+        let urls = RepoUrls::new(caller.base.as_str(), &writer.repository.full_name());
         let revision = Revision {
             name: update.name.as_branch().unwrap_or_default().to_owned(),
             kind: Some("branch"),
             id: tip,
             tip,
         };
-        let view = View::open(&writer.store, &writer.row).await?;
-        let read = view.work(move |services| {
+        let view = View::open(&writer.store, &writer.repository).await?;
+        let read = view.run(move |services| {
             let mut files = Vec::with_capacity(paths.len());
             for path in paths {
                 files.push(read_file(services, &revision, &urls, path)?);

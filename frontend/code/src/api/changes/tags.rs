@@ -50,7 +50,7 @@ pub(crate) async fn create(
     let writer = caller.writer(&state, repo);
     let tagger = signature(require_user(&caller.viewer)?, now(&state));
     let tag = body.tag_name.clone();
-    let write = writer.make(move |context| {
+    let write = writer.write(move |context| {
         let name = tag_name(&body.tag_name)?;
         if context.refs.get(&name).is_some() {
             return Err(CommitWriteError::TagExists {
@@ -58,7 +58,7 @@ pub(crate) async fn create(
             });
         }
         let requested = Some(body.target.as_str()).filter(|target| !target.is_empty());
-        let missing = || CommitWriteError::NoBranch {
+        let missing = || CommitWriteError::BranchNotFound {
             name: body.target.clone(),
         };
         let target = resolve_start(context.refs, requested).ok_or_else(missing)?;
@@ -81,7 +81,9 @@ pub(crate) async fn create(
         })
     });
     write.await?;
-    Ok(Json(load(&state, &caller.base, &writer.row, &tag).await?))
+    Ok(Json(
+        load(&state, &caller.base, &writer.repository, &tag).await?,
+    ))
 }
 
 /// Deletes a tag.
@@ -100,10 +102,10 @@ pub(crate) async fn delete(
     repo: Repo<Write>,
 ) -> Result<StatusCode, ApiError> {
     let writer = caller.writer(&state, repo);
-    let write = writer.make(move |context| {
+    let write = writer.write(move |context| {
         let name = tag_name(&tag)?;
         let entry = context.refs.get(&name);
-        let entry = entry.ok_or_else(|| CommitWriteError::NoTag { name: tag.clone() })?;
+        let entry = entry.ok_or_else(|| CommitWriteError::TagNotFound { name: tag.clone() })?;
         Ok(RefUpdate {
             old: Some(entry.id),
             new: None,
@@ -115,7 +117,7 @@ pub(crate) async fn delete(
 }
 
 fn tag_name(name: &str) -> Result<RefName, CommitWriteError> {
-    RefName::tag(name).map_err(|reason| CommitWriteError::BadName {
+    RefName::tag(name).map_err(|reason| CommitWriteError::InvalidName {
         name: name.to_owned(),
         reason,
     })

@@ -71,7 +71,7 @@ pub(crate) async fn merge_upstream(
     Body(body): Body<MergeUpstreamRequest>,
 ) -> Result<Json<MergeUpstreamResponse>, ApiError> {
     let writer = caller.writer(&state, repo);
-    let parent = match writer.row.fork_of {
+    let parent = match writer.repository.fork_of {
         Some(key) => state.forge.repositories.by_key(key).await?,
         None => return Err(ApiError::invalid("the repository is no fork")),
     };
@@ -85,7 +85,7 @@ pub(crate) async fn merge_upstream(
         fast_forward_only: body.ff_only,
         author: signature(require_user(&caller.viewer)?, now(&state)),
     };
-    let default = View::open(&state.git, &writer.row).await?.snapshot();
+    let default = View::open(&state.git, &writer.repository).await?.snapshot();
     let default = default.head_target().and_then(|name| name.as_branch());
     let branch = match body.branch.as_str() {
         "" => default.unwrap_or("main").to_owned(),
@@ -93,12 +93,12 @@ pub(crate) async fn merge_upstream(
     };
     let tip = upstream.tip(&branch).ok_or_else(ApiError::not_found)?;
     // The LFS objects must exist before the commits that point to them.
-    state.forge.lfs.catch_up(writer.row.key).await?;
-    let write = writer.make(move |context| upstream.merge(context, &branch, &tip));
+    state.forge.lfs.catch_up(writer.repository.key).await?;
+    let write = writer.write(move |context| upstream.merge(context, &branch, &tip));
     let merge_type = match write.await {
         Ok(update) if update.new == Some(tip) => "fast-forward",
         Ok(_) => "merge",
-        Err(CommitWriteError::Nothing) => "up-to-date",
+        Err(CommitWriteError::NoChanges) => "up-to-date",
         Err(error) => return Err(error.into()),
     };
     Ok(Json(MergeUpstreamResponse { merge_type }))
@@ -120,7 +120,7 @@ impl Upstream {
     ) -> Result<Change, CommitWriteError> {
         let name = branch_name(branch)?;
         let old = context.refs.get(&name).map(|entry| entry.id);
-        let old = old.ok_or_else(|| CommitWriteError::NoBranch {
+        let old = old.ok_or_else(|| CommitWriteError::BranchNotFound {
             name: branch.to_owned(),
         })?;
         // Read the objects of both repositories as one store.
@@ -150,8 +150,8 @@ impl Upstream {
         }
         let new = match integrated {
             Integrated::Done(new) => new,
-            Integrated::UpToDate => return Err(CommitWriteError::Nothing),
-            Integrated::NotFastForward => return Err(CommitWriteError::OwnCommits),
+            Integrated::UpToDate => return Err(CommitWriteError::NoChanges),
+            Integrated::NotFastForward => return Err(CommitWriteError::NotFastForward),
             Integrated::Conflicts { merged, .. } => {
                 let conflicts = merged.conflicts;
                 return Err(CommitWriteError::Conflicts { conflicts });
@@ -194,6 +194,6 @@ fn pack_missing(
             objects: plan.objects(),
         }),
         Err(WriteError::Read(error)) => Err(error.into()),
-        Err(_) => Err(CommitWriteError::TooFar),
+        Err(_) => Err(CommitWriteError::TooManyObjects),
     }
 }
