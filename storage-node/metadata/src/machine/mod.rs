@@ -14,7 +14,7 @@ use rusqlite::Connection;
 pub(crate) use hash::state_hash;
 
 use crate::snapshot::{SnapshotReader, SnapshotWriter};
-use crate::store::{MemoryDirectory, Store, sync_directory, sync_file};
+use crate::store::{MemoryDirectory, Store, sync_directory, sync_wal};
 use crate::{Fault, Reader};
 
 /// One replica of the facts: a SQLite database that changes by committed log
@@ -103,7 +103,7 @@ impl SqliteMachine {
             (marker, path)
         };
         // If a snapshot replaced the file meanwhile, the new one is on the disk.
-        sync_file(&path)?;
+        sync_wal(&path)?;
         if let Some(directory) = self.store.directory() {
             sync_directory(directory)?;
         }

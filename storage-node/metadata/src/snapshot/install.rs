@@ -10,7 +10,7 @@ use super::stream::Parser;
 use crate::limits::MAX_MEMORY_SNAPSHOT_BYTES;
 use crate::machine::set_marker;
 use crate::store::{
-    Active, Store, check_format, open_image, open_plain, remove_database, sync_directory, sync_file,
+    Active, Store, check_format, open_image, open_plain, remove_database, sync_directory,
 };
 use crate::{Fault, SnapshotError};
 
@@ -26,7 +26,7 @@ pub struct SnapshotWriter {
 /// Where the image is until it is the state.
 #[derive(Debug)]
 enum Aside {
-    File(PathBuf, File),
+    File(PathBuf, Option<File>),
     Memory(Vec<u8>),
 }
 
@@ -47,7 +47,8 @@ impl SnapshotWriter {
             None => Aside::Memory(Vec::new()),
             Some(path) => {
                 let file = OpenOptions::new().write(true).create_new(true).open(&path);
-                Aside::File(path.clone(), file.map_err(Fault::file("create", path))?)
+                let file = file.map_err(Fault::file("create", &path))?;
+                Aside::File(path, Some(file))
             }
         };
         Ok(Self {
@@ -64,6 +65,7 @@ impl SnapshotWriter {
             let image = self.parser.image(&mut rest)?;
             match &mut self.aside {
                 Aside::File(path, file) => {
+                    let file = file.as_mut().expect("only finishing closes the file");
                     file.write_all(image)
                         .map_err(Fault::file("write", path.as_path()))?;
                 }
@@ -98,14 +100,18 @@ impl SnapshotWriter {
                 self.store.replace(&mut active, new);
                 self.store.keep_image(&active)
             }
-            Aside::File(path, _) => {
+            Aside::File(path, file) => {
+                let file = file.take().expect("a snapshot is finished once");
                 let connection = open_plain(path)?;
                 verify(&connection, marker)?;
                 connection
                     .close()
                     .map_err(|(_, e)| Fault::sqlite("close")(e))?;
                 watch(Step::Verified);
-                sync_file(path)?;
+                file.sync_all()
+                    .map_err(Fault::file("sync", path.as_path()))?;
+                // Closing it after the switch would release SQLite's locks on the new state.
+                drop(file);
                 watch(Step::Synced);
                 switch(&self.store, path, watch)
             }

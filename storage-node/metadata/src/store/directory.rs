@@ -57,18 +57,17 @@ pub(crate) fn remove_database(path: &Path) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Waits until a file, and the write-ahead log beside it if there is one, are on
-/// the disk. A file that is gone was replaced by one that is.
-pub(crate) fn sync_file(path: &Path) -> Result<(), Fault> {
-    for path in [beside(path, "-wal"), path.to_owned()] {
-        match File::open(&path).and_then(|file| file.sync_all()) {
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(Fault::file("sync", path)(error));
-            }
-            _ => {}
-        }
+/// Makes all commits to a live database durable by syncing its write-ahead log.
+///
+/// The database file needs no sync: SQLite syncs it before it reuses or removes the log. It must not
+/// be opened here either (see the parent module); the log carries no locks. A missing log belongs to
+/// a state that a synced snapshot has replaced.
+pub(crate) fn sync_wal(database: &Path) -> Result<(), Fault> {
+    let path = beside(database, "-wal");
+    match File::open(&path).and_then(|file| file.sync_all()) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(Fault::file("sync", path)(error)),
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 /// Waits until the names in a directory are on the disk.

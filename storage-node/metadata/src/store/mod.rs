@@ -7,6 +7,10 @@
 //! crash, lower numbers and temporary files, is removed on opening.
 //!
 //! One process per directory: the caller holds the lock.
+//!
+//! Only SQLite may open the live database and its `-shm` file. Closing any descriptor of a file
+//! releases all POSIX locks that the process holds on it. An outside reader would then take itself
+//! for the last connection and delete the write-ahead log when it closes.
 
 mod connection;
 mod directory;
@@ -21,7 +25,7 @@ use rusqlite::{Connection, ErrorCode};
 
 use connection::configure;
 pub(crate) use connection::{check_format, open_image, open_plain, open_reading};
-pub(crate) use directory::{remove_database, sync_directory, sync_file};
+pub(crate) use directory::{remove_database, sync_directory, sync_wal};
 pub use image::MemoryDirectory;
 use readers::Readers;
 
@@ -77,7 +81,7 @@ impl Store {
         let file = directory::state_path(&path, number);
         let connection = connection::open_writing(&file)?;
         let store = Self::new(Place::Directory(path.clone()), connection, number)?;
-        sync_file(&file)?;
+        sync_wal(&file)?;
         sync_directory(&path)?;
         Ok(store)
     }
