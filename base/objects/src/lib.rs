@@ -14,12 +14,14 @@
 pub mod limits;
 pub mod suite;
 
+mod environment;
 mod location;
 mod memory;
 mod objects;
 mod remote;
 
+pub use environment::options_from_environment;
 pub use location::{Location, LocationError, Opened, Patience, Provider};
 pub use memory::MemoryObjects;
 pub use objects::{Meta, ObjectError, Objects, Upload};
-pub use remote::RemoteObjects;
+pub use remote::{RemoteObjects, is_missing_bucket};

@@ -85,7 +85,7 @@ pub enum Patience {
 pub enum LocationError {
     /// Neither a path nor an URL of a known kind.
     #[error(
-        "{0:?} is no place for objects: give a directory, file:///path or s3://bucket/prefix (gs for Google, az for Azure)"
+        "{0:?} is not an object store: give a directory, file:///path, s3://bucket/prefix, gs://bucket/prefix or az://container/prefix"
     )]
     Unknown(String),
     /// An option that the store does not have.
@@ -98,7 +98,7 @@ pub enum LocationError {
     #[error("open the object store")]
     Store(#[from] object_store::Error),
     /// A prefix that cannot begin the name of an object.
-    #[error("the prefix {0:?} cannot begin names of objects")]
+    #[error("{0:?} is not a valid object name prefix")]
     Prefix(String),
     /// The client's thread could not be started.
     #[error("start the client of the object store")]
@@ -231,11 +231,11 @@ fn client(
         }};
     }
     match provider {
-        // Objects are deleted one by one, which every compatible store can do.
+        // Objects are deleted one by one: not every compatible store has DeleteObjects.
         Provider::S3 => built!(
             AmazonS3Builder::new()
                 .with_bucket_name(bucket)
-                .with_disable_bulk_delete(patience == Patience::Short)
+                .with_disable_bulk_delete(true)
         ),
         Provider::Google => built!(GoogleCloudStorageBuilder::new().with_bucket_name(bucket)),
         Provider::Azure => built!(MicrosoftAzureBuilder::new().with_container_name(bucket)),

@@ -56,12 +56,20 @@ pub struct Meta {
 /// Why a call did not do what was asked.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ObjectError {
-    /// The store answered that there is no such object (or no such bucket).
+    /// The store answered that there is no such object.
     #[error("{doing} object {object}: it is not there")]
     Missing {
         /// What was being done.
         doing: &'static str,
         /// Which object, or the beginning of the names of several.
+        object: String,
+    },
+    /// The bucket or container does not exist.
+    #[error("{doing} object {object}: the bucket does not exist")]
+    NoBucket {
+        /// The operation.
+        doing: &'static str,
+        /// The object's name, or the prefix of a listing.
         object: String,
     },
     /// The object ends before the bytes that were asked for.
@@ -98,6 +106,7 @@ impl ObjectError {
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Missing { .. } => "missing",
+            Self::NoBucket { .. } => "no_bucket",
             Self::Short { .. } => "short",
             Self::Denied { .. } => "denied",
             Self::Unreachable { .. } => "unreachable",

@@ -72,7 +72,7 @@ impl Driver {
         };
         runtime
             .block_on(call)
-            .map_err(|error| sort(doing, object, &error))
+            .map_err(|error| classify(doing, object, &error))
     }
 }
 
@@ -84,9 +84,17 @@ impl Drop for Driver {
     }
 }
 
-fn sort(doing: &'static str, object: &str, error: &object_store::Error) -> ObjectError {
+/// Reports whether an error says that the bucket or container does not exist. Stores answer 404 for
+/// that and for a missing object; only the code in the response body differs.
+pub fn is_missing_bucket(error: &object_store::Error) -> bool {
+    let text = chain(error);
+    text.contains("<Code>NoSuchBucket</Code>") || text.contains("<Code>ContainerNotFound</Code>")
+}
+
+fn classify(doing: &'static str, object: &str, error: &object_store::Error) -> ObjectError {
     let object = object.to_owned();
     match error {
+        error if is_missing_bucket(error) => ObjectError::NoBucket { doing, object },
         object_store::Error::NotFound { .. } => ObjectError::Missing { doing, object },
         object_store::Error::PermissionDenied { .. }
         | object_store::Error::Unauthenticated { .. } => ObjectError::Denied {
@@ -151,8 +159,18 @@ impl Objects for RemoteObjects {
 
     fn length(&self, name: &str) -> Result<u64, ObjectError> {
         let path = self.path(name);
-        let meta = self.driver.run("look at", name, self.store.head(&path))?;
-        Ok(meta.size)
+        match self.driver.run("stat", name, self.store.head(&path)) {
+            Ok(meta) => Ok(meta.size),
+            Err(missing @ ObjectError::Missing { .. }) => {
+                // The response to HEAD has no body, so only a GET shows whether the bucket exists.
+                let probe = self.store.get_range(&path, 0..1);
+                match self.driver.run("stat", name, probe) {
+                    Err(error @ ObjectError::NoBucket { .. }) => Err(error),
+                    _ => Err(missing),
+                }
+            }
+            Err(error) => Err(error),
+        }
     }
 
     fn delete(&self, name: &str) -> Result<(), ObjectError> {

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
+mod mock;
 mod s3;
 
 use objects::{Location, MemoryObjects, RemoteObjects, suite};

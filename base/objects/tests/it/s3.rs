@@ -17,7 +17,7 @@ fn objects_in_an_s3_server_conform_and_its_refusals_are_told_apart() {
 
     let absent = open("absent", &server);
     let put = absent.put("a", Bytes::from_static(b"a"));
-    assert!(matches!(put, Err(ObjectError::Missing { .. })), "{put:?}");
+    assert!(matches!(put, Err(ObjectError::NoBucket { .. })), "{put:?}");
 
     let present = open("present", &server);
     drop(server);

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::TryStreamExt;
 use object_store::path::Path;
 use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
-use objects::{Opened, Patience};
+use objects::{Opened, Patience, is_missing_bucket};
 
 pub use objects::{Location, LocationError};
 
@@ -101,7 +101,7 @@ impl Destination {
     pub(crate) async fn get(&self, object: &str, limit: u64) -> Result<Bytes, ObjectError> {
         let found = match self.store.get(&self.path(object)).await {
             Ok(found) => found,
-            Err(object_store::Error::NotFound { .. }) => {
+            Err(error @ object_store::Error::NotFound { .. }) if !is_missing_bucket(&error) => {
                 return Err(ObjectError::damaged(object, Damage::Missing));
             }
             Err(error) => return Err(ObjectError::store("read", object)(error)),
@@ -116,7 +116,10 @@ impl Destination {
     /// Removes an object. One that is not there stays away.
     pub(crate) async fn remove(&self, object: &str) -> Result<(), ObjectError> {
         match self.store.delete(&self.path(object)).await {
-            Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
+            Ok(()) => Ok(()),
+            Err(error @ object_store::Error::NotFound { .. }) if !is_missing_bucket(&error) => {
+                Ok(())
+            }
             Err(error) => Err(ObjectError::store("remove", object)(error)),
         }
     }

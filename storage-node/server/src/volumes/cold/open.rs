@@ -64,12 +64,16 @@ impl Cold {
         match cold.has_mark() {
             Ok(false) if away > 0 => Err(OpenError::Other(away)),
             Ok(false) => match cold.make_mark() {
-                Err(refused @ (ObjectError::Denied { .. } | ObjectError::Missing { .. })) => {
-                    Err(OpenError::Refused(refused))
-                }
+                Err(
+                    refused @ (ObjectError::Denied { .. }
+                    | ObjectError::Missing { .. }
+                    | ObjectError::NoBucket { .. }),
+                ) => Err(OpenError::Refused(refused)),
                 _ => Ok(cold),
             },
-            Err(refused @ ObjectError::Denied { .. }) => Err(OpenError::Refused(refused)),
+            Err(refused @ (ObjectError::Denied { .. } | ObjectError::NoBucket { .. })) => {
+                Err(OpenError::Refused(refused))
+            }
             Ok(true) | Err(_) => Ok(cold),
         }
     }

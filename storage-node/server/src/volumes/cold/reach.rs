@@ -96,7 +96,9 @@ impl Reach {
         let failed = answer.as_ref().err().filter(|error| {
             matches!(
                 error,
-                ObjectError::Unreachable { .. } | ObjectError::Denied { .. }
+                ObjectError::Unreachable { .. }
+                    | ObjectError::Denied { .. }
+                    | ObjectError::NoBucket { .. }
             )
         });
         let mut away = self.away.lock().unwrap_or_else(PoisonError::into_inner);
@@ -159,5 +161,19 @@ mod tests {
             "an answer is an answer"
         );
         assert_eq!(reach.pause(), Duration::ZERO);
+    }
+
+    #[test]
+    fn a_store_without_the_bucket_is_not_reachable() {
+        let ((runtime, _), metrics) = (Runtime::simulated(1), Metrics::default());
+        let reach = Reach::new(
+            Arc::new(MemoryObjects::new()),
+            runtime.clock,
+            metrics.clone(),
+        );
+        let (doing, object) = ("stat", "a".to_owned());
+        reach.heard::<()>(&Err(ObjectError::NoBucket { doing, object }));
+        assert_eq!(metrics.reachable.get(), 0);
+        assert!(reach.is_away().is_some());
     }
 }
