@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::schema::{Migrator, SchemaError};
 use crate::server::ServerCertificate;
-use crate::{background, router, server};
+use crate::{MetricsAccess, background, router, server};
 
 /// A frontend with its modules. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -25,6 +25,7 @@ pub struct Frontend {
     migrator: Arc<Migrator>,
     worker: Arc<Worker>,
     router: Router,
+    metrics: Arc<Registry>,
 }
 
 /// The sockets that a frontend serves.
@@ -50,10 +51,16 @@ impl From<TcpListener> for Listeners {
 
 impl Frontend {
     /// Mounts git, repositories and accounts, followed by `features`. `/metrics` serves `metrics`.
-    pub fn new(
+    pub fn new(state: Arc<AppState>, features: Vec<Box<dyn Module>>, metrics: Registry) -> Self {
+        Self::with_metrics_access(state, features, metrics, MetricsAccess::Open)
+    }
+
+    /// Like [`new`](Self::new), with an access rule for `/metrics`.
+    pub fn with_metrics_access(
         state: Arc<AppState>,
         features: Vec<Box<dyn Module>>,
         mut metrics: Registry,
+        access: MetricsAccess,
     ) -> Self {
         let git = GitModule::new(&state);
         let mut modules: Vec<Box<dyn Module>> = vec![
@@ -81,8 +88,11 @@ impl Frontend {
         let checks = modules.iter().flat_map(|module| module.push_checks());
         state.git.set_push_checks(checks.collect());
         let migrator = Arc::new(Migrator::new(&state, &modules));
+        let metrics = Arc::new(metrics);
+        let metrics_route = access.routes(Arc::clone(&metrics));
         Self {
-            router: router::build(&state, &modules, &migrator, Arc::new(metrics)),
+            router: router::build(&state, &modules, &migrator, metrics_route),
+            metrics,
             modules: modules.into(),
             migrator,
             worker: Arc::new(worker),
@@ -104,6 +114,11 @@ impl Frontend {
     /// Returns the worker that runs this frontend's jobs.
     pub fn worker(&self) -> &Worker {
         &self.worker
+    }
+
+    /// Returns the metrics of the whole process.
+    pub fn metrics(&self) -> Arc<Registry> {
+        Arc::clone(&self.metrics)
     }
 
     /// Returns all routes.

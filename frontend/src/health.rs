@@ -1,4 +1,4 @@
-//! Liveness, readiness and metrics.
+//! Liveness and readiness.
 
 use std::sync::Arc;
 
@@ -6,21 +6,18 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use http::{StatusCode, header};
-use prometheus_client::encoding::text;
-use prometheus_client::registry::Registry;
+use http::StatusCode;
 use storage_node_api::metadata::Statement;
 use storage_node_api::{Metadata, Order, ReadPoint};
 
 use crate::limits::READY_TIMEOUT;
 use frontend_core::AppState;
 
-/// `/healthz`, `/readyz` and `/metrics`.
-pub(crate) fn routes(registry: Arc<Registry>) -> Router<Arc<AppState>> {
-    Router::new()
+/// Adds `/healthz` and `/readyz` to the metrics route.
+pub(crate) fn routes(metrics: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
+    metrics
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
-        .route("/metrics", get(metrics).with_state(registry))
 }
 
 /// Reports ready if the database and the cluster map can be read.
@@ -42,16 +39,5 @@ async fn ready(State(state): State<Arc<AppState>>) -> Response {
             "the storage does not answer\n",
         )
             .into_response()
-    }
-}
-
-async fn metrics(State(registry): State<Arc<Registry>>) -> Response {
-    let mut encoded = String::new();
-    match text::encode(&mut encoded, &registry) {
-        Ok(()) => {
-            let content_type = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-            ([(header::CONTENT_TYPE, content_type)], encoded).into_response()
-        }
-        Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
     }
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use frontend_core::{AppState, Module};
-use prometheus_client::registry::Registry;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::schema::{Migrator, require_tables};
@@ -16,7 +15,7 @@ pub(crate) fn build(
     state: &Arc<AppState>,
     modules: &[Box<dyn Module>],
     migrator: &Arc<Migrator>,
-    metrics: Arc<Registry>,
+    metrics: Router<Arc<AppState>>,
 ) -> Router {
     let (mut api, mut pages, mut protocols) = (OpenApiRouter::new(), Router::new(), Router::new());
     for module in modules {
