@@ -33,9 +33,8 @@ fn raise_open_files() {
 
 fn main() -> ExitCode {
     let cli = Cli::parse();
-    if !matches!(cli.command, Command::Git(_)) {
-        // Data, backups and invitations are for nobody else on the machine. Bare repositories have rules of
-        // their own.
+    if !matches!(cli.command, Command::Git(_) | Command::Manpages { .. }) {
+        // Data, backups and invitations are private. Bare repositories and man pages are not.
         rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
     }
     raise_open_files();
@@ -48,6 +47,8 @@ fn main() -> ExitCode {
         Command::Cluster(command) => commands::cluster::run(&command),
         Command::Admin(command) => commands::admin::run(&command),
         Command::Bench(command) => commands::bench::run(&command),
+        Command::Completions { shell } => commands::manuals::print_completions(shell),
+        Command::Manpages { directory } => commands::manuals::write_man_pages(&directory),
         Command::Git(command) => return commands::git::run(command),
     };
     match outcome {

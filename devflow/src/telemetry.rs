@@ -6,6 +6,8 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, fmt};
 
+use crate::config::Config;
+
 /// How much is logged, and how.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -35,15 +37,38 @@ impl Default for LogConfig {
     }
 }
 
-/// Starts logging to standard error, for the life of the process.
-pub(crate) fn start(config: &LogConfig) -> anyhow::Result<()> {
-    let given: Targets = config.level.parse().map_err(|error| {
+/// Parses `LEVEL` and `MODULE=LEVEL` directives, separated by commas.
+fn parse_levels(text: &str) -> anyhow::Result<Targets> {
+    let parts = text.split(',').map(|part| part.replace(' ', ""));
+    let mut directives: Vec<String> = parts.filter(|part| !part.is_empty()).collect();
+    if directives.is_empty() {
+        directives.push(LogConfig::default().level);
+    }
+    let is_level = |word: &str| word.parse::<LevelFilter>().is_ok();
+    let has_default = directives.iter().any(|directive| is_level(directive));
+    let invalid = |word: &str| {
         anyhow::anyhow!(
-            "log.level {:?}: {error}; write for example info,raft=debug",
-            config.level
+            "log.level: unknown level {word:?}; the levels are off, error, warn, info, debug and \
+             trace, also per module as in info,raft=debug"
         )
-    })?;
-    // The consensus library tells its every step at info; it matters only when asked for.
+    };
+    for directive in &directives {
+        match directive.split_once('=') {
+            Some((_, level)) if level.is_empty() || !is_level(level) => return Err(invalid(level)),
+            // A bare word names a module to trace. Without a default level it is more likely a
+            // mistyped level, and would silence everything else.
+            None if !has_default && !directive.contains("::") => return Err(invalid(directive)),
+            _ => {}
+        }
+    }
+    directives.join(",").parse().map_err(|_| invalid(text))
+}
+
+/// Starts logging to standard error, for the life of the process.
+pub(crate) fn start(settings: &Config) -> anyhow::Result<()> {
+    let config = &settings.log;
+    let given = parse_levels(&config.level)?;
+    // The Raft library logs every step at info level, so it is quiet unless it is named.
     let targets = if config.level.contains("openraft") {
         given
     } else {
@@ -62,5 +87,37 @@ pub(crate) fn start(config: &LogConfig) -> anyhow::Result<()> {
     tracing_subscriber::registry()
         .with(layer.with_filter(targets))
         .try_init()?;
+    for name in &settings.ignored_variables {
+        tracing::warn!(
+            "{name} is not a setting and is ignored; set a port with DEVFLOW_HTTP__ADDRESS or \
+             DEVFLOW_SSH__ADDRESS"
+        );
+    }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use tracing::Level;
+
+    use super::parse_levels;
+
+    #[test]
+    fn levels_apply_to_everything_or_to_a_module() {
+        for text in ["INFO", "", "info,", "info, raft = debug", "info,raft"] {
+            let targets = parse_levels(text).unwrap();
+            assert!(targets.would_enable("frontend", &Level::INFO), "{text}");
+            assert!(!targets.would_enable("frontend", &Level::DEBUG), "{text}");
+            let raft = targets.would_enable("raft", &Level::DEBUG);
+            assert_eq!(raft, text.contains("raft"), "{text}");
+        }
+    }
+
+    #[test]
+    fn an_unknown_level_is_an_error_that_lists_the_levels() {
+        for text in ["verbose", "warning", "degub,raft=info", "info,raft=loud"] {
+            let error = parse_levels(text).unwrap_err().to_string();
+            assert!(error.contains("error, warn, info, debug"), "{error}");
+        }
+    }
 }

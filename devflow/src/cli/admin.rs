@@ -4,22 +4,24 @@ use backup::{BackupId, Location};
 use clap::{Args, Subcommand};
 
 use super::Common;
+use crate::config::parse_rate;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AdminCommand {
-    /// Writes a backup of the whole cluster, while it runs: only what the
-    /// destination does not have yet. `backup list` shows those that there are.
+    /// Write an incremental backup of a running forge, or list and prune backups
     Backup(BackupArguments),
-    /// Brings a backup back into an empty cluster of any size.
+    /// Restore a backup into an empty forge or cluster of any size
+    ///
+    /// --data is the directory of a node or frontend of the empty cluster, or an empty directory
+    /// for `devflow serve`, which must not be running.
     Restore(RestoreArguments),
-    /// Reads every byte of a backup and proves that it is whole.
+    /// Read a whole backup and verify its integrity
     Verify(VerifyBackupArguments),
-    /// Shows, and with --delete removes, what a node that was removed has left in a cold store.
+    /// List or delete the objects that a removed node left in a cold store
     Cold(ColdArguments),
-    /// Makes a cluster again from one survivor, when the quorum is lost for good.
+    /// Rebuild a cluster from one surviving node after its quorum is permanently lost
     Recover(RecoverArguments),
-    /// Lists repositories and blobs of which no node has some chunk any more, and what a recovery
-    /// has given up.
+    /// List repositories and blobs with lost chunks, and what a recovery discarded
     Lost(LostArguments),
 }
 
@@ -34,9 +36,11 @@ pub(crate) struct BackupArguments {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
-    /// Shows the backups of a destination, oldest first.
+    /// List the backups in a destination, oldest first
     List(StoreArguments),
-    /// Removes backups that no rule keeps, of each cluster for itself, and what only they needed.
+    /// Delete the backups that no --keep rule retains, and the data that only they use
+    ///
+    /// The rules apply to each cluster's backups separately.
     Prune(PruneArguments),
 }
 
@@ -44,67 +48,62 @@ pub(crate) enum BackupCommand {
 pub(crate) struct PruneArguments {
     #[command(flatten)]
     pub(crate) store: StoreArguments,
-    /// Keeps so many of the last
+    /// Keep the N newest backups
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub(crate) keep: u32,
-    /// Keeps the last of each of so many days (UTC)
+    /// Keep the newest backup of each of N days (UTC)
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub(crate) keep_daily: u32,
-    /// Keeps the last of each of so many weeks
+    /// Keep the newest backup of each of N weeks
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub(crate) keep_weekly: u32,
-    /// Keeps the last of each of so many months
+    /// Keep the newest backup of each of N months
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub(crate) keep_monthly: u32,
-    /// Removes backups that cannot be read as well
+    /// Also delete unreadable backups
     #[arg(long)]
     pub(crate) damaged: bool,
-    /// A backup or a run of prune that was killed and does not run any more
+    /// Id of a backup or prune run that was killed and is no longer running (repeatable)
     #[arg(long, value_name = "ID")]
     pub(crate) abandoned: Vec<BackupId>,
-    /// Removes nothing, and says what would be removed
+    /// Only show what would be deleted
     #[arg(long)]
     pub(crate) dry_run: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct TakeArguments {
-    /// Of a node or a frontend of the cluster, or of `devflow serve`.
     #[command(flatten)]
     pub(crate) common: Common,
     #[command(flatten)]
     pub(crate) store: StoreArguments,
 }
 
-/// Where backups are.
+/// The location and options of an object store.
 #[derive(Debug, Args)]
 pub(crate) struct StoreArguments {
-    /// A directory, file:///path or s3://bucket/prefix; gs for Google, az for Azure
+    /// A directory, file:///path, s3://bucket/prefix, gs://bucket/prefix or az://container/prefix
     #[arg(value_name = "DESTINATION", required = true)]
     pub(crate) destination: Option<String>,
-    /// An option of the store, such as `endpoint=http://host:9000`,
-    /// `region=eu-1` or `allow_http=true`; the environment is asked for AWS_ENDPOINT_URL,
-    /// AWS_REGION, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, GOOGLE_APPLICATION_CREDENTIALS,
-    /// AZURE_STORAGE_ACCOUNT_NAME and the like
+    /// Object store option, such as `endpoint=http://host:9000`, `region=eu-1` or `allow_http=true`
+    /// (repeatable); overrides the AWS_*, GOOGLE_* and AZURE_* variables
     #[arg(long = "option", value_name = "KEY=VALUE", value_parser = option)]
     pub(crate) options: Vec<(String, String)>,
-    /// The most bytes a second to read from or write to the destination
-    #[arg(long, value_name = "BYTES")]
+    /// Limit on the bytes read or written per second, such as 20MiB
+    #[arg(long, value_name = "SIZE", value_parser = parse_rate)]
     pub(crate) rate: Option<u64>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArguments {
-    /// Of a node or a frontend of an empty cluster, or for `devflow serve`,
-    /// which must not run.
     #[command(flatten)]
     pub(crate) common: Common,
     #[command(flatten)]
     pub(crate) store: StoreArguments,
-    /// Which backup [default: the last]
+    /// Backup id [default: the newest]
     #[arg(long, value_name = "ID")]
     pub(crate) backup: Option<BackupId>,
-    /// Sets the backup's policies first. Their regions must be this cluster's
+    /// Also restore the replication policies; their regions must exist in this cluster
     #[arg(long)]
     pub(crate) policies: bool,
 }
@@ -113,7 +112,7 @@ pub(crate) struct RestoreArguments {
 pub(crate) struct VerifyBackupArguments {
     #[command(flatten)]
     pub(crate) store: StoreArguments,
-    /// Which backup [default: the last]
+    /// Backup id [default: the newest]
     #[arg(long, value_name = "ID")]
     pub(crate) backup: Option<BackupId>,
 }
@@ -135,18 +134,17 @@ impl StoreArguments {
 }
 
 fn option(text: &str) -> Result<(String, String), String> {
-    let (key, value) = text.split_once('=').ok_or("an option is KEY=VALUE")?;
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
     Ok((key.to_owned(), value.to_owned()))
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ColdArguments {
-    /// Of a node or a frontend of the cluster.
     #[command(flatten)]
     pub(crate) common: Common,
     #[command(flatten)]
     pub(crate) store: StoreArguments,
-    /// The number that the removed node had
+    /// Id of the removed node
     #[arg(long, value_name = "ID")]
     pub(crate) node: u64,
     /// Delete the objects
@@ -158,13 +156,14 @@ pub(crate) struct ColdArguments {
 pub(crate) struct RecoverArguments {
     #[command(flatten)]
     pub(crate) common: Common,
-    /// What the survivor never received is lost, and the other nodes can never come back
+    /// Confirm that writes this node never received are lost, and that the other nodes can never
+    /// rejoin
     #[arg(long, required = true)]
     pub(crate) accept_loss: bool,
-    /// Does not look what content is missing, which asks for every chunk
+    /// Skip the search for missing content, which checks every chunk
     #[arg(long)]
     pub(crate) skip_content: bool,
-    /// Says what is missing as JSON
+    /// Print the missing content as JSON
     #[arg(long)]
     pub(crate) json: bool,
 }
@@ -173,7 +172,7 @@ pub(crate) struct RecoverArguments {
 pub(crate) struct LostArguments {
     #[command(flatten)]
     pub(crate) common: Common,
-    /// As JSON
+    /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
 }

@@ -1,4 +1,4 @@
-//! The words of `devflow cluster order`.
+//! The arguments of `devflow cluster order`.
 
 use clap::{Args, Subcommand};
 
@@ -6,12 +6,14 @@ use super::{ChangeMap, Survive, share};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum OrderCommand {
-    /// So many voters anywhere, or so many in each region named; other nodes follow.
+    /// Set the number of voters, in total or per region; other nodes become learners
     ///
-    /// One voter in each of three regions, the leader at home:
-    /// `devflow cluster order set --survive region --region eu=1 --region us=1 --region ap=1 --home eu`
+    /// Example, one voter in each of three regions, with leaders in eu:
+    ///
+    /// `devflow cluster order set --survive region --region eu=1 --region us=1 --region ap=1 --home
+    /// eu`
     Set(SetOrderArguments),
-    /// Every node votes again, in the groups that are no domain's own.
+    /// Make every node a voter again, except in groups dedicated to a domain
     Clear(ClearOrderArguments),
 }
 
@@ -19,22 +21,22 @@ pub(crate) enum OrderCommand {
 pub(crate) struct SetOrderArguments {
     #[command(flatten)]
     pub(crate) change: ChangeMap,
-    /// What voters are spread over, so that one of it may be lost
+    /// Failure domain to spread voters over, so that one may be lost
     #[arg(long, value_enum, default_value = "node")]
     pub(crate) survive: Survive,
-    /// Voters on the nodes of all regions
+    /// Number of voters, in any region
     #[arg(long, value_name = "N", required_unless_present = "region")]
     pub(crate) voters: Option<u8>,
-    /// Voters in a region; once for each region that is to have any
+    /// Number of voters in one region (repeat for each region)
     #[arg(long, value_name = "NAME=N", value_parser = share, conflicts_with = "voters")]
     pub(crate) region: Vec<(String, u8)>,
-    /// The region where leaders should be
+    /// Preferred region for leaders
     #[arg(long, value_name = "NAME")]
     pub(crate) home: Option<String>,
-    /// For this domain only, in whose groups its new repositories are then made
+    /// Apply only to this domain, whose new repositories then go to --groups
     #[arg(long, value_name = "N", requires = "groups")]
     pub(crate) domain: Option<u64>,
-    /// The groups that become the domain's, with whatever is in them already
+    /// Groups to dedicate to the domain; their existing repositories stay in them
     #[arg(long, value_name = "N,…", value_delimiter = ',', requires = "domain")]
     pub(crate) groups: Vec<u64>,
 }
@@ -43,7 +45,7 @@ pub(crate) struct SetOrderArguments {
 pub(crate) struct ClearOrderArguments {
     #[command(flatten)]
     pub(crate) change: ChangeMap,
-    /// Only this domain's order ends: its groups are shared again
+    /// Clear only this domain's setting, and share its groups again
     #[arg(long, value_name = "N")]
     pub(crate) domain: Option<u64>,
 }

@@ -1,20 +1,18 @@
-//! The words of `devflow cluster slots`.
+//! The arguments of `devflow cluster slots`.
 
 use clap::{Args, Subcommand};
 
 use super::{ChangeMap, Common};
 
-/// Repositories are spread over 1,024 slots, and slots over groups. Each group has a log and a
-/// leader of its own.
 #[derive(Debug, Subcommand)]
 pub(crate) enum SlotsCommand {
-    /// Which group has which slots, and what is on its way.
+    /// Show the slots of each group and the moves in progress
     Show(ShowSlotsArguments),
-    /// Spreads the slots evenly over so many groups; those that are lacking are made.
+    /// Spread the slots evenly over a number of groups, creating groups as needed
     Divide(DivideSlotsArguments),
-    /// Moves slots to a group.
+    /// Move slots to a group
     Move(MoveSlotsArguments),
-    /// Leaves where they are what has not begun to move.
+    /// Cancel the moves that have not started
     Stop(ChangeMap),
 }
 
@@ -28,7 +26,7 @@ pub(crate) struct ShowSlotsArguments {
 pub(crate) struct DivideSlotsArguments {
     #[command(flatten)]
     pub(crate) change: ChangeMap,
-    /// How many groups there are to be
+    /// Number of groups
     pub(crate) groups: u16,
 }
 
@@ -36,10 +34,10 @@ pub(crate) struct DivideSlotsArguments {
 pub(crate) struct MoveSlotsArguments {
     #[command(flatten)]
     pub(crate) change: ChangeMap,
-    /// Which slots, the last one included: 17, or 0-255
+    /// A slot or an inclusive range, such as 17 or 0-255
     #[arg(value_parser = slots)]
     pub(crate) slots: (u16, u16),
-    /// The group's number, as `show` prints it
+    /// Destination group id, as `show` prints it
     #[arg(long, value_name = "GROUP")]
     pub(crate) to: u64,
 }
@@ -48,7 +46,7 @@ fn slots(text: &str) -> Result<(u16, u16), String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let number = |text: &str| {
         let number = text.parse::<u16>();
-        number.map_err(|error| format!("slots are written FIRST-LAST: {error}"))
+        number.map_err(|error| format!("expected a slot or FIRST-LAST: {error}"))
     };
     Ok((number(first)?, number(last)?))
 }

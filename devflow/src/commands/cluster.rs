@@ -1,8 +1,7 @@
 //! `devflow cluster …`: make a cluster, invite, join, look.
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, Read, Write};
-use std::net::SocketAddr;
+use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 use std::sync::Arc;
@@ -21,8 +20,10 @@ use super::identity::{
     INVITATION, Invitation, Place, check_certificate, directory, load, renew, save,
 };
 use super::{block_on, collect, node, policy, progress, scrub, slots, status, verify};
-use crate::cli::{ClusterCommand, InitArguments, InviteArguments, JoinArguments, Role};
-use crate::config::Config;
+use crate::cli::{
+    ClusterCommand, InitArguments, InviteArguments, JoinArguments, NodeAddresses, Role,
+};
+use crate::config::{Address, Config, read_text_or_stdin};
 
 /// How long an invitation waits for the map.
 const MAP_PATIENCE: Duration = Duration::from_secs(3);
@@ -71,31 +72,57 @@ pub(crate) fn run(command: &ClusterCommand) -> anyhow::Result<()> {
     }
 }
 
-/// Others reach a node where it says that it listens.
-fn check_reachable(addresses: [SocketAddr; 2]) -> anyhow::Result<()> {
-    for address in addresses {
+/// Checks a new node's addresses and returns its record. The advertised name need not resolve yet.
+fn node_place(
+    addresses: &NodeAddresses,
+    founder: bool,
+    seeds: Vec<String>,
+) -> anyhow::Result<Place> {
+    for address in [&addresses.listen, &addresses.bulk] {
+        let resolved = address.resolve()?;
+        let advertised = match &addresses.advertise {
+            Some(host) => address.with_host(host),
+            None => address.clone(),
+        };
         ensure!(
-            !address.ip().is_unspecified(),
-            "other nodes cannot reach {address}: give an address of this machine"
+            !advertised.is_unspecified(),
+            "other nodes cannot reach {advertised}: give a name or address of this machine, or add --advertise HOST"
         );
+        if !advertised.is_localhost() && resolved.iter().all(|at| at.ip().is_loopback()) {
+            eprintln!(
+                "warning: {address} is a loopback address, which other machines cannot reach; to listen on all interfaces, give :PORT and --advertise HOST"
+            );
+        }
     }
-    Ok(())
+    if let Some(host) = &addresses.advertise
+        && let Err(error) = addresses.listen.with_host(host).resolve()
+    {
+        eprintln!("warning: --advertise: {error:#}");
+    }
+    Ok(Place {
+        founder,
+        role: "node".to_owned(),
+        seeds,
+        listen: Some(addresses.listen.to_string()),
+        bulk: Some(addresses.bulk.to_string()),
+        advertise: addresses.advertise.clone(),
+    })
+}
+
+/// Logs the seeds whose names do not resolve. They may do so later, once their nodes have started.
+pub(super) fn warn_if_unresolved(seeds: &[Address]) {
+    for error in seeds.iter().filter_map(|seed| seed.resolve().err()) {
+        tracing::warn!("--seed: {error:#}");
+    }
 }
 
 fn init(arguments: &InitArguments) -> anyhow::Result<()> {
-    check_reachable([arguments.listen, arguments.bulk])?;
+    let place = node_place(&arguments.addresses, true, Vec::new())?;
     let data = Config::load(&arguments.common, None)?.data;
     let runtime = Runtime::real();
     let now = runtime.clock.now();
     let authority = Authority::create(ClusterId::random(&*runtime.random), now)?;
     let name = party_name(&runtime);
-    let place = Place {
-        founder: true,
-        role: "node".to_owned(),
-        seeds: Vec::new(),
-        listen: Some(arguments.listen.to_string()),
-        bulk: Some(arguments.bulk.to_string()),
-    };
     save(&data, &authority.issue(Party::Node, &name, now)?, &place)?;
     let keys = directory(&data).join("authority");
     fs::create_dir_all(&keys)?;
@@ -110,7 +137,7 @@ fn init(arguments: &InitArguments) -> anyhow::Result<()> {
         data.display()
     );
     println!(
-        "keep {} safe: whoever has it decides who is in the cluster",
+        "keep {} safe: anyone who has it can add members to the cluster",
         keys.display()
     );
     Ok(())
@@ -119,10 +146,13 @@ fn init(arguments: &InitArguments) -> anyhow::Result<()> {
 fn invite(arguments: &InviteArguments) -> anyhow::Result<()> {
     let data = Config::load(&arguments.common, None)?.data;
     let (_, place) = load(&data)?;
+    for seed in &arguments.seed {
+        seed.resolve().context("--seed")?;
+    }
     let keys = directory(&data).join("authority");
     ensure!(
         keys.exists(),
-        "{} does not hold the cluster's authority: invite from the directory of `devflow cluster init`",
+        "{} does not hold the cluster's certificate authority: invite from the directory of `devflow cluster init`",
         data.display()
     );
     let authority = Authority::load(&keys)?;
@@ -134,7 +164,7 @@ fn invite(arguments: &InviteArguments) -> anyhow::Result<()> {
     let identity = authority.issue(party, &party_name(&runtime), runtime.clock.now())?;
     let mut seeds: Vec<String> = arguments.seed.iter().map(ToString::to_string).collect();
     seeds.extend(block_on(running_nodes(&data, &runtime))?);
-    seeds.extend(place.seeds.into_iter().chain(place.listen));
+    seeds.extend(place.known_nodes());
     let mut known = std::collections::BTreeSet::new();
     seeds.retain(|seed| known.insert(seed.clone()));
     let invitation = Invitation {
@@ -158,12 +188,12 @@ fn invite(arguments: &InviteArguments) -> anyhow::Result<()> {
 
 fn join(arguments: &JoinArguments) -> anyhow::Result<()> {
     let data = Config::load(&arguments.common, None)?.data;
-    let text = read(&arguments.invitation)?;
-    let invitation: Invitation =
-        serde_json::from_str(&text).context("the invitation is not what `cluster invite` wrote")?;
+    let text = read_text_or_stdin(&arguments.invitation).context("read the invitation")?;
+    let invitation: Invitation = serde_json::from_str(&text)
+        .context("the file is not an invitation written by `devflow cluster invite`")?;
     ensure!(
         invitation.version == INVITATION,
-        "the invitation has version {}, this program knows {INVITATION}",
+        "the invitation has version {}, but this release supports version {INVITATION}",
         invitation.version
     );
     let Invitation {
@@ -178,18 +208,22 @@ fn join(arguments: &JoinArguments) -> anyhow::Result<()> {
     let is_node = identity.peer().role == Party::Node;
     if arguments.renew {
         renew(&data, &identity, &role)?;
-        println!("{} has a new certificate: start it again", data.display());
+        println!(
+            "{} has a new certificate: restart its process",
+            data.display()
+        );
         return Ok(());
     }
-    if is_node {
-        check_reachable([arguments.listen, arguments.bulk])?;
-    }
-    let place = Place {
-        founder: false,
-        role,
-        seeds,
-        listen: is_node.then(|| arguments.listen.to_string()),
-        bulk: is_node.then(|| arguments.bulk.to_string()),
+    let place = match is_node {
+        true => node_place(&arguments.addresses, false, seeds)?,
+        false => Place {
+            founder: false,
+            role,
+            seeds,
+            listen: None,
+            bulk: None,
+            advertise: None,
+        },
     };
     save(&data, &identity, &place)?;
     let program = if is_node { "storage-node" } else { "frontend" };
@@ -230,7 +264,7 @@ pub(super) fn routed(
     data: &Path,
     runtime: &Runtime,
     (choice, region): (Choice, Option<String>),
-    more: &[SocketAddr],
+    more: &[Address],
     registry: &mut Registry,
 ) -> anyhow::Result<Arc<dyn Links>> {
     let (identity, place) = load(data)?;
@@ -241,7 +275,7 @@ pub(super) fn routed(
     falling.register(registry.sub_registry_with_prefix("devflow_bulk_client"));
     let route = Route::new(tcp, falling, choice, region);
     let mut seeds: Vec<String> = more.iter().map(ToString::to_string).collect();
-    seeds.extend(place.seeds.into_iter().chain(place.listen));
+    seeds.extend(place.known_nodes());
     let metrics = bulk::Metrics::default();
     metrics.register(registry.sub_registry_with_prefix("devflow_bulk_client"));
     let local = Arc::new(NoPeers);
@@ -259,15 +293,6 @@ fn write_secret(path: &Path, text: &str) -> io::Result<()> {
         .open(path)?;
     file.set_permissions(Permissions::from_mode(0o600))?;
     file.write_all(text.as_bytes())
-}
-
-fn read(path: &Path) -> anyhow::Result<String> {
-    if path == Path::new("-") {
-        let mut text = String::new();
-        io::stdin().read_to_string(&mut text)?;
-        return Ok(text);
-    }
-    fs::read_to_string(path).with_context(|| format!("read the invitation {}", path.display()))
 }
 
 /// A name that no other party has, of twelve random digits.

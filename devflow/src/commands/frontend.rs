@@ -1,6 +1,5 @@
 //! `devflow frontend`: stateless, in front of a cluster's storage nodes.
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +11,12 @@ use storage_node_api::Storage;
 use storage_node_client::tier::Client;
 use storage_node_server::directory::DataDirectory;
 
-use super::cluster::routed;
+use super::cluster::{routed, warn_if_unresolved};
 use super::identity::follow_nodes;
 use super::sockets::Sockets;
-use super::{asked_to_stop, block_on};
+use super::{block_on, stop_signal};
 use crate::cli::FrontendArguments;
-use crate::config::{AdminConfig, Config};
+use crate::config::{Address, AdminConfig, Config};
 use crate::telemetry;
 
 /// How often the map is looked at for a recovery.
@@ -26,11 +25,12 @@ const LOOK: Duration = Duration::from_millis(100);
 /// Serves until asked to stop, or until the cluster was recovered with loss.
 pub(crate) fn run(arguments: &FrontendArguments) -> anyhow::Result<()> {
     let config = Config::load(&arguments.common, Some(&arguments.listen))?;
-    telemetry::start(&config.log)?;
+    telemetry::start(&config)?;
     block_on(connect(config, &arguments.seed))
 }
 
-async fn connect(config: Config, seeds: &[SocketAddr]) -> anyhow::Result<()> {
+async fn connect(config: Config, seeds: &[Address]) -> anyhow::Result<()> {
+    warn_if_unresolved(seeds);
     let client_config = config.storage.clone().validate()?;
     let runtime = Runtime::real();
     let mut registry = Registry::default();
@@ -61,7 +61,7 @@ async fn connect(config: Config, seeds: &[SocketAddr]) -> anyhow::Result<()> {
     tokio::select! {
         served = served => served,
         () = recovered(&*storage, &runtime) => anyhow::bail!(
-            "the cluster was recovered with loss, and this frontend may remember refs and packs that are gone: start it again"
+            "the cluster was recovered with data loss, and this frontend may have cached refs and packs that no longer exist: restart it"
         ),
     }
 }
@@ -95,15 +95,12 @@ pub(super) async fn serve(
     let checked = config.frontend.clone().validate()?;
     let state = AppState::new(checked, storage, runtime, &mut registry)?;
     let features = crate::modules::features(&state, &config)?;
-    let frontend = Frontend::new(state, features, registry);
+    let frontend =
+        Frontend::with_metrics_access(state, features, registry, sockets.metrics_access());
     frontend.migrate().await?;
     make_administrator(&frontend, &config.admin).await?;
+    let stop = stop_signal()?;
     let listeners = sockets.open(&frontend).await?;
-    let stop = async {
-        if let Err(error) = asked_to_stop().await {
-            tracing::error!(%error, "signals cannot be awaited");
-        }
-    };
     frontend.serve(listeners, stop).await;
     Ok(())
 }

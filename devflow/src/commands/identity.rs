@@ -28,6 +28,25 @@ pub(super) struct Place {
     pub(super) listen: Option<String>,
     /// Where a node listens for bulk.
     pub(super) bulk: Option<String>,
+    /// The host at which others reach a node, if it differs from those it listens on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) advertise: Option<String>,
+}
+
+impl Place {
+    /// Returns a node's own control address, as others reach it.
+    pub(super) fn control_address(&self) -> Option<String> {
+        let (host, port) = self.listen.as_ref()?.rsplit_once(':')?;
+        Some(format!(
+            "{}:{port}",
+            self.advertise.as_deref().unwrap_or(host)
+        ))
+    }
+
+    /// Returns the control addresses of all known nodes, including this one.
+    pub(super) fn known_nodes(&self) -> impl Iterator<Item = String> {
+        self.seeds.iter().cloned().chain(self.control_address())
+    }
 }
 
 /// A secret with which one process may join.
@@ -70,12 +89,12 @@ pub(super) fn save(data: &Path, identity: &Identity, place: &Place) -> anyhow::R
     let directory = directory(data);
     ensure!(
         !directory.exists(),
-        "{} belongs to a cluster already: use an empty directory",
+        "{} already belongs to a cluster: use an empty directory",
         data.display()
     );
     ensure!(
         !data.join("node").exists(),
-        "{} holds a forge of its own: use an empty directory; to move the forge, `devflow admin backup` it and `restore` it into the cluster",
+        "{} holds a standalone forge: use an empty directory; to move the forge, `devflow admin backup` it and `restore` it into the cluster",
         data.display()
     );
     fs::create_dir_all(&directory)?;
@@ -96,8 +115,9 @@ pub(super) fn load(data: &Path) -> anyhow::Result<(Identity, Place)> {
             data.display()
         );
     }
-    let text = fs::read_to_string(directory.join("place.json")).context("read the node's place")?;
-    let mut place: Place = serde_json::from_str(&text).context("read the node's place")?;
+    let text =
+        fs::read_to_string(directory.join("place.json")).context("read identity/place.json")?;
+    let mut place: Place = serde_json::from_str(&text).context("read identity/place.json")?;
     let heard_of = fs::read_to_string(directory.join(NODES)).ok();
     let heard_of = heard_of.and_then(|text| serde_json::from_str::<Vec<String>>(&text).ok());
     place.seeds.extend(heard_of.unwrap_or_default());
@@ -120,14 +140,14 @@ pub(super) fn renew(data: &Path, identity: &Identity, role: &str) -> anyhow::Res
 
 /// Fails if others do not take the certificate any more, and warns if that is soon so.
 pub(super) fn check_certificate(identity: &Identity, now: Timestamp) -> anyhow::Result<()> {
-    let how = "`devflow cluster invite` another, and `devflow cluster join --renew` with it";
+    let how = "create an invitation with `devflow cluster invite` and pass it to `devflow cluster join --renew`";
     ensure!(
         identity.is_good_at(now)?,
         "the certificate has expired, or this machine's clock is wrong: {how}"
     );
     let soon = Timestamp(now.millis().saturating_add(NOTICE.as_millis() as u64));
     if !identity.is_good_at(soon)? {
-        tracing::warn!("the certificate ends within 90 days: {how}");
+        tracing::warn!("the certificate expires within 90 days: {how}");
     }
     Ok(())
 }
@@ -146,7 +166,9 @@ where
         if !nodes.is_empty() && nodes != kept {
             match keep_nodes(&data, &nodes) {
                 Ok(()) => kept = nodes,
-                Err(error) => tracing::warn!(%error, "the cluster's nodes are not noted"),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot save the addresses of the cluster's nodes")
+                }
             }
         }
         clock.sleep(FOLLOW).await;
@@ -165,20 +187,21 @@ fn keep_nodes(data: &Path, nodes: &[String]) -> anyhow::Result<()> {
 /// The same, for a storage node.
 pub(super) fn node_part(data: &Path) -> anyhow::Result<Part> {
     let (identity, mut place) = load(data)?;
+    let own = place.control_address();
+    place.seeds.retain(|seed| Some(seed) != own.as_ref());
     let (Some(listen), Some(bulk)) = (place.listen, place.bulk) else {
         bail!(
             "{} was invited as a frontend: start it with `devflow frontend`",
             data.display()
         );
     };
-    // Among the cluster's nodes it is one itself.
-    place.seeds.retain(|seed| *seed != listen);
     Ok(Part {
         identity,
         founder: place.founder,
         seeds: place.seeds,
         listen,
         bulk,
+        advertise: place.advertise,
         choice: Choice::default(),
     })
 }

@@ -10,6 +10,7 @@ pub(crate) mod git;
 mod health;
 mod holds;
 mod identity;
+pub(crate) mod manuals;
 mod node;
 mod policy;
 mod probes;
@@ -21,6 +22,7 @@ mod slots;
 mod sockets;
 mod status;
 pub(crate) mod storage_node;
+mod verdict;
 mod verify;
 
 use std::future::Future;
@@ -45,14 +47,16 @@ fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<
     result
 }
 
-/// Ends with the first SIGTERM or SIGINT.
-async fn asked_to_stop() -> anyhow::Result<()> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    tokio::select! {
-        _ = terminate.recv() => {}
-        _ = interrupt.recv() => {}
-    }
-    tracing::info!("shutting down");
-    Ok(())
+/// Returns a future that ends with the first SIGTERM or SIGINT after this call. Call it before
+/// announcing a listener, so that an immediate signal still causes a clean shutdown.
+fn stop_signal() -> anyhow::Result<impl Future<Output = ()>> {
+    let mut terminate = signal(SignalKind::terminate()).context("handle SIGTERM")?;
+    let mut interrupt = signal(SignalKind::interrupt()).context("handle SIGINT")?;
+    Ok(async move {
+        tokio::select! {
+            _ = terminate.recv() => {}
+            _ = interrupt.recv() => {}
+        }
+        tracing::info!("shutting down");
+    })
 }

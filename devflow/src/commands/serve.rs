@@ -15,7 +15,7 @@ use crate::telemetry;
 /// Serves until asked to stop.
 pub(crate) fn run(arguments: &ServeArguments) -> anyhow::Result<()> {
     let config = Config::load(&arguments.common, Some(&arguments.listen))?;
-    telemetry::start(&config.log)?;
+    telemetry::start(&config)?;
     block_on(serve(config))
 }
 

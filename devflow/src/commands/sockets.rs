@@ -1,51 +1,51 @@
-//! The addresses of a frontend, taken before anything else is begun.
+//! The listeners of a frontend, bound before anything else starts.
 
 use std::io::ErrorKind;
-use std::net::SocketAddr;
 
-use anyhow::Context;
-use frontend::{Frontend, Listeners, ServerCertificate};
+use frontend::{Frontend, Listeners, MetricsAccess, ServerCertificate};
 use runtime::Runtime;
 use tokio::net::TcpListener;
 
-use crate::config::{Config, SshConfig};
+use super::probes;
+use crate::config::{Address, Config};
 
-/// Sockets that nobody is answered on yet.
+/// The SSH port, on the loopback interface, unless one is configured.
+const DEFAULT_SSH_PORT: u16 = 2222;
+
+/// Bound sockets that are not served yet.
 pub(super) struct Sockets {
     http: TcpListener,
     certificate: Option<ServerCertificate>,
     ssh: Option<TcpListener>,
+    metrics: Option<TcpListener>,
+    metrics_token: Option<String>,
 }
 
 impl Sockets {
-    /// Takes the configured addresses, and reads the certificate of HTTPS. SSH does without if only its usual
-    /// address, which nobody asked for, is taken already.
+    /// Binds the configured addresses, and reads the HTTPS certificate and the metrics token.
     pub(super) async fn bind(config: &Config) -> anyhow::Result<Self> {
-        let certificate = config.http.tls.open(Runtime::real().clock.now())?;
-        let http = bind(config.http.address).await?;
-        let ssh = match (config.ssh.enabled, config.ssh.address) {
-            (false, _) => None,
-            (true, Some(address)) => Some(bind(address).await?),
-            (true, None) => match TcpListener::bind(SshConfig::USUAL).await {
-                Ok(listener) => Some(listener),
-                Err(error) if error.kind() == ErrorKind::AddrInUse => {
-                    tracing::warn!(
-                        "SSH is not served: {} is in use; name another address with --ssh",
-                        SshConfig::USUAL
-                    );
-                    None
-                }
-                Err(error) => return Err(error).context(format!("listen on {}", SshConfig::USUAL)),
-            },
-        };
         Ok(Self {
-            http,
-            certificate,
-            ssh,
+            certificate: config.http.tls.open(Runtime::real().clock.now())?,
+            metrics_token: config.metrics.read_token()?,
+            http: config.http.address.bind("HTTP").await?,
+            ssh: match (config.ssh.enabled, &config.ssh.address) {
+                (false, _) => None,
+                (true, Some(address)) => Some(address.bind("SSH").await?),
+                (true, None) => bind_default_ssh().await?,
+            },
+            metrics: bind_optional(config.metrics.address.as_ref(), "metrics").await?,
         })
     }
 
-    /// Makes ready to answer, and says where.
+    /// Returns how the HTTP listener serves `/metrics`.
+    pub(super) fn metrics_access(&self) -> MetricsAccess {
+        match self.metrics {
+            Some(_) => MetricsAccess::Disabled,
+            None => self.metrics_token.as_deref().into(),
+        }
+    }
+
+    /// Prepares the listeners, starts the one for metrics, and prints their addresses.
     pub(super) async fn open(self, frontend: &Frontend) -> anyhow::Result<Listeners> {
         let scheme = match self.certificate {
             Some(_) => "https",
@@ -53,24 +53,51 @@ impl Sockets {
         };
         let address = self.http.local_addr()?;
         let mut lines = vec![format!("listening on {scheme}://{address}")];
-        let mut door = None;
+        let mut ssh = None;
         if let Some(listener) = self.ssh {
             lines.push(format!("listening on ssh://{}", listener.local_addr()?));
             let opened = frontend.open_ssh(listener).await?;
             tracing::info!(host_keys = ?opened.fingerprints(), "SSH is served");
-            door = Some(opened);
+            ssh = Some(opened);
+        }
+        if let Some(listener) = self.metrics {
+            let address = listener.local_addr()?;
+            lines.push(format!("listening on http://{address} for metrics"));
+            let access = MetricsAccess::from(self.metrics_token.as_deref());
+            let routes = access.routes(frontend.metrics());
+            probes::spawn(&frontend.state().runtime, listener, routes);
         }
         announce!("{}", lines.join("\n"));
         Ok(Listeners {
             http: self.http,
             certificate: self.certificate,
-            ssh: door,
+            ssh,
         })
     }
 }
 
-async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
-    TcpListener::bind(address)
-        .await
-        .with_context(|| format!("listen on {address}"))
+/// Binds an address, if there is one.
+pub(super) async fn bind_optional(
+    address: Option<&Address>,
+    purpose: &str,
+) -> anyhow::Result<Option<TcpListener>> {
+    match address {
+        Some(address) => address.bind(purpose).await.map(Some),
+        None => Ok(None),
+    }
+}
+
+/// Binds the default SSH address. Nobody asked for it, so it is no error if it is in use.
+async fn bind_default_ssh() -> anyhow::Result<Option<TcpListener>> {
+    let address = Address::loopback(DEFAULT_SSH_PORT);
+    let is_in_use = |error: &std::io::Error| error.kind() == ErrorKind::AddrInUse;
+    match address.bind("SSH").await {
+        Err(error) if error.downcast_ref().is_some_and(is_in_use) => {
+            tracing::warn!(
+                "SSH is not served: {address} is in use; set another address with --ssh"
+            );
+            Ok(None)
+        }
+        bound => bound.map(Some),
+    }
 }

@@ -1,8 +1,6 @@
 //! `devflow cluster status`.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures_util::future::join_all;
@@ -11,7 +9,7 @@ use serde_json::{Value, json};
 use storage_node_api::collect::{Amount, CollectOrder, CollectReport};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::{ClusterMap, METADATA_GROUP, Node};
-use storage_node_api::node::{GroupStatus, NodeStatus};
+use storage_node_api::node::NodeStatus;
 use storage_node_api::rebuild::{RebuildOrder, RebuildReport};
 use storage_node_api::scrub::{Faults, ScrubOrder, ScrubReport};
 use storage_node_api::{GroupId, NodeId, Timestamp};
@@ -25,11 +23,9 @@ use super::progress::Progress;
 use super::rebuild;
 use super::scrub::{faults, progress};
 use super::slots;
+use super::verdict::{Verdict, newest_replicas};
 
-/// How long `--json` waits for the hashes of the SQL state. One that takes longer is `null`.
-const SQL_HASH_WAIT: Duration = Duration::from_secs(2);
-
-/// Asks every node of the map how it is.
+/// Prints the status of every node in the cluster map.
 pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
     let runtime = Runtime::real();
     let links = links(&data, &runtime)?;
@@ -37,20 +33,29 @@ pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
     let members = Progress::ask(&*links, &map).await;
     let now = runtime.clock.now();
     let holds = Holds::ask(&*links, &map, now).await;
-    let asked = map.nodes.iter().map(|node| Told::ask(&*links, node));
-    let mut nodes = join_all(asked).await;
-    let stuck = without_quorum(&nodes);
+    let requests = map
+        .nodes
+        .iter()
+        .map(|node| NodeReport::fetch(&*links, node));
+    let mut nodes = join_all(requests).await;
+    let statuses: Vec<_> = nodes
+        .iter()
+        .filter_map(|node| node.status.as_ref())
+        .collect();
+    let stuck = without_quorum(&statuses);
+    let problems = nodes.iter().flat_map(NodeReport::problems).collect();
+    let verdict = Verdict::new(&map, &statuses, problems);
     if as_json {
-        join_all(
-            nodes
-                .iter_mut()
-                .map(|node| node.add_sql_hash(&*links, &runtime)),
-        )
-        .await;
-        let nodes: Vec<Value> = nodes.iter().map(|told| told.json(&members)).collect();
+        join_all(nodes.iter_mut().map(|node| node.add_sql_hash(&*links))).await;
+        let nodes: Vec<Value> = nodes.iter().map(|report| report.json(&members)).collect();
         println!(
             "{}",
             json!({
+                "verdict": verdict.state(),
+                "summary": verdict.to_string(),
+                "problems": verdict.problems,
+                "survives_node_loss": verdict.survives_node_loss(),
+                "critical_nodes": verdict.critical_nodes.iter().map(|id| id.0).collect::<Vec<_>>(),
                 "cluster": map.cluster.to_string(),
                 "epoch": map.epoch.0,
                 "machine_version": map.machine_version,
@@ -60,6 +65,7 @@ pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
             })
         );
     } else {
+        println!("{verdict}");
         println!(
             "cluster {}, map epoch {}, machine version {}",
             map.cluster, map.epoch, map.machine_version
@@ -69,8 +75,8 @@ pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
             .into_iter()
             .flatten()
             .for_each(|line| println!("{line}"));
-        for told in &nodes {
-            told.print(&members, now);
+        for report in &nodes {
+            report.print(&members, now);
         }
         for (group, answering, voters) in &stuck {
             println!("group {group}  NO QUORUM: {answering} of {voters} voters answer");
@@ -78,24 +84,16 @@ pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
     }
     ensure!(
         stuck.is_empty(),
-        "{} groups take no writes: start the nodes that do not answer",
+        "{} groups have no quorum and accept no writes: start the nodes that are down",
         stuck.len()
     );
     Ok(())
 }
 
 /// Groups of whose voters no majority answers, with how many do and how many there are.
-fn without_quorum(nodes: &[Told<'_>]) -> Vec<(GroupId, usize, usize)> {
-    let statuses = || nodes.iter().filter_map(|told| told.status.as_ref());
-    let mut newest: BTreeMap<GroupId, &GroupStatus> = BTreeMap::new();
-    for group in statuses().flat_map(|status| &status.groups) {
-        let known = newest.entry(group.group).or_insert(group);
-        if known.committed < group.committed {
-            *known = group;
-        }
-    }
-    let counted = newest.into_values().map(|group| {
-        let answers = |voter: &&NodeId| statuses().any(|status| status.id == **voter);
+fn without_quorum(statuses: &[&NodeStatus]) -> Vec<(GroupId, usize, usize)> {
+    let counted = newest_replicas(statuses).into_values().map(|group| {
+        let answers = |voter: &&NodeId| statuses.iter().any(|status| status.id == **voter);
         let answering = group.voters.iter().filter(answers).count();
         (group.group, answering, group.voters.len())
     });
@@ -104,8 +102,8 @@ fn without_quorum(nodes: &[Told<'_>]) -> Vec<(GroupId, usize, usize)> {
         .collect()
 }
 
-/// What a node says of itself, as far as it answers.
-struct Told<'a> {
+/// The reports of one node; each is missing if the node did not respond.
+struct NodeReport<'a> {
     node: &'a Node,
     status: Option<NodeStatus>,
     /// Whether `status` holds the hash of the SQL state.
@@ -116,8 +114,8 @@ struct Told<'a> {
     rebuild: Option<RebuildReport>,
 }
 
-impl<'a> Told<'a> {
-    async fn ask(links: &dyn Links, node: &'a Node) -> Self {
+impl<'a> NodeReport<'a> {
+    async fn fetch(links: &dyn Links, node: &'a Node) -> Self {
         let link = links.node(node);
         let (status, scrub, collected, health, rebuild) = futures_util::join!(
             link.status(),
@@ -137,22 +135,47 @@ impl<'a> Told<'a> {
         }
     }
 
-    async fn add_sql_hash(&mut self, links: &dyn Links, runtime: &Runtime) {
-        if self.status.is_none() {
-            return;
-        }
-        let link = links.node(self.node);
-        tokio::select! {
-            Ok(status) = link.status_with_sql_hash() => {
-                (self.status, self.has_sql_hash) = (Some(status), true);
-            }
-            () = runtime.clock.sleep(SQL_HASH_WAIT) => {}
+    /// Waits as long as any call may take, because scripts compare these hashes. It stays `null` only
+    /// if the call fails.
+    async fn add_sql_hash(&mut self, links: &dyn Links) {
+        if self.status.is_some()
+            && let Ok(status) = links.node(self.node).status_with_sql_hash().await
+        {
+            (self.status, self.has_sql_hash) = (Some(status), true);
         }
     }
 
+    /// Returns the faults that the node reports besides its status.
+    fn problems(&self) -> Vec<String> {
+        let scrub = self.scrub.as_ref();
+        let faults = [
+            (scrub.is_some_and(|scrub| scrub.lost > 0), "has lost chunks"),
+            (
+                scrub.is_some_and(|scrub| !scrub.replicas.is_empty()),
+                "has damaged replicas",
+            ),
+            (
+                self.rebuild
+                    .as_ref()
+                    .is_some_and(|rebuild| !rebuild.pending.is_empty()),
+                "is rebuilding replicas",
+            ),
+            (
+                self.health
+                    .as_ref()
+                    .is_some_and(|health| health.slow.is_some()),
+                "is slow",
+            ),
+        ];
+        let present = faults.into_iter().filter(|(is_present, _)| *is_present);
+        present
+            .map(|(_, fault)| format!("node {} {fault}", self.node.id))
+            .collect()
+    }
+
     fn json(&self, members: &Progress) -> Value {
-        fn or_null<T>(told: Option<&T>, json: impl FnOnce(&T) -> Value) -> Value {
-            told.map_or(Value::Null, json)
+        fn or_null<T>(report: Option<&T>, json: impl FnOnce(&T) -> Value) -> Value {
+            report.map_or(Value::Null, json)
         }
         let mut json = to_json(self.node.id.0, self.status.as_ref(), self.has_sql_hash);
         json["health"] = or_null(self.health.as_ref(), health::to_json);
@@ -197,7 +220,7 @@ pub(super) async fn newest_map(links: &dyn Links) -> anyhow::Result<ClusterMap> 
             newest = Some(map);
         }
     }
-    newest.context("no node of the cluster answered: check that it runs")
+    newest.context("no node of the cluster answered: check that the nodes are running and that their names resolve")
 }
 
 fn print(address: &str, status: &NodeStatus, is_whole: bool) {

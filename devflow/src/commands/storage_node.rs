@@ -1,16 +1,18 @@
 //! `devflow storage-node`: one node of a cluster.
 
 use std::future::ready;
+use std::sync::Arc;
 
-use anyhow::Context;
+use frontend::MetricsAccess;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_server::directory::DataDirectory;
 use storage_node_server::member::{self, Member};
-use tokio::net::TcpListener;
 
 use super::alone::stores;
-use super::{asked_to_stop, block_on, identity, probes, rebuild};
+use super::cluster::warn_if_unresolved;
+use super::sockets::bind_optional;
+use super::{block_on, identity, probes, rebuild, stop_signal};
 use crate::cli::NodeArguments;
 use crate::config::Config;
 use crate::telemetry;
@@ -18,13 +20,14 @@ use crate::telemetry;
 /// Runs the node until asked to stop.
 pub(crate) fn run(arguments: &NodeArguments) -> anyhow::Result<()> {
     let config = Config::load(&arguments.common, None)?;
-    telemetry::start(&config.log)?;
+    telemetry::start(&config)?;
     block_on(serve(config, arguments))
 }
 
 async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> {
     let node_config = config.node.clone().validate()?;
     let mut part = identity::node_part(&config.data)?;
+    warn_if_unresolved(&arguments.seed);
     part.choice = config.storage.bulk;
     part.seeds
         .extend(arguments.seed.iter().map(ToString::to_string));
@@ -32,13 +35,13 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
     if arguments.rebuild {
         rebuild::set_aside(&directory)?;
     }
-    let probes = match arguments.http {
-        Some(address) => {
-            let bound = TcpListener::bind(address).await;
-            Some(bound.with_context(|| format!("listen on {address} for HTTP"))?)
-        }
-        None => None,
-    };
+    let token = config.metrics.read_token()?;
+    let http = bind_optional(arguments.http.as_ref(), "HTTP").await?;
+    let metrics = arguments
+        .metrics
+        .as_ref()
+        .or(config.metrics.address.as_ref());
+    let metrics = bind_optional(metrics, "metrics").await?;
     let runtime = Runtime::real();
     identity::check_certificate(&part.identity, runtime.clock.now())?;
     let mut registry = Registry::default();
@@ -49,16 +52,25 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
         service,
         addresses,
     } = member;
+    let stop = stop_signal()?;
     announce!(
         "listening on https://{} for control and raft",
         addresses.control
     );
     announce!("listening on tls://{} for bulk", addresses.bulk);
-    if let Some(listener) = probes {
+    let mut metrics_routes = MetricsAccess::from(token.as_deref()).routes(Arc::new(registry));
+    if let Some(listener) = http {
         announce!("listening on http://{}", listener.local_addr()?);
         let ready = node.clone();
-        let probes = probes::serve(listener, registry, move || ready.is_ready());
-        runtime.tasks.spawn("probes", Box::pin(probes));
+        let mut routes = probes::routes(move || ready.is_ready());
+        if metrics.is_none() {
+            routes = routes.merge(std::mem::take(&mut metrics_routes));
+        }
+        probes::spawn(&runtime, listener, routes);
+    }
+    if let Some(listener) = metrics {
+        announce!("listening on http://{} for metrics", listener.local_addr()?);
+        probes::spawn(&runtime, listener, metrics_routes);
     }
     let (clock, known) = (runtime.clock.clone(), node.clone());
     let newest = move || ready(known.current_map().map(|map| (*map).clone()));
@@ -67,7 +79,7 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
         .tasks
         .spawn("note the cluster's nodes", Box::pin(follow));
     let ended = tokio::select! {
-        stopped = asked_to_stop() => stopped.map(|()| None)?,
+        () = stop => None,
         reason = node.ended() => Some(reason),
     };
     service.stop(&runtime).await;

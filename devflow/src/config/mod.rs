@@ -1,24 +1,28 @@
-//! Configuration: defaults, then the TOML file, then `DEVFLOW_SECTION__KEY`,
-//! then flags. Only here is the environment read.
+//! Configuration: defaults, then the TOML file, then `DEVFLOW_SECTION__KEY`
+//! variables, then flags.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
+mod address;
+mod layer;
+mod size;
+#[cfg(test)]
+mod tests;
+mod text;
 
-use anyhow::Context;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail, ensure};
 use figment::Figment;
-use figment::providers::{Env, Format, Serialized, Toml};
 use frontend::ServerCertificate;
 use runtime::Timestamp;
 use serde::Deserialize;
 
+pub(crate) use address::{Address, parse_host};
+use layer::Layer;
+pub(crate) use size::{parse_rate, parse_size};
+pub(crate) use text::{read_text, read_text_or_stdin};
+
 use crate::cli::{Common, ListenArguments};
 use crate::telemetry::LogConfig;
-
-/// What is taken from the environment as it is written there: a password of digits is no number.
-const TEXTS: [(&str, &str); 2] = [
-    ("DEVFLOW_ADMIN__NAME", "admin.name"),
-    ("DEVFLOW_ADMIN__PASSWORD", "admin.password"),
-];
 
 /// Everything that can be configured.
 #[derive(Clone, Debug, Deserialize)]
@@ -26,12 +30,14 @@ const TEXTS: [(&str, &str); 2] = [
 pub(crate) struct Config {
     /// Where all data is kept.
     pub(crate) data: PathBuf,
-    /// The web.
+    /// The HTTP listener.
     pub(crate) http: HttpConfig,
     /// Git over SSH.
     pub(crate) ssh: SshConfig,
     /// The administrator that a first start makes.
     pub(crate) admin: AdminConfig,
+    /// Access to `/metrics`.
+    pub(crate) metrics: MetricsConfig,
     /// Logging.
     pub(crate) log: LogConfig,
     /// The storage node.
@@ -40,8 +46,11 @@ pub(crate) struct Config {
     pub(crate) frontend: frontend::Config,
     /// The package registry.
     pub(crate) registry: registry_core::Config,
-    /// How patient the storage tier's client is.
+    /// Timeouts and routing of the storage client.
     pub(crate) storage: storage_node_client::tier::Config,
+    /// Variables that are not settings, but seem to be meant as such.
+    #[serde(skip)]
+    pub(crate) ignored_variables: Vec<String>,
 }
 
 /// Where HTTP is served.
@@ -49,8 +58,8 @@ pub(crate) struct Config {
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct HttpConfig {
     /// The address; port 0 takes a free one.
-    pub(crate) address: SocketAddr,
-    /// With it, HTTPS is spoken there.
+    pub(crate) address: Address,
+    /// With a certificate, the address serves HTTPS.
     pub(crate) tls: TlsConfig,
 }
 
@@ -68,11 +77,10 @@ pub(crate) struct TlsConfig {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct SshConfig {
-    /// Whether it is at all.
+    /// Whether SSH is served.
     pub(crate) enabled: bool,
-    /// The address; port 0 takes a free one. Unless it is given, the usual one
-    /// is taken if it is free.
-    pub(crate) address: Option<SocketAddr>,
+    /// The address; port 0 takes a free one. The default is used only if it is free.
+    pub(crate) address: Option<Address>,
 }
 
 /// The first administrator.
@@ -85,6 +93,18 @@ pub(crate) struct AdminConfig {
     pub(crate) password: Option<String>,
 }
 
+/// Access to `/metrics`, which by default is open and served on the HTTP address.
+#[derive(Clone, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct MetricsConfig {
+    /// A separate address, which replaces the HTTP address for `/metrics`.
+    pub(crate) address: Option<Address>,
+    /// The bearer token that requests must carry.
+    token: Option<String>,
+    /// A file with that token.
+    token_file: Option<PathBuf>,
+}
+
 impl Default for Config {
     fn default() -> Self {
         Self {
@@ -92,11 +112,13 @@ impl Default for Config {
             http: HttpConfig::default(),
             ssh: SshConfig::default(),
             admin: AdminConfig::default(),
+            metrics: MetricsConfig::default(),
             log: LogConfig::default(),
             node: storage_node_server::Config::default(),
             frontend: frontend::Config::default(),
             registry: registry_core::Config::default(),
             storage: storage_node_client::tier::Config::default(),
+            ignored_variables: Vec::new(),
         }
     }
 }
@@ -104,7 +126,7 @@ impl Default for Config {
 impl Default for HttpConfig {
     fn default() -> Self {
         Self {
-            address: SocketAddr::from(([127, 0, 0, 1], 3000)),
+            address: Address::loopback(3000),
             tls: TlsConfig::default(),
         }
     }
@@ -119,7 +141,7 @@ impl TlsConfig {
                 let opened = ServerCertificate::open(certificate.clone(), key.clone(), now);
                 opened.map(Some).context("serve HTTPS")
             }
-            _ => anyhow::bail!("set both http.tls.certificate and http.tls.key, or neither"),
+            _ => bail!("set both http.tls.certificate and http.tls.key, or neither"),
         }
     }
 }
@@ -131,11 +153,6 @@ impl Default for SshConfig {
             address: None,
         }
     }
-}
-
-impl SshConfig {
-    /// Where SSH is served unless it is said.
-    pub(crate) const USUAL: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 2222);
 }
 
 impl Default for AdminConfig {
@@ -155,60 +172,66 @@ impl std::fmt::Debug for AdminConfig {
     }
 }
 
-impl Config {
-    /// All layers together.
-    pub(crate) fn load(common: &Common, listen: Option<&ListenArguments>) -> anyhow::Result<Self> {
-        // What no layer names has its default.
-        let mut figment = Figment::new();
-        if let Some(file) = &common.config {
-            anyhow::ensure!(
-                file.exists(),
-                "the configuration file {} does not exist",
-                file.display()
-            );
-            figment = figment.merge(Toml::file_exact(file));
-        }
-        figment = figment.merge(Env::prefixed("DEVFLOW_").ignore(&["binary"]).split("__"));
-        for (variable, key) in TEXTS {
-            if let Some(text) = Env::var(variable) {
-                figment = figment.merge(Serialized::default(key, text));
-            }
-        }
-        if let Some(data) = &common.data {
-            figment = figment.merge(Serialized::default("data", data));
-        }
-        if let Some(address) = listen.and_then(|listen| listen.http) {
-            figment = figment.merge(Serialized::default("http.address", address));
-        }
-        if let Some(address) = listen.and_then(|listen| listen.ssh) {
-            figment = figment.merge(Serialized::default("ssh.address", address));
-        }
-        figment.extract().context("read the configuration")
+impl MetricsConfig {
+    /// Returns the token, if one is configured. An empty one is an error, not open access.
+    pub(crate) fn read_token(&self) -> anyhow::Result<Option<String>> {
+        let text = match (&self.token, &self.token_file) {
+            (None, None) => return Ok(None),
+            (Some(token), None) => token.clone(),
+            (None, Some(file)) => read_text(file).context("metrics.token_file")?,
+            (Some(_), Some(_)) => bail!("set metrics.token or metrics.token_file, not both"),
+        };
+        let token = text.trim();
+        ensure!(
+            !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic()),
+            "the metrics token must be one word of printable ASCII characters"
+        );
+        Ok(Some(token.to_owned()))
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
+impl std::fmt::Debug for MetricsConfig {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("MetricsConfig")
+            .field("address", &self.address)
+            .finish_non_exhaustive()
+    }
+}
 
-    use figment::Figment;
-    use figment::providers::{Format, Toml};
-
-    use super::Config;
-
-    #[test]
-    fn the_defaults_hold_together() {
-        let config = Config::default();
-        config.node.validate().unwrap();
-        config.frontend.validate().unwrap();
+impl Config {
+    /// Merges the file, the environment and the flags.
+    pub(crate) fn load(common: &Common, listen: Option<&ListenArguments>) -> anyhow::Result<Self> {
+        let config = Self::from_layers(common.config.as_deref(), environment());
+        let mut config = config.context("read the configuration")?;
+        config.data = common.data.clone().unwrap_or(config.data);
+        if let Some(listen) = listen.cloned() {
+            config.http.address = listen.http.unwrap_or(config.http.address);
+            config.ssh.address = listen.ssh.or(config.ssh.address);
+            config.metrics.address = listen.metrics.or(config.metrics.address);
+        }
+        Ok(config)
     }
 
-    #[test]
-    fn times_are_written_as_people_write_them() {
-        let text = "node.raft.hibernate_after = \"0s\"\nstorage.hedge = \"250 ms\"\nfrontend.domains.acme = 7";
-        let config: Config = Figment::new().merge(Toml::string(text)).extract().unwrap();
-        assert_eq!(config.node.raft.hibernate_after, Duration::ZERO);
-        assert_eq!(config.storage.hedge, Duration::from_millis(250));
-        assert_eq!(config.frontend.domains["acme"], 7);
+    fn from_layers(
+        file: Option<&Path>,
+        variables: impl IntoIterator<Item = (String, String)>,
+    ) -> anyhow::Result<Self> {
+        let mut figment = Figment::new();
+        if let Some(file) = file {
+            figment = figment.merge(Layer::from_file(file)?);
+        }
+        let (layers, ignored_variables) = Layer::from_environment(variables)?;
+        let figment = layers.into_iter().fold(figment, Figment::merge);
+        // The lossy extraction reads numbers and booleans (`yes`, `on`, `1`) from text.
+        Ok(Self {
+            ignored_variables,
+            ..figment.extract_lossy()?
+        })
     }
+}
+
+/// Returns the environment. Unlike `std::env::vars`, it does not panic on invalid UTF-8.
+pub(crate) fn environment() -> impl Iterator<Item = (String, String)> {
+    let lossy = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
+    std::env::vars_os().map(move |(name, value)| (lossy(name), lossy(value)))
 }

@@ -1,5 +1,12 @@
 //! The program as people start it.
 
+#![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+mod cluster;
+mod manuals;
+mod serve;
+mod support;
+
 use std::process::Command;
 
 #[test]

@@ -8,32 +8,9 @@ use runtime::{Runtime, Timestamp};
 
 use crate::cli::StoreArguments;
 
-/// What the environment may say about a store.
-const VARIABLES: &[&str] = &[
-    "AWS_ACCESS_KEY_ID",
-    "AWS_SECRET_ACCESS_KEY",
-    "AWS_SESSION_TOKEN",
-    "AWS_REGION",
-    "AWS_DEFAULT_REGION",
-    "AWS_ENDPOINT_URL",
-    "AWS_ALLOW_HTTP",
-    "AWS_VIRTUAL_HOSTED_STYLE_REQUEST",
-    "GOOGLE_SERVICE_ACCOUNT",
-    "GOOGLE_SERVICE_ACCOUNT_KEY",
-    "GOOGLE_APPLICATION_CREDENTIALS",
-    "AZURE_STORAGE_ACCOUNT_NAME",
-    "AZURE_STORAGE_ACCOUNT_KEY",
-    "AZURE_STORAGE_SAS_KEY",
-    "AZURE_STORAGE_ENDPOINT",
-    "AZURE_ALLOW_HTTP",
-];
-
 /// The options of a store that the environment has.
 pub(in crate::commands) fn environment() -> Vec<(String, String)> {
-    let named = std::env::vars().filter(|(name, _)| VARIABLES.contains(&name.as_str()));
-    named
-        .map(|(name, value)| (name.to_ascii_lowercase(), value))
-        .collect()
+    objects::options_from_environment(crate::config::environment())
 }
 
 /// The options of a store: those of the environment, then those of the command.

@@ -11,6 +11,8 @@ use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 
+use crate::config::Address;
+
 /// How long a connection may take to come about.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(5);
 /// The most bytes of an answer that is read whole.
@@ -43,12 +45,17 @@ pub(super) struct Body {
 impl Site {
     /// The server of a URL such as `http://127.0.0.1:3000`.
     pub(super) fn of(url: &str) -> anyhow::Result<Self> {
-        let uri: Uri = url.parse().with_context(|| format!("{url:?} is no URL"))?;
+        if let Ok(address) = url.parse::<Address>() {
+            return Self::of(&format!("http://{address}"));
+        }
+        let uri: Uri = url
+            .parse()
+            .with_context(|| format!("{url:?} is not a URL"))?;
         match uri.scheme_str() {
             Some("http") => {}
-            Some("https") => bail!(
-                "{url}: https is not spoken here; give the http address of a frontend, behind whatever ends TLS for it"
-            ),
+            Some("https") => {
+                bail!("{url}: https is not supported; give the plain HTTP address of a frontend")
+            }
             _ => bail!("{url}: a URL such as http://127.0.0.1:3000 is needed"),
         }
         let host = uri.host().with_context(|| format!("{url} names no host"))?;
@@ -163,12 +170,12 @@ impl Connection {
         let connect = TcpStream::connect(authority);
         let stream = tokio::time::timeout(CONNECT_DEADLINE, connect)
             .await
-            .with_context(|| format!("{authority} did not take the connection in time"))?
+            .with_context(|| format!("{authority} did not accept the connection in time"))?
             .with_context(|| format!("connect to {authority}"))?;
         stream.set_nodelay(true)?;
         let (sender, connection) = handshake(TokioIo::new(stream))
             .await
-            .with_context(|| format!("speak HTTP to {authority}"))?;
+            .with_context(|| format!("HTTP handshake with {authority}"))?;
         // Its errors reach whoever waits for an answer.
         tokio::spawn(async move { drop(connection.await) });
         Ok(sender)
@@ -189,12 +196,14 @@ mod tests {
             Site::of("http://[::1]:3000/").unwrap().authority,
             "[::1]:3000"
         );
+        let bare = Site::of("localhost:3000").unwrap();
+        assert_eq!(bare.authority, "localhost:3000");
         for (url, part) in [
-            ("https://forge.example", "https is not spoken"),
+            ("https://forge.example", "https is not supported"),
             ("http://forge.example/somebody", "without a path"),
             ("ftp://forge.example", "http://127.0.0.1:3000"),
             ("localhost", "http://127.0.0.1:3000"),
-            ("", "is no URL"),
+            ("", "is not a URL"),
         ] {
             let error = format!("{:#}", Site::of(url).unwrap_err());
             assert!(error.contains(part), "{url}: {error}");

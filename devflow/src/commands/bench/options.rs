@@ -1,7 +1,5 @@
-//! The words of `devflow bench`.
+//! The arguments of `devflow bench`.
 
-use std::fs;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -9,64 +7,58 @@ use anyhow::{Context, ensure};
 use benches_load::Plan;
 use clap::{Args, Subcommand};
 
-/// Drives a forge or a storage tier that runs already, and prints throughput,
-/// latencies (p50, p95, p99), errors and a chart. What it makes there is named
-/// `devflow-bench-…` and removed at the end, also after an interrupt.
-///
-/// Without --rate it is a closed loop: each worker asks, waits, and asks again,
-/// so that a server that stalls is asked less meanwhile and latencies look better
-/// than what users would have felt (coordinated omission). With --rate the
-/// operations are due by a timetable and latencies count from when they were due.
+use crate::config::{parse_size, read_text_or_stdin};
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum BenchCommand {
-    /// Writes and reads blobs of some sizes: by --data straight at the storage
-    /// nodes, by --url as files in pushes and fetches.
+    /// Write and read blobs: directly on the storage nodes with --data, or as files in pushes and
+    /// fetches with --url
     Blobs(BlobsArguments),
-    /// Small commits, each pushed to a branch.
+    /// Push small commits to branches
     Refs(RefsArguments),
-    /// Full clones, many at a time, over new connections.
+    /// Run concurrent full clones, each on a new connection
     Clones(ClonesArguments),
 }
 
-/// What is driven, and by whom.
+/// The server under test and its credentials.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Target {
-    /// A frontend or an all-in-one server, such as http://127.0.0.1:3000
+    /// URL of the forge, such as http://localhost:3000
     #[arg(long, value_name = "URL")]
     pub(crate) url: Option<String>,
-    /// Who, with --password-file; a token is made for the run and revoked
+    /// User name; a temporary access token is created for the run
     #[arg(long, value_name = "NAME", requires = "password_file")]
     pub(crate) user: Option<String>,
-    /// A file with the password; `-` for standard input
+    /// File with the user's password, or `-` for standard input
     #[arg(long, value_name = "FILE", requires = "user")]
     pub(crate) password_file: Option<PathBuf>,
-    /// A file with an access token that may write repositories; `-` for standard input
+    /// File with an access token that can write repositories, or `-` for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "user")]
     pub(crate) token_file: Option<PathBuf>,
 }
 
-/// How long and how hard.
+/// The duration and intensity of a run.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Load {
-    /// Operations under way at a time; several numbers make several runs
+    /// Number of concurrent operations; each value is a separate run
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "8")]
     pub(crate) concurrency: Vec<usize>,
-    /// Operations a second by a timetable, instead of as fast as answers come
+    /// Start operations at this fixed rate (open loop) instead of as fast as they complete
     #[arg(long, value_name = "PER SECOND")]
     pub(crate) rate: Option<f64>,
-    /// Seconds that each run is measured
+    /// Measured duration of each run
     #[arg(long, value_name = "SECONDS", default_value_t = 30.0)]
     pub(crate) seconds: f64,
-    /// Seconds before, in no figure
+    /// Unmeasured warm-up before each run
     #[arg(long, value_name = "SECONDS", default_value_t = 3.0)]
     pub(crate) warm_up: f64,
-    /// Seconds that one operation may take before it counts as failed
+    /// Timeout of one operation
     #[arg(long, value_name = "SECONDS", default_value_t = 60.0)]
     pub(crate) limit: f64,
-    /// Writes a page with charts of latency over time
+    /// Write an HTML report with latency charts to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
-    /// Prints JSON instead of text
+    /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
 }
@@ -75,13 +67,13 @@ pub(crate) struct Load {
 pub(crate) struct BlobsArguments {
     #[command(flatten)]
     pub(crate) target: Target,
-    /// The data directory of a frontend or node of the cluster, for its identity
+    /// Data directory of a frontend or node, whose certificate is used to connect
     #[arg(long, value_name = "DIR", conflicts_with = "url")]
     pub(crate) data: Option<PathBuf>,
-    /// Sizes, such as 64KiB,1MiB; each is a run of its own
+    /// Blob sizes, such as 64KiB,1MiB; each value is a separate run
     #[arg(long, value_name = "SIZE,…", value_delimiter = ',', default_value = "1MiB", value_parser = size)]
     pub(crate) size: Vec<usize>,
-    /// Writes only
+    /// Skip the reads
     #[arg(long)]
     pub(crate) write_only: bool,
     #[command(flatten)]
@@ -92,7 +84,7 @@ pub(crate) struct BlobsArguments {
 pub(crate) struct RefsArguments {
     #[command(flatten)]
     pub(crate) target: Target,
-    /// Repositories that the workers push to, each to branches of its own
+    /// Number of repositories; each worker pushes to its own branches
     #[arg(long, value_name = "N", default_value_t = 8)]
     pub(crate) repositories: usize,
     #[command(flatten)]
@@ -103,13 +95,13 @@ pub(crate) struct RefsArguments {
 pub(crate) struct ClonesArguments {
     #[command(flatten)]
     pub(crate) target: Target,
-    /// A repository that is there, as OWNER/NAME, instead of one that is made
+    /// Clone this existing repository instead of a generated one
     #[arg(long, value_name = "OWNER/NAME")]
     pub(crate) repository: Option<String>,
-    /// Files in the repository that is made
+    /// Number of files in the generated repository
     #[arg(long, value_name = "N", default_value_t = 200)]
     pub(crate) files: usize,
-    /// The size of each
+    /// Size of each file
     #[arg(long, value_name = "SIZE", default_value = "16KiB", value_parser = size)]
     pub(crate) size: usize,
     #[command(flatten)]
@@ -120,19 +112,10 @@ pub(crate) struct ClonesArguments {
 const MAX_SIZE: usize = 1 << 30;
 
 fn size(text: &str) -> Result<usize, String> {
-    let digits = text.trim_end_matches(|char: char| !char.is_ascii_digit());
-    let factor = match &text[digits.len()..] {
-        "" | "B" => 1,
-        "KiB" => 1 << 10,
-        "MiB" => 1 << 20,
-        "GiB" => 1 << 30,
-        unit => return Err(format!("{unit:?} is no unit: write B, KiB, MiB or GiB")),
-    };
-    let number: usize = digits.parse().map_err(|error| format!("{text}: {error}"))?;
-    let bytes = number.checked_mul(factor);
+    let bytes = usize::try_from(parse_size(text)?).ok();
     bytes
         .filter(|bytes| (1..=MAX_SIZE).contains(bytes))
-        .ok_or_else(|| format!("{text}: take 1 B to 1 GiB"))
+        .ok_or_else(|| format!("{text} is not between 1 B and 1 GiB"))
 }
 
 impl Target {
@@ -151,12 +134,7 @@ impl Target {
 }
 
 fn secret(file: &Path) -> anyhow::Result<String> {
-    let mut text = String::new();
-    if file == Path::new("-") {
-        std::io::stdin().read_to_string(&mut text)?;
-    } else {
-        text = fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
-    }
+    let text = read_text_or_stdin(file)?;
     let secret = text.trim_end_matches(['\r', '\n']);
     ensure!(!secret.is_empty(), "{} is empty", file.display());
     Ok(secret.to_owned())
@@ -167,7 +145,7 @@ impl Load {
     pub(super) fn plans(&self) -> anyhow::Result<Vec<Plan>> {
         let time = |seconds: f64, name: &str| {
             Duration::try_from_secs_f64(seconds)
-                .with_context(|| format!("--{name} {seconds}: give seconds"))
+                .with_context(|| format!("--{name} {seconds}: expected a number of seconds"))
         };
         let plan = |workers: &usize| {
             let plan = Plan {
@@ -193,16 +171,9 @@ mod tests {
         assert_eq!(size("17"), Ok(17));
         assert_eq!(size("64KiB"), Ok(65_536));
         assert_eq!(size("1GiB"), Ok(1 << 30));
-        for wrong in [
-            "",
-            "KiB",
-            "1 KiB",
-            "1kb",
-            "0",
-            "2GiB",
-            "99999999999GiB",
-            "-1",
-        ] {
+        assert_eq!(size("1 KiB"), Ok(1024));
+        assert_eq!(size("1kb"), Ok(1000));
+        for wrong in ["", "KiB", "1 parsec", "0", "2GiB", "99999999999GiB", "-1"] {
             assert!(size(wrong).is_err(), "{wrong}");
         }
     }

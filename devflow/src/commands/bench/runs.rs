@@ -33,13 +33,14 @@ impl Runs {
             fs::write(page, "").with_context(|| format!("write the page {}", page.display()))?;
         }
         let stop = Stop::default();
-        let asked = stop.clone();
+        let (stopper, interrupt) = (stop.clone(), super::super::stop_signal()?);
         tokio::spawn(async move {
-            if super::super::asked_to_stop().await.is_ok() {
-                eprintln!("stopping: what was made is removed; once more ends at once");
-                asked.now();
-            }
-            if super::super::asked_to_stop().await.is_ok() {
+            interrupt.await;
+            let second = super::super::stop_signal();
+            eprintln!("stopping and deleting the test data; interrupt again to exit at once");
+            stopper.now();
+            if let Ok(second) = second {
+                second.await;
                 std::process::exit(130);
             }
         });

@@ -40,8 +40,23 @@ pub struct Part {
     pub listen: String,
     /// Where it listens for bulk.
     pub bulk: String,
+    /// The host that others connect to, if it differs from the hosts of `listen` and `bulk`.
+    pub advertise: Option<String>,
     /// How chunks travel to other nodes.
     pub choice: Choice,
+}
+
+impl Part {
+    /// Returns the address that the cluster map lists for a listener: the configured host with the
+    /// bound port. A host name stays a name, which peers resolve each time they connect.
+    fn advertised(&self, configured: &str, bound: &str) -> String {
+        match (configured.rsplit_once(':'), bound.rsplit_once(':')) {
+            (Some((host, _)), Some((_, port))) => {
+                format!("{}:{port}", self.advertise.as_deref().unwrap_or(host))
+            }
+            _ => bound.to_owned(),
+        }
+    }
 }
 
 /// A running member.
@@ -51,7 +66,7 @@ pub struct Member {
     pub node: Arc<StorageNode>,
     /// What serves it.
     pub service: Service,
-    /// Where it is reached.
+    /// The socket addresses that it listens on.
     pub addresses: Addresses,
 }
 
@@ -100,12 +115,14 @@ pub async fn run(
     let falling = Arc::new(Falling::new(quic, tcp.clone(), runtime.clone()));
     let bulk = falling.listen(&part.bulk).await;
     let bulk = bulk.map_err(listen(&part.bulk))?;
-    let addresses = Addresses {
-        control: control
-            .local_addr()
-            .map_err(listen(&part.listen))?
-            .to_string(),
+    let control_address = control.local_addr().map_err(listen(&part.listen))?;
+    let bound = Addresses {
+        control: control_address.to_string(),
         bulk: bulk.address().map_err(listen(&part.bulk))?,
+    };
+    let addresses = Addresses {
+        control: part.advertised(&part.listen, &bound.control),
+        bulk: part.advertised(&part.bulk, &bound.bulk),
     };
 
     let metrics = bulk::Metrics::default();
@@ -135,7 +152,7 @@ pub async fn run(
         stores,
         membership,
         network,
-        addresses.clone(),
+        addresses,
         config,
         runtime.clone(),
         registry,
@@ -153,7 +170,7 @@ pub async fn run(
     Ok(Member {
         node,
         service,
-        addresses,
+        addresses: bound,
     })
 }
 

@@ -1,0 +1,135 @@
+//! The sources of settings: a file, or environment variables.
+
+use std::path::Path;
+
+use anyhow::{Context, anyhow, ensure};
+use figment::providers::{Format, Toml};
+use figment::value::{Dict, Map, Value};
+use figment::{Metadata, Profile, Provider};
+
+use super::{parse_rate, parse_size, read_text};
+
+const PREFIX: &str = "DEVFLOW_";
+
+/// Settings whose variables are never parsed as quoted strings, lists or tables.
+const VERBATIM: [&str; 3] = ["admin.name", "admin.password", "metrics.token"];
+
+/// The settings of one source, with sizes converted to bytes.
+pub(super) struct Layer {
+    metadata: Metadata,
+    settings: Dict,
+}
+
+impl Layer {
+    /// Reads a TOML file.
+    pub(super) fn from_file(path: &Path) -> anyhow::Result<Self> {
+        let name = path.display().to_string();
+        ensure!(
+            path.exists(),
+            "the configuration file {name} does not exist"
+        );
+        let settings = Toml::from_str(&read_text(path)?).with_context(|| {
+            format!("{name} is not valid TOML (text, sizes and durations need quotes)")
+        })?;
+        let metadata = Metadata::named(name).interpolater(|_, keys| keys.join("."));
+        Self::new(metadata, settings)
+    }
+
+    /// Returns one layer for each `DEVFLOW_SECTION__KEY` variable, and the names of the variables
+    /// that were ignored although a person seems to have set them.
+    pub(super) fn from_environment(
+        variables: impl IntoIterator<Item = (String, String)>,
+    ) -> anyhow::Result<(Vec<Self>, Vec<String>)> {
+        let metadata = Metadata::named("the environment (DEVFLOW_SECTION__KEY)")
+            .interpolater(|_, keys| format!("{PREFIX}{}", keys.join("__").to_ascii_uppercase()));
+        let (mut layers, mut ignored) = (Vec::new(), Vec::new());
+        for (name, text) in variables {
+            let name = name.trim().to_ascii_uppercase();
+            let Some(key) = name.strip_prefix(PREFIX) else {
+                continue;
+            };
+            if key == "BINARY" || key.split("__").any(str::is_empty) || is_injected(key, &text) {
+                continue;
+            }
+            // Injected port variables hold URLs, so this one is not injected.
+            if !key.contains("__") && key.rsplit('_').next() == Some("PORT") {
+                ignored.push(name);
+                continue;
+            }
+            let key = key.to_ascii_lowercase().replace("__", ".");
+            // Scalars stay text until the setting's type is known: a zone named `1` is no number.
+            let text = text.trim();
+            let value = match text.starts_with(['[', '{', '"', '\'']) && !VERBATIM.contains(&&*key)
+            {
+                true => text.parse()?,
+                false => Value::from(text),
+            };
+            let settings = figment::util::nest(&key, value).into_dict();
+            layers.push(Self::new(metadata.clone(), settings.unwrap_or_default())?);
+        }
+        Ok((layers, ignored))
+    }
+
+    fn new(metadata: Metadata, mut settings: Dict) -> anyhow::Result<Self> {
+        let mut path = Vec::new();
+        normalize(&mut settings, &mut path).map_err(|error| {
+            let key = metadata.interpolate(&Profile::Default, &path);
+            anyhow!("{error} for key {key:?} in {}", metadata.name)
+        })?;
+        Ok(Self { metadata, settings })
+    }
+}
+
+/// Reports whether Kubernetes or a Docker link set this variable, given without its prefix, for a
+/// service named `devflow` or `devflow-…`.
+fn is_injected(key: &str, value: &str) -> bool {
+    let section = key.split("__").next().unwrap_or(key);
+    let words: Vec<&str> = section.split('_').collect();
+    // A Docker link copies the other container's variables, with any `__` in their names.
+    if words
+        .split_last()
+        .is_some_and(|(_, head)| head.contains(&"ENV"))
+    {
+        return true;
+    }
+    let is_match = |start: usize| match &words[start..] {
+        ["SERVICE", "HOST"] | ["SERVICE", "PORT", ..] => true,
+        ["PORT"] => value.contains("://"),
+        ["PORT", number, "TCP" | "UDP" | "SCTP", ..] => number.parse::<u16>().is_ok(),
+        ["NAME"] => value.starts_with('/'),
+        _ => false,
+    };
+    section == key && (0..words.len()).any(is_match)
+}
+
+/// Converts sizes to numbers and object store options to text. A size is any setting with the word
+/// `bytes` in its name. After an error, `path` is the setting's key.
+fn normalize(table: &mut Dict, path: &mut Vec<String>) -> Result<(), String> {
+    let is_options = *path == ["node", "cold", "options"];
+    for (key, value) in table {
+        path.push(key.clone());
+        match value {
+            Value::Dict(_, table) => normalize(table, path)?,
+            Value::Bool(_, flag) if is_options => *value = flag.to_string().into(),
+            Value::String(_, text) if key.ends_with("bytes_per_second") => {
+                *value = parse_rate(text)?.into();
+            }
+            Value::String(_, text) if key.split('_').any(|word| word == "bytes") => {
+                *value = parse_size(text)?.into();
+            }
+            _ => {}
+        }
+        path.pop();
+    }
+    Ok(())
+}
+
+impl Provider for Layer {
+    fn metadata(&self) -> Metadata {
+        self.metadata.clone()
+    }
+
+    fn data(&self) -> figment::Result<Map<Profile, Dict>> {
+        Ok(Profile::Default.collect(self.settings.clone()))
+    }
+}
