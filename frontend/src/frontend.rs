@@ -121,11 +121,6 @@ impl Frontend {
         Arc::clone(&self.metrics)
     }
 
-    /// Returns all routes.
-    pub fn router(&self) -> Router {
-        self.router.clone()
-    }
-
     /// Brings the database schema up to date. Call it before serving.
     pub async fn migrate(&self) -> Result<(), SchemaError> {
         self.migrator.migrate().await
@@ -173,7 +168,7 @@ impl Frontend {
             closing.cancel();
         };
         tokio::join!(
-            server::serve(&self.state, self.router(), (http, certificate), &closing),
+            server::serve(&self.state, self.router.clone(), (http, certificate), &closing),
             serve_ssh,
             shutdown,
         );

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::routing::get;
-use bytes::Bytes;
+use axum::{Extension, Router};
 use frontend_core::AppState;
 use frontend_core::api::ErrorBody;
+use frontend_core::request::BaseUrl;
 use http::{StatusCode, header};
 use utoipa::openapi::path::{Operation, Parameter, ParameterIn, PathItem};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
@@ -34,9 +34,13 @@ const ERRORS: [(&str, &str, &str); 5] = [
 /// Returns the route that serves the description.
 pub(crate) fn routes(description: OpenApi) -> Router<Arc<AppState>> {
     let json = complete(description).to_json();
-    let json = Bytes::from(json.expect("an OpenAPI description is plain data"));
-    let response = ([(header::CONTENT_TYPE, "application/json")], json);
-    Router::new().route("/api/openapi.json", get(async move || response))
+    let json: Arc<str> = json.expect("an OpenAPI description is plain data").into();
+    let serve = async move |Extension(base): Extension<BaseUrl>| {
+        let server = |sub_path| format!(r#""url":"{sub_path}{API_PREFIX}""#);
+        let json = json.replacen(&server(""), &server(base.sub_path()), 1);
+        ([(header::CONTENT_TYPE, "application/json")], json)
+    };
+    Router::new().route("/api/openapi.json", get(serve))
 }
 
 /// Adds the parts that belong to no single route.

@@ -31,9 +31,8 @@ use crate::limits::{
 use crate::server::h2_downgrade::needs_http1;
 use crate::server::stall::ProgressBody;
 use crate::server::streams::Streams;
-use frontend_core::config::Proxies;
 use frontend_core::metrics::Metrics;
-use frontend_core::request::{Peer, Scheme};
+use frontend_core::request::{Ingress, Peer, Scheme};
 
 /// With these bytes a client begins that speaks HTTP/2 without being asked (RFC
 /// 9113, section 3.4). No method of HTTP/1.1 begins so.
@@ -51,7 +50,7 @@ pub(super) struct Connection {
     pub(super) peer: SocketAddr,
     pub(super) tls: Option<TlsAcceptor>,
     pub(super) router: Router,
-    pub(super) proxies: Proxies,
+    pub(super) ingress: Ingress,
     pub(super) runtime: Runtime,
     pub(super) metrics: Metrics,
     pub(super) leave: Leave,
@@ -135,7 +134,7 @@ impl Connection {
         let served = Served {
             peer: Peer(self.peer.ip()),
             router: self.router,
-            proxies: self.proxies,
+            ingress: self.ingress,
             runtime: self.runtime,
             metrics: self.metrics,
             leave: self.leave,
@@ -148,7 +147,7 @@ impl Connection {
 struct Served {
     peer: Peer,
     router: Router,
-    proxies: Proxies,
+    ingress: Ingress,
     runtime: Runtime,
     metrics: Metrics,
     leave: Leave,
@@ -175,7 +174,7 @@ impl Served {
         let service = service(
             self.router,
             (self.peer, scheme),
-            self.proxies,
+            self.ingress,
             answered.clone(),
         );
         if !is_http2 {
@@ -234,24 +233,23 @@ where
 fn service(
     router: Router,
     connection: (Peer, Scheme),
-    proxies: Proxies,
+    ingress: Ingress,
     answered: CancellationToken,
 ) -> impl HttpService<Incoming, ResBody = ProgressBody, Error = h2::Error, Future: Send + 'static> {
     // What a proxy is told does not reach its client.
-    let is_client = connection.1 == Scheme::Https && !proxies.includes(connection.0.0);
+    let is_client = connection.1 == Scheme::Https && !ingress.is_proxy(connection.0.0);
     service_fn(move |mut request: Request<Incoming>| {
-        let (peer, scheme) = proxies.origin(connection, request.headers());
+        let base = ingress.receive(connection, &mut request);
         let is_spoiled = is_client && needs_http1(&request);
-        request.extensions_mut().insert(peer);
-        request.extensions_mut().insert(scheme);
         let answering = router.clone().oneshot(request.map(Body::new));
         let answered = answered.clone();
         async move {
             if is_spoiled {
                 return Err(Reason::HTTP_1_1_REQUIRED.into());
             }
-            let Ok(answer): Result<Response<Body>, Infallible> = answering.await;
+            let Ok(mut answer): Result<Response<Body>, Infallible> = answering.await;
             answered.cancel();
+            Ingress::respond(&base, answer.headers_mut());
             Ok(answer.map(ProgressBody::new))
         }
     })

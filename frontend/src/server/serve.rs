@@ -20,7 +20,7 @@ use frontend_core::AppState;
 use frontend_core::admission::Tenant;
 use frontend_core::connections::{ConnectionLimiter, ConnectionLimits};
 use frontend_core::limits::{RETRY_AFTER_SECONDS, SHUTDOWN_TIMEOUT};
-use frontend_core::request::Peer;
+use frontend_core::request::{Ingress, Peer};
 
 /// How long accepting pauses when the system refuses, for example because no
 /// more files can be opened.
@@ -158,7 +158,7 @@ impl Room {
             peer,
             tls: certificate.map(|certificate| certificate.acceptor().clone()),
             router: router.clone(),
-            proxies: self.state.config.proxies.clone(),
+            ingress: Ingress::new(&self.state.config),
             runtime: self.state.runtime.clone(),
             metrics: metrics.clone(),
             leave: Leave {

@@ -7,6 +7,7 @@ use maud::{DOCTYPE, Markup, html};
 
 use crate::asset::STYLE_PATH;
 use crate::policy::{PAGE_POLICY, content_policy};
+use crate::sub_path::prefix_links;
 use crate::visitor::Visitor;
 
 /// A page without its frame.
@@ -39,7 +40,8 @@ impl Page<'_> {
                 }
             }
         };
-        let mut response = Html(page.into_string()).into_response();
+        let page = prefix_links(page.into_string(), visitor.base.sub_path());
+        let mut response = Html(page).into_response();
         let (name, value) = content_policy(PAGE_POLICY);
         response.headers_mut().insert(name, value);
         let control = HeaderValue::from_static("private, no-store");

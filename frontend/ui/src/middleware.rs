@@ -1,16 +1,16 @@
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::HttpBody as _;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
+use axum::{Extension, Router};
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
 use frontend_core::auth::Session;
 use frontend_core::error::public_message;
-use frontend_core::request::{Area, Peer, observe, security_headers};
+use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
 use frontend_core::{AppState, NavigationEntry};
 use http::{StatusCode, header};
 
@@ -35,7 +35,7 @@ pub fn with_middleware(
 }
 
 /// Handles a path that no route matches.
-pub async fn fallback(request: Request) -> Response {
+pub async fn fallback(Extension(base): Extension<BaseUrl>, request: Request) -> Response {
     let path = request.uri().path();
     // Redirects a path with a trailing slash.
     let trimmed = path.trim_end_matches('/');
@@ -45,22 +45,25 @@ pub async fn fallback(request: Request) -> Response {
         .nth(1)
         .is_some_and(|second| "/\\".contains(second));
     if trimmed.len() < path.len() && !trimmed.is_empty() && !leaves {
-        return Redirect::permanent(trimmed).into_response();
+        let query = request.uri().query().map(|query| format!("?{query}"));
+        let target = format!("{trimmed}{}", query.unwrap_or_default());
+        return Redirect::permanent(&target).into_response();
     }
-    let visitor = Visitor::anonymous();
+    let visitor = Visitor::anonymous(base);
     PageError::not_found().page(&visitor)
 }
 
 /// Resolves the session, and renders errors as pages.
 async fn visit(
     State((state, navigation)): State<(Arc<AppState>, Arc<[NavigationEntry]>)>,
+    Extension(base): Extension<BaseUrl>,
     mut request: Request,
     next: Next,
 ) -> Response {
     let session = match Session::of(&state, request.headers()).await {
         Ok(session) => session,
         Err(error) => {
-            let visitor = Visitor::anonymous();
+            let visitor = Visitor::anonymous(base);
             let message = public_message(&error);
             return PageError::new(StatusCode::SERVICE_UNAVAILABLE, message).page(&visitor);
         }
@@ -71,6 +74,7 @@ async fn visit(
         viewer: session.viewer,
         form_token,
         navigation,
+        base,
     };
     let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
     let permit = match state.requests.enter(tenant, cost).await {

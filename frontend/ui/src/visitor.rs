@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use domain::{User, Viewer};
+use frontend_core::request::BaseUrl;
 use frontend_core::{NavigationArea, NavigationEntry};
 
 /// The per-request context that the page layout needs.
@@ -13,14 +14,16 @@ pub struct Visitor {
     /// The CSRF token that the session's forms carry; `None` without a session.
     pub form_token: Option<String>,
     pub(crate) navigation: Arc<[NavigationEntry]>,
+    pub(crate) base: BaseUrl,
 }
 
 impl Visitor {
-    pub(crate) fn anonymous() -> Self {
+    pub(crate) fn anonymous(base: BaseUrl) -> Self {
         Self {
             viewer: Viewer::Anonymous,
             form_token: None,
             navigation: Arc::default(),
+            base,
         }
     }
 

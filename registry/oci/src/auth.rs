@@ -108,7 +108,7 @@ async fn authenticate_directly(
 pub(crate) fn challenge(base: &BaseUrl, error: &OciError, scope: Option<String>) -> String {
     let mut value = format!(
         "Bearer realm=\"{}/v2/token\",service=\"container_registry\"",
-        base.as_str()
+        base.origin()
     );
     if let Some(missing) = &error.missing_scope {
         value.push_str(&format!(

@@ -73,11 +73,12 @@ async fn identify(
             ApiError::from(error).into_response()
         }
     };
-    // Responses depend on the viewer, so they must not be cached.
+    // Responses depend on the viewer, so they are not cached unless the handler allows it.
     let control = HeaderValue::from_static("private, no-store");
     response
         .headers_mut()
-        .insert(header::CACHE_CONTROL, control);
+        .entry(header::CACHE_CONTROL)
+        .or_insert(control);
     response
 }
 

@@ -31,8 +31,8 @@ pub struct Config {
     /// The size from which a stored pack gets its own URI, for clients that support it
     /// (`fetch.uriProtocols`, `transfer.bundleURI`); 0 for none.
     pub linked_pack_bytes: u64,
-    /// The URL that users see, such as `https://git.example.org`, without a path. If unset, each
-    /// request's `Host` is used.
+    /// The URL that users see, such as `https://git.example.org` or `https://example.org/git`. If
+    /// unset, each request's `Host` and a trusted proxy's headers are used.
     pub public_url: Option<String>,
     /// The most bytes of one push's pack.
     pub max_push_bytes: u64,
@@ -136,7 +136,7 @@ impl Default for Config {
 pub struct CheckedConfig {
     /// The settings as given.
     config: Config,
-    /// `scheme://authority`, if it was given.
+    /// The public URL without a trailing slash, if it was given.
     pub public_url: Option<String>,
     /// The trusted SSH certificate authorities.
     pub authorities: Authorities,
@@ -147,8 +147,8 @@ pub struct CheckedConfig {
 /// The reason why a configuration is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
-    /// Not a URL of `http` or `https` without path.
-    #[error("public_url {0:?}: use the form https://git.example.org, without a path")]
+    /// Not a URL of `http` or `https` with a plain path.
+    #[error("public_url {0:?}: use the form https://git.example.org or https://example.org/git")]
     PublicUrl(String),
     /// Not a list of networks.
     #[error("trusted_proxies {0:?}: use the form 10.0.0.0/8,192.0.2.1")]
@@ -304,11 +304,11 @@ fn parse_public_url(text: &str) -> Result<String, ConfigError> {
         .filter(|s| **s == Scheme::HTTP || **s == Scheme::HTTPS);
     let scheme = scheme.ok_or_else(refuse)?;
     let authority: &Authority = uri.authority().ok_or_else(refuse)?;
-    if !matches!(uri.path(), "" | "/") || uri.query().is_some() || authority.as_str().contains('@')
-    {
+    if uri.query().is_some() || authority.as_str().contains('@') {
         return Err(refuse());
     }
-    Ok(format!("{scheme}://{authority}"))
+    let sub_path = crate::request::parse_sub_path(uri.path()).ok_or_else(refuse)?;
+    Ok(format!("{scheme}://{authority}{sub_path}"))
 }
 
 #[cfg(test)]
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn a_public_url_is_an_origin() {
+    fn a_public_url_is_an_origin_and_a_plain_path() {
         let check = |url: &str| {
             let config = Config {
                 public_url: Some(url.to_owned()),
@@ -335,11 +335,15 @@ mod tests {
             "https://git.example.org"
         );
         assert_eq!(check("http://[::1]:3000").unwrap(), "http://[::1]:3000");
+        assert_eq!(check("https://a/b/c/").unwrap(), "https://a/b/c");
         for url in [
             "",
             "git.example.org",
             "ftp://a",
-            "https://a/b",
+            "https://a/b/../c",
+            "https://a//b",
+            "https://a/b%20c",
+            "https://a/v2",
             "https://u@a",
             "https://a?b",
         ] {

@@ -4,6 +4,8 @@
 mod base_url;
 mod body;
 mod encode;
+mod forwarded;
+mod ingress;
 mod observe;
 mod part;
 mod peer;
@@ -12,8 +14,10 @@ mod pipe;
 mod scheme;
 
 pub use base_url::BaseUrl;
+pub(crate) use base_url::parse_sub_path;
 pub use body::{BodyError, BodyStream, Fault, drain_body, read_body};
 pub use encode::encode_path;
+pub use ingress::Ingress;
 pub use observe::{Area, RequestId, observe, security_headers};
 pub use part::part;
 pub use peer::Peer;

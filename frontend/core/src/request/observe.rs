@@ -8,7 +8,7 @@ use http::{HeaderName, HeaderValue, header};
 use tracing::Instrument;
 
 use crate::AppState;
-use crate::request::{BaseUrl, Peer, Scheme};
+use crate::request::Peer;
 
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
@@ -26,7 +26,7 @@ impl fmt::Display for RequestId {
 #[derive(Clone, Copy, Debug)]
 pub struct Area(pub &'static str);
 
-/// Middleware that gives a request an id, a span and its base URL, and counts it.
+/// Middleware that gives a request an id and a span, and counts it.
 pub async fn observe(
     State((state, area)): State<(Arc<AppState>, Area)>,
     mut request: Request,
@@ -35,15 +35,8 @@ pub async fn observe(
     let clock = Arc::clone(&state.runtime.clock);
     let started = clock.monotonic();
     let id = RequestId(state.runtime.random.u64());
-    let base = BaseUrl::of(
-        state.config.public_url.as_deref(),
-        Scheme::of(request.extensions()),
-        request.uri(),
-        request.headers(),
-    );
     let peer = Peer::of(request.extensions());
     request.extensions_mut().insert(id);
-    request.extensions_mut().insert(base);
     // The query is not logged, since it may hold secrets.
     let span = tracing::info_span!(
         "request",

@@ -23,9 +23,11 @@ pub fn part(
     put(header::ETAG, &tag);
     put(header::ACCEPT_RANGES, "bytes");
     let field = |name: HeaderName| request_headers.get(name)?.to_str().ok();
-    let known = field(header::IF_NONE_MATCH).unwrap_or_default();
-    let mut known = known.split(',').map(str::trim);
-    if known.any(|known| known == tag || known == "*") {
+    let lines = request_headers.get_all(header::IF_NONE_MATCH).iter();
+    let lines = lines.filter_map(|line| line.to_str().ok());
+    let mut known = lines.flat_map(|line| line.split(',')).map(str::trim);
+    // This comparison is weak: a proxy that compresses responses puts `W/` before their tags.
+    if known.any(|known| known.trim_start_matches("W/") == tag || known == "*") {
         return (StatusCode::NOT_MODIFIED, None);
     }
     let is_same = field(header::IF_RANGE).is_none_or(|known| known == tag);

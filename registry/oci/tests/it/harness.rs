@@ -37,6 +37,10 @@ pub(crate) struct Harness {
 
 impl Harness {
     pub(crate) async fn start() -> Self {
+        Self::start_at(None).await
+    }
+
+    pub(crate) async fn start_at(public_url: Option<&str>) -> Self {
         let (runtime, clock) = manual_clock();
         let storage = Arc::new(TestStorage::new(runtime.clone()));
         let builder = TestForge::builder()
@@ -54,7 +58,10 @@ impl Harness {
             ]
         });
         let forge = builder
-            .start_with(|config| config.domains = [("bob".to_owned(), BOBS_DOMAIN.0)].into())
+            .start_with(|config| {
+                config.domains = [("bob".to_owned(), BOBS_DOMAIN.0)].into();
+                config.public_url = public_url.map(str::to_owned);
+            })
             .await;
         let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
         let anonymous = Client {

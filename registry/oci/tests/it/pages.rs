@@ -154,3 +154,20 @@ async fn the_owner_manages_an_image_with_forms() {
     bob.post(OWNER_PAGE, &form).await.ok(403);
     h.anonymous.assert_pulls(APP, "v1", &image).await;
 }
+
+#[tokio::test]
+async fn pages_move_to_a_sub_path_and_the_protocol_stays_at_the_root() {
+    let h = Harness::start_at(Some("https://example.org/git")).await;
+    let ping = h.anonymous.get("/v2/").await.ok(401);
+    let challenge = ping.header("www-authenticate").unwrap();
+    assert!(challenge.contains("realm=\"https://example.org/v2/token\""));
+    assert!(h.alice.start_upload(APP).await.starts_with("/v2/"));
+    h.alice.push(APP, "v1", &Image::new("one")).await.ok(201);
+    let alice = Browser::sign_in(&h, "alice").await;
+    for path in [OWNER_PAGE, PAGE] {
+        let page = alice.get(&format!("/git{path}")).await.ok(200).text();
+        assert!(page.contains(&format!("href=\"/git{PAGE}")), "{page}");
+        assert_eq!(page.matches("=\"/").count(), page.matches("=\"/git/").count());
+        assert!(!page.contains("example.org/git/alice/team"), "{page}");
+    }
+}

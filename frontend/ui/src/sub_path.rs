@@ -1,0 +1,62 @@
+//! Adds the server's sub-path to the links of a rendered page, so that no page has to know it.
+
+/// The attributes that hold one URL, as they precede their opening quote.
+const URL_ATTRIBUTES: [&str; 5] = [" href=", " src=", " action=", " formaction=", " poster="];
+
+/// Puts `sub_path` before every URL that starts with a single slash.
+///
+/// The input is the output of maud and the Markdown renderer, not arbitrary HTML. Both escape `<`
+/// and `>` outside of markup, and both put attribute values in double quotes.
+pub(crate) fn prefix_links(html: String, sub_path: &str) -> String {
+    if sub_path.is_empty() {
+        return html;
+    }
+    let mut output = String::with_capacity(html.len() + html.len() / 8);
+    for piece in html.split_inclusive('>') {
+        let (text, tag) = piece.split_at(piece.find('<').unwrap_or(piece.len()));
+        output.push_str(text);
+        // Attribute names and values alternate between the quotes.
+        let mut is_url = false;
+        for (index, part) in tag.split_inclusive('"').enumerate() {
+            if is_url && part.starts_with('/') && !part.starts_with("//") {
+                output.push_str(sub_path);
+            }
+            output.push_str(part);
+            let name = part.trim_end_matches('"');
+            is_url = index % 2 == 0 && URL_ATTRIBUTES.iter().any(|known| name.ends_with(known));
+        }
+    }
+    output
+}
+
+#[cfg(test)]
+mod tests {
+    use maud::html;
+
+    use super::prefix_links;
+    use crate::markdown::{Links, render};
+
+    #[test]
+    fn local_urls_get_the_sub_path_and_text_does_not() {
+        let links = Links {
+            pages: "/src".to_owned(),
+            raw: "/raw".to_owned(),
+            directory: String::new(),
+        };
+        let page = |sub_path: &str, links: &Links| {
+            let markup = html! {
+                a href={ (sub_path) "/" } title="/a" { "<a href=\"/b\">" }
+                form action={ (sub_path) "/login" } { input value="\" href=\"/c"; }
+                a href="//other.example" {} a href="https://a/b" {} a href="?page=2" {}
+                (render("`<a href=\"/d\">` a href=\"/e\" [f](f) ![> src=](g.png \"/h\")", links))
+            };
+            markup.into_string()
+        };
+        let moved = Links {
+            pages: "/git/src".to_owned(),
+            raw: "/git/raw".to_owned(),
+            directory: String::new(),
+        };
+        assert_eq!(prefix_links(page("", &links), "/git"), page("/git", &moved));
+    }
+}
