@@ -168,7 +168,12 @@ impl Frontend {
             closing.cancel();
         };
         tokio::join!(
-            server::serve(&self.state, self.router.clone(), (http, certificate), &closing),
+            server::serve(
+                &self.state,
+                self.router.clone(),
+                (http, certificate),
+                &closing
+            ),
             serve_ssh,
             shutdown,
         );

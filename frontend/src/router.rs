@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::middleware::from_fn_with_state;
+use axum::middleware::{from_fn, from_fn_with_state};
 use frontend_core::{AppState, Module};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -47,5 +47,6 @@ pub(crate) fn build(
         .merge(openapi::routes(description))
         .merge(health::routes(metrics))
         .fallback(frontend_ui::fallback)
+        .layer(from_fn(frontend_code::go_import))
         .with_state(Arc::clone(state))
 }

@@ -63,6 +63,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "domain",
             "frontend-accounts",
             "frontend-core",
+            "frontend-ssh",
             "frontend-ui",
             "git-id",
             "git-pack",

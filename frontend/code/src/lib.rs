@@ -11,6 +11,8 @@ use axum::Router;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use utoipa_axum::router::OpenApiRouter;
 
+pub use pages::go_import;
+
 /// The repositories module.
 #[derive(Debug)]
 pub struct CodeModule;

@@ -38,8 +38,20 @@ pub(crate) const MAX_COMMIT_TEXT_BYTES: usize = 64 << 10;
 /// The longest symlink target that is returned, in bytes. No system follows a longer one.
 pub(crate) const MAX_SYMLINK_BYTES: u64 = 4096;
 
-/// The most commits that a comparison returns.
-pub(crate) const MAX_COMPARED_COMMITS: usize = 250;
+/// The largest `.gitmodules` file that is read for the URLs of submodules, in bytes.
+pub(crate) const MAX_GITMODULES_BYTES: u64 = 4 << 20;
+
+/// The most commits that a comparison returns without paging.
+pub(crate) const MAX_COMPARED_COMMITS: usize = 1_000;
+
+/// The most files of a commit that REST lists and whose lines it counts.
+pub(crate) const MAX_LISTED_FILES: usize = 3_000;
+
+/// The most segments of a ref name that is followed by a path in a URL.
+pub(crate) const MAX_REF_SEGMENTS: usize = 32;
+
+/// The most objects that the error about an ambiguous id names.
+pub(crate) const MAX_SHOWN_CANDIDATES: usize = 10;
 
 /// The most file operations in one request.
 pub(crate) const MAX_FILE_OPERATIONS: usize = 1_000;

@@ -11,10 +11,10 @@ use crate::forge::TestForge;
 use crate::git::{git, sample};
 use crate::http::Request;
 
-const API: &str = "/api/v1/repos/alice/project";
+pub(crate) const API: &str = "/api/v1/repos/alice/project";
 
 /// A forge with the sample in `alice/project`, and where the sample is.
-async fn forge_with_sample(is_private: bool) -> (TestForge, PathBuf) {
+pub(crate) async fn forge_with_sample(is_private: bool) -> (TestForge, PathBuf) {
     let forge = TestForge::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", is_private).await;
@@ -294,7 +294,7 @@ async fn a_commit_says_what_it_changed() {
         (file["filename"].as_str(), file["status"].as_str()),
         (Some("README.md"), Some("added"))
     );
-    let diff = forge.get(&format!("{API}/git/commits/main~0.diff")).await;
+    let diff = forge.get(&format!("{API}/git/commits/main~99.diff")).await;
     assert_eq!(diff.status, 404);
     let diff = forge.get(&format!("{API}/git/commits/main.diff")).await;
     let expected = ["diff", "--full-index", "main~1", "main"];

@@ -294,13 +294,13 @@ async fn branches_tags_and_forks_are_described() {
     let tags = forge.get("/api/v1/repos/alice/project/tags").await.json();
     assert_eq!(
         (&tags[0]["name"], &tags[1]["name"]),
-        (&json!("light"), &json!("v1"))
+        (&json!("v1"), &json!("light"))
     );
     assert_eq!(
-        (&tags[1]["commit"]["sha"], &tags[1]["message"]),
+        (&tags[0]["commit"]["sha"], &tags[0]["message"]),
         (&json!(tip), &json!("first release\n"))
     );
-    assert_eq!(tags[1]["id"], git(&work, &["rev-parse", "v1"]).await);
+    assert_eq!(tags[0]["id"], git(&work, &["rev-parse", "v1"]).await);
     let fork = Request::new("POST", "/api/v1/repos/alice/project/forks").by("bob");
     let fork = forge.send(fork.json(&json!({"name": "copy"}))).await;
     assert_eq!(fork.status, 202, "{}", fork.text());

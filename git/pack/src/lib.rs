@@ -51,6 +51,7 @@ pub use derived::{ChangedPath, ChangedPaths};
 pub use draft::{Draft, DraftError, DraftPack};
 pub use filter::Filter;
 pub use fsck::FsckProblem;
+pub use fsck::submodules::submodule_urls;
 pub use history::{
     Depth, History, Links, ShallowChange, ShallowError, all_wants_reach_common, shallow_boundary,
 };

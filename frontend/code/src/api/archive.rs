@@ -36,7 +36,7 @@ pub(super) async fn get(
 ) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;
     let paths = query_paths(query.as_deref().unwrap_or_default());
-    let request = ArchiveRequest::parse(&view, &name, paths).ok_or_else(ApiError::not_found)?;
+    let request = ArchiveRequest::resolve(&view, &name, paths).await?;
     let peer = Peer::of(&extensions);
     Ok(stream_archive(&state, &view, &repo, &viewer, peer, request).await?)
 }

@@ -1,19 +1,19 @@
 use std::sync::Arc;
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::{Repository, Viewer};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
 use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::BaseUrl;
 use git_id::{ObjectId, RefName};
 use git_store::View;
 use serde::Deserialize;
 
-use crate::api::model::{Branch, BranchCommit, Permission};
+use crate::api::model::{Branch, BranchCommit, Permission, Verification};
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -108,8 +108,11 @@ async fn to_models(
         let mut models = Vec::new();
         for (name, id) in branches {
             if let Some(commit) = objects.commit(&id)? {
-                let commit =
-                    BranchCommit::new(id.to_string(), &commit, format!("{url}/commit/{id}"));
+                let (url, signature) = (
+                    format!("{url}/commit/{id}"),
+                    Verification::read(objects, &id)?,
+                );
+                let commit = BranchCommit::new(id.to_string(), &commit, url, signature);
                 models.push(Branch::new(&name, commit, may_push));
             }
         }

@@ -1,10 +1,9 @@
 use std::sync::Arc;
 
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{Query, State};
+use axum::extract::State;
 use axum::{Extension, Json};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::{BaseUrl, encode_path};
 use git_services::{SearchError, SearchOptions, Services as _};
@@ -12,7 +11,7 @@ use git_store::View;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::content::resolve_or_default;
+use crate::content::{Expected, Revision};
 use crate::limits::{MAX_SEARCH_MATCHES, SEARCH_TIMEOUT};
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -21,8 +20,8 @@ pub(super) struct CodeSearchQuery {
     /// The text or regular expression to search for.
     q: String,
     /// The branch, tag or commit; by default the default branch.
-    #[serde(rename = "ref")]
-    revision: Option<String>,
+    #[serde(rename = "ref", default)]
+    revision: String,
     /// Only files below this path.
     #[serde(default)]
     path: String,
@@ -65,16 +64,14 @@ struct CodeSearchMatch {
 pub(super) async fn search(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
-    query: Result<Query<CodeSearchQuery>, QueryRejection>,
+    Query(query): Query<CodeSearchQuery>,
     repo: Repo<Read>,
 ) -> Result<Json<CodeSearchResults>, ApiError> {
-    let Query(query) = query.map_err(|error| ApiError::invalid(error.body_text()))?;
     if query.q.is_empty() {
-        return Err(ApiError::invalid("q is what to look for"));
+        return Err(ApiError::invalid("q must not be empty"));
     }
     let view = View::open(&state.git, &repo).await?;
-    let tip =
-        resolve_or_default(&view, query.revision.as_deref()).ok_or_else(ApiError::not_found)?;
+    let tip = Revision::resolve(&view, &query.revision, Expected::Commit).await?;
     let options = SearchOptions {
         pattern: query.q,
         is_regex: query.regex,
@@ -82,6 +79,7 @@ pub(super) async fn search(
         path: query.path.trim_matches('/').as_bytes().to_vec(),
         limit: query
             .limit
+            .filter(|limit| *limit > 0)
             .unwrap_or(MAX_SEARCH_MATCHES)
             .min(MAX_SEARCH_MATCHES),
     };

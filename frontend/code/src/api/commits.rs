@@ -1,11 +1,11 @@
 use std::sync::Arc;
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
 use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::BaseUrl;
 use frontend_core::time::parse_rfc3339;
@@ -16,23 +16,20 @@ use git_store::View;
 use http::StatusCode;
 use serde::Deserialize;
 
-use crate::api::model::{Commit, Comparison, RepoUrls};
-use crate::content::{CommitPatch, PatchFormat, resolve_or_default, resolve_revision};
+use crate::api::model::{Commit, CommitDetails, Comparison, RepoUrls};
+use crate::content::{CommitPatch, Expected, PatchFormat, Revision};
 use crate::limits::MAX_COMPARED_COMMITS;
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct CommitQuery {
     /// The branch, tag or commit to start from; by default the default branch.
-    sha: Option<String>,
+    #[serde(default)]
+    sha: String,
     /// Only commits that changed this path.
     path: Option<String>,
     /// Excludes the commits that this revision reaches.
     not: Option<String>,
-    /// Set both this and `files` to false to omit changed files and line counts.
-    stat: Option<bool>,
-    /// See `stat`.
-    files: Option<bool>,
     /// Only commits after this date or RFC 3339 time.
     since: Option<String>,
     /// Only commits before this date or RFC 3339 time.
@@ -45,49 +42,60 @@ pub(super) struct CommitQuery {
     path = "/repos/{owner}/{repo}/commits",
     tag = "repository",
     operation_id = "repoGetAllCommits",
-    params(CommitQuery, PageQuery),
-    responses((status = 200, body = [Commit])),
+    params(CommitQuery, CommitDetails, PageQuery),
+    responses(
+        (status = 200, body = [Commit]),
+        (status = 409, description = "The repository is empty"),
+    ),
 )]
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
     Query(query): Query<CommitQuery>,
+    Query(details): Query<CommitDetails>,
     paging: Paging,
     repo: Repo<Read>,
 ) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;
-    let tip = resolve_or_default(&view, query.sha.as_deref()).ok_or_else(ApiError::not_found)?;
-    let not = query.not.as_deref().filter(|not| !not.is_empty());
-    let not = not.map(|not| resolve_revision(&view, not).ok_or_else(ApiError::not_found));
+    if view.refs().refs().is_empty() {
+        return Err(ApiError::new(
+            StatusCode::CONFLICT,
+            "the repository is empty",
+        ));
+    }
+    let tip = resolve_commit(&view, &query.sha).await?;
+    let not = match &query.not {
+        Some(not) => vec![resolve_commit(&view, not).await?],
+        None => Vec::new(),
+    };
+    let path = query.path.unwrap_or_default();
     let slice = paging.slice();
     let options = LogOptions {
-        path: query.path.unwrap_or_default().into_bytes(),
-        not: not.transpose()?.map(|not| not.tip).into_iter().collect(),
+        path: path.trim_matches('/').into(),
+        not,
         skip: usize::try_from(slice.offset).unwrap_or(usize::MAX),
         limit: slice.limit as usize,
         since: parse_time(query.since.as_deref())?,
         until: parse_time(query.until.as_deref())?,
     };
-    let with_changes = query.stat.unwrap_or(true) || query.files.unwrap_or(true);
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.run(move |services| {
-        for commit in [&tip.tip].into_iter().chain(&options.not) {
-            if Commit::read(services.objects, commit, &urls)?.is_none() {
-                return Ok(None);
-            }
-        }
-        let page = services.log(&tip.tip, &options)?;
+        let page = services.log(&tip, &options)?;
         let is_unfiltered =
             options.not.is_empty() && (options.since, options.until) == (None, None);
         let total = match is_unfiltered {
-            true => services.count(&tip.tip, &options.path)?,
-            false => count(services.objects, &tip.tip, &options, services.cancel)?,
+            true => services.count(&tip, &options.path)?,
+            false => count(services.objects, &tip, &options, services.cancel)?,
         };
-        let commits = read_commits(services, &page.commits, &urls, with_changes)?;
-        Ok(Some((commits, total as u64)))
+        let commits = read_commits(services, &page.commits, &urls, details)?;
+        Ok((commits, total as u64))
     });
-    let (commits, total) = read.await?.ok_or_else(ApiError::not_found)?;
+    let (commits, total) = read.await?;
     Ok(paging.respond(&commits, total))
+}
+
+async fn resolve_commit(view: &View, text: &str) -> Result<ObjectId, ApiError> {
+    Ok(Revision::resolve(view, text, Expected::Commit).await?.tip)
 }
 
 /// Parses an optional date or RFC 3339 time into Unix seconds.
@@ -109,14 +117,11 @@ fn read_commits(
     services: &dyn Services,
     ids: &[ObjectId],
     urls: &RepoUrls,
-    with_changes: bool,
+    details: CommitDetails,
 ) -> Result<Vec<Commit>, ReadError> {
     let mut commits = Vec::with_capacity(ids.len());
     for id in ids {
-        commits.extend(match with_changes {
-            true => Commit::read_with_changes(services, id, urls)?,
-            false => Commit::read(services.objects(), id, urls)?,
-        });
+        commits.extend(Commit::read(services, id, urls, details)?);
     }
     Ok(commits)
 }
@@ -126,10 +131,10 @@ fn read_commits(
 /// With `.diff` or `.patch` appended to `sha`, returns the commit as text.
 #[utoipa::path(
     get,
-    path = "/repos/{owner}/{repo}/git/commits/{sha}",
+    path = "/repos/{owner}/{repo}/git/commits/{*sha}",
     tag = "repository",
     operation_id = "repoGetSingleCommit",
-    params(("sha" = String, Path, description = "A commit id, branch or tag")),
+    params(("sha" = String, Path, description = "A commit id, branch or tag"), CommitDetails),
     responses(
         (status = 200, content((Commit = "application/json"), (String = "text/plain"))),
         (status = 413, description = "The patch is too large"),
@@ -139,13 +144,12 @@ pub(super) async fn get(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
     Path((_, _, sha)): Path<(String, String, String)>,
+    Query(details): Query<CommitDetails>,
     repo: Repo<Read>,
 ) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;
     if let Some((format, sha)) = PatchFormat::split_suffix(&sha) {
-        let tip = resolve_revision(&view, sha)
-            .ok_or_else(ApiError::not_found)?
-            .tip;
+        let tip = resolve_commit(&view, sha).await?;
         let read = view.run(move |services| CommitPatch::read(services, &tip, format));
         return match read.await? {
             CommitPatch::Text(text) => Ok(CommitPatch::response(text)),
@@ -153,11 +157,9 @@ pub(super) async fn get(
             CommitPatch::TooLarge => Err(too_large()),
         };
     }
-    let tip = resolve_revision(&view, &sha)
-        .ok_or_else(ApiError::not_found)?
-        .tip;
+    let tip = resolve_commit(&view, &sha).await?;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
-    let read = view.run(move |services| Commit::read_with_changes(services, &tip, &urls));
+    let read = view.run(move |services| Commit::read(services, &tip, &urls, details));
     let commit = read.await?.ok_or_else(ApiError::not_found)?;
     Ok(Json(commit).into_response())
 }
@@ -168,40 +170,54 @@ fn too_large() -> ApiError {
 }
 
 /// Lists the commits that the head has and the base lacks.
+///
+/// Without `page`, returns the newest 1,000 at most.
 #[utoipa::path(
     get,
     path = "/repos/{owner}/{repo}/compare/{*basehead}",
     tag = "repository",
     operation_id = "repoCompareDiff",
-    params(("basehead" = String, Path, description = "Two revisions, as `base...head`")),
+    params(
+        (
+            "basehead" = String,
+            Path,
+            description = "`base...head`, or `head` alone to compare with the default branch",
+        ),
+        CommitDetails,
+        PageQuery,
+    ),
     responses((status = 200, body = Comparison)),
 )]
 pub(super) async fn compare(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
     Path((_, _, range)): Path<(String, String, String)>,
+    Query(details): Query<CommitDetails>,
+    paging: Paging,
     repo: Repo<Read>,
-) -> Result<Json<Comparison>, ApiError> {
+) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;
     let parts = range.split_once("...").or_else(|| range.split_once(".."));
-    let (from, to) = parts.ok_or_else(ApiError::not_found)?;
-    let tip = |name: &str| resolve_revision(&view, name).map(|revision| revision.tip);
-    let from = tip(from).ok_or_else(ApiError::not_found)?;
-    let to = tip(to).ok_or_else(ApiError::not_found)?;
+    let (from, to) = parts.unwrap_or(("HEAD", &range));
+    let from = resolve_commit(&view, from).await?;
+    let to = resolve_commit(&view, to).await?;
+    let compared = view.run(move |services| services.compare(&from, &to));
+    let mut ids = compared.await?.ahead;
+    let total_commits = ids.len();
+    let is_paged = paging.requested_page().is_some_and(|page| page > 0);
+    match is_paged {
+        true => ids = paging.cut(ids).0,
+        false => ids.truncate(MAX_COMPARED_COMMITS),
+    }
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
-    let read = view.run(move |services| {
-        for id in [&from, &to] {
-            if Commit::read(services.objects, id, &urls)?.is_none() {
-                return Ok(None);
-            }
-        }
-        let comparison = services.compare(&from, &to)?;
-        let returned = comparison.ahead.len().min(MAX_COMPARED_COMMITS);
-        let commits = read_commits(services, &comparison.ahead[..returned], &urls, false)?;
-        Ok(Some(Comparison {
-            total_commits: comparison.ahead.len(),
-            commits,
-        }))
-    });
-    read.await?.map(Json).ok_or_else(ApiError::not_found)
+    let read = view.run(move |services| read_commits(services, &ids, &urls, details));
+    let commits = read.await?;
+    let comparison = Comparison {
+        total_commits,
+        commits,
+    };
+    Ok(match is_paged {
+        true => paging.respond(&comparison, total_commits as u64),
+        false => Json(comparison).into_response(),
+    })
 }

@@ -1,34 +1,34 @@
+use std::cell::OnceCell;
+use std::collections::HashMap;
 use std::sync::Arc;
 
-use axum::extract::{Path, Query, State};
-use axum::response::Response;
+use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::{BaseUrl, encode_path};
 use git_id::ObjectId;
-use git_pack::{Kind, Objects, ReadError};
+use git_pack::{Objects, ReadError, submodule_urls};
 use git_services::{LastChange, LogOptions, Mode, Services};
 use git_store::View;
-use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::api::model::{ContentLinks, Contents, RepoUrls, format_date};
 use crate::api::objects::read_base64;
-use crate::content::{RawFile, Revision, resolve_or_default};
-use crate::limits::MAX_SYMLINK_BYTES;
+use crate::content::{Expected, Revision};
+use crate::limits::{MAX_GITMODULES_BYTES, MAX_SYMLINK_BYTES};
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct RefQuery {
     /// The branch, tag or commit; by default the default branch.
-    #[serde(rename = "ref")]
-    revision: Option<String>,
+    #[serde(rename = "ref", default)]
+    pub(super) revision: String,
 }
 
-/// Lists the root directory.
+/// Lists the root directory, which is empty in an empty repository.
 #[utoipa::path(
     get,
     path = "/repos/{owner}/{repo}/contents",
@@ -73,13 +73,16 @@ async fn read_contents(
     query: &RefQuery,
 ) -> Result<Json<PathContents>, ApiError> {
     let view = View::open(&state.git, repo).await?;
-    let revision =
-        resolve_or_default(&view, query.revision.as_deref()).ok_or_else(ApiError::not_found)?;
+    if path.is_empty() && view.refs().refs().is_empty() {
+        return Ok(Json(PathContents::Directory(Vec::new())));
+    }
+    let revision = Revision::resolve(&view, &query.revision, Expected::Commit).await?;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let reader = ContentsReader {
         path: path.trim_matches('/').to_owned(),
         revision,
         urls,
+        submodules: OnceCell::new(),
     };
     let read = view.run(move |services| reader.read(services));
     read.await?.map(Json).ok_or_else(ApiError::not_found)
@@ -98,16 +101,14 @@ struct ContentsReader {
     path: String,
     revision: Revision,
     urls: RepoUrls,
+    /// The URLs of submodules by path, read when the first one is met.
+    submodules: OnceCell<HashMap<Vec<u8>, Vec<u8>>>,
 }
 
 impl ContentsReader {
     fn read(&self, services: &dyn Services) -> Result<Option<PathContents>, ReadError> {
         let objects = services.objects();
         let tip = &self.revision.tip;
-        let header = objects.header(tip)?;
-        if header.is_none_or(|header| header.kind != Kind::Commit) {
-            return Ok(None);
-        }
         let Some(commit) = objects.commit(tip)? else {
             return Ok(None);
         };
@@ -204,7 +205,10 @@ impl ContentsReader {
             html_url: html.clone(),
             git_url: git.clone(),
             download_url: download,
-            submodule_git_url: None,
+            submodule_git_url: match mode {
+                Mode::Submodule => self.submodule_url(objects, path)?,
+                _ => None,
+            },
             links: ContentLinks {
                 self_url,
                 git,
@@ -213,13 +217,22 @@ impl ContentsReader {
         })
     }
 
+    fn submodule_url(&self, objects: &Objects, path: &str) -> Result<Option<String>, ReadError> {
+        let text = match self.submodules.get() {
+            Some(_) => None,
+            None => read_gitmodules(objects, &self.revision.tip)?,
+        };
+        let urls = self
+            .submodules
+            .get_or_init(|| submodule_urls(&text.unwrap_or_default()));
+        let url = urls.get(path.as_bytes());
+        Ok(url.map(|url| String::from_utf8_lossy(url).into_owned()))
+    }
+
     /// Returns the revision as page URLs write it, such as `branch/main`.
     fn revision_path(&self) -> String {
-        let name = encode_path(&self.revision.name);
-        match self.revision.kind {
-            Some(kind) => format!("{kind}/{name}"),
-            None => format!("commit/{}", self.revision.tip),
-        }
+        let (kind, name) = self.revision.page_name();
+        format!("{}/{}", kind.as_str(), encode_path(&name))
     }
 }
 
@@ -234,11 +247,23 @@ pub(super) fn read_file(
         path,
         revision: revision.clone(),
         urls: urls.clone(),
+        submodules: OnceCell::new(),
     };
     Ok(match reader.read(services)? {
         Some(PathContents::File(contents)) => Some(*contents),
         Some(PathContents::Directory(_)) | None => None,
     })
+}
+
+fn read_gitmodules(objects: &Objects, commit: &ObjectId) -> Result<Option<Vec<u8>>, ReadError> {
+    if let Some(commit) = objects.commit(commit)?
+        && let Some(entry) = objects.entry_at_path(&commit.tree, b".gitmodules")?
+        && let Some(header) = objects.header(&entry.id)?
+        && header.size <= MAX_GITMODULES_BYTES
+    {
+        return Ok(objects.read(&entry.id)?.map(|file| file.data));
+    }
+    Ok(None)
 }
 
 fn git_url(api: &str, mode: Mode, id: &ObjectId) -> Option<String> {
@@ -247,64 +272,4 @@ fn git_url(api: &str, mode: Mode, id: &ObjectId) -> Option<String> {
         Mode::Directory => Some(format!("{api}/git/trees/{id}")),
         Mode::File | Mode::Executable | Mode::Link => Some(format!("{api}/git/blobs/{id}")),
     }
-}
-
-/// Downloads a file, or a range of it.
-#[utoipa::path(
-    get,
-    path = "/repos/{owner}/{repo}/raw/{*path}",
-    tag = "repository",
-    operation_id = "repoGetRawFile",
-    params(("path" = String, Path, description = "The file"), RefQuery),
-    responses(
-        (status = 200, content_type = "application/octet-stream"),
-        (status = 206, content_type = "application/octet-stream"),
-        (status = 304),
-        (status = 413, description = "The file is too large"),
-        (status = 416),
-    ),
-)]
-pub(super) async fn raw(
-    State(state): State<Arc<AppState>>,
-    Path((_, _, path)): Path<(String, String, String)>,
-    Query(query): Query<RefQuery>,
-    headers: HeaderMap,
-    repo: Repo<Read>,
-) -> Result<Response, ApiError> {
-    let view = View::open(&state.git, &repo).await?;
-    let revision =
-        resolve_or_default(&view, query.revision.as_deref()).ok_or_else(ApiError::not_found)?;
-    let file = RawFile::read(&view, revision.tip, &path).await?;
-    let file = file.ok_or_else(ApiError::not_found)?;
-    file.into_response(&path, &headers).ok_or_else(|| {
-        let message = "the file is too large to be sent; clone the repository instead";
-        ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message)
-    })
-}
-
-/// Downloads a file, like `raw`.
-///
-/// LFS pointers are not resolved.
-#[utoipa::path(
-    get,
-    path = "/repos/{owner}/{repo}/media/{*path}",
-    tag = "repository",
-    operation_id = "repoGetRawFileOrLFS",
-    params(("path" = String, Path, description = "The file"), RefQuery),
-    responses(
-        (status = 200, content_type = "application/octet-stream"),
-        (status = 206, content_type = "application/octet-stream"),
-        (status = 304),
-        (status = 413, description = "The file is too large"),
-        (status = 416),
-    ),
-)]
-pub(super) async fn media(
-    state: State<Arc<AppState>>,
-    path: Path<(String, String, String)>,
-    query: Query<RefQuery>,
-    headers: HeaderMap,
-    repo: Repo<Read>,
-) -> Result<Response, ApiError> {
-    raw(state, path, query, headers, repo).await
 }

@@ -5,12 +5,11 @@ use axum::extract::State;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Read, Repo};
-use git_pack::Kind;
 use git_services::Services;
 use git_store::View;
 use serde_json::{Map, Value};
 
-use crate::content::resolve_or_default;
+use crate::content::{Expected, Revision, RevisionError};
 
 /// Gets the number of bytes in each language on the default branch.
 #[utoipa::path(
@@ -25,14 +24,11 @@ pub(super) async fn get(
     repo: Repo<Read>,
 ) -> Result<Json<Map<String, Value>>, ApiError> {
     let view = View::open(&state.git, &repo).await?;
-    let Some(revision) = resolve_or_default(&view, None) else {
-        return Ok(Json(Map::new()));
+    let revision = match Revision::resolve(&view, "HEAD", Expected::Commit).await {
+        Err(RevisionError::NotFound(_)) => return Ok(Json(Map::new())),
+        resolved => resolved?,
     };
     let read = view.run(move |services| {
-        let header = services.objects.header(&revision.tip)?;
-        if header.is_none_or(|header| header.kind != Kind::Commit) {
-            return Ok(Map::new());
-        }
         let Some(commit) = services.objects.commit(&revision.tip)? else {
             return Ok(Map::new());
         };

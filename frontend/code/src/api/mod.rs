@@ -14,6 +14,7 @@ mod maintenance;
 mod model;
 mod objects;
 mod push_certificates;
+mod raw;
 mod repositories;
 mod routes;
 mod search;

@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use domain::Repository;
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
-use frontend_core::request::BaseUrl;
+use frontend_core::request::{BaseUrl, encode_path};
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
-use git_services::{Mode, PathEntry, Services, signed};
+use git_services::{Mode, PathEntry, Services};
 use git_store::View;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -21,14 +21,16 @@ use utoipa::ToSchema;
 use crate::api::model::{
     AnnotatedTag, Blob, CommitUser, GitObject, Reference, RepoUrls, Tree, TreeEntry, Verification,
 };
-use crate::content::resolve_revision;
+use crate::api::tags::tag_message;
+use crate::content::{Expected, Revision};
 use crate::limits::{MAX_JSON_FILE_BYTES, MAX_TREE_ENTRIES, TREE_PAGE_SIZE};
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct TreeQuery {
-    /// `true` or `1` to include the entries of subtrees.
-    recursive: Option<String>,
+    /// Whether to include the entries of subtrees.
+    #[serde(default)]
+    recursive: bool,
     /// The page number, starting at 1.
     page: Option<usize>,
     /// The page size: 1,000 by default and at most.
@@ -38,7 +40,7 @@ pub(super) struct TreeQuery {
 /// Gets a tree.
 #[utoipa::path(
     get,
-    path = "/repos/{owner}/{repo}/git/trees/{sha}",
+    path = "/repos/{owner}/{repo}/git/trees/{*sha}",
     tag = "repository",
     operation_id = "GetTree",
     params(("sha" = String, Path, description = "A tree id, commit id, branch or tag"), TreeQuery),
@@ -52,24 +54,19 @@ pub(super) async fn tree(
     repo: Repo<Read>,
 ) -> Result<Json<Tree>, ApiError> {
     let view = View::open(&state.git, &repo).await?;
-    let tip = resolve_revision(&view, &sha)
-        .ok_or_else(ApiError::not_found)?
-        .tip;
+    let tip = Revision::resolve(&view, &sha, Expected::Tree).await?.tip;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
-    let recursive = query
-        .recursive
-        .is_some_and(|recursive| matches!(recursive.as_str(), "1" | "true"));
     let page = query.page.unwrap_or(1).max(1);
-    let per_page = query
-        .per_page
-        .unwrap_or(TREE_PAGE_SIZE)
-        .clamp(1, TREE_PAGE_SIZE);
+    let per_page = match query.per_page {
+        None | Some(0) => TREE_PAGE_SIZE,
+        Some(size) => size.min(TREE_PAGE_SIZE),
+    };
     let read = view.run(move |services| {
         let objects = services.objects;
         let Some(id) = resolve_tree(objects, &tip)? else {
             return Ok(None);
         };
-        let listing = services.list_tree(&id, recursive, MAX_TREE_ENTRIES)?;
+        let listing = services.list_tree(&id, query.recursive, MAX_TREE_ENTRIES)?;
         let total_count = listing.entries.len();
         let skip = (page - 1).saturating_mul(per_page);
         let on_page = listing.entries.iter().skip(skip).take(per_page);
@@ -136,11 +133,10 @@ pub(super) async fn blob(
     repo: Repo<Read>,
 ) -> Result<Json<Blob>, ApiError> {
     let view = View::open(&state.git, &repo).await?;
-    let id: ObjectId = sha.parse().map_err(|_| ApiError::not_found())?;
+    let id = Revision::resolve(&view, &sha, Expected::Blob).await?.tip;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.read(move |objects| {
-        let header = objects.header(&id)?;
-        let Some(header) = header.filter(|header| header.kind == Kind::Blob) else {
+        let Some(header) = objects.header(&id)? else {
             return Ok(None);
         };
         let content = read_base64(objects, &id, header.size)?;
@@ -183,22 +179,20 @@ pub(super) async fn tag(
     repo: Repo<Read>,
 ) -> Result<Json<AnnotatedTag>, ApiError> {
     let view = View::open(&state.git, &repo).await?;
-    let id: ObjectId = sha.parse().map_err(|_| ApiError::not_found())?;
+    let id = Revision::resolve(&view, &sha, Expected::Tag).await?.id;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.read(move |objects| {
         let Some(tag) = objects.tag(&id)? else {
             return Ok(None);
         };
-        let object = objects.read(&id)?;
-        let signed = object.and_then(|object| signed(object.kind, &object.data));
         Ok(Some(AnnotatedTag {
             tag: String::from_utf8_lossy(&tag.name).into_owned(),
             sha: id.to_string(),
             url: format!("{}/git/tags/{id}", urls.api),
-            message: String::from_utf8_lossy(&tag.message).into_owned(),
+            message: tag_message(&tag.message),
             tagger: CommitUser::new(&tag.tagger),
             object: git_object(&tag.target, tag.target_kind, &urls),
-            verification: Verification::new(signed),
+            verification: Verification::read(objects, &id)?,
         }))
     });
     read.await?.map(Json).ok_or_else(ApiError::not_found)
@@ -285,7 +279,7 @@ async fn read_refs(
                 continue;
             };
             references.push(Reference {
-                url: format!("{}/git/{name}", urls.api),
+                url: format!("{}/git/{}", urls.api, encode_path(&name)),
                 name,
                 object: git_object(&id, header.kind, &urls),
             });

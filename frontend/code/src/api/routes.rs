@@ -6,7 +6,7 @@ use utoipa_axum::routes;
 
 use crate::api::{
     archive, branches, changes, code_search, commits, contents, deleted, deploy_keys, forks,
-    languages, maintenance, objects, push_certificates, repositories, search, tags, version,
+    languages, maintenance, objects, push_certificates, raw, repositories, search, tags, version,
 };
 
 /// Returns the module's routes, relative to `/api/v1`. One `routes!` call takes one path only.
@@ -55,8 +55,8 @@ fn content_routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(contents::root, changes::files::change_many))
         .routes(routes!(contents::get, changes::files::create))
         .routes(routes!(changes::files::update, changes::files::delete))
-        .routes(routes!(contents::raw))
-        .routes(routes!(contents::media))
+        .routes(routes!(raw::raw))
+        .routes(routes!(raw::media))
         .routes(routes!(changes::patch::apply))
         .routes(routes!(changes::merge::merge))
         .routes(routes!(changes::upstream::merge_upstream))

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use domain::Repository;
 use frontend_core::AppState;
@@ -10,13 +10,18 @@ use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::{BaseUrl, encode_path};
 use frontend_core::time::rfc3339_at;
-use git_id::{ObjectId, RefName};
+use git_id::RefName;
 use git_pack::{Kind, Objects, ReadError};
+use git_serve::{RefSnapshot, Reference};
+use git_services::signed;
 use git_store::View;
 
 use crate::api::model::{RepoUrls, Tag, TagCommit};
+use crate::content::{tags_newest_first, unambiguous_name};
 
-/// Lists tags.
+/// Lists tags, newest first.
+///
+/// With `page=0`, returns all tags, as Gitea does.
 #[utoipa::path(
     get,
     path = "/repos/{owner}/{repo}/tags",
@@ -32,26 +37,15 @@ pub(super) async fn list(
     repo: Repo<Read>,
 ) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;
-    let tags = view.refs().refs().iter().filter_map(|entry| {
-        entry
-            .name
-            .as_tag()
-            .map(|name| (name.to_owned(), entry.id, entry.peeled))
-    });
-    let (tags, total) = paging.cut(tags.collect::<Vec<_>>());
-    if tags.is_empty() {
-        return Ok(paging.respond(&Vec::<Tag>::new(), total));
-    }
-    let urls = RepoUrls::new(base.as_str(), &repo.full_name());
-    let read = view.read(move |objects| {
-        let to_model = |(name, id, peeled): (String, ObjectId, Option<ObjectId>)| {
-            to_model(objects, &urls, name, id, peeled)
-        };
-        tags.into_iter()
-            .map(to_model)
-            .collect::<Result<Vec<_>, _>>()
-    });
-    Ok(paging.respond(&read.await?, total))
+    let tags = tags_newest_first(&view).await?;
+    let total = tags.len() as u64;
+    let is_paged = paging.requested_page() != Some(0);
+    let tags = if is_paged { paging.cut(tags).0 } else { tags };
+    let models = to_models(&view, &base, &repo, tags).await?;
+    Ok(match is_paged {
+        true => paging.respond(&models, total),
+        false => ([("x-total-count", total.to_string())], Json(models)).into_response(),
+    })
 }
 
 /// Gets a tag.
@@ -82,32 +76,49 @@ pub(super) async fn load(
     let view = View::open(&state.git, repo).await?;
     let ref_name = RefName::tag(tag).map_err(|_| ApiError::not_found())?;
     let entry = view.refs().get(&ref_name).ok_or_else(ApiError::not_found)?;
-    let (name, id, peeled) = (tag.to_owned(), entry.id, entry.peeled);
+    let mut models = to_models(&view, base, repo, vec![entry.clone()]).await?;
+    models.pop().ok_or_else(ApiError::not_found)
+}
+
+async fn to_models(
+    view: &View,
+    base: &BaseUrl,
+    repo: &Repository,
+    tags: Vec<Reference>,
+) -> Result<Vec<Tag>, ApiError> {
+    if tags.is_empty() {
+        return Ok(Vec::new());
+    }
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
-    let read = view.read(move |objects| to_model(objects, &urls, name, id, peeled));
+    let refs = view.snapshot();
+    let read = view.read(move |objects| {
+        let models = tags.iter().map(|tag| to_model(objects, &refs, &urls, tag));
+        models.collect()
+    });
     Ok(read.await?)
 }
 
 fn to_model(
     objects: &Objects,
+    refs: &RefSnapshot,
     urls: &RepoUrls,
-    name: String,
-    id: ObjectId,
-    peeled: Option<ObjectId>,
+    Reference {
+        name, id, peeled, ..
+    }: &Reference,
 ) -> Result<Tag, ReadError> {
-    let target = peeled.unwrap_or(id);
+    let target = peeled.unwrap_or(*id);
     // A tag usually points to a commit, but may point to any object.
     let commit = match objects.header(&target)? {
         Some(header) if header.kind == Kind::Commit => objects.commit(&target)?,
         _ => None,
     };
     let tag = if peeled.is_some() {
-        objects.read(&id)?
+        objects.tag(id)?
     } else {
         None
     };
     let message = match (&tag, &commit) {
-        (Some(tag), _) => tag_message(&tag.data),
+        (Some(tag), _) => tag_message(&tag.message),
         (None, Some(commit)) => String::from_utf8_lossy(&commit.message).into_owned(),
         (None, None) => String::new(),
     };
@@ -115,9 +126,10 @@ fn to_model(
         || rfc3339_at(0, 0),
         |committer| rfc3339_at(committer.time, committer.offset_minutes),
     );
-    let archive = format!("{}/archive/{}", urls.page, encode_path(&name));
+    let revision = encode_path(unambiguous_name(refs, name));
+    let archive = format!("{}/archive/{revision}", urls.page);
     Ok(Tag {
-        name,
+        name: name.as_tag().unwrap_or_default().to_owned(),
         message,
         id: id.to_string(),
         commit: TagCommit {
@@ -130,8 +142,8 @@ fn to_model(
     })
 }
 
-/// Returns the message of a tag object: the text after its header lines.
-fn tag_message(data: &[u8]) -> String {
-    let end = data.windows(2).position(|pair| pair == b"\n\n");
-    String::from_utf8_lossy(end.map_or(&[], |end| &data[end + 2..])).into_owned()
+/// Returns the message of an annotated tag without its signature.
+pub(super) fn tag_message(message: &[u8]) -> String {
+    let unsigned = signed(Kind::Tag, message).map(|signed| signed.payload);
+    String::from_utf8_lossy(unsigned.as_deref().unwrap_or(message)).into_owned()
 }

@@ -12,7 +12,7 @@ use git_store::{CacheError, View, ViewError};
 use http::{HeaderValue, header};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::content::{Revision, resolve_revision};
+use crate::content::{Expected, Revision, RevisionError};
 
 /// The revision, format and paths of a requested archive.
 #[derive(Debug)]
@@ -23,19 +23,23 @@ pub(crate) struct ArchiveRequest {
 }
 
 impl ArchiveRequest {
-    /// Parses `REVISION.EXTENSION`. Returns `None` for an unknown format or revision.
-    pub(crate) fn parse(view: &View, text: &str, paths: Vec<Vec<u8>>) -> Option<Self> {
-        let (format, name) = Format::of_name(text)?;
-        let revision = resolve_revision(view, name)?;
-        Some(Self {
-            revision,
+    /// Resolves `REVISION.EXTENSION`.
+    pub(crate) async fn resolve(
+        view: &View,
+        text: &str,
+        paths: Vec<Vec<u8>>,
+    ) -> Result<Self, RevisionError> {
+        let parsed = Format::of_name(text.trim_end_matches('/'));
+        let (format, name) = parsed.ok_or_else(|| RevisionError::NotFound(text.to_owned()))?;
+        Ok(Self {
+            revision: Revision::resolve(view, name, Expected::Tree).await?,
             format,
             paths,
         })
     }
 
     fn file_name(&self, repo: &Repository) -> String {
-        let mut name = format!("{}-{}", repo.name, self.revision.name);
+        let mut name = format!("{}-{}", repo.name, self.revision.short_name());
         name.push_str(self.format.extension());
         let is_plain = |character: char| {
             character.is_ascii_alphanumeric() || matches!(character, '.' | '-' | '_' | '+')

@@ -4,17 +4,21 @@
 mod archive;
 mod bounded_buffer;
 mod changes;
+mod lfs;
 mod new_commit;
 mod patch;
 mod raw;
 mod revision;
+mod tags;
 mod truncate;
 
 pub(crate) use archive::{ArchiveRequest, stream_archive};
 pub(crate) use bounded_buffer::BoundedBuffer;
 pub(crate) use changes::{Changes, format_diff, parent_tree};
+pub(crate) use lfs::parse_pointer;
 pub(crate) use new_commit::{NewCommit, branch_name, now, signature};
 pub(crate) use patch::{CommitPatch, PatchFormat};
-pub(crate) use raw::{RawFile, is_text};
-pub(crate) use revision::{Revision, resolve_or_default, resolve_revision};
+pub(crate) use raw::{Download, RawFile, is_text};
+pub(crate) use revision::{Expected, RefKind, Revision, RevisionError, unambiguous_name};
+pub(crate) use tags::tags_newest_first;
 pub(crate) use truncate::truncate_lossy;

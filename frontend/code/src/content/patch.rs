@@ -1,7 +1,7 @@
 use axum::response::{IntoResponse, Response};
 use frontend_core::time::rfc2822;
 use git_id::ObjectId;
-use git_pack::{Commit, Kind, ReadError, Signature};
+use git_pack::{Commit, ReadError, Signature};
 use git_services::Services;
 use http::header;
 
@@ -40,10 +40,6 @@ impl CommitPatch {
         id: &ObjectId,
         format: PatchFormat,
     ) -> Result<Self, ReadError> {
-        let header = services.objects().header(id)?;
-        if header.is_none_or(|header| header.kind != Kind::Commit) {
-            return Ok(Self::NotFound);
-        }
         let Some(commit) = services.objects().commit(id)? else {
             return Ok(Self::NotFound);
         };

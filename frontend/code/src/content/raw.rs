@@ -1,11 +1,24 @@
+//! File downloads: the stored blob (`raw`), or the LFS object that it points to (`media`).
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
+use domain::lfs::LfsObject;
+use domain::{Repository, Viewer};
+use frontend_core::AppState;
+use frontend_core::admission::{Cost, Tenant};
+use frontend_core::api::ApiError;
 use frontend_core::limits::RAW_FILE_BYTES;
-use frontend_core::request::part;
+use frontend_core::request::{Peer, part};
 use git_id::ObjectId;
-use git_pack::Kind;
 use git_services::Mode;
 use git_store::{View, ViewError};
-use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+
+use crate::content::parse_pointer;
 
 /// Media types, by extension, of image formats that cannot contain scripts.
 const IMAGES: &[(&str, &str)] = &[
@@ -31,6 +44,8 @@ pub(crate) fn is_text(content: &[u8]) -> bool {
 #[derive(Debug)]
 pub(crate) struct RawFile {
     id: ObjectId,
+    /// The media type, if the name is that of an image.
+    image_type: Option<&'static str>,
     /// `None` if the file exceeds the size limit.
     content: Option<Vec<u8>>,
 }
@@ -42,12 +57,9 @@ impl RawFile {
         tip: ObjectId,
         path: &str,
     ) -> Result<Option<Self>, ViewError> {
+        let image_type = image_type(path);
         let path = path.as_bytes().to_vec();
         let read = view.read(move |objects| {
-            let header = objects.header(&tip)?;
-            if header.is_none_or(|header| header.kind != Kind::Commit) {
-                return Ok(None);
-            }
             let Some(commit) = objects.commit(&tip)? else {
                 return Ok(None);
             };
@@ -65,49 +77,119 @@ impl RawFile {
             };
             Ok(Some(Self {
                 id: entry.id,
+                image_type,
                 content,
             }))
         });
         read.await
     }
+}
 
-    /// Responds with the file or the requested range (RFC 9110, section 14), with headers that stop
-    /// browsers from running it. Returns `None` if the file is too large.
-    pub(crate) fn into_response(self, path: &str, request_headers: &HeaderMap) -> Option<Response> {
-        let content = self.content?;
+/// A request for a file. Its errors are rendered as JSON or as a page, depending on the route.
+#[derive(Debug)]
+pub(crate) struct Download {
+    state: Arc<AppState>,
+    method: Method,
+    headers: HeaderMap,
+    tenant: Tenant,
+}
+
+impl FromRequestParts<Arc<AppState>> for Download {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        state: &Arc<AppState>,
+    ) -> Result<Self, ApiError> {
+        let viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
+        Ok(Self {
+            state: Arc::clone(state),
+            method: parts.method.clone(),
+            headers: parts.headers.clone(),
+            tenant: Tenant::of(viewer, Peer::of(&parts.extensions)),
+        })
+    }
+}
+
+impl Download {
+    /// Responds with the stored file or the requested range of it (RFC 9110, section 14).
+    pub(crate) fn raw(self, file: RawFile) -> Result<Response, ApiError> {
+        let content = file.content.ok_or_else(|| {
+            let message = "the file is too large to be sent; clone the repository instead";
+            ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message)
+        })?;
         let mut headers = HeaderMap::new();
         let length = content.len() as u64;
-        let (status, range) = part(request_headers, &self.id.to_string(), length, &mut headers);
-        let mut set = |name: HeaderName, value: &'static str| {
-            headers.insert(name, HeaderValue::from_static(value));
-        };
-        set(header::CACHE_CONTROL, "private, no-cache");
-        set(header::CONTENT_SECURITY_POLICY, RAW_POLICY);
+        let (status, range) = part(&self.headers, &file.id.to_string(), length, &mut headers);
+        set_policies(&mut headers);
         let Some(range) = range else {
-            return Some((status, headers).into_response());
+            return Ok((status, headers).into_response());
         };
-        set(header::CONTENT_TYPE, content_type(path, &content));
+        let content_type = file.image_type.unwrap_or_else(|| match is_text(&content) {
+            true => "text/plain; charset=utf-8",
+            false => "application/octet-stream",
+        });
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
         let body = match status {
             StatusCode::PARTIAL_CONTENT => {
                 content[to_usize(range.start)..to_usize(range.end)].to_vec()
             }
             _ => content,
         };
-        Some((status, headers, body).into_response())
+        Ok((status, headers, body).into_response())
+    }
+
+    /// Like [`Self::raw`], but responds with the LFS object if the file is a pointer.
+    pub(crate) async fn media(
+        self,
+        repo: &Repository,
+        file: RawFile,
+    ) -> Result<Response, ApiError> {
+        let Some(pointer) = file.content.as_deref().and_then(parse_pointer) else {
+            return self.raw(file);
+        };
+        let mut response = self.lfs_object(repo, pointer).await?;
+        let headers = response.headers_mut();
+        set_policies(headers);
+        if let Some(image_type) = file.image_type {
+            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(image_type));
+        }
+        Ok(response)
+    }
+
+    /// Streams an LFS object, holding a fetch permit until the end.
+    async fn lfs_object(self, repo: &Repository, pointer: LfsObject) -> Result<Response, ApiError> {
+        let (state, id) = (&self.state, pointer.id);
+        // Knowing a digest grants nothing: the object must have been uploaded to this repository.
+        let object = state.forge.lfs.find(repo.key, &[id]).await?.pop();
+        let object = object.ok_or_else(|| {
+            let message = format!("LFS object {id} was never uploaded; run git lfs push --all");
+            ApiError::new(StatusCode::NOT_FOUND, message)
+        })?;
+        let cost = Cost::of_fetch(Some(object.size));
+        let permit = state.fetches.enter(self.tenant, cost).await?;
+        let blob = state.forge.lfs.blob(repo, object).await?;
+        let response = state.forge.blobs.serve(&blob, &self.method, &self.headers);
+        let response = response.await?;
+        Ok(response.map(|body| permit.hold_while_streaming(&state.runtime, Body::new(body))))
     }
 }
 
-fn content_type(path: &str, content: &[u8]) -> &'static str {
-    let extension = path.rsplit_once('.');
-    let extension = extension.map(|(_, extension)| extension.to_ascii_lowercase());
-    let image = extension
-        .and_then(|extension| IMAGES.iter().find(|(known, _)| *known == extension))
-        .map(|(_, content_type)| *content_type);
-    match image {
-        Some(content_type) => content_type,
-        None if is_text(content) => "text/plain; charset=utf-8",
-        None => "application/octet-stream",
+/// Makes caches revalidate a file, and stops browsers from running it.
+fn set_policies(headers: &mut HeaderMap) {
+    for (name, value) in [
+        (header::CACHE_CONTROL, "private, no-cache"),
+        (header::CONTENT_SECURITY_POLICY, RAW_POLICY),
+    ] {
+        headers.insert(name, HeaderValue::from_static(value));
     }
+}
+
+fn image_type(path: &str) -> Option<&'static str> {
+    let (_, extension) = path.rsplit_once('.')?;
+    let mut images = IMAGES.iter();
+    let found = images.find(|(known, _)| extension.eq_ignore_ascii_case(known));
+    found.map(|(_, media_type)| *media_type)
 }
 
 /// Converts an offset into an in-memory buffer.

@@ -3,27 +3,26 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::Response;
+use domain::Viewer;
 use frontend_core::AppState;
-use frontend_core::permission::{Read, Repo};
 use frontend_core::request::Peer;
 use frontend_ui::error::PageError;
-use frontend_ui::visitor::Visitor;
 use git_store::View;
 use http::Extensions;
 
 use crate::content::{ArchiveRequest, stream_archive};
+use crate::pages::downloadable::DownloadableRepo;
 
 /// `GET /{owner}/{repo}/archive/{ref}.{format}`: downloads an archive.
 pub(super) async fn download(
     State(state): State<Arc<AppState>>,
-    Extension(visitor): Extension<Visitor>,
     Path((_, _, name)): Path<(String, String, String)>,
+    repo: DownloadableRepo,
+    Extension(viewer): Extension<Viewer>,
     extensions: Extensions,
-    repo: Repo<Read>,
 ) -> Result<Response, PageError> {
     let view = View::open(&state.git, &repo).await?;
-    let request =
-        ArchiveRequest::parse(&view, &name, Vec::new()).ok_or_else(PageError::not_found)?;
+    let request = ArchiveRequest::resolve(&view, &name, Vec::new()).await?;
     let peer = Peer::of(&extensions);
-    Ok(stream_archive(&state, &view, &repo, &visitor.viewer, peer, request).await?)
+    Ok(stream_archive(&state, &view, &repo, &viewer, peer, request).await?)
 }

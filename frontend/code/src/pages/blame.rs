@@ -12,7 +12,7 @@ use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use git_id::ObjectId;
-use git_pack::{Kind, ReadError};
+use git_pack::ReadError;
 use git_services::{BlameError, BlamedLines, Services};
 use git_store::View;
 use http::StatusCode;
@@ -20,19 +20,18 @@ use maud::{Markup, html};
 
 use crate::limits::MAX_DISPLAYED_FILE_BYTES;
 use crate::pages::browse::{CommitSummary, PathContent, read_path};
-use crate::pages::location::{Location, RefKind};
+use crate::pages::location::Location;
 use crate::pages::repository::{breadcrumbs, commit_link, heading};
 
 /// `GET /{owner}/{repo}/blame/{kind}/{ref}/{path}`: shows the commit that last changed each line.
 pub(super) async fn show(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    Path((_, _, kind, rest)): Path<(String, String, String, String)>,
+    Path((_, _, rest)): Path<(String, String, String)>,
     repo: Repo<Read>,
 ) -> Result<Response, PageError> {
     let view = View::open(&state.git, &repo).await?;
-    let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
-    let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
+    let location = Location::find(&view, &rest).await?;
     let (tip, path) = (location.tip, location.path.clone());
     let read = view.run(move |services| Blame::read(services, tip, &path));
     let blame = match read.await? {
@@ -70,10 +69,6 @@ impl Blame {
         path: &str,
     ) -> Result<Result<Self, BlameError>, ReadError> {
         let objects = services.objects();
-        let header = objects.header(&tip)?;
-        if header.is_none_or(|header| header.kind != Kind::Commit) {
-            return Ok(Err(BlameError::NoSuchFile));
-        }
         let content = match read_path(services, tip, path, MAX_DISPLAYED_FILE_BYTES)? {
             Some(PathContent::File(file)) => file.content,
             _ => return Ok(Err(BlameError::NoSuchFile)),

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use git_id::ObjectId;
-use git_pack::{Commit, Kind, Objects, ReadError};
+use git_pack::{Commit, Objects, ReadError};
 use git_services::Services;
 
 use crate::content::truncate_lossy;
@@ -103,12 +103,6 @@ pub(super) fn read_path(
     limit: u64,
 ) -> Result<Option<PathContent>, ReadError> {
     let objects = services.objects();
-    let is_commit = objects
-        .header(&tip)?
-        .is_some_and(|header| header.kind == Kind::Commit);
-    if !is_commit {
-        return Ok(None);
-    }
     let Some(commit) = objects.commit(&tip)? else {
         return Ok(None);
     };

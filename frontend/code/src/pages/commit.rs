@@ -5,19 +5,19 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use domain::Repository;
 use frontend_core::AppState;
-use frontend_core::permission::{Read, Repo};
 use frontend_core::time::day;
 use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use git_id::ObjectId;
-use git_pack::{Commit, Kind};
+use git_pack::Commit;
 use git_store::View;
 use http::StatusCode;
 use maud::{Markup, html};
 
-use crate::content::{Changes, CommitPatch, PatchFormat, resolve_revision};
+use crate::content::{Changes, CommitPatch, Expected, PatchFormat, Revision};
 use crate::pages::changes::diff_view;
+use crate::pages::downloadable::DownloadableRepo;
 use crate::pages::repository::heading;
 
 /// `GET /{owner}/{repo}/commit/{id}`: shows a commit and its diff against the first parent. With
@@ -26,12 +26,13 @@ pub(super) async fn show(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
     Path((_, _, revision)): Path<(String, String, String)>,
-    repo: Repo<Read>,
+    repo: DownloadableRepo,
 ) -> Result<Response, PageError> {
     let view = View::open(&state.git, &repo).await?;
-    if let Some((format, revision)) = PatchFormat::split_suffix(&revision) {
-        let tip = resolve_revision(&view, revision)
-            .ok_or_else(PageError::not_found)?
+    let revision = revision.trim_end_matches('/');
+    if let Some((format, revision)) = PatchFormat::split_suffix(revision) {
+        let tip = Revision::resolve(&view, revision, Expected::Commit)
+            .await?
             .tip;
         let read = view.run(move |services| CommitPatch::read(services, &tip, format));
         return match read.await? {
@@ -43,14 +44,10 @@ pub(super) async fn show(
             }
         };
     }
-    let tip = resolve_revision(&view, &revision)
-        .ok_or_else(PageError::not_found)?
+    let tip = Revision::resolve(&view, revision, Expected::Commit)
+        .await?
         .tip;
     let read = view.run(move |services| {
-        let header = services.objects.header(&tip)?;
-        if header.is_none_or(|header| header.kind != Kind::Commit) {
-            return Ok(None);
-        }
         let Some(commit) = services.objects.commit(&tip)? else {
             return Ok(None);
         };

@@ -11,14 +11,14 @@ use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use git_id::ObjectId;
-use git_pack::{Kind, ReadError};
+use git_pack::ReadError;
 use git_services::{LogOptions, Services};
 use git_store::View;
 use maud::html;
 use serde::Deserialize;
 
 use crate::pages::browse::CommitSummary;
-use crate::pages::location::{Location, RefKind};
+use crate::pages::location::Location;
 use crate::pages::repository::{breadcrumbs, commit_link, heading};
 
 #[derive(Debug, Deserialize)]
@@ -31,13 +31,12 @@ pub(super) struct HistoryQuery {
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    Path((_, _, kind, rest)): Path<(String, String, String, String)>,
+    Path((_, _, rest)): Path<(String, String, String)>,
     Query(query): Query<HistoryQuery>,
     repo: Repo<Read>,
 ) -> Result<Response, PageError> {
     let view = View::open(&state.git, &repo).await?;
-    let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
-    let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
+    let location = Location::find(&view, &rest).await?;
     let page = query.page.unwrap_or(1).max(1);
     let options = LogOptions {
         path: location.path.clone().into_bytes(),
@@ -46,14 +45,8 @@ pub(super) async fn list(
         ..LogOptions::default()
     };
     let tip = location.tip;
-    let read = view.run(move |services| {
-        let header = services.objects.header(&tip)?;
-        if header.is_none_or(|header| header.kind != Kind::Commit) {
-            return Ok(None);
-        }
-        read_page(services, &tip, &options).map(Some)
-    });
-    let (commits, has_more) = read.await?.ok_or_else(PageError::not_found)?;
+    let read = view.run(move |services| read_page(services, &tip, &options));
+    let (commits, has_more) = read.await?;
     if commits.is_empty() {
         return Err(PageError::not_found());
     }

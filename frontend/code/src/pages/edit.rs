@@ -26,7 +26,7 @@ use serde::Deserialize;
 
 use crate::content::{NewCommit, is_text, now, signature};
 use crate::limits::{MAX_EDIT_FORM_BYTES, MAX_EDITABLE_FILE_BYTES};
-use crate::pages::location::{Location, RefKind};
+use crate::pages::location::Location;
 use crate::pages::repository::heading;
 
 /// The editor's form.
@@ -220,7 +220,7 @@ async fn open_branch(
     rest: &str,
 ) -> Result<(View, Location), PageError> {
     let view = View::open(&state.git, repo).await?;
-    let location = Location::find(&view, RefKind::Branch, rest).ok_or_else(PageError::not_found)?;
+    let location = Location::find(&view, &format!("branch/{rest}")).await?;
     Ok((view, location))
 }
 

@@ -2,16 +2,18 @@ use domain::Repository;
 use frontend_ui::format::byte_size;
 use maud::{Markup, html};
 
-use crate::content::is_text;
+use crate::content::{RefKind, is_text, parse_pointer};
 use crate::pages::browse::File;
-use crate::pages::location::{Location, RefKind};
+use crate::pages::location::Location;
 
 /// Renders a file with line numbers, or the reason why it is not shown.
 pub(super) fn card(repo: &Repository, location: &Location, file: &File, can_edit: bool) -> Markup {
+    let is_in_lfs = file.content.as_deref().and_then(parse_pointer).is_some();
+    let download = if is_in_lfs { "media" } else { "raw" };
     let raw = format!(
         "/{}/{}",
         repo.full_name(),
-        location.url("raw", &location.path)
+        location.url(download, &location.path)
     );
     let text = file.content.as_ref().filter(|content| is_text(content));
     let text = text.map(|content| String::from_utf8_lossy(content));

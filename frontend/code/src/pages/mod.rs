@@ -10,8 +10,10 @@ mod browse;
 mod changes;
 mod commit;
 mod commits;
+mod downloadable;
 mod edit;
 mod file;
+mod go_import;
 mod home;
 mod listing;
 mod location;
@@ -22,4 +24,5 @@ mod repository;
 mod routes;
 mod search;
 
+pub use go_import::go_import;
 pub(crate) use routes::routes;

@@ -2,29 +2,39 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::response::Response;
+use domain::Repository;
 use frontend_core::AppState;
-use frontend_core::permission::{Read, Repo};
-use frontend_ui::error::PageError;
+use frontend_core::api::ApiError;
 use git_store::View;
-use http::{HeaderMap, StatusCode};
 
-use crate::content::RawFile;
-use crate::pages::location::{Location, RefKind};
+use crate::content::{Download, RawFile};
+use crate::pages::downloadable::DownloadableRepo;
+use crate::pages::location::Location;
 
-/// `GET /{owner}/{repo}/raw/{kind}/{ref}/{path}`: downloads a file.
+/// `GET /{owner}/{repo}/raw/{kind}/{ref}/{path}`: downloads a file as git stores it.
 pub(super) async fn raw(
     State(state): State<Arc<AppState>>,
-    Path((_, _, kind, rest)): Path<(String, String, String, String)>,
-    headers: HeaderMap,
-    repo: Repo<Read>,
-) -> Result<Response, PageError> {
-    let view = View::open(&state.git, &repo).await?;
-    let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
-    let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
+    Path((_, _, rest)): Path<(String, String, String)>,
+    repo: DownloadableRepo,
+    download: Download,
+) -> Result<Response, ApiError> {
+    download.raw(find_file(&state, &repo, &rest).await?)
+}
+
+/// `GET /{owner}/{repo}/media/{kind}/{ref}/{path}`: downloads a file or its LFS object.
+pub(super) async fn media(
+    State(state): State<Arc<AppState>>,
+    Path((_, _, rest)): Path<(String, String, String)>,
+    repo: DownloadableRepo,
+    download: Download,
+) -> Result<Response, ApiError> {
+    let file = find_file(&state, &repo, &rest).await?;
+    download.media(&repo, file).await
+}
+
+async fn find_file(state: &AppState, repo: &Repository, rest: &str) -> Result<RawFile, ApiError> {
+    let view = View::open(&state.git, repo).await?;
+    let location = Location::find(&view, rest).await?;
     let file = RawFile::read(&view, location.tip, &location.path).await?;
-    let file = file.ok_or_else(PageError::not_found)?;
-    file.into_response(&location.path, &headers).ok_or_else(|| {
-        let message = "This file is too large to be sent; clone the repository instead.";
-        PageError::new(StatusCode::PAYLOAD_TOO_LARGE, message)
-    })
+    file.ok_or_else(ApiError::not_found)
 }

@@ -12,8 +12,8 @@ use frontend_ui::visitor::Visitor;
 use git_store::View;
 use maud::html;
 
+use crate::content::{RefKind, tags_newest_first};
 use crate::limits::MAX_DISPLAYED_ENTRIES;
-use crate::pages::location::RefKind;
 use crate::pages::repository::heading;
 
 /// Counts the branches and the tags.
@@ -37,7 +37,7 @@ pub(super) async fn branches(
     list(state, visitor, repo, RefKind::Branch).await
 }
 
-/// `GET /{owner}/{repo}/tags`: lists tags.
+/// `GET /{owner}/{repo}/tags`: lists tags, newest first.
 pub(super) async fn tags(
     state: State<Arc<AppState>>,
     visitor: Extension<Visitor>,
@@ -53,21 +53,17 @@ async fn list(
     kind: RefKind,
 ) -> Result<Response, PageError> {
     let view = View::open(&state.git, &repo).await?;
-    let names: Vec<&str> = view
-        .refs()
-        .refs()
-        .iter()
-        .filter_map(|entry| match kind {
-            RefKind::Branch => entry.name.as_branch(),
-            RefKind::Tag => entry.name.as_tag(),
-            RefKind::Commit => None,
-        })
-        .collect();
-    let title = match kind {
-        RefKind::Branch => "Branches",
-        RefKind::Tag => "Tags",
-        RefKind::Commit => "Commits",
+    let (title, refs) = match kind {
+        RefKind::Tag => ("Tags", tags_newest_first(&view).await?),
+        _ => (
+            "Branches",
+            view.refs().beginning_with("refs/heads/").to_vec(),
+        ),
     };
+    let names = refs.iter().map(|entry| &entry.name);
+    let names: Vec<&str> = names
+        .filter_map(|name| name.as_tag().or(name.as_branch()))
+        .collect();
     let url = format!("/{}/src/{}", repo.full_name(), kind.as_str());
     let omitted = names.len().saturating_sub(MAX_DISPLAYED_ENTRIES);
     let content = html! {

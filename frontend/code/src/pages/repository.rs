@@ -17,12 +17,13 @@ use frontend_ui::visitor::Visitor;
 use git_store::View;
 use maud::{Markup, html};
 
+use crate::content::{RefKind, RevisionError};
 use crate::limits::MAX_DISPLAYED_FILE_BYTES;
 use crate::pages::browse::{
     CommitSummary, Directory, Entry, EntryKind, PathContent, Readme, read_path,
 };
 use crate::pages::edit::can_edit;
-use crate::pages::location::{Location, RefKind};
+use crate::pages::location::Location;
 use crate::pages::{file, refs, search};
 
 /// `GET /{owner}/{repo}`: shows the default branch. A clone URL that ends in `.git` redirects here.
@@ -53,9 +54,9 @@ pub(super) async fn overview(
         repo: &repo,
         view: &view,
     };
-    match Location::default_branch(&view) {
-        Some(location) => page.render_location(location).await,
-        None => Ok(page.without_default_branch()),
+    match Location::find(&view, "HEAD").await {
+        Err(RevisionError::NotFound(_)) => Ok(page.without_default_branch()),
+        location => page.render_location(location?).await,
     }
 }
 
@@ -64,12 +65,11 @@ pub(super) async fn source(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
     Extension(base): Extension<BaseUrl>,
-    Path((_, _, kind, rest)): Path<(String, String, String, String)>,
+    Path((_, _, rest)): Path<(String, String, String)>,
     repo: Repo<Read>,
 ) -> Result<Response, PageError> {
     let view = View::open(&state.git, &repo).await?;
-    let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
-    let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
+    let location = Location::find(&view, &rest).await?;
     let page = RepoPage {
         visitor: &visitor,
         base: &base,
@@ -149,7 +149,7 @@ impl RepoPage<'_> {
                 a href={ (url) "/branches" } { (branches) " " (plural(branches, "branch", "branches")) }
                 a href={ (url) "/tags" } { (tags) " " (plural(tags, "tag", "tags")) }
                 @if let Some(location) = location {
-                    @let archive = format!("{url}/archive/{}", encode_path(&location.name));
+                    @let archive = format!("{url}/archive/{}", encode_path(&location.revision));
                     span {
                         "Download "
                         a href={ (archive) ".tar.gz" } { "tar.gz" } " "
@@ -284,7 +284,7 @@ fn readme_card(repo: &Repository, location: &Location, readme: &Readme) -> Marku
     let is_markdown = name.ends_with(".md") || name.ends_with(".markdown");
     let links = Links {
         pages: format!("/{}/{}", repo.full_name(), location.url("src", "")),
-        raw: format!("/{}/{}", repo.full_name(), location.url("raw", "")),
+        raw: format!("/{}/{}", repo.full_name(), location.url("media", "")),
         directory: location.path.clone(),
     };
     html! {

@@ -14,16 +14,14 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/", get(home::home))
         .route("/{owner}", get(owner::owner))
         .route("/{owner}/{repo}", get(repository::overview))
-        .route(
-            "/{owner}/{repo}/src/{kind}/{*rest}",
-            get(repository::source),
-        )
-        .route("/{owner}/{repo}/raw/{kind}/{*rest}", get(raw::raw))
+        .route("/{owner}/{repo}/src/{*rest}", get(repository::source))
+        .route("/{owner}/{repo}/raw/{*rest}", get(raw::raw))
+        .route("/{owner}/{repo}/media/{*rest}", get(raw::media))
         .route("/{owner}/{repo}/archive/{*archive}", get(archive::download))
-        .route("/{owner}/{repo}/blame/{kind}/{*rest}", get(blame::show))
-        .route("/{owner}/{repo}/commit/{id}", get(commit::show))
-        .route("/{owner}/{repo}/commits/{kind}/{*rest}", get(commits::list))
-        .route("/{owner}/{repo}/search/{kind}/{*rest}", get(search::show))
+        .route("/{owner}/{repo}/blame/{*rest}", get(blame::show))
+        .route("/{owner}/{repo}/commit/{*id}", get(commit::show))
+        .route("/{owner}/{repo}/commits/{*rest}", get(commits::list))
+        .route("/{owner}/{repo}/search/{*rest}", get(search::show))
         .route(
             "/{owner}/{repo}/edit/branch/{*rest}",
             get(edit::show).post(edit::submit),

@@ -16,7 +16,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 
 use crate::limits::{MAX_SEARCH_MATCHES, SEARCH_TIMEOUT};
-use crate::pages::location::{Location, RefKind};
+use crate::pages::location::Location;
 use crate::pages::repository::heading;
 
 #[derive(Debug, Deserialize)]
@@ -29,13 +29,12 @@ pub(super) struct SearchQuery {
 pub(super) async fn show(
     State(state): State<Arc<AppState>>,
     Extension(visitor): Extension<Visitor>,
-    Path((_, _, kind, rest)): Path<(String, String, String, String)>,
+    Path((_, _, rest)): Path<(String, String, String)>,
     Query(query): Query<SearchQuery>,
     repo: Repo<Read>,
 ) -> Result<Response, PageError> {
     let view = View::open(&state.git, &repo).await?;
-    let kind = RefKind::parse(&kind).ok_or_else(PageError::not_found)?;
-    let location = Location::find(&view, kind, &rest).ok_or_else(PageError::not_found)?;
+    let location = Location::find(&view, &rest).await?;
     let text = query.q.trim().to_owned();
     let results = match text.is_empty() {
         true => Found::default(),

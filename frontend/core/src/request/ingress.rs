@@ -107,7 +107,9 @@ fn normalize(uri: &Uri, sub_path: &str) -> Option<Uri> {
     let mut path = uri.path();
     if path.contains("//") && below(path, REGISTRY).is_none() {
         let segments = path.split('/').filter(|segment| !segment.is_empty());
-        merged = segments.flat_map(|segment| ["/", segment]).collect::<String>();
+        merged = segments
+            .flat_map(|segment| ["/", segment])
+            .collect::<String>();
         path = &merged;
     }
     path = below(path, sub_path).unwrap_or(path);
@@ -194,9 +196,15 @@ mod tests {
             ("x-forwarded-host: a:81, b", "10.1.1.1 http://a:81"),
             ("x-forwarded-port: 443", "10.1.1.1 http://inner"),
             ("x-forwarded-host: a/\"><b>", "10.1.1.1 http://inner"),
-            ("x-forwarded-prefix: //other.example", "10.1.1.1 http://inner"),
+            (
+                "x-forwarded-prefix: //other.example",
+                "10.1.1.1 http://inner",
+            ),
             ("x-forwarded-prefix: /a\"b", "10.1.1.1 http://inner"),
-            ("forwarded: for=_hidden;proto=https", "10.1.1.1 https://inner"),
+            (
+                "forwarded: for=_hidden;proto=https",
+                "10.1.1.1 https://inner",
+            ),
             (
                 "forwarded: for=\"[2001:db8::1]:4711\";proto=https;host=\"a:81\", \
                  for=10.0.0.2;proto=http;host=b",

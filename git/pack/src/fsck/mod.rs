@@ -13,6 +13,7 @@ mod config;
 mod dot_names;
 mod gitmodules;
 mod headers;
+pub(crate) mod submodules;
 mod tag;
 mod tree;
 mod url;

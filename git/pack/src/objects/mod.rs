@@ -18,6 +18,7 @@ mod kinds;
 mod loose;
 mod open;
 mod pack;
+mod prefix;
 mod read;
 mod reader;
 

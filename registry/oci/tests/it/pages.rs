@@ -167,7 +167,10 @@ async fn pages_move_to_a_sub_path_and_the_protocol_stays_at_the_root() {
     for path in [OWNER_PAGE, PAGE] {
         let page = alice.get(&format!("/git{path}")).await.ok(200).text();
         assert!(page.contains(&format!("href=\"/git{PAGE}")), "{page}");
-        assert_eq!(page.matches("=\"/").count(), page.matches("=\"/git/").count());
+        assert_eq!(
+            page.matches("=\"/").count(),
+            page.matches("=\"/git/").count()
+        );
         assert!(!page.contains("example.org/git/alice/team"), "{page}");
     }
 }

@@ -6,10 +6,8 @@ use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Repo, Write};
-use git_id::{ObjectId, RefName};
-use git_pack::Kind;
-use git_serve::RefSnapshot;
-use git_store::{CommitWriteError, RefUpdate};
+use git_id::RefName;
+use git_store::{CommitWriteError, RefUpdate, View};
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -17,7 +15,7 @@ use utoipa::ToSchema;
 use crate::api::branches::load;
 use crate::api::changes::caller::Caller;
 use crate::api::model::Branch;
-use crate::content::branch_name;
+use crate::content::{Expected, Revision, branch_name};
 
 /// Options for creating a branch.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -47,8 +45,16 @@ pub(crate) async fn create(
     Body(body): Body<CreateBranchRepoOption>,
 ) -> Result<(StatusCode, Json<Branch>), ApiError> {
     let writer = caller.writer(&state, repo);
-    let from = [body.old_ref_name, body.old_branch_name];
-    let from = from.into_iter().find(|name| !name.is_empty());
+    let view = View::open(&state.git, &writer.repository).await?;
+    let old_branch = RefName::branch(&body.old_branch_name).ok();
+    let old_branch = old_branch.filter(|name| view.refs().get(name).is_some());
+    let from = match (body.old_ref_name.as_str(), &old_branch) {
+        // Here the branch wins over a tag of the same name.
+        ("", Some(branch)) => branch.as_str(),
+        ("", None) => &body.old_branch_name,
+        (name, _) => name,
+    };
+    let start = Revision::resolve(&view, from, Expected::Commit).await?.tip;
     let new_name = body.new_branch_name.clone();
     let write = writer.write(move |context| {
         let name = branch_name(&new_name)?;
@@ -57,22 +63,10 @@ pub(crate) async fn create(
                 name: new_name.clone(),
             });
         }
-        let start = resolve_start(context.refs, from.as_deref());
-        let objects = context.draft.objects();
-        let header = match &start {
-            Some(start) => objects.header(start)?,
-            None => None,
-        };
-        let is_commit = header.is_some_and(|header| header.kind == Kind::Commit);
-        if !is_commit {
-            return Err(CommitWriteError::BranchNotFound {
-                name: from.clone().unwrap_or_default(),
-            });
-        }
         Ok(RefUpdate {
             name,
             old: None,
-            new: start,
+            new: Some(start),
         })
     });
     write.await?;
@@ -86,24 +80,6 @@ pub(crate) async fn create(
     )
     .await?;
     Ok((StatusCode::CREATED, Json(branch)))
-}
-
-/// Resolves a branch, tag, full ref name or object id. Without a name, returns the tip of the
-/// default branch.
-pub(super) fn resolve_start(refs: &RefSnapshot, name: Option<&str>) -> Option<ObjectId> {
-    let Some(name) = name else {
-        return refs.head_id();
-    };
-    let names = [
-        RefName::branch(name),
-        RefName::tag(name),
-        RefName::new(name),
-    ];
-    let mut entries = names.iter().flatten().filter_map(|name| refs.get(name));
-    match entries.next() {
-        Some(entry) => Some(entry.peeled.unwrap_or(entry.id)),
-        None => name.parse().ok(),
-    }
 }
 
 /// Deletes a branch.

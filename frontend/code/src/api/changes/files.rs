@@ -21,9 +21,8 @@ use crate::limits::MAX_FILE_OPERATIONS;
 /// A change to one file.
 #[derive(Debug, Deserialize, ToSchema)]
 pub(crate) struct FileOptions {
-    /// The new content, in base64.
-    #[serde(default)]
-    content: String,
+    /// The new content, in base64. Without it, a moved file keeps its content.
+    content: Option<String>,
     /// The file's current blob id, which is needed to update or delete it.
     #[serde(default)]
     sha: String,
@@ -138,7 +137,7 @@ async fn change_file(
     let operation = FileOperation {
         operation: operation.to_owned(),
         path,
-        content: Some(file.content),
+        content: file.content,
         sha: file.sha,
         from_path: file.from_path,
     };
@@ -232,6 +231,11 @@ impl FileOperation {
             .transpose()?;
         let from = Some(self.from_path.trim_matches('/').as_bytes().to_vec());
         let from = from.filter(|from| !from.is_empty());
+        let can_move = matches!(self.operation.as_str(), "update" | "rename");
+        if !can_move && from.as_ref().is_some_and(|from| from != path.as_bytes()) {
+            let message = "from_path moves a file only in an update, which needs sha, or a rename";
+            return Err(ApiError::invalid(message));
+        }
         let needs_sha = matches!(self.operation.as_str(), "update" | "delete");
         if needs_sha && expected.is_none() {
             let message =
@@ -246,7 +250,7 @@ impl FileOperation {
                 content: content.unwrap_or_default(),
             },
             "update" => FileAction::Update {
-                content: Some(content.unwrap_or_default()),
+                content: content.or_else(|| from.is_none().then(Vec::new)),
                 from,
             },
             "rename" => FileAction::Update { content, from },

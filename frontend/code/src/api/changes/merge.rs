@@ -15,11 +15,10 @@ use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-use crate::api::changes::branches::resolve_start;
 use crate::api::changes::caller::Caller;
 use crate::api::changes::options::require_user;
-use crate::api::model::{Commit, RepoUrls};
-use crate::content::{branch_name, now, signature};
+use crate::api::model::{Commit, CommitDetails, RepoUrls};
+use crate::content::{Expected, Revision, branch_name, now, signature};
 
 /// Options for merging into a branch.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -80,6 +79,13 @@ pub(crate) async fn merge(
         "" => format!("Merge branch '{}' into {}\n", body.head, body.base),
         message => format!("{message}\n"),
     };
+    if body.head.is_empty() {
+        return Err(ApiError::invalid("head must not be empty"));
+    }
+    let view = View::open(&state.git, &writer.repository).await?;
+    let tip = Revision::resolve(&view, &body.head, Expected::Commit)
+        .await?
+        .tip;
     let write = writer.write(move |context| {
         let missing = |name: &str| CommitWriteError::BranchNotFound {
             name: name.to_owned(),
@@ -90,8 +96,6 @@ pub(crate) async fn merge(
             .get(&name)
             .ok_or_else(|| missing(&body.base))?
             .id;
-        let tip =
-            resolve_start(context.refs, Some(&body.head)).ok_or_else(|| missing(&body.head))?;
         let integration = Integration {
             style,
             onto,
@@ -125,7 +129,8 @@ pub(crate) async fn merge(
     };
     let urls = RepoUrls::new(caller.base.as_str(), &writer.repository.full_name());
     let view = View::open(&state.git, &writer.repository).await?;
-    let read = view.read(move |objects| Commit::read(objects, &tip, &urls));
+    let read =
+        view.run(move |services| Commit::read(services, &tip, &urls, CommitDetails::default()));
     let commit = read.await?.ok_or_else(ApiError::not_found)?;
     Ok((StatusCode::CREATED, Json(commit)).into_response())
 }

@@ -1,12 +1,13 @@
 use frontend_core::api::ApiError;
-use git_id::ObjectId;
 use git_store::{CommitWriter, RefUpdate, View};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::api::changes::caller::Caller;
 use crate::api::contents::read_file;
-use crate::api::model::{Commit, CommitMeta, CommitUser, Contents, RepoUrls, Verification};
+use crate::api::model::{
+    Commit, CommitDetails, CommitMeta, CommitUser, Contents, RepoUrls, Verification,
+};
 use crate::content::Revision;
 
 /// The commit that a file change created.
@@ -51,27 +52,25 @@ impl FilesResponse {
             return Err(ApiError::not_found());
         };
         let urls = RepoUrls::new(caller.base.as_str(), &writer.repository.full_name());
-        let revision = Revision {
-            name: update.name.as_branch().unwrap_or_default().to_owned(),
-            kind: Some("branch"),
-            id: tip,
-            tip,
-        };
         let view = View::open(&writer.store, &writer.repository).await?;
+        let revision = Revision::of_ref(view.refs(), &update.name, tip, tip);
         let read = view.run(move |services| {
             let mut files = Vec::with_capacity(paths.len());
             for path in paths {
                 files.push(read_file(services, &revision, &urls, path)?);
             }
-            Ok((files, Commit::read(services.objects, &tip, &urls)?))
+            Ok((
+                files,
+                Commit::read(services, &tip, &urls, CommitDetails::NONE)?,
+            ))
         });
         let (files, commit) = read.await?;
         let commit = commit.ok_or_else(ApiError::not_found)?;
-        let (commit, verification) = FileCommit::split(commit, &tip);
         Ok(Self {
             files,
-            commit,
-            verification,
+            commit: FileCommit::new(commit),
+            // The server does not sign its commits.
+            verification: Verification::unsigned(),
         })
     }
 
@@ -86,11 +85,11 @@ impl FilesResponse {
 }
 
 impl FileCommit {
-    fn split(commit: Commit, id: &ObjectId) -> (Self, Verification) {
+    fn new(commit: Commit) -> Self {
         let content = commit.commit;
-        let model = Self {
+        Self {
             url: commit.url,
-            sha: id.to_string(),
+            sha: commit.sha,
             created: commit.created,
             html_url: commit.html_url,
             author: content.author,
@@ -98,7 +97,6 @@ impl FileCommit {
             parents: commit.parents,
             message: content.message,
             tree: content.tree,
-        };
-        (model, content.verification)
+        }
     }
 }

@@ -7,18 +7,17 @@ use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Repo, Write};
 use git_id::RefName;
-use git_pack::Tag as TagObject;
-use git_store::{CommitWriteError, RefUpdate};
+use git_pack::{ReadError, Tag as TagObject};
+use git_store::{CommitWriteError, RefUpdate, View};
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-use crate::api::changes::branches::resolve_start;
 use crate::api::changes::caller::Caller;
 use crate::api::changes::options::require_user;
 use crate::api::model::Tag;
 use crate::api::tags::load;
-use crate::content::{now, signature};
+use crate::content::{Expected, Revision, now, signature};
 
 /// Options for creating a tag.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -49,6 +48,10 @@ pub(crate) async fn create(
 ) -> Result<Json<Tag>, ApiError> {
     let writer = caller.writer(&state, repo);
     let tagger = signature(require_user(&caller.viewer)?, now(&state));
+    let view = View::open(&state.git, &writer.repository).await?;
+    let target = Revision::resolve(&view, &body.target, Expected::Any)
+        .await?
+        .tip;
     let tag = body.tag_name.clone();
     let write = writer.write(move |context| {
         let name = tag_name(&body.tag_name)?;
@@ -57,13 +60,12 @@ pub(crate) async fn create(
                 name: body.tag_name.clone(),
             });
         }
-        let requested = Some(body.target.as_str()).filter(|target| !target.is_empty());
-        let missing = || CommitWriteError::BranchNotFound {
-            name: body.target.clone(),
+        let missing = ReadError::Missing {
+            id: target,
+            referrer: None,
         };
-        let target = resolve_start(context.refs, requested).ok_or_else(missing)?;
         let header = context.draft.objects().header(&target)?;
-        let target_kind = header.ok_or_else(missing)?.kind;
+        let target_kind = header.ok_or(missing)?.kind;
         let new = match body.message.trim() {
             "" => target,
             message => context.draft.make_tag(&TagObject {

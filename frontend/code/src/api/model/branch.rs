@@ -1,9 +1,9 @@
 use frontend_core::time::rfc3339_at;
-use git_pack::{Commit, Signature};
+use git_pack::Commit;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::api::model::Verification;
+use crate::api::model::{PayloadUser, Verification};
 use crate::content::truncate_lossy;
 
 /// A branch.
@@ -26,21 +26,13 @@ pub(crate) struct BranchCommit {
     id: String,
     message: String,
     url: String,
-    author: BranchCommitUser,
-    committer: BranchCommitUser,
+    author: PayloadUser,
+    committer: PayloadUser,
     verification: Verification,
     timestamp: String,
     added: Option<Vec<String>>,
     removed: Option<Vec<String>>,
     modified: Option<Vec<String>>,
-}
-
-/// The author or committer of a branch's commit.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-struct BranchCommitUser {
-    name: String,
-    email: String,
-    username: &'static str,
 }
 
 impl Branch {
@@ -61,29 +53,24 @@ impl Branch {
 
 impl BranchCommit {
     /// Builds the model. `url` is the commit's web page.
-    pub(crate) fn new(id: String, commit: &Commit, url: String) -> Self {
+    pub(crate) fn new(
+        id: String,
+        commit: &Commit,
+        url: String,
+        verification: Verification,
+    ) -> Self {
         let committer = &commit.committer;
         Self {
             id,
             message: truncate_lossy(&commit.message),
             url,
-            author: BranchCommitUser::new(&commit.author),
+            author: PayloadUser::new(&commit.author),
             timestamp: rfc3339_at(committer.time, committer.offset_minutes),
-            committer: BranchCommitUser::new(committer),
-            verification: Verification::new(None),
+            committer: PayloadUser::new(committer),
+            verification,
             added: None,
             removed: None,
             modified: None,
-        }
-    }
-}
-
-impl BranchCommitUser {
-    fn new(signature: &Signature) -> Self {
-        Self {
-            name: truncate_lossy(&signature.name),
-            email: truncate_lossy(&signature.email),
-            username: "",
         }
     }
 }

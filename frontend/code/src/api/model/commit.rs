@@ -1,12 +1,13 @@
 use frontend_core::time::rfc3339_at;
 use git_id::ObjectId;
-use git_pack::{Kind, Objects, ReadError, Signature};
-use git_services::{FileChange, Services, Signed, signed};
-use serde::Serialize;
-use utoipa::ToSchema;
+use git_pack::{ReadError, Signature};
+use git_services::{DiffOptions, FileChange, LineOptions, Services};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 
-use crate::content::{Changes, truncate_lossy};
-use crate::limits::MAX_COMMIT_TEXT_BYTES;
+use crate::api::model::Verification;
+use crate::content::{parent_tree, truncate_lossy};
+use crate::limits::MAX_LISTED_FILES;
 
 /// A commit.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -34,7 +35,8 @@ pub(crate) struct CommitContent {
     pub(crate) committer: CommitUser,
     pub(crate) message: String,
     pub(crate) tree: CommitMeta,
-    pub(crate) verification: Verification,
+    /// Null with `verification=false`.
+    pub(crate) verification: Option<Verification>,
 }
 
 /// The author, committer or tagger of an object, with the time.
@@ -89,34 +91,54 @@ pub(crate) struct CommitStats {
     pub(crate) deletions: u64,
 }
 
-/// A signature as it is stored. Signatures are not verified yet.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-pub(crate) struct Verification {
-    verified: bool,
-    reason: &'static str,
-    signature: String,
-    #[schema(value_type = Option<Object>)]
-    signer: Option<()>,
-    payload: String,
+impl CommitStats {
+    fn count(services: &dyn Services, changes: &[FileChange]) -> Result<Self, ReadError> {
+        let counts_only = LineOptions {
+            most_bytes: 0,
+            ..LineOptions::default()
+        };
+        let (mut additions, mut deletions) = (0, 0);
+        for change in changes {
+            let diff = services.diff_file(change, &counts_only)?;
+            additions += u64::from(diff.added);
+            deletions += u64::from(diff.removed);
+        }
+        Ok(Self {
+            total: additions + deletions,
+            additions,
+            deletions,
+        })
+    }
 }
 
-impl Verification {
-    pub(crate) fn new(signed: Option<Signed>) -> Self {
-        let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-        let reason = match &signed {
-            Some(_) => "gpg.error.no_gpg_keys_found",
-            None => "gpg.error.not_signed_commit",
-        };
-        let (signature, payload) = match signed {
-            Some(signed) => (text(signed.signature), text(signed.payload)),
-            None => (String::new(), String::new()),
-        };
+/// The optional parts of a commit. All are included by default.
+#[derive(Clone, Copy, Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(default)]
+pub(crate) struct CommitDetails {
+    /// Whether to count the changed lines.
+    stat: bool,
+    /// Whether to list the changed files, 3,000 at most.
+    files: bool,
+    /// Whether to check the signature.
+    verification: bool,
+}
+
+impl CommitDetails {
+    /// The commit object alone.
+    pub(crate) const NONE: Self = Self {
+        stat: false,
+        files: false,
+        verification: false,
+    };
+}
+
+impl Default for CommitDetails {
+    fn default() -> Self {
         Self {
-            verified: false,
-            reason,
-            signature,
-            signer: None,
-            payload,
+            stat: true,
+            files: true,
+            verification: true,
         }
     }
 }
@@ -155,61 +177,36 @@ impl RepoUrls {
 }
 
 impl Commit {
-    /// Reads a commit. Returns `None` if the id is not a commit's.
+    /// Reads a commit. Returns `None` if it does not exist.
     pub(crate) fn read(
-        objects: &Objects,
-        id: &ObjectId,
-        urls: &RepoUrls,
-    ) -> Result<Option<Self>, ReadError> {
-        let Some(object) = objects.read(id)? else {
-            return Ok(None);
-        };
-        if object.kind != Kind::Commit {
-            return Ok(None);
-        }
-        let Some(parsed) = objects.commit(id)? else {
-            return Ok(None);
-        };
-        let mut signed = signed(Kind::Commit, &object.data);
-        // A truncated payload could not be verified, so an oversized one is omitted entirely.
-        if object.data.len() > MAX_COMMIT_TEXT_BYTES {
-            signed = signed.map(|_| Signed::default());
-        }
-        let verification = Verification::new(signed);
-        Ok(Some(Self::new(id, &parsed, verification, urls)))
-    }
-
-    /// Reads a commit with its changed files and line counts.
-    pub(crate) fn read_with_changes(
         services: &dyn Services,
         id: &ObjectId,
         urls: &RepoUrls,
+        details: CommitDetails,
     ) -> Result<Option<Self>, ReadError> {
-        let objects = services.objects();
-        let Some(mut commit) = Self::read(objects, id, urls)? else {
+        let Some(parsed) = services.objects().commit(id)? else {
             return Ok(None);
         };
-        let Some(parsed) = objects.commit(id)? else {
-            return Ok(None);
-        };
-        let changes = Changes::of_commit(services, &parsed)?;
-        let (additions, deletions) = (changes.added(), changes.removed());
-        commit.stats = Some(CommitStats {
-            total: additions + deletions,
-            additions,
-            deletions,
-        });
-        let files = changes.files.iter();
-        commit.files = Some(files.map(|(change, _)| AffectedFile::new(change)).collect());
+        let mut commit = Self::new(id, &parsed, urls);
+        if details.verification {
+            commit.commit.verification = Some(Verification::read(services.objects(), id)?);
+        }
+        if details.files || details.stat {
+            let before = parent_tree(services, &parsed)?;
+            let options = DiffOptions::default();
+            let changes = services.diff_trees(before.as_ref(), Some(&parsed.tree), &options)?;
+            let changes = &changes[..changes.len().min(MAX_LISTED_FILES)];
+            if details.files {
+                commit.files = Some(changes.iter().map(AffectedFile::new).collect());
+            }
+            if details.stat {
+                commit.stats = Some(CommitStats::count(services, changes)?);
+            }
+        }
         Ok(Some(commit))
     }
 
-    fn new(
-        id: &ObjectId,
-        parsed: &git_pack::Commit,
-        verification: Verification,
-        urls: &RepoUrls,
-    ) -> Self {
+    fn new(id: &ObjectId, parsed: &git_pack::Commit, urls: &RepoUrls) -> Self {
         let created = format_date(&parsed.committer);
         let meta = |kind: &str, id: &ObjectId, created: &str| CommitMeta {
             url: format!("{}/git/{kind}/{id}", urls.api),
@@ -228,7 +225,7 @@ impl Commit {
                 committer: CommitUser::new(&parsed.committer),
                 message: truncate_lossy(&parsed.message),
                 tree: meta("trees", &parsed.tree, &created),
-                verification,
+                verification: None,
             },
             author: None,
             committer: None,

@@ -5,10 +5,11 @@ mod commit;
 mod key;
 mod object;
 mod tag;
+mod verification;
 
 pub(super) use branch::{Branch, BranchCommit};
 pub(super) use commit::{
-    Commit, CommitMeta, CommitUser, Comparison, RepoUrls, Verification, format_date,
+    Commit, CommitDetails, CommitMeta, CommitUser, Comparison, RepoUrls, format_date,
 };
 pub(super) use frontend_core::api::repository::{Permission, Repository, describe, describe_all};
 pub(super) use key::DeployKey;
@@ -16,3 +17,4 @@ pub(super) use object::{
     AnnotatedTag, Blob, ContentLinks, Contents, GitObject, Reference, Tree, TreeEntry,
 };
 pub(super) use tag::{Tag, TagCommit};
+pub(super) use verification::{PayloadUser, Verification};

@@ -1,0 +1,88 @@
+use frontend_ssh::{SignatureError, check_signature};
+use git_id::ObjectId;
+use git_pack::{Objects, ReadError, Signature};
+use git_services::{Signed, signed};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::content::truncate_lossy;
+use crate::limits::MAX_COMMIT_TEXT_BYTES;
+
+// Gitea's reasons for an unverified object. It uses them for SSH signatures too.
+const NOT_SIGNED: &str = "gpg.error.not_signed_commit";
+const UNKNOWN_KEY: &str = "gpg.error.no_gpg_keys_found";
+const MALFORMED: &str = "gpg.error.extract_sign";
+const MISMATCH: &str = "gpg.error.probable_bad_signature";
+
+/// The signature of a commit or tag.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct Verification {
+    /// Whether it is a valid SSH signature by a key of the committer's or tagger's account. OpenPGP
+    /// and X.509 signatures are not checked.
+    verified: bool,
+    /// The account and key of a verified signature, or else an error code.
+    reason: String,
+    signature: String,
+    signer: Option<PayloadUser>,
+    /// The text that was signed.
+    payload: String,
+}
+
+/// An author, committer or signer.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct PayloadUser {
+    name: String,
+    pub(crate) email: String,
+    /// The account with this email address; empty if there is none.
+    pub(crate) username: String,
+}
+
+impl PayloadUser {
+    pub(crate) fn new(signature: &Signature) -> Self {
+        Self {
+            name: truncate_lossy(&signature.name),
+            email: truncate_lossy(&signature.email),
+            username: String::new(),
+        }
+    }
+}
+
+impl Verification {
+    /// Reads and checks an object's signature.
+    pub(crate) fn read(objects: &Objects, id: &ObjectId) -> Result<Self, ReadError> {
+        let object = objects.read(id)?;
+        let signed = object.and_then(|object| signed(object.kind, &object.data));
+        Ok(signed.map_or_else(Self::unsigned, |signed| Self::check(&signed)))
+    }
+
+    pub(crate) fn unsigned() -> Self {
+        Self {
+            verified: false,
+            reason: NOT_SIGNED.to_owned(),
+            signature: String::new(),
+            signer: None,
+            payload: String::new(),
+        }
+    }
+
+    fn check(Signed { signature, payload }: &Signed) -> Self {
+        let is_ssh = signature.starts_with(b"-----BEGIN SSH SIGNATURE-----");
+        let checked = is_ssh.then(|| check_signature("git", payload, signature));
+        let reason = match checked {
+            Some(Err(SignatureError::Malformed)) => MALFORMED,
+            Some(Err(SignatureError::Wrong)) => MISMATCH,
+            None | Some(Ok(_) | Err(SignatureError::Weak)) => UNKNOWN_KEY,
+        };
+        // A truncated payload would be useless, so an oversized one is omitted entirely.
+        let text = |bytes| match signature.len() + payload.len() <= MAX_COMMIT_TEXT_BYTES {
+            true => String::from_utf8_lossy(bytes).into_owned(),
+            false => String::new(),
+        };
+        Self {
+            reason: reason.to_owned(),
+            signature: text(signature),
+            payload: text(payload),
+            ..Self::unsigned()
+        }
+    }
+}
