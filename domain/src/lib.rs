@@ -26,6 +26,7 @@ pub mod permissions;
 mod push_certificates;
 pub mod repositories;
 mod schema;
+mod search;
 #[cfg(test)]
 mod testing;
 pub mod tokens;

@@ -20,6 +20,18 @@ pub const FULL_NAME: usize = 100;
 /// The longest description of a repository, in bytes.
 pub const DESCRIPTION: usize = 2048;
 
+/// The longest website address of a repository, in bytes.
+pub const WEBSITE: usize = 1024;
+
+/// The most email addresses that one query looks up.
+pub const EMAILS_PER_QUERY: usize = 500;
+
+/// The most comma-separated alternatives of a repository search.
+pub const SEARCH_ALTERNATIVES: usize = 8;
+
+/// The most distinct non-ASCII letters of a search text that match in either case.
+pub const SEARCH_FOLDED_LETTERS: usize = 40;
+
 /// The shortest password, in characters.
 pub const PASSWORD_MIN: usize = 8;
 

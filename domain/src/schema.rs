@@ -19,6 +19,8 @@ const STEPS: &[(&str, &str)] = &[
     ("push_certificates", PUSH_CERTIFICATES),
     ("lfs_begun", LFS_BEGUN),
     ("lfs_parts", LFS_PARTS),
+    ("account_settings", ACCOUNT_SETTINGS),
+    ("repository_settings", REPOSITORY_SETTINGS),
 ];
 
 /// All migrations, in order.
@@ -248,6 +250,36 @@ CREATE TABLE lfs_parts (
     PRIMARY KEY (repository_id, account_id, oid, pos)
 );
 CREATE INDEX lfs_parts_updated ON lfs_parts (updated, owner)
+";
+
+/// `is_active` alone decides whether an account may sign in, because the previous release reads
+/// nothing else; `is_deactivated` and `is_login_prohibited` record why it is 0. A deleted account
+/// keeps an anonymous row, to which other tables may still refer.
+const ACCOUNT_SETTINGS: &str = "
+ALTER TABLE users ADD COLUMN visibility TEXT NOT NULL DEFAULT 'public';
+ALTER TABLE users ADD COLUMN is_restricted BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE users ADD COLUMN must_change_password BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE users ADD COLUMN is_deactivated BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE users ADD COLUMN is_login_prohibited BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE users ADD COLUMN is_deleted BIGINT NOT NULL DEFAULT 0;
+CREATE INDEX lfs_locks_owner ON lfs_locks (owner_id, id)
+";
+
+/// `archived` is the time of archiving, or NULL. A redirect is a former name of a repository; a
+/// repository that has the name now takes precedence.
+const REPOSITORY_SETTINGS: &str = "
+ALTER TABLE repositories ADD COLUMN website TEXT NOT NULL DEFAULT '';
+ALTER TABLE repositories ADD COLUMN archived BIGINT;
+ALTER TABLE removed_repositories ADD COLUMN website TEXT NOT NULL DEFAULT '';
+ALTER TABLE removed_repositories ADD COLUMN archived BIGINT;
+CREATE INDEX repositories_archived ON repositories (archived, id);
+CREATE TABLE repository_redirects (
+    owner_id BIGINT NOT NULL,
+    name_key TEXT NOT NULL,
+    repository_id BIGINT NOT NULL,
+    PRIMARY KEY (owner_id, name_key)
+);
+CREATE INDEX repository_redirects_target ON repository_redirects (repository_id, name_key)
 ";
 
 #[cfg(test)]

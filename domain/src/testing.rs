@@ -48,9 +48,8 @@ pub(crate) async fn user(forge: &Forge, name: &str) -> User {
     let new = NewUser {
         name,
         email: &format!("{name}@example.org"),
-        full_name: "",
         password: PASSWORD,
-        is_admin: false,
+        ..NewUser::default()
     };
     forge.accounts.create(new).await.unwrap()
 }

@@ -75,6 +75,9 @@ impl Frontend {
         for module in &modules {
             module.register_metrics(&mut metrics);
             module.register_jobs(&mut jobs);
+            for data in module.owned_data() {
+                state.forge.accounts.add_owned_data(data);
+            }
             for step in module.purge_steps() {
                 state.forge.repositories.add_purge_step(step);
             }

@@ -46,9 +46,9 @@ impl Accounts {
         let new = NewUser {
             name,
             email: &format!("{name}@localhost"),
-            full_name: "",
             password: password.or(generated.as_deref()).unwrap_or_default(),
             is_admin: true,
+            ..NewUser::default()
         };
         let planned = self.plan_create(&new).await;
         let (user, mut statements) = planned.map_err(EnsureAdministratorError::Create)?;
@@ -77,7 +77,8 @@ impl Accounts {
         Ok(user.is_some_and(|user| user.is_admin))
     }
 
-    fn generate_password(&self) -> String {
+    /// Generates a random password.
+    pub fn generate_password(&self) -> String {
         let mut bytes = [0; PASSWORD_BYTES];
         self.db.runtime().random.fill(&mut bytes);
         bytes

@@ -1,13 +1,13 @@
-use platform_db::{DbError, time};
+use platform_db::{DbError, sql};
 use storage_node_api::metadata::{Constraint, ExecuteError, Guard, Statement, Value};
 
 use crate::accounts::password::PasswordError;
-use crate::accounts::{Accounts, User, UserName, UserNameError};
+use crate::accounts::{Accounts, User, UserName, UserNameError, Visibility};
 use crate::limits::{EMAIL, FULL_NAME};
 use crate::{AccountId, Failure};
 
 /// What a new account is to be.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct NewUser<'a> {
     /// Its name.
     pub name: &'a str,
@@ -19,6 +19,12 @@ pub struct NewUser<'a> {
     pub password: &'a str,
     /// May do everything.
     pub is_admin: bool,
+    /// Its audience.
+    pub visibility: Visibility,
+    /// Whether it sees only its own repositories.
+    pub is_restricted: bool,
+    /// Whether the password must be changed before the account is used.
+    pub must_change_password: bool,
 }
 
 /// Why an account was not made.
@@ -28,7 +34,7 @@ pub enum CreateUserError {
     #[error(transparent)]
     Name(#[from] UserNameError),
     /// The mail address cannot be one.
-    #[error("\"{0}\" is no mail address")]
+    #[error("the email address \"{0}\" is not valid")]
     Email(String),
     /// Over [`FULL_NAME`] or with control characters.
     #[error("a full name has at most {FULL_NAME} bytes and no control characters")]
@@ -40,7 +46,7 @@ pub enum CreateUserError {
     #[error("user \"{0}\" already exists")]
     NameTaken(String),
     /// Another account has the address.
-    #[error("mail address \"{0}\" is already used")]
+    #[error("the email address \"{0}\" is already used")]
     EmailTaken(String),
     /// The database could not be written.
     #[error(transparent)]
@@ -81,9 +87,7 @@ impl Accounts {
     ) -> Result<(User, Vec<Statement>), CreateUserError> {
         let name = UserName::new(new.name)?;
         check_email(new.email)?;
-        if new.full_name.len() > FULL_NAME || new.full_name.chars().any(char::is_control) {
-            return Err(CreateUserError::FullName);
-        }
+        check_full_name(new.full_name)?;
         let password = self.passwords.hash(new.password).await?;
         let now = self.db.now();
         let user = User {
@@ -93,6 +97,11 @@ impl Accounts {
             full_name: new.full_name.to_owned(),
             is_admin: new.is_admin,
             is_active: true,
+            is_deactivated: false,
+            is_login_prohibited: false,
+            visibility: new.visibility,
+            is_restricted: new.is_restricted,
+            must_change_password: new.must_change_password,
             created: now,
             updated: now,
         };
@@ -110,23 +119,22 @@ impl Accounts {
                 [email_key.clone()],
             )
             .guarded(none),
-            Statement::new(
+            sql!(
                 "INSERT INTO users (id, name, name_key, email, email_key, full_name, password, \
-                 is_admin, is_active, created, updated) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
-                [
-                    user.id.into(),
-                    user.name.clone().into(),
-                    name_key,
-                    user.email.clone().into(),
-                    email_key,
-                    user.full_name.clone().into(),
-                    password.into(),
-                    user.is_admin.into(),
-                    user.is_active.into(),
-                    time(user.created),
-                    time(user.updated),
-                ],
+                 is_admin, is_active, visibility, is_restricted, must_change_password, created, \
+                 updated) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 1, $9, $10, $11, $12, $12)",
+                user.id,
+                user.name,
+                name_key,
+                user.email,
+                email_key,
+                user.full_name,
+                password,
+                user.is_admin,
+                user.visibility,
+                user.is_restricted,
+                user.must_change_password,
+                now,
             ),
         ];
         Ok((user, statements))
@@ -159,8 +167,15 @@ pub(crate) fn create_error(error: ExecuteError, user: &User) -> CreateUserError 
     }
 }
 
+pub(super) fn check_full_name(full_name: &str) -> Result<(), CreateUserError> {
+    if full_name.len() > FULL_NAME || full_name.chars().any(char::is_control) {
+        return Err(CreateUserError::FullName);
+    }
+    Ok(())
+}
+
 /// Refuses what is certainly no address; only a mail that arrives proves one.
-fn check_email(email: &str) -> Result<(), CreateUserError> {
+pub(super) fn check_email(email: &str) -> Result<(), CreateUserError> {
     let well_formed = email.len() <= EMAIL
         && !email
             .chars()
@@ -188,9 +203,8 @@ mod tests {
         NewUser {
             name,
             email,
-            full_name: "",
             password: "correct horse",
-            is_admin: false,
+            ..NewUser::default()
         }
     }
 

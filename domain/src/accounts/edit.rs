@@ -1,33 +1,73 @@
-use platform_db::{DbError, time};
+use platform_db::{Batch, DbError, Guard, Statement, sql};
 use storage_node_api::Timestamp;
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::Failure;
-use crate::accounts::{Accounts, PasswordError, User};
+use crate::accounts::create::{check_email, check_full_name};
+use crate::accounts::{Accounts, CreateUserError, PasswordError, User, Visibility};
 
-/// What is to change of an account; `None` leaves it as it is.
+/// The changes to an account; `None` keeps a setting.
 #[derive(Clone, Copy, Default)]
 pub struct AccountEdit<'a> {
     /// Its password.
     pub password: Option<&'a str>,
-    /// May sign in.
+    /// Its email address.
+    pub email: Option<&'a str>,
+    /// The person's name.
+    pub full_name: Option<&'a str>,
+    /// False deactivates the account. It may sign in while it is active and not prohibited.
     pub is_active: Option<bool>,
-    /// May do everything.
+    /// Whether sign-in is prohibited.
+    pub is_login_prohibited: Option<bool>,
+    /// Whether it is a site administrator.
     pub is_admin: Option<bool>,
+    /// Its audience.
+    pub visibility: Option<Visibility>,
+    /// Whether it sees only its own repositories.
+    pub is_restricted: Option<bool>,
+    /// Whether the password must be changed before the account is used.
+    pub must_change_password: Option<bool>,
 }
 
-/// Why an account was not changed.
+impl AccountEdit<'_> {
+    fn apply(&self, user: &User) -> User {
+        let is_deactivated = self.is_active.map_or(user.is_deactivated, |active| !active);
+        let is_login_prohibited = self.is_login_prohibited.unwrap_or(user.is_login_prohibited);
+        User {
+            email: self.email.unwrap_or(&user.email).to_owned(),
+            full_name: self.full_name.unwrap_or(&user.full_name).to_owned(),
+            // The previous release disabled accounts without recording a reason.
+            is_active: match self.is_active.or(self.is_login_prohibited) {
+                Some(_) => !is_deactivated && !is_login_prohibited,
+                None => user.is_active,
+            },
+            is_deactivated,
+            is_login_prohibited,
+            is_admin: self.is_admin.unwrap_or(user.is_admin),
+            visibility: self.visibility.unwrap_or(user.visibility),
+            is_restricted: self.is_restricted.unwrap_or(user.is_restricted),
+            must_change_password: self
+                .must_change_password
+                .unwrap_or(user.must_change_password),
+            ..user.clone()
+        }
+    }
+}
+
+/// An error from changing an account.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EditAccountError {
     /// The password breaks a rule or could not be hashed.
     #[error(transparent)]
     Password(#[from] PasswordError),
-    /// Nobody could administer the forge any more.
+    /// The email address or full name could not be given to a new account either.
+    #[error(transparent)]
+    Invalid(#[from] CreateUserError),
+    /// No administrator would remain.
     #[error(
         "\"{0}\" is the last active administrator: make another account an administrator first"
     )]
     LastAdministrator(String),
-    /// Somebody else changed it since it was read.
+    /// The account changed after it was read.
     #[error("user \"{0}\" was changed meanwhile; look at it and try again")]
     Changed(String),
     /// The database could not be written.
@@ -36,81 +76,87 @@ pub enum EditAccountError {
 }
 
 impl EditAccountError {
-    /// What kind of failure this is.
+    /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
             Self::Password(error) => error.failure(),
-            Self::LastAdministrator(_) => Failure::Invalid,
+            Self::Invalid(_) | Self::LastAdministrator(_) => Failure::Invalid,
             Self::Changed(_) => Failure::Conflict,
             Self::Db(error) => error.failure(),
         }
     }
 }
 
-/// Statements of the batch, by index.
-const IS_AS_READ: usize = 0;
-const HAS_ADMINISTRATOR: usize = 1;
-
 impl Accounts {
-    /// Changes an account that was read before, if nobody else has changed it
-    /// since; all of it or nothing.
+    /// Changes an account atomically, unless it has changed since it was read.
     ///
-    /// A new password, and being disabled or enabled, end all its sessions. Its
-    /// tokens and keys stay, and are good for nothing while it is disabled.
+    /// A new password, and being disabled or enabled, end all its sessions. Its tokens and keys
+    /// stay, and are refused while it is disabled.
     pub async fn edit(&self, user: &User, edit: AccountEdit<'_>) -> Result<User, EditAccountError> {
-        let edited = User {
-            is_active: edit.is_active.unwrap_or(user.is_active),
-            is_admin: edit.is_admin.unwrap_or(user.is_admin),
-            // Later than before, whatever the clocks say: it tells one state from the next.
-            updated: self.db.now().max(Timestamp(user.updated.millis() + 1)),
-            ..user.clone()
-        };
-        let ends_sessions = edit.password.is_some() || edited.is_active != user.is_active;
-        if !ends_sessions && edited.is_admin == user.is_admin {
-            return Ok(user.clone());
+        edit.email.map(check_email).transpose()?;
+        edit.full_name.map(check_full_name).transpose()?;
+        let mut edited = edit.apply(user);
+        if edit.password.is_none() && edited == *user {
+            return Ok(edited);
         }
+        // The time serves as a version, so it must rise whatever the clocks say.
+        edited.updated = self.db.now().max(Timestamp(user.updated.millis() + 1));
         let password = match edit.password {
             Some(password) => Some(self.passwords.hash(password).await?),
             None => None,
         };
-        let mut statements = vec![update(user, &edited, password)];
+        let mut batch = Batch::new();
+        let is_unchanged = batch.push(update(user, &edited, password));
         if is_administrator(user) && !is_administrator(&edited) {
-            let sql = "SELECT id FROM users WHERE is_admin = 1 AND is_active = 1 LIMIT 1";
-            statements.push(Statement::new(sql, []).guarded(Guard::AtLeast(1)));
+            batch.push(an_administrator_remains());
         }
-        if ends_sessions {
-            let sql = "DELETE FROM tokens WHERE user_id = $1 AND kind = 'session'";
-            statements.push(Statement::new(sql, [user.id.into()]));
+        if edit.password.is_some() || edited.is_active != user.is_active {
+            let sessions = "DELETE FROM tokens WHERE user_id = $1 AND kind = 'session'";
+            batch.push(sql!(sessions, user.id));
         }
-        match self.db.execute_raw(statements).await {
-            Ok(_) => Ok(edited),
-            Err(ExecuteError::Guard { statement, .. }) if statement == IS_AS_READ => {
-                Err(EditAccountError::Changed(edited.name))
+        let Err(error) = self.db.execute(batch).await else {
+            return Ok(edited);
+        };
+        Err(match error.failed_guard() {
+            Some(guard) if guard == is_unchanged => EditAccountError::Changed(edited.name),
+            Some(_) => EditAccountError::LastAdministrator(edited.name),
+            None if error.failed_constraint().is_some() => {
+                CreateUserError::EmailTaken(edited.email).into()
             }
-            Err(ExecuteError::Guard { statement, .. }) if statement == HAS_ADMINISTRATOR => {
-                Err(EditAccountError::LastAdministrator(edited.name))
-            }
-            Err(error) => Err(DbError::from(error).into()),
-        }
+            None => error.into(),
+        })
     }
 }
 
-fn is_administrator(user: &User) -> bool {
+pub(super) fn is_administrator(user: &User) -> bool {
     user.is_admin && user.is_active
 }
 
+pub(super) fn an_administrator_remains() -> Statement {
+    let any = sql!("SELECT id FROM users WHERE is_admin = 1 AND is_active = 1 LIMIT 1");
+    any.guarded(Guard::AtLeast(1))
+}
+
 fn update(user: &User, edited: &User, password: Option<String>) -> Statement {
-    let update = Statement::new(
-        "UPDATE users SET password = COALESCE($1, password), is_active = $2, is_admin = $3, \
-         updated = $4 WHERE id = $5 AND updated = $6",
-        [
-            password.into(),
-            edited.is_active.into(),
-            edited.is_admin.into(),
-            time(edited.updated),
-            user.id.into(),
-            time(user.updated),
-        ],
+    let update = sql!(
+        "UPDATE users SET password = COALESCE($1, password), email = $2, email_key = $3, \
+         full_name = $4, is_active = $5, is_deactivated = $6, is_login_prohibited = $7, \
+         is_admin = $8, visibility = $9, is_restricted = $10, must_change_password = $11, \
+         updated = $12 WHERE id = $13 AND updated = $14 AND is_deleted = 0",
+        password,
+        edited.email,
+        edited.email.to_lowercase(),
+        edited.full_name,
+        edited.is_active,
+        edited.is_deactivated,
+        edited.is_login_prohibited,
+        edited.is_admin,
+        edited.visibility,
+        edited.is_restricted,
+        edited.must_change_password,
+        edited.updated,
+        user.id,
+        user.updated,
     );
     update.guarded(Guard::Rows(1))
 }
@@ -125,25 +171,32 @@ mod tests {
     use crate::tokens::{NewToken, Scopes};
     use crate::{Forge, User, Viewer};
 
+    const NOTHING: AccountEdit<'_> = AccountEdit {
+        password: None,
+        email: None,
+        full_name: None,
+        is_active: None,
+        is_login_prohibited: None,
+        is_admin: None,
+        visibility: None,
+        is_restricted: None,
+        must_change_password: None,
+    };
     const NEW: AccountEdit<'_> = AccountEdit {
         password: Some("battery staple"),
-        is_active: None,
-        is_admin: None,
+        ..NOTHING
     };
     const DISABLE: AccountEdit<'_> = AccountEdit {
-        password: None,
         is_active: Some(false),
-        is_admin: None,
+        ..NOTHING
     };
     const DEMOTE: AccountEdit<'_> = AccountEdit {
-        password: None,
-        is_active: None,
         is_admin: Some(false),
+        ..NOTHING
     };
     const PROMOTE: AccountEdit<'_> = AccountEdit {
-        password: None,
-        is_active: None,
         is_admin: Some(true),
+        ..NOTHING
     };
 
     async fn is_present(forge: &Forge, viewer: &Viewer) -> bool {
@@ -199,6 +252,35 @@ mod tests {
         assert!(forge.accounts.sign_in("alice", PASSWORD).await.is_ok());
         assert!(forge.tokens.authenticate(&token).await.is_ok());
         assert!(forge.tokens.resume_session(&session).await.is_err());
+    }
+
+    #[tokio::test]
+    async fn an_account_disabled_by_the_previous_release_is_hidden_until_either_flag_enables_it() {
+        let forge = forge().await;
+        let allow = AccountEdit {
+            is_login_prohibited: Some(false),
+            ..NOTHING
+        };
+        let activate = AccountEdit {
+            is_active: Some(true),
+            ..NOTHING
+        };
+        for (name, enable) in [("alice", allow), ("bob", activate)] {
+            let id = user(&forge, name).await.id;
+            let disable = platform_db::sql!("UPDATE users SET is_active = 0 WHERE id = $1", id);
+            forge.db.execute(disable).await.unwrap();
+            let disabled = forge.accounts.by_name_even_disabled(name).await.unwrap();
+            let disabled = forge.accounts.edit(&disabled.unwrap(), NEW).await.unwrap();
+            assert!(!disabled.is_active && !disabled.is_listed());
+            assert!(
+                forge
+                    .accounts
+                    .edit(&disabled, enable)
+                    .await
+                    .unwrap()
+                    .is_active
+            );
+        }
     }
 
     #[tokio::test]

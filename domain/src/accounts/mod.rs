@@ -8,7 +8,9 @@
 
 mod administrator;
 mod create;
+mod delete;
 mod edit;
+mod list;
 mod name;
 mod password;
 mod service;
@@ -17,12 +19,14 @@ mod user;
 
 pub use administrator::EnsureAdministratorError;
 pub use create::{CreateUserError, NewUser};
+pub use delete::{DeleteUserError, OwnedData};
 pub use edit::{AccountEdit, EditAccountError};
+pub use list::{NO_REPLY_SUFFIX, UserFilter};
 pub use name::{UserName, UserNameError};
 pub use password::{PasswordCost, PasswordError};
 pub use service::Accounts;
 pub use sign_in::SignInError;
-pub use user::{Owner, User};
+pub use user::{Owner, USER_IS_LISTED, User, Visibility};
 
 pub(crate) use name::is_plain;
 pub(crate) use user::{USER_COLUMNS, read_user};

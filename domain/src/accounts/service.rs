@@ -1,27 +1,43 @@
+use std::sync::{Arc, RwLock};
+
 use platform_db::{Db, DbError};
 use storage_node_api::ReadPoint;
 
-use crate::AccountId;
 use crate::accounts::password::Passwords;
-use crate::accounts::{PasswordCost, USER_COLUMNS, User, is_plain, read_user};
+use crate::accounts::{OwnedData, PasswordCost, USER_COLUMNS, User, is_plain, read_user};
+use crate::permissions::may_see_account;
+use crate::{AccountId, Viewer};
 
 /// The accounts. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Accounts {
     pub(crate) db: Db,
     pub(crate) passwords: Passwords,
+    pub(super) owned_data: Arc<RwLock<Vec<OwnedData>>>,
 }
 
 impl Accounts {
     pub(crate) fn new(db: Db, cost: PasswordCost) -> Self {
         let passwords = Passwords::new(db.runtime().clone(), cost);
-        Self { db, passwords }
+        Self {
+            db,
+            passwords,
+            owned_data: Arc::default(),
+        }
     }
 
     /// The active account of that name, in any case.
     pub async fn by_name(&self, name: &str) -> Result<Option<User>, DbError> {
         let user = self.by_name_even_disabled(name).await?;
         Ok(user.filter(|user| user.is_active))
+    }
+
+    /// Finds an account by name if the viewer may see it.
+    pub async fn find_visible(&self, viewer: &Viewer, name: &str) -> Result<Option<User>, DbError> {
+        let user = self.by_name_even_disabled(name).await?;
+        let is_admin = viewer.user().is_some_and(|current| current.is_admin);
+        Ok(user
+            .filter(|user| (user.is_listed() || is_admin) && may_see_account(viewer, &user.into())))
     }
 
     /// The account of that name, in any case, for who administers accounts.

@@ -1,41 +1,86 @@
-use platform_db::{Columns, DbError};
+use platform_db::{Columns, DbError, text_enum};
 use storage_node_api::Timestamp;
 
 use crate::AccountId;
 
-/// One account, without its password.
+text_enum! {
+    /// The audience of an account. Its repositories and packages have no wider one.
+    #[derive(Default)]
+    pub enum Visibility {
+        /// Everyone.
+        #[default]
+        Public = "public",
+        /// Signed-in accounts that are not restricted.
+        Limited = "limited",
+        /// The account itself and administrators.
+        Private = "private",
+    }
+}
+
+impl Visibility {
+    /// Parses a visibility's name in any letter case.
+    pub fn parse(name: &str) -> Option<Self> {
+        let all = [Self::Public, Self::Limited, Self::Private];
+        all.into_iter()
+            .find(|known| known.as_str().eq_ignore_ascii_case(name))
+    }
+}
+
+/// An account, without its password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct User {
-    /// Its id, for ever.
+    /// Its id, which never changes.
     pub id: AccountId,
-    /// The name it signs in with and that its repositories' addresses begin with.
+    /// The name that it signs in with, and that its repositories' addresses begin with.
     pub name: String,
-    /// Its mail address.
+    /// Its email address.
     pub email: String,
-    /// What the person calls themselves; may be empty.
+    /// The person's name; may be empty.
     pub full_name: String,
-    /// May do everything.
+    /// Whether it is a site administrator.
     pub is_admin: bool,
-    /// May sign in.
+    /// Whether it may sign in.
     pub is_active: bool,
-    /// When it was made.
+    /// Whether it was deactivated, which blocks sign-in and hides it with all that it owns.
+    pub is_deactivated: bool,
+    /// Whether sign-in was prohibited, which hides nothing.
+    pub is_login_prohibited: bool,
+    /// Its audience.
+    pub visibility: Visibility,
+    /// Whether it sees only its own repositories.
+    pub is_restricted: bool,
+    /// Whether its password and tokens are refused until the password is changed.
+    pub must_change_password: bool,
+    /// When it was created.
     pub created: Timestamp,
-    /// When its password, or what it may do, was changed last: who gave the
-    /// password before gives it again.
+    /// When it last changed. A change ends requests that were authenticated by password.
     pub updated: Timestamp,
 }
 
-/// What everyone may know of a repository's owner.
+impl User {
+    /// Returns whether the account and what it owns are shown, as [`USER_IS_LISTED`] does in SQL.
+    pub fn is_listed(&self) -> bool {
+        self.is_active || (self.is_login_prohibited && !self.is_deactivated)
+    }
+}
+
+/// The public part of a listed account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
-    /// Its id, for ever.
+    /// Its id, which never changes.
     pub id: AccountId,
     /// Its name.
     pub name: String,
-    /// What the person calls themselves; may be empty.
+    /// The person's name; may be empty.
     pub full_name: String,
-    /// When it was made.
+    /// When it was created.
     pub created: Timestamp,
+    /// Its audience.
+    pub visibility: Visibility,
+    /// Whether it sees only its own repositories.
+    pub is_restricted: bool,
+    /// Whether it may sign in.
+    pub is_active: bool,
 }
 
 impl From<&User> for Owner {
@@ -45,13 +90,22 @@ impl From<&User> for Owner {
             name: user.name.clone(),
             full_name: user.full_name.clone(),
             created: user.created,
+            visibility: user.visibility,
+            is_restricted: user.is_restricted,
+            is_active: user.is_active,
         }
     }
 }
 
-/// The columns of table `users` (as `u`) that [`read_user`] reads.
-pub(crate) const USER_COLUMNS: &str =
-    "u.id, u.name, u.email, u.full_name, u.is_admin, u.is_active, u.created, u.updated";
+/// The SQL condition that an account `u` and what it owns are shown.
+pub const USER_IS_LISTED: &str =
+    "(u.is_active = 1 OR (u.is_login_prohibited = 1 AND u.is_deactivated = 0))";
+
+/// The columns of table `users` (as `u`) that [`read_user`] reads. The reasons why an account is
+/// disabled are void once it is enabled, since the previous release does not clear them.
+pub(crate) const USER_COLUMNS: &str = "u.id, u.name, u.email, u.full_name, u.is_admin, \
+     u.is_active, u.is_deactivated * (1 - u.is_active), u.is_login_prohibited * (1 - u.is_active), \
+     u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated";
 
 pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
     Ok(User {
@@ -61,6 +115,11 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         full_name: row.text()?,
         is_admin: row.boolean()?,
         is_active: row.boolean()?,
+        is_deactivated: row.boolean()?,
+        is_login_prohibited: row.boolean()?,
+        visibility: row.parsed(Visibility::parse)?,
+        is_restricted: row.boolean()?,
+        must_change_password: row.boolean()?,
         created: row.time()?,
         updated: row.time()?,
     })

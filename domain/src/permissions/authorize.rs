@@ -1,9 +1,10 @@
-use storage_node_api::metadata::Value;
+use platform_db::{SqlBuilder, Statement, sql};
 
+use crate::accounts::{Owner, Visibility};
 use crate::keys::DeployKey;
 use crate::permissions::{SignedIn, Viewer};
 use crate::tokens::{Category, Level};
-use crate::{AccountId, Repository};
+use crate::{AccountId, Repository, User};
 
 /// What someone wants to do with a repository.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,6 +37,9 @@ pub enum Reason {
     /// The account has no right to it.
     #[error("you have no right to do this")]
     NotPermitted,
+    /// The repository is read-only.
+    #[error("this repository is archived and read-only; unarchive it to change it")]
+    Archived,
     /// The key may only fetch.
     #[error("this deploy key may only fetch")]
     ReadOnlyKey,
@@ -56,15 +60,25 @@ pub fn authorize(viewer: &Viewer, action: Action, repository: Option<&Repository
     let Some(repository) = repository else {
         return Access::Hidden;
     };
-    if let Viewer::DeployKey(key) = viewer {
-        return authorize_deploy_key(key, action, repository);
+    let access = match viewer {
+        Viewer::DeployKey(key) => authorize_deploy_key(key, action, repository),
+        _ => authorize_user(viewer, action, repository),
+    };
+    if access == Access::Granted && action == Action::Write && repository.archived.is_some() {
+        return Access::Forbidden(Reason::Archived);
     }
+    access
+}
+
+fn authorize_user(viewer: &Viewer, action: Action, repository: &Repository) -> Access {
     let signed_in = viewer.signed_in();
     let is_trusted = signed_in
         .is_some_and(|someone| someone.user.is_admin || someone.user.id == repository.owner.id);
-    let may_see_private =
-        is_trusted && signed_in.is_some_and(|someone| !someone.scopes.public_only());
-    if repository.is_private && !may_see_private {
+    let is_visible = match repository.is_private {
+        true => is_trusted && signed_in.is_some_and(|someone| !someone.scopes.public_only()),
+        false => is_trusted || signed_in.is_none_or(|someone| !someone.user.is_restricted),
+    };
+    if !is_visible || !may_see_account(viewer, &repository.owner) {
         return Access::Hidden;
     }
     let level = if action == Action::Read {
@@ -118,15 +132,15 @@ pub fn authorize_namespace(viewer: &Viewer, owner: AccountId) -> Access {
     require(someone, Level::Write, Category::Repository)
 }
 
-/// Decides whether a viewer may administer the forge.
-pub fn authorize_administration(viewer: &Viewer) -> Access {
+/// Decides whether a viewer may read or change what only site administrators may.
+pub fn authorize_administration(viewer: &Viewer, level: Level) -> Access {
     let Some(someone) = viewer.signed_in() else {
         return Access::SignIn;
     };
     if !someone.user.is_admin {
         return Access::Forbidden(Reason::NotPermitted);
     }
-    require(someone, Level::Write, Category::Admin)
+    require(someone, level, Category::Admin)
 }
 
 fn require(someone: &SignedIn, level: Level, category: Category) -> Access {
@@ -137,18 +151,51 @@ fn require(someone: &SignedIn, level: Level, category: Category) -> Access {
     }
 }
 
-/// The SQL condition on table `repositories` (as `r`) of those that
-/// [`authorize`] does not hide. Parameters are appended to `params`.
-pub(crate) fn visible_condition(viewer: &Viewer, params: &mut Vec<Value>) -> String {
-    match viewer.signed_in() {
-        Some(someone) if someone.scopes.public_only() => "r.is_private = 0".to_owned(),
-        Some(someone) if someone.user.is_admin => "1 = 1".to_owned(),
-        Some(someone) => {
-            params.push(someone.user.id.into());
-            format!("(r.is_private = 0 OR r.owner_id = ${})", params.len())
-        }
-        None => "r.is_private = 0".to_owned(),
+/// Returns whether an account's visibility lets the viewer see it.
+pub fn may_see_account(viewer: &Viewer, account: &Owner) -> bool {
+    let Some(user) = privileged_user(viewer) else {
+        return account.visibility == Visibility::Public;
+    };
+    match account.visibility {
+        _ if user.is_admin || user.id == account.id => true,
+        Visibility::Public => true,
+        Visibility::Limited => !user.is_restricted,
+        Visibility::Private => false,
     }
+}
+
+/// Returns the viewer's account, unless its token is limited to public resources.
+fn privileged_user(viewer: &Viewer) -> Option<&User> {
+    let someone = viewer.signed_in()?;
+    (!someone.scopes.public_only()).then_some(&someone.user)
+}
+
+/// Returns the SQL condition on accounts `u` that matches [`may_see_account`].
+pub(crate) fn visible_accounts(viewer: &Viewer) -> Statement {
+    match privileged_user(viewer) {
+        None => sql!("u.visibility = 'public'"),
+        Some(user) if user.is_admin => sql!("1 = 1"),
+        Some(user) if user.is_restricted => sql!("(u.visibility = 'public' OR u.id = $1)", user.id),
+        Some(user) => sql!("(u.visibility <> 'private' OR u.id = $1)", user.id),
+    }
+}
+
+/// Returns the SQL condition on repositories `r` and their owners `u` that [`authorize`] does not
+/// hide.
+pub(crate) fn visible_repositories(viewer: &Viewer) -> Statement {
+    let mut condition = SqlBuilder::new(visible_accounts(viewer));
+    match privileged_user(viewer) {
+        None => condition.push(sql!("AND r.is_private = 0")),
+        Some(user) if user.is_admin => return condition.build(),
+        Some(user) => condition.push(sql!("AND (r.is_private = 0 OR r.owner_id = $1)", user.id)),
+    };
+    if let Some(user) = viewer
+        .user()
+        .filter(|user| user.is_restricted && !user.is_admin)
+    {
+        condition.push(sql!("AND r.owner_id = $1", user.id));
+    }
+    condition.build()
 }
 
 #[cfg(test)]
@@ -169,6 +216,11 @@ mod tests {
             full_name: String::new(),
             is_admin,
             is_active: true,
+            is_deactivated: false,
+            is_login_prohibited: false,
+            visibility: Default::default(),
+            is_restricted: false,
+            must_change_password: false,
             created: Timestamp(0),
             updated: Timestamp(0),
         }
@@ -183,6 +235,8 @@ mod tests {
             hash: HashKind::Sha1,
             is_private,
             description: String::new(),
+            website: String::new(),
+            archived: None,
             fork_of: None,
             created: Timestamp(0),
             updated: Timestamp(0),
@@ -196,6 +250,7 @@ mod tests {
             user,
             scopes,
             means,
+            sudo_by: None,
         }))
     }
 
@@ -270,11 +325,14 @@ mod tests {
             authorize_namespace(&Viewer::Anonymous, AccountId(1)),
             Access::SignIn
         );
-        assert_eq!(authorize_administration(&admin), Access::Granted);
-        assert_eq!(authorize_administration(&owner), refused);
+        assert_eq!(
+            authorize_administration(&admin, Level::Write),
+            Access::Granted
+        );
+        assert_eq!(authorize_administration(&owner, Level::Read), refused);
         let scoped = with_scopes(user(3, true), &["write:repository"]);
         assert!(matches!(
-            authorize_administration(&scoped),
+            authorize_administration(&scoped, Level::Read),
             Access::Forbidden(Reason::Scope { .. })
         ));
     }

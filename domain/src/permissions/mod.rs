@@ -14,8 +14,8 @@ mod viewer;
 
 pub use authorize::{
     Access, Action, Reason, authorize, authorize_account, authorize_administration,
-    authorize_namespace,
+    authorize_namespace, may_see_account,
 };
 pub use viewer::{Means, SignedIn, Viewer};
 
-pub(crate) use authorize::visible_condition;
+pub(crate) use authorize::{visible_accounts, visible_repositories};

@@ -29,9 +29,16 @@ impl Forge {
             Viewer::Anonymous => Ok(Viewer::Anonymous),
             Viewer::DeployKey(key) => self.deploy_key(key.id, point).await,
             Viewer::SignedIn(someone) => {
-                let known = someone.user.updated;
-                self.viewer_of(someone.user.id, someone.means, known, point)
-                    .await
+                let holder = someone.sudo_by.as_deref().unwrap_or(&someone.user);
+                let viewer = self
+                    .viewer_of(holder.id, someone.means, holder.updated, point)
+                    .await?;
+                if someone.sudo_by.is_none() {
+                    return Ok(viewer);
+                }
+                let user = self.accounts.by_id(someone.user.id, point).await?;
+                let acting = user.and_then(|user| viewer.acting_as(user));
+                Ok(acting.unwrap_or(Viewer::Anonymous))
             }
         }
     }
@@ -69,6 +76,7 @@ impl Forge {
                 user,
                 scopes,
                 means,
+                sudo_by: None,
             }))
         }))
     }
@@ -132,9 +140,36 @@ impl Forge {
 mod tests {
     use storage_node_api::ReadPoint;
 
+    use crate::accounts::AccountEdit;
     use crate::testing::{forge, user};
     use crate::tokens::{NewToken, Scopes};
     use crate::{RepositoryKey, Viewer};
+
+    #[tokio::test]
+    async fn sudo_stays_the_other_account_and_ends_with_the_administrators_rights() {
+        let forge = forge().await;
+        let set_admin = async |user, is_admin| {
+            let edit = AccountEdit {
+                is_admin: Some(is_admin),
+                ..AccountEdit::default()
+            };
+            forge.accounts.edit(&user, edit).await.unwrap()
+        };
+        set_admin(user(&forge, "other").await, true).await;
+        let boss = set_admin(user(&forge, "boss").await, true).await;
+        let new = NewToken {
+            name: "ci",
+            scopes: Scopes::all(),
+            expires: None,
+        };
+        let (_, secret) = forge.tokens.create(boss.id, new).await.unwrap();
+        let viewer = Viewer::with_token(forge.tokens.authenticate(&secret).await.unwrap());
+        let acting = viewer.acting_as(user(&forge, "alice").await).unwrap();
+        let point = ReadPoint::Linearizable;
+        assert_eq!(forge.present(&acting, point).await.unwrap(), acting);
+        set_admin(boss, false).await;
+        assert_eq!(forge.present(&acting, point).await, Ok(Viewer::Anonymous));
+    }
 
     #[tokio::test]
     async fn a_revoked_token_makes_its_holder_nobody() {

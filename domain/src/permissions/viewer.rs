@@ -24,6 +24,8 @@ pub struct SignedIn {
     pub scopes: Scopes,
     /// What the proof was.
     pub means: Means,
+    /// The administrator who acts as `user`, and to whom `scopes` and `means` belong.
+    pub sudo_by: Option<Box<User>>,
 }
 
 /// How someone proved to have an account.
@@ -51,6 +53,7 @@ impl Viewer {
             user,
             scopes: Scopes::all(),
             means: Means::Password,
+            sudo_by: None,
         };
         Self::SignedIn(Box::new(signed_in))
     }
@@ -61,6 +64,7 @@ impl Viewer {
             user: found.user,
             scopes: found.token.scopes,
             means: Means::Token(found.token.id),
+            sudo_by: None,
         }))
     }
 
@@ -70,6 +74,7 @@ impl Viewer {
             user: found.user,
             scopes: found.token.scopes,
             means: Means::Session(found.token.id),
+            sudo_by: None,
         }))
     }
 
@@ -79,6 +84,7 @@ impl Viewer {
             user,
             scopes: Scopes::all(),
             means: Means::Key(key),
+            sudo_by: None,
         };
         Self::SignedIn(Box::new(signed_in))
     }
@@ -89,8 +95,20 @@ impl Viewer {
             user,
             scopes: Scopes::all(),
             means: Means::Certificate { until },
+            sudo_by: None,
         };
         Self::SignedIn(Box::new(signed_in))
+    }
+
+    /// Returns this viewer acting as another account, or `None` unless it is an administrator.
+    /// A token's scopes still apply.
+    pub fn acting_as(&self, user: User) -> Option<Self> {
+        let admin = self.signed_in().filter(|someone| someone.user.is_admin)?;
+        Some(Self::SignedIn(Box::new(SignedIn {
+            user,
+            sudo_by: Some(Box::new(admin.user.clone())),
+            ..admin.clone()
+        })))
     }
 
     /// Who it is, unless nobody in particular.

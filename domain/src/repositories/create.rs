@@ -42,7 +42,7 @@ pub enum CreateRepositoryError {
     )]
     Description,
     /// The default branch is no branch name.
-    #[error("\"{name}\" is no branch name: {source}")]
+    #[error("the default branch \"{name}\" is no branch name: {source}")]
     Branch {
         /// What was given.
         name: String,
@@ -103,6 +103,8 @@ impl Repositories {
             hash: new.hash,
             is_private: new.is_private,
             description: new.description.to_owned(),
+            website: String::new(),
+            archived: None,
             fork_of: None,
             created: now,
             updated: now,

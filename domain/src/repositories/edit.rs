@@ -1,13 +1,13 @@
 use git_id::{RefName, RefNameError};
-use platform_db::{DbError, time};
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
+use platform_db::{Batch, DbError, Guard, sql};
 use storage_node_api::order::Command;
 
 use crate::CommitError;
 use crate::Failure;
-use crate::limits::DESCRIPTION;
+use crate::limits::{DESCRIPTION, WEBSITE};
 use crate::repositories::content::ContentError;
 use crate::repositories::create::check_description;
+use crate::repositories::redirect::{forget_name, remember_name};
 use crate::repositories::{Repositories, Repository, RepositoryName, RepositoryNameError};
 
 /// Which settings are to change; `None` leaves one as it is.
@@ -21,6 +21,10 @@ pub struct Edit<'a> {
     pub is_private: Option<bool>,
     /// The branch that HEAD names.
     pub default_branch: Option<&'a str>,
+    /// The address of its website, or empty for none.
+    pub website: Option<&'a str>,
+    /// Whether it is read-only.
+    pub is_archived: Option<bool>,
 }
 
 /// Why settings were not changed.
@@ -34,8 +38,11 @@ pub enum EditRepositoryError {
         "a description has at most {DESCRIPTION} bytes and no control characters but line ends"
     )]
     Description,
+    /// The website is not a web address.
+    #[error("website must be an http:// or https:// address of at most {WEBSITE} bytes")]
+    Website,
     /// The default branch is no branch name.
-    #[error("\"{name}\" is no branch name: {source}")]
+    #[error("the default branch \"{name}\" is no branch name: {source}")]
     Branch {
         /// What was given.
         name: String,
@@ -68,7 +75,7 @@ impl EditRepositoryError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::Name(_) | Self::Description | Self::Branch { .. } => Failure::Invalid,
-            Self::NoBranch(_) | Self::NameTaken(_) => Failure::Invalid,
+            Self::Website | Self::NoBranch(_) | Self::NameTaken(_) => Failure::Invalid,
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
@@ -90,10 +97,14 @@ impl Repositories {
         if let Some(description) = edit.description {
             check_description(description).map_err(|_| EditRepositoryError::Description)?;
         }
+        if edit.website.is_some_and(|website| !is_website(website)) {
+            return Err(EditRepositoryError::Website);
+        }
         if let Some(branch) = edit.default_branch {
             self.set_head(repository, branch).await?;
         }
-        if name.is_some() || edit.description.is_some() || edit.is_private.is_some() {
+        let has_text = edit.name.or(edit.description).or(edit.website).is_some();
+        if has_text || edit.is_private.or(edit.is_archived).is_some() {
             let name = name.map(|name| name.to_string());
             self.write_settings(repository, name, &edit).await?;
         }
@@ -135,44 +146,43 @@ impl Repositories {
         name: Option<String>,
         edit: &Edit<'_>,
     ) -> Result<(), EditRepositoryError> {
-        let name_key = name.as_ref().map(|name| name.to_ascii_lowercase());
-        let mut statements = Vec::new();
-        if let Some(name_key) = &name_key {
-            let is_free = Statement::new(
-                "SELECT id FROM repositories WHERE owner_id = $1 AND name_key = $2 AND id <> $3",
-                [
-                    repository.owner.id.into(),
-                    name_key.as_str().into(),
-                    repository.key.into(),
-                ],
-            );
-            statements.push(is_free.guarded(Guard::Rows(0)));
+        let mut batch = Batch::new();
+        if let Some(name) = &name {
+            batch.push(remember_name(repository.key));
+            batch.push(forget_name(repository.owner.id, name));
         }
-        let update = Statement::new(
+        let update = sql!(
             "UPDATE repositories SET name = COALESCE($1, name), \
              name_key = COALESCE($2, name_key), description = COALESCE($3, description), \
-             is_private = COALESCE($4, is_private), updated = $5 \
-             WHERE id = $6 AND state = 'active'",
-            [
-                name.clone().into(),
-                name_key.into(),
-                edit.description.into(),
-                edit.is_private.into(),
-                time(self.db.now()),
-                repository.key.into(),
-            ],
+             is_private = COALESCE($4, is_private), website = COALESCE($5, website), \
+             archived = CASE $6 WHEN 1 THEN COALESCE(archived, $7) WHEN 0 THEN NULL ELSE archived END, \
+             updated = $7 WHERE id = $8 AND state = 'active'",
+            name,
+            name.as_ref().map(|name| name.to_ascii_lowercase()),
+            edit.description,
+            edit.is_private,
+            edit.website,
+            edit.is_archived,
+            self.db.now(),
+            repository.key,
         );
-        statements.push(update.guarded(Guard::Rows(1)));
-        let last = statements.len() - 1;
-        match self.db.execute_raw(statements).await {
+        batch.push(update.guarded(Guard::Rows(1)));
+        match self.db.execute(batch).await {
             Ok(_) => Ok(()),
-            Err(ExecuteError::Guard { statement, .. }) if statement == last => {
-                Err(EditRepositoryError::NotFound)
+            Err(error) if error.failed_guard().is_some() => Err(EditRepositoryError::NotFound),
+            Err(error) if error.failed_constraint().is_some() => {
+                Err(EditRepositoryError::NameTaken(name.unwrap_or_default()))
             }
-            Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => Err(
-                EditRepositoryError::NameTaken(name.unwrap_or_else(|| repository.name.clone())),
-            ),
-            Err(error) => Err(DbError::from(error).into()),
+            Err(error) => Err(error.into()),
         }
     }
+}
+
+/// Returns whether text is empty or safe to link to.
+fn is_website(text: &str) -> bool {
+    let is_address = text.split_once("://").is_some_and(|(scheme, rest)| {
+        matches!(scheme.to_ascii_lowercase().as_str(), "http" | "https") && !rest.is_empty()
+    });
+    let is_clean = !text.chars().any(|c| c.is_control() || c.is_whitespace());
+    text.is_empty() || (is_address && is_clean && text.len() <= WEBSITE)
 }

@@ -136,6 +136,10 @@ impl Repositories {
             ),
             sql!("DELETE FROM removed_repositories WHERE id = $1", key),
             sql!(
+                "DELETE FROM repository_redirects WHERE repository_id = $1",
+                key
+            ),
+            sql!(
                 "DELETE FROM removals WHERE kind = $1 AND thing = $2 AND state = 'purging'",
                 KIND,
                 key

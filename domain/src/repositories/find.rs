@@ -3,16 +3,19 @@ use storage_node_api::metadata::Value;
 use storage_node_api::{ReadPoint, RepositoryId};
 
 use crate::RepositoryKey;
-use crate::accounts::is_plain;
+use crate::accounts::{USER_IS_LISTED, is_plain};
+use crate::repositories::redirect::NAMED;
 use crate::repositories::removed::{REMOVED, read_removed};
 use crate::repositories::repository::{ROW, Row, State, read_row};
 use crate::repositories::{Repositories, Repository};
 
 impl Repositories {
-    /// The repository of that owner and name, in any case. Whether the asker
-    /// may know of it is for [`authorize`](crate::authorize) to say.
+    /// Finds a repository by its present or a former name, in any case. Reveal nothing of it before
+    /// [`authorize`](crate::authorize) has granted access.
     pub async fn find(&self, owner: &str, name: &str) -> Result<Option<Repository>, DbError> {
-        let row = self.row(owner, name).await?;
+        let row = self
+            .row_where(&format!("r.id = {NAMED}"), owner, name)
+            .await?;
         Ok(row
             .filter(|row| row.state == State::Active)
             .map(|row| row.repository))
@@ -59,10 +62,19 @@ impl Repositories {
     }
 
     pub(crate) async fn row(&self, owner: &str, name: &str) -> Result<Option<Row>, DbError> {
+        self.row_where("r.name_key = $2", owner, name).await
+    }
+
+    async fn row_where(
+        &self,
+        has_name: &str,
+        owner: &str,
+        name: &str,
+    ) -> Result<Option<Row>, DbError> {
         if !is_plain(owner) || !is_plain(name) {
             return Ok(None);
         }
-        let sql = format!("{ROW} WHERE u.name_key = $1 AND r.name_key = $2 AND u.is_active = 1");
+        let sql = format!("{ROW} WHERE u.name_key = $1 AND {has_name} AND {USER_IS_LISTED}");
         let keys = [owner, name].map(|name| name.to_ascii_lowercase().into());
         let rows = self.db.query(&sql, keys).await?;
         rows.into_iter()

@@ -4,7 +4,7 @@ use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 use storage_node_api::order::{Command, Refusal};
 
 use crate::CommitError;
-use crate::accounts::Owner;
+use crate::accounts::{Owner, Visibility};
 use crate::repositories::content::ContentError;
 use crate::repositories::repository::{Row, State};
 use crate::repositories::service::{NAME_IS_FREE, insert};
@@ -50,7 +50,7 @@ impl ForkRepositoryError {
 
 impl Repositories {
     /// Makes a repository of another's refs and packs, in constant time: all
-    /// bytes are shared. A fork of a private repository is private.
+    /// bytes are shared. A fork of a private repository, or of a private account's, is private.
     pub async fn fork(
         &self,
         from: &Repository,
@@ -67,8 +67,10 @@ impl Repositories {
             // A whole network of forks lives in one slot.
             storage: RepositoryId::in_slot(from.slot(), random),
             hash: from.hash,
-            is_private: from.is_private,
+            is_private: from.is_private || from.owner.visibility == Visibility::Private,
             description: from.description.clone(),
+            website: String::new(),
+            archived: None,
             fork_of: Some(from.key),
             created: now,
             updated: now,

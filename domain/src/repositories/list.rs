@@ -1,42 +1,53 @@
-use platform_db::DbError;
-use storage_node_api::metadata::Value;
+//! Listing and counting the repositories that a viewer may see.
 
-use crate::limits::SEARCH;
-use crate::permissions::visible_condition;
+use std::collections::HashMap;
+
+use platform_db::{DbError, SqlBuilder, Statement, sql};
+
+use crate::accounts::USER_IS_LISTED;
+use crate::limits::SEARCH_ALTERNATIVES;
+use crate::permissions::visible_repositories;
 use crate::repositories::repository::{ROW, read_row};
 use crate::repositories::{Repositories, Repository};
+use crate::search::contains;
 use crate::{Access, AccountId, Action, Page, RepositoryKey, Slice, Viewer, authorize};
 
-/// Which repositories to list.
+const FROM: &str = "FROM repositories r JOIN users u ON u.id = r.owner_id";
+
+/// A filter on repositories, and their order. The default matches all.
 #[derive(Clone, Debug, Default)]
 pub struct Filter<'a> {
     /// Only this account's.
     pub owner: Option<AccountId>,
-    /// Only those with this in their name, in any case.
+    /// Text in the name, in any case, or `owner/name`. Commas separate alternatives.
     pub text: Option<&'a str>,
-    /// Also those with the text in their description.
+    /// Whether the text may also be in the description.
     pub in_description: bool,
-    /// Only forks of this one.
+    /// Only forks of this repository.
     pub fork_of: Option<RepositoryKey>,
     /// Only private or only public ones.
     pub is_private: Option<bool>,
-    /// In which order.
+    /// Only forks or only other repositories.
+    pub is_fork: Option<bool>,
+    /// Only archived or only writable ones.
+    pub is_archived: Option<bool>,
+    /// The sort key.
     pub sort: Sort,
-    /// The other way round.
+    /// Whether to reverse the order.
     pub descending: bool,
 }
 
-/// By what a listing is ordered.
+/// The sort key of a listing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Sort {
-    /// By name.
+    /// The name.
     #[default]
     Name,
-    /// By when it was made.
+    /// The time of creation.
     Created,
-    /// By when its settings changed.
+    /// The time at which the settings last changed.
     Updated,
-    /// By its id.
+    /// The id.
     Id,
 }
 
@@ -52,89 +63,108 @@ impl Sort {
 }
 
 impl Repositories {
-    /// Those repositories that the viewer may know of.
+    /// Lists the matching repositories that the viewer may see.
     pub async fn list(
         &self,
         viewer: &Viewer,
         filter: &Filter<'_>,
         slice: Slice,
     ) -> Result<Page<Repository>, DbError> {
-        let mut params = Vec::new();
-        let condition = condition(viewer, filter, &mut params);
-        let count = format!(
-            "SELECT COUNT(*) FROM repositories r JOIN users u ON u.id = r.owner_id WHERE {condition}"
-        );
-        let rows = self.db.query(&count, params.clone()).await?;
-        let total = rows
-            .into_iter()
-            .next()
-            .map_or(Ok(0), |mut row| row.integer())?;
+        let count = select(&format!("SELECT count(*) {FROM}"), viewer, filter).build();
         let direction = if filter.descending { "DESC" } else { "ASC" };
-        let sql = format!(
-            "{ROW} WHERE {condition} ORDER BY {} {direction}, r.id LIMIT ${} OFFSET ${}",
-            filter.sort.column(),
-            params.len() + 1,
-            params.len() + 2,
-        );
-        params.extend(slice.params());
+        let order = format!("ORDER BY {} {direction}, r.id", filter.sort.column());
+        let query = select(ROW, viewer, filter)
+            .push(sql!(order))
+            .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
+            .build();
+        let (total, items) = tokio::try_join!(self.db.fetch_one(count), self.fetch(viewer, query))?;
+        Ok(Page { items, total })
+    }
+
+    /// Returns those of the given repositories that the viewer may see.
+    pub async fn visible(
+        &self,
+        viewer: &Viewer,
+        keys: &[RepositoryKey],
+    ) -> Result<Vec<Repository>, DbError> {
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        let query = select(ROW, viewer, &Filter::default())
+            .push_in("AND r.id", keys)
+            .build();
+        self.fetch(viewer, query).await
+    }
+
+    /// Counts the forks that the viewer may see. Repositories without any are left out.
+    pub async fn count_forks(
+        &self,
+        viewer: &Viewer,
+        keys: &[RepositoryKey],
+    ) -> Result<HashMap<RepositoryKey, u64>, DbError> {
+        let columns = format!("SELECT r.fork_of, count(*) AS forks {FROM}");
+        let query = select(&columns, viewer, &Filter::default())
+            .push_in("AND r.fork_of", keys)
+            .push(sql!("GROUP BY r.fork_of"))
+            .build();
+        let counts: Vec<(RepositoryKey, u64)> = self.db.fetch_all(query).await?;
+        Ok(counts.into_iter().collect())
+    }
+
+    async fn fetch(&self, viewer: &Viewer, query: Statement) -> Result<Vec<Repository>, DbError> {
         let mut items = Vec::new();
-        for mut row in self.db.query(&sql, params).await? {
+        for mut row in self.db.query(&query.sql, query.params).await? {
             let repository = read_row(&mut row)?.repository;
-            // The condition should say the same; if ever it does not, this decides.
+            // The query's condition should agree; if it ever does not, this decides.
             if authorize(viewer, Action::Read, Some(&repository)) != Access::Hidden {
                 items.push(repository);
             }
         }
-        Ok(Page {
-            items,
-            total: total.unsigned_abs(),
-        })
+        Ok(items)
     }
 }
 
-fn condition(viewer: &Viewer, filter: &Filter<'_>, params: &mut Vec<Value>) -> String {
-    let mut terms = vec![
-        "r.state = 'active'".to_owned(),
-        "u.is_active = 1".to_owned(),
-        visible_condition(viewer, params),
-    ];
-    let mut equal = |column: &str, value: Value| {
-        params.push(value);
-        terms.push(format!("{column} = ${}", params.len()));
-    };
+fn select(select: &str, viewer: &Viewer, filter: &Filter<'_>) -> SqlBuilder {
+    // Nearly all rows are active. The concatenation keeps the planner off that column's index.
+    let start = format!("{select} WHERE r.state || '' = 'active' AND {USER_IS_LISTED} AND");
+    let mut query = SqlBuilder::new(sql!(start));
+    query.push(visible_repositories(viewer));
     if let Some(owner) = filter.owner {
-        equal("r.owner_id", owner.into());
+        query.push(sql!("AND r.owner_id = $1", owner));
     }
     if let Some(fork_of) = filter.fork_of {
-        equal("r.fork_of", fork_of.into());
+        query.push(sql!("AND r.fork_of = $1", fork_of));
     }
     if let Some(is_private) = filter.is_private {
-        equal("r.is_private", is_private.into());
+        query.push(sql!("AND r.is_private = $1", is_private));
+    }
+    for (column, is_set) in [
+        ("fork_of", filter.is_fork),
+        ("archived", filter.is_archived),
+    ] {
+        if let Some(is_set) = is_set {
+            let not = if is_set { "NOT" } else { "" };
+            query.push(sql!(format!("AND r.{column} IS {not} NULL")));
+        }
     }
     if let Some(text) = filter.text.filter(|text| !text.is_empty()) {
-        params.push(pattern(&text.to_lowercase()).into());
-        let mut term = format!("r.name_key LIKE ${} ESCAPE '!'", params.len());
-        if filter.in_description {
-            params.push(pattern(text).into());
-            term = format!(
-                "({term} OR r.description LIKE ${} ESCAPE '!')",
-                params.len()
-            );
-        }
-        terms.push(term);
+        push_search(&mut query, text, filter.in_description);
     }
-    terms.join(" AND ")
+    query
 }
 
-/// The `LIKE` pattern of texts that contain this one.
-fn pattern(text: &str) -> String {
-    let mut pattern = String::from("%");
-    for c in text.chars().filter(|c| !c.is_control()).take(SEARCH) {
-        if matches!(c, '%' | '_' | '!') {
-            pattern.push('!');
+fn push_search(query: &mut SqlBuilder, text: &str, in_description: bool) {
+    query.push(sql!("AND (1 = 0"));
+    let words = text.splitn(SEARCH_ALTERNATIVES, ',').map(str::trim);
+    for word in words.filter(|word| !word.is_empty()) {
+        let name = match word.contains('/') {
+            true => "u.name_key || '/' || r.name_key",
+            false => "r.name_key",
+        };
+        query.push(sql!("OR")).push(contains(name, word));
+        if in_description {
+            query.push(sql!("OR")).push(contains("r.description", word));
         }
-        pattern.push(c);
     }
-    pattern.push('%');
-    pattern
+    query.push(sql!(")"));
 }

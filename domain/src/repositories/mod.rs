@@ -30,6 +30,7 @@ mod purge;
 #[cfg(test)]
 mod purge_tests;
 mod reconcile;
+mod redirect;
 mod remove;
 mod removed;
 mod repository;

@@ -9,9 +9,10 @@ use crate::repositories::{DeleteRepositoryError, Repositories, Repository};
 
 /// The row as it is now moves, not as whoever removes it has seen it.
 const MOVE: &str = "INSERT INTO removed_repositories (id, owner_id, name, storage, object_format, \
-     initial_head, is_private, description, fork_of, created, updated) \
+     initial_head, is_private, description, fork_of, created, updated, website, archived) \
      SELECT id, owner_id, name, storage, object_format, initial_head, is_private, description, \
-     fork_of, created, updated FROM repositories WHERE id = $1 AND state = 'active'";
+     fork_of, created, updated, website, archived FROM repositories \
+     WHERE id = $1 AND state = 'active'";
 
 impl Repositories {
     /// Removes a repository so that it can be had back for this long: nobody

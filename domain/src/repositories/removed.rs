@@ -21,8 +21,9 @@ pub struct RemovedRepository {
 }
 
 /// What [`read_removed`] reads.
-pub(super) const REMOVED: &str = "SELECT r.id, u.id, u.name, u.full_name, u.created, r.name, \
-     r.storage, r.object_format, r.is_private, r.description, r.fork_of, r.created, r.updated, \
+pub(super) const REMOVED: &str = "SELECT r.id, u.id, u.name, u.full_name, u.created, \
+     u.visibility, u.is_restricted, u.is_active, r.name, r.storage, r.object_format, r.is_private, \
+     r.description, r.website, r.archived, r.fork_of, r.created, r.updated, \
      'active', r.initial_head, m.removed, m.until FROM removals m \
      JOIN removed_repositories r ON r.id = m.thing JOIN users u ON u.id = r.owner_id \
      WHERE m.kind = 'repository'";

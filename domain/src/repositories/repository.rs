@@ -2,7 +2,7 @@ use git_id::{HashKind, RefName};
 use platform_db::{Columns, DbError};
 use storage_node_api::{RepositoryId, Slot, Timestamp};
 
-use crate::accounts::Owner;
+use crate::accounts::{Owner, Visibility};
 use crate::{AccountId, RepositoryKey};
 
 /// One repository as SQL knows it.
@@ -22,6 +22,10 @@ pub struct Repository {
     pub is_private: bool,
     /// What it is about; may be empty.
     pub description: String,
+    /// The address of its website; may be empty.
+    pub website: String,
+    /// When it was archived, if it is. An archived repository is read-only.
+    pub archived: Option<Timestamp>,
     /// What it was forked from, if that still exists.
     pub fork_of: Option<RepositoryKey>,
     /// When it was made.
@@ -34,6 +38,20 @@ impl Repository {
     /// The slot of its group.
     pub fn slot(&self) -> Slot {
         self.storage.slot()
+    }
+
+    /// Returns whether anonymous clients may read it.
+    pub fn is_public(&self) -> bool {
+        !self.is_private && self.owner.visibility == Visibility::Public
+    }
+
+    /// Returns a hint for a client that reached it by a former name, with or without `.git`.
+    pub fn rename_notice(&self, requested: &str) -> Option<String> {
+        let requested = requested.strip_suffix(".git").unwrap_or(requested);
+        let name = self.full_name();
+        (!self.name.eq_ignore_ascii_case(requested)).then(|| {
+            format!("This repository was renamed to {name}. Update your remote with `git remote set-url`.")
+        })
     }
 
     /// `owner/name`.
@@ -70,8 +88,9 @@ pub(crate) struct Row {
 }
 
 /// What [`read_row`] reads, from `repositories` as `r` and its owner as `u`.
-pub(crate) const ROW: &str = "SELECT r.id, u.id, u.name, u.full_name, u.created, r.name, \
-     r.storage, r.object_format, r.is_private, r.description, r.fork_of, r.created, r.updated, \
+pub(crate) const ROW: &str = "SELECT r.id, u.id, u.name, u.full_name, u.created, \
+     u.visibility, u.is_restricted, u.is_active, r.name, r.storage, r.object_format, r.is_private, \
+     r.description, r.website, r.archived, r.fork_of, r.created, r.updated, \
      r.state, r.initial_head FROM repositories r JOIN users u ON u.id = r.owner_id";
 
 pub(crate) fn read_row(row: &mut Columns) -> Result<Row, DbError> {
@@ -82,12 +101,17 @@ pub(crate) fn read_row(row: &mut Columns) -> Result<Row, DbError> {
             name: row.text()?,
             full_name: row.text()?,
             created: row.time()?,
+            visibility: row.parsed(Visibility::parse)?,
+            is_restricted: row.boolean()?,
+            is_active: row.boolean()?,
         },
         name: row.text()?,
         storage: row.parsed(|text| text.parse().ok())?,
         hash: row.parsed(HashKind::from_name)?,
         is_private: row.boolean()?,
         description: row.text()?,
+        website: row.text()?,
+        archived: row.optional_time()?,
         fork_of: row.optional_integer()?.map(RepositoryKey),
         created: row.time()?,
         updated: row.time()?,

@@ -2,6 +2,7 @@ use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
 use crate::Failure;
+use crate::repositories::redirect::forget_name;
 use crate::repositories::removed::KIND;
 use crate::repositories::{
     RemovedRepository, Repositories, Repository, RepositoryName, RepositoryNameError,
@@ -37,9 +38,10 @@ impl RestoreError {
 }
 
 const MOVE_BACK: &str = "INSERT INTO repositories (id, owner_id, name, name_key, storage, \
-     object_format, initial_head, is_private, description, state, fork_of, created, updated) \
+     object_format, initial_head, is_private, description, state, fork_of, created, updated, \
+     website, archived) \
      SELECT id, owner_id, $2, $3, storage, object_format, initial_head, is_private, description, \
-     'active', fork_of, created, $4 FROM removed_repositories WHERE id = $1";
+     'active', fork_of, created, $4, website, archived FROM removed_repositories WHERE id = $1";
 
 impl Repositories {
     /// Makes a removed repository visible again, under its old name or a new
@@ -78,6 +80,7 @@ impl Repositories {
             )
             .guarded(Guard::Rows(1)),
             Statement::new("DELETE FROM removed_repositories WHERE id = $1", [key]),
+            forget_name(restored.owner.id, &restored.name),
         ];
         match self.db.execute_raw(statements).await {
             Ok(_) => Ok(restored),

@@ -9,6 +9,7 @@ use crate::Commits;
 use crate::RepositoryKey;
 use crate::lfs::copy_to_fork;
 use crate::repositories::PurgeStep;
+use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
 
 /// The repositories. Cheap to clone.
@@ -96,6 +97,7 @@ pub(crate) fn insert(row: &Row) -> Vec<Statement> {
                 time(repository.updated),
             ],
         ),
+        forget_name(repository.owner.id, &repository.name),
     ]
 }
 

@@ -105,6 +105,7 @@ async fn settings_change() {
         description: Some("what it is"),
         is_private: Some(true),
         default_branch: Some("trunk"),
+        ..Edit::default()
     };
     forge.repositories.edit(&made, edit).await.unwrap();
     let found = forge
@@ -119,7 +120,8 @@ async fn settings_change() {
     );
     let record = forge.repositories.record(&found).await.unwrap();
     assert_eq!(record.head.as_branch(), Some("trunk"));
-    assert_eq!(forge.repositories.find("alice", "old").await.unwrap(), None);
+    let by_former_name = forge.repositories.find("alice", "old").await.unwrap();
+    assert_eq!(by_former_name.as_ref(), Some(&found));
     let taken = Edit {
         name: Some("OTHER"),
         ..Edit::default()

@@ -2,13 +2,10 @@
 
 use std::sync::Arc;
 
-use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::Response;
-use domain::Viewer;
-use domain::permissions::authorize_administration;
-use frontend_core::api::ApiError;
 use frontend_core::api::paging::Paging;
+use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::time::rfc3339;
 use frontend_core::{AppState, Module};
 use http::StatusCode;
@@ -82,10 +79,9 @@ impl From<platform_jobs::DeadJob> for DeadJob {
 )]
 async fn list_dead_jobs(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
+    _: SiteAdmin,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    ApiError::require(authorize_administration(&viewer))?;
     let page = DeadJobs(&state.forge.db).list(paging.slice()).await?;
     let jobs: Vec<DeadJob> = page.items.into_iter().map(Into::into).collect();
     Ok(paging.respond(&jobs, page.total))
@@ -105,10 +101,9 @@ async fn list_dead_jobs(
 )]
 async fn retry_dead_job(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
+    _: SiteAdmin,
     Path(id): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    ApiError::require(authorize_administration(&viewer))?;
     no_content(DeadJobs(&state.forge.db).retry(parse_id(&id)?).await?)
 }
 
@@ -126,10 +121,9 @@ async fn retry_dead_job(
 )]
 async fn delete_dead_job(
     State(state): State<Arc<AppState>>,
-    Extension(viewer): Extension<Viewer>,
+    _: SiteAdmin,
     Path(id): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    ApiError::require(authorize_administration(&viewer))?;
     no_content(DeadJobs(&state.forge.db).delete(parse_id(&id)?).await?)
 }
 

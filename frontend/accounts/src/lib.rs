@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use axum::Router;
+use frontend_core::auth::PASSWORD_PATH;
 use frontend_core::error::error_chain;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use utoipa_axum::router::OpenApiRouter;
@@ -46,7 +47,7 @@ impl Module for AccountsModule {
         };
         vec![
             entry("Keys", pages::keys::KEYS_PATH),
-            entry("Password", pages::password::PASSWORD_PATH),
+            entry("Password", PASSWORD_PATH),
         ]
     }
 

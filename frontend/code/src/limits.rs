@@ -53,6 +53,9 @@ pub(crate) const MAX_REF_SEGMENTS: usize = 32;
 /// The most objects that the error about an ambiguous id names.
 pub(crate) const MAX_SHOWN_CANDIDATES: usize = 10;
 
+/// The most matches of a repository search that are sorted by size or by their last push.
+pub(crate) const MAX_SORTED_REPOSITORIES: u32 = 1_000;
+
 /// The most file operations in one request.
 pub(crate) const MAX_FILE_OPERATIONS: usize = 1_000;
 

@@ -33,6 +33,7 @@ failing! {
     domain::CommitError,
     domain::DbError,
     domain::accounts::CreateUserError,
+    domain::accounts::DeleteUserError,
     domain::accounts::EditAccountError,
     domain::accounts::SignInError,
     domain::keys::AddKeyError,

@@ -3,6 +3,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use axum::Router;
+use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use git_store::PushCheck;
 use platform_db::Schema;
@@ -51,6 +52,11 @@ pub trait Module: Debug + Send + Sync {
 
     /// Returns the steps that remove the module's data when a repository is erased.
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        Vec::new()
+    }
+
+    /// Returns the module's kinds of data that accounts own, and that go when one is deleted.
+    fn owned_data(&self) -> Vec<OwnedData> {
         Vec::new()
     }
 

@@ -4,6 +4,8 @@
 #![expect(clippy::unwrap_used, reason = "a test ends at the first surprise")]
 
 mod accounts;
+mod api_client;
+mod archived;
 mod at_hand;
 mod bad_input;
 mod cache;
@@ -27,7 +29,10 @@ mod pages;
 mod partial;
 mod parts;
 mod push_checks;
+mod renames;
+mod repository_search;
 mod rest;
+mod rest_input;
 mod resumable;
 mod revisions;
 mod rounds;
@@ -35,5 +40,6 @@ mod signed;
 mod ssh;
 mod sub_path;
 mod undelete;
+mod user_settings;
 
 use platform_testkit::{forge, git, http};

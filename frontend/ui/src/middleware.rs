@@ -8,7 +8,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
-use frontend_core::auth::Session;
+use frontend_core::auth::{PASSWORD_PATH, Session};
 use frontend_core::error::public_message;
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
 use frontend_core::{AppState, NavigationEntry};
@@ -68,6 +68,14 @@ async fn visit(
             return PageError::new(StatusCode::SERVICE_UNAVAILABLE, message).page(&visitor);
         }
     };
+    if session
+        .viewer
+        .user()
+        .is_some_and(|user| user.must_change_password)
+        && ![PASSWORD_PATH, "/logout", STYLE_PATH].contains(&request.uri().path())
+    {
+        return Redirect::to(PASSWORD_PATH).into_response();
+    }
     let tenant = Tenant::of(&session.viewer, Peer::of(request.extensions()));
     let form_token = session.form_token();
     let visitor = Visitor {

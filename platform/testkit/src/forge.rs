@@ -211,9 +211,9 @@ impl TestForge {
         let new = NewUser {
             name,
             email: &email,
-            full_name: "",
             password: PASSWORD,
             is_admin,
+            ..NewUser::default()
         };
         self.forge.accounts.create(new).await.unwrap()
     }

@@ -97,8 +97,10 @@ impl Registry {
                 key.name_key(),
             ))
             .build();
-        let (owner, package) =
-            tokio::join!(self.find_owner(&key.owner), self.db.fetch_optional(query));
+        let (owner, package) = tokio::join!(
+            self.find_owner(viewer, &key.owner),
+            self.db.fetch_optional(query)
+        );
         let authorized = Authorized {
             viewer: viewer.clone(),
             owner: owner?,
@@ -116,7 +118,7 @@ impl Registry {
         viewer: &Viewer,
         name: &str,
     ) -> Result<OwnerAccess<P>, RegistryError> {
-        let owner = self.find_owner(name).await?;
+        let owner = self.find_owner(viewer, name).await?;
         // Deleted packages count as private.
         let visibility = match level::<P>() {
             Level::Read => Visibility::Public,
@@ -130,9 +132,10 @@ impl Registry {
         })
     }
 
-    async fn find_owner(&self, name: &str) -> Result<Owner, RegistryError> {
-        let user = self.state.forge.accounts.by_name(name).await?;
+    async fn find_owner(&self, viewer: &Viewer, name: &str) -> Result<Owner, RegistryError> {
+        let user = self.state.forge.accounts.find_visible(viewer, name).await?;
         user.as_ref()
+            .filter(|user| user.is_listed())
             .map(Owner::from)
             .ok_or(RegistryError::PackageNotFound)
     }

@@ -1,5 +1,6 @@
 //! Lookups and listings of packages, versions and files.
 
+use domain::accounts::USER_IS_LISTED;
 use domain::tokens::Level;
 use domain::{Access, AccountId, Action, Repository, RepositoryKey, Viewer};
 use frontend_core::permission::{Read, Write};
@@ -131,7 +132,7 @@ impl Registry {
         let query = format!(
             "SELECT u.name_key || '/' || p.name_key FROM users u \
              CROSS JOIN registry_packages p {JOIN_REPOSITORY} \
-             WHERE p.owner_id = u.id AND u.is_active = 1 AND p.type = $1 AND p.tombstone + 0 = 0 \
+             WHERE p.owner_id = u.id AND {USER_IS_LISTED} AND p.type = $1 AND p.tombstone + 0 = 0 \
              AND u.name_key >= $2 AND (u.name_key > $2 OR p.name_key > $3) \
              AND ({of_others} OR (u.id = $4 AND {of_own})) \
              AND EXISTS (SELECT 1 FROM registry_versions v WHERE v.package_id = p.id AND v.deletion IS NULL) \
@@ -157,8 +158,12 @@ impl Registry {
             .by_key(RepositoryKey(id))
             .await?;
         Ok(found.filter(|repository| {
-            !repository.is_private
-                || domain::authorize(viewer, Action::Read, Some(repository)) == Access::Granted
+            match domain::authorize(viewer, Action::Read, Some(repository)) {
+                Access::Granted => true,
+                // A token for packages needs no further scope to name a public repository.
+                Access::Forbidden(_) => repository.is_public(),
+                Access::Hidden | Access::SignIn => false,
+            }
         }))
     }
 

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use axum::{Extension, Router};
+use domain::accounts::OwnedData;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use platform_db::Schema;
 use platform_jobs::Schedule;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::PURGE_INTERVAL;
-use crate::purge::Purge;
+use crate::purge::{PACKAGES, Purge};
 use crate::{Registry, SCHEMA, api, pages};
 
 /// The tables, REST API, owner page and purge job of the package registry.
@@ -36,6 +37,10 @@ impl Module for RegistryModule {
             Arc::clone(&self.0),
             Purge::run,
         );
+    }
+
+    fn owned_data(&self) -> Vec<OwnedData> {
+        vec![PACKAGES]
     }
 
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {

@@ -19,7 +19,7 @@ text_enum! {
     pub enum Visibility {
         /// Everyone, without signing in.
         Public = "public",
-        /// Every signed-in account.
+        /// Every signed-in account that is not restricted.
         Internal = "internal",
         /// The owner and site administrators.
         Private = "private",
@@ -85,14 +85,16 @@ pub struct Package {
     pub purge_after: Option<Timestamp>,
 }
 
-/// Joins a package `p` to its repository `r`.
-pub(crate) const JOIN_REPOSITORY: &str =
-    "LEFT JOIN repositories r ON r.id = p.repository_id AND r.state = 'active'";
+/// Joins a package `p` to its repository `r` and its owner `o`.
+pub(crate) const JOIN_REPOSITORY: &str = "LEFT JOIN repositories r ON r.id = p.repository_id \
+     AND r.state = 'active' LEFT JOIN users o ON o.id = p.owner_id";
 
-/// The visibility in effect for `p` and `r`. Missing rows give `private`, so deleting a repository
-/// never reveals a package.
-pub(crate) const VISIBILITY: &str = "CASE WHEN p.visibility <> 'inherit' THEN p.visibility \
-     WHEN r.is_private = 0 THEN 'public' ELSE 'private' END";
+/// The visibility in effect for `p`, which is never wider than its owner's. Missing rows give
+/// `private`, so deleting a repository never reveals a package.
+pub(crate) const VISIBILITY: &str = "CASE WHEN o.visibility = 'private' THEN 'private' \
+     WHEN p.visibility = 'public' OR (p.visibility = 'inherit' AND r.is_private = 0) \
+     THEN CASE o.visibility WHEN 'public' THEN 'public' ELSE 'internal' END \
+     WHEN p.visibility = 'internal' THEN 'internal' ELSE 'private' END";
 
 /// Selects [`Package`] rows as `p`.
 pub(crate) fn select_packages() -> Statement {

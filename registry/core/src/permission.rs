@@ -42,6 +42,7 @@ pub(crate) fn clearance(viewer: &Viewer, owner: AccountId) -> Visibility {
         None => Visibility::Public,
         Some(account) if account.scopes.public_only() => Visibility::Public,
         Some(account) if manages(account, owner) => Visibility::Private,
+        Some(account) if account.user.is_restricted => Visibility::Public,
         Some(_) => Visibility::Internal,
     }
 }
@@ -72,6 +73,11 @@ mod tests {
             full_name: String::new(),
             is_admin: id == ADMIN,
             is_active: true,
+            is_deactivated: false,
+            is_login_prohibited: false,
+            visibility: Default::default(),
+            is_restricted: false,
+            must_change_password: false,
             created: Timestamp(0),
             updated: Timestamp(0),
         };
@@ -79,6 +85,7 @@ mod tests {
             user,
             scopes: Scopes::parse(scopes.split(',')).unwrap(),
             means: Means::Password,
+            sudo_by: None,
         }))
     }
 

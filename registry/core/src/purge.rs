@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use domain::accounts::OwnedData;
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,18 @@ use crate::version::with_ids;
 use crate::{PackageId, Registry, RegistryError, VersionId};
 
 const NO_PARENT: &str = "NOT EXISTS (SELECT 1 FROM registry_edges e WHERE e.child_id = v.id)";
+
+/// An account's packages. Deleting the account makes them due for the purge job.
+pub(crate) const PACKAGES: OwnedData = OwnedData {
+    name: "packages",
+    exists: "SELECT p.id FROM registry_packages p WHERE p.owner_id = $1 AND p.tombstone = 0 \
+         AND EXISTS (SELECT 1 FROM registry_versions v WHERE v.package_id = p.id \
+         AND v.deletion IS NULL) LIMIT 1",
+    delete: &[
+        "UPDATE registry_packages SET tombstone = id, deleted = coalesce(deleted, updated), \
+         purge_after = 0 WHERE owner_id = $1",
+    ],
+};
 
 /// The purge job. It runs on a schedule and whenever an owner purges something.
 #[derive(Debug, Default, Serialize, Deserialize)]

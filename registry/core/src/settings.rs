@@ -59,8 +59,8 @@ impl Registry {
             .find(&target.owner.name, name)
             .await?;
         Ok(found.filter(|repository| {
-            domain::authorize(&unscoped, Action::Write, Some(repository)) == Access::Granted
-                && !(repository.is_private && account.scopes.public_only())
+            domain::authorize(&unscoped, Action::Administer, Some(repository)) == Access::Granted
+                && (repository.is_public() || !account.scopes.public_only())
         }))
     }
 

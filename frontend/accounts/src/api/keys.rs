@@ -84,7 +84,7 @@ impl KeyContext {
     }
 
     async fn find_user(&self, name: &str) -> Result<Account, ApiError> {
-        lookup::user(&self.state, name).await
+        lookup::user(&self.state, &self.viewer, name).await
     }
 
     fn to_model(&self, key: &Key, account: &Account) -> PublicKey {
@@ -116,6 +116,11 @@ impl KeyContext {
         if !signed_in.is_some_and(|signed_in| signed_in.scopes.is_all()) {
             let message = "a key may do all that its account may: add it with the password, or with a token of scope \"all\"";
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+        }
+        if body.read_only {
+            let message =
+                "invalid field `read_only`: only a repository's deploy key can be read-only";
+            return Err(ApiError::invalid(message));
         }
         let owner = KeyOwner::Account(account.id);
         let key = self.state.forge.keys.add(owner, body.new_key()).await?;

@@ -43,7 +43,7 @@ async fn token_owner(state: &AppState, viewer: &Viewer, name: &str) -> Result<Us
         return Ok(signed_in.user.clone());
     }
     if signed_in.user.is_admin {
-        return lookup::user(state, name).await;
+        return lookup::user(state, viewer, name).await;
     }
     Err(ApiError::forbidden(Reason::NotPermitted))
 }
@@ -95,7 +95,8 @@ pub(super) async fn create(
 ) -> Result<(StatusCode, Json<AccessToken>), ApiError> {
     let owner = token_owner(&state, &viewer, &name).await?;
     let scopes = Scopes::parse(body.scopes.iter().map(String::as_str));
-    let scopes = scopes.map_err(|error| ApiError::invalid(error.to_string()))?;
+    let scopes =
+        scopes.map_err(|error| ApiError::invalid(format!("invalid field `scopes`: {error}")))?;
     let expires = match body.expires_at.as_deref() {
         None | Some("") => None,
         Some(text) => Some(parse_expiry(text, state.runtime.clock.now())?),

@@ -1,14 +1,19 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
+use axum::response::Response;
 use axum::{Extension, Json};
-use domain::Viewer;
+use domain::accounts::UserFilter;
 use domain::tokens::{Category, Level};
+use domain::{AccountId, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::lookup::signed_in;
+use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::user::User;
-use frontend_core::api::{ApiError, lookup};
+use frontend_core::api::{ApiError, Query, lookup};
 use frontend_core::request::BaseUrl;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 /// Gets the signed-in user.
 #[utoipa::path(
@@ -41,6 +46,78 @@ pub(super) async fn get(
     Extension(base): Extension<BaseUrl>,
     Path(name): Path<String>,
 ) -> Result<Json<User>, ApiError> {
-    let user = lookup::user(&state, &name).await?;
+    let user = lookup::user(&state, &viewer, &name).await?;
     Ok(Json(User::of(&user, &viewer, &base)))
+}
+
+#[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
+#[serde(default)]
+#[into_params(parameter_in = Query)]
+pub(super) struct UserQuery {
+    /// Text in the name or full name. Administrators also find a whole email address.
+    q: String,
+    /// Only the user with this id.
+    uid: i64,
+}
+
+/// A page of the users that match a search.
+#[derive(Debug, Serialize, ToSchema)]
+struct UserSearchResults {
+    ok: bool,
+    data: Vec<User>,
+}
+
+/// Searches users.
+#[utoipa::path(
+    get,
+    path = "/users/search",
+    tag = "user",
+    operation_id = "userSearch",
+    params(UserQuery, PageQuery),
+    responses((status = 200, body = UserSearchResults)),
+)]
+pub(super) async fn search(
+    State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
+    Extension(base): Extension<BaseUrl>,
+    Query(query): Query<UserQuery>,
+    paging: Paging,
+) -> Result<Response, ApiError> {
+    if viewer != Viewer::Anonymous {
+        signed_in(&viewer, Level::Read, Category::User)?;
+    }
+    let filter = UserFilter {
+        text: query.q.trim(),
+        id: (query.uid != 0).then_some(AccountId(query.uid)),
+    };
+    let page = state
+        .forge
+        .accounts
+        .list(&viewer, filter, paging.slice())
+        .await?;
+    let users = page.items.iter().map(|user| User::of(user, &viewer, &base));
+    let results = UserSearchResults {
+        ok: true,
+        data: users.collect(),
+    };
+    Ok(paging.respond(&results, page.total))
+}
+
+/// Lists the signed-in user's organizations.
+///
+/// The list is empty, because this server has no organizations.
+#[utoipa::path(
+    get,
+    path = "/user/orgs",
+    tag = "organization",
+    operation_id = "orgListCurrentUserOrgs",
+    params(PageQuery),
+    responses((status = 200, body = [Object])),
+)]
+pub(super) async fn organizations(
+    Extension(viewer): Extension<Viewer>,
+    paging: Paging,
+) -> Result<Response, ApiError> {
+    signed_in(&viewer, Level::Read, Category::Organization)?;
+    Ok(paging.respond(&[(); 0], 0))
 }

@@ -1,7 +1,7 @@
 //! The sign-in page and account settings.
 
 pub(crate) mod keys;
-pub(crate) mod password;
+mod password;
 mod sign_in;
 
 use std::sync::Arc;
@@ -9,6 +9,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::{get, post};
 use frontend_core::AppState;
+use frontend_core::auth::PASSWORD_PATH;
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
@@ -16,8 +17,5 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/logout", post(sign_in::sign_out))
         .route(keys::KEYS_PATH, get(keys::show).post(keys::add))
         .route("/user/settings/keys/remove", post(keys::remove))
-        .route(
-            password::PASSWORD_PATH,
-            get(password::show).post(password::change),
-        )
+        .route(PASSWORD_PATH, get(password::show).post(password::change))
 }

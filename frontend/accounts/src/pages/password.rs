@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use domain::User;
 use domain::accounts::AccountEdit;
 use frontend_core::AppState;
-use frontend_core::auth::{AuthError, session_cookie, sign_in};
+use frontend_core::auth::{AuthError, PASSWORD_PATH, session_cookie, sign_in};
 use frontend_core::error::{ToFailure, error_chain};
 use frontend_core::request::{BaseUrl, Peer};
 use frontend_ui::error::PageError;
@@ -16,9 +16,6 @@ use frontend_ui::visitor::Visitor;
 use http::{StatusCode, header};
 use maud::html;
 use serde::Deserialize;
-
-/// The page's path, as in Gitea.
-pub(crate) const PASSWORD_PATH: &str = "/user/settings/account";
 
 /// The query parameters of the password page.
 #[derive(Deserialize)]
@@ -98,8 +95,13 @@ async fn change_password(
         }
         Err(error) => return Err(error.into()),
     };
+    if user.must_change_password && form.password == form.old_password {
+        let message = "the new password must differ from the old one";
+        return Err(PageError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+    }
     let edit = AccountEdit {
         password: Some(&form.password),
+        must_change_password: Some(false),
         ..AccountEdit::default()
     };
     // Edit the account as it was when the old password was verified, so that a concurrent password
@@ -112,6 +114,9 @@ fn page(visitor: &Visitor, is_changed: bool, rejection: Option<&PageError>) -> R
     let content = html! {
         form.form method="post" action=(PASSWORD_PATH) {
             h1 { "Change your password" }
+            @if visitor.user().is_some_and(|user| user.must_change_password) {
+                p.notice { "You must change your password before you can use this account." }
+            }
             @if is_changed {
                 p role="status" { "Your password was changed, and all other sessions have ended." }
             }

@@ -50,16 +50,20 @@ pub(super) async fn create(
     ApiError::require(authorize_namespace(&viewer, user.id))?;
     if body
         .organization
-        .is_some_and(|name| !name.eq_ignore_ascii_case(&user.name))
+        .is_some_and(|name| !name.is_empty() && !name.eq_ignore_ascii_case(&user.name))
     {
         return Err(ApiError::invalid(
-            "there are no organizations yet: fork to your own account",
+            "invalid field `organization`: this server has no organizations; fork to your own account",
         ));
     }
     let fork = state
         .forge
         .repositories
-        .fork(&repo, user.into(), body.name.as_deref())
+        .fork(
+            &repo,
+            user.into(),
+            body.name.as_deref().filter(|name| !name.is_empty()),
+        )
         .await?;
     Ok((
         StatusCode::ACCEPTED,

@@ -7,7 +7,7 @@ use axum::response::Response;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::paging::{PageQuery, Paging};
-use frontend_core::permission::{Repo, Write};
+use frontend_core::permission::{Administer, Repo};
 use frontend_core::time::rfc3339;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -45,7 +45,7 @@ impl PushCertificate {
 
 /// Lists push certificates, newest first.
 ///
-/// Needs write permission, because certificates name commits that may no longer be on any branch.
+/// Needs admin permission, because certificates name commits that may no longer be on any branch.
 #[utoipa::path(
     get,
     path = "/repos/{owner}/{repo}/push_certificates",
@@ -57,7 +57,7 @@ impl PushCertificate {
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
     paging: Paging,
-    repo: Repo<Write>,
+    repo: Repo<Administer>,
 ) -> Result<Response, ApiError> {
     let certificates = &state.forge.push_certificates;
     let page = certificates.list(repo.key, paging.slice()).await?;

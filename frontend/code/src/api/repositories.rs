@@ -3,10 +3,10 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::Viewer;
 use domain::permissions::{authorize_account, authorize_namespace};
-use domain::repositories::{Edit, Filter, NewRepository};
+use domain::repositories::Filter;
 use domain::tokens::{Category, Level};
+use domain::{Action, RepositoryKey, Viewer, authorize};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
@@ -14,40 +14,11 @@ use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, lookup};
 use frontend_core::permission::{Administer, Read, Repo};
 use frontend_core::request::BaseUrl;
-use git_id::HashKind;
 use http::StatusCode;
-use serde::Deserialize;
-use utoipa::ToSchema;
 
 use crate::api::changes::{Caller, initial_commit};
 use crate::api::model::{Repository, describe, describe_all};
-
-/// Options for creating a repository. Templates for the initial commit are not supported.
-#[derive(Debug, Deserialize, ToSchema)]
-pub(super) struct CreateRepoOption {
-    name: String,
-    #[serde(default)]
-    description: String,
-    #[serde(default)]
-    private: bool,
-    #[serde(default)]
-    default_branch: String,
-    /// `sha1`, the default, or `sha256`.
-    #[serde(default)]
-    object_format_name: String,
-    /// Whether to create an initial commit with a README.
-    #[serde(default)]
-    auto_init: bool,
-}
-
-/// The repository settings to change. Absent fields keep their value.
-#[derive(Debug, Deserialize, ToSchema)]
-pub(super) struct EditRepoOption {
-    name: Option<String>,
-    description: Option<String>,
-    private: Option<bool>,
-    default_branch: Option<String>,
-}
+use crate::api::repository_options::{CreateRepoOption, EditRepoOption};
 
 /// Lists the signed-in user's repositories.
 #[utoipa::path(
@@ -88,7 +59,7 @@ pub(super) async fn list_of_user(
     Path(name): Path<String>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let user = lookup::user(&state, &name).await?;
+    let user = lookup::user(&state, &viewer, &name).await?;
     let filter = Filter {
         owner: Some(user.id),
         ..Filter::default()
@@ -140,21 +111,10 @@ pub(super) async fn create(
 ) -> Result<(StatusCode, Json<Repository>), ApiError> {
     let user = signed_in(&viewer, Level::Write, Category::Repository)?;
     ApiError::require(authorize_namespace(&viewer, user.id))?;
-    let hash = match body.object_format_name.as_str() {
-        "" => HashKind::default(),
-        name => HashKind::from_name(name)
-            .ok_or_else(|| ApiError::invalid("object_format_name is \"sha1\" or \"sha256\""))?,
-    };
-    let new = NewRepository {
-        name: &body.name,
-        description: &body.description,
-        is_private: body.private,
-        default_branch: Some(body.default_branch.as_str()).filter(|name| !name.is_empty()),
-        hash,
-    };
+    let (new, files) = (body.to_new()?, body.initial_files()?);
     let repo = state.forge.repositories.create(user.into(), new).await?;
-    if body.auto_init {
-        initial_commit(&state, &caller.writer_for_new(&state, repo.clone())).await?;
+    if !files.is_empty() {
+        initial_commit(&state, &caller.writer_for_new(&state, repo.clone()), files).await?;
     }
     Ok((
         StatusCode::CREATED,
@@ -179,6 +139,28 @@ pub(super) async fn get(
     Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
 
+/// Gets a repository by its id.
+#[utoipa::path(
+    get,
+    path = "/repositories/{id}",
+    tag = "repository",
+    operation_id = "repoGetByID",
+    params(("id" = i64, Path, description = "The repository id")),
+    responses((status = 200, body = Repository)),
+)]
+pub(super) async fn get_by_id(
+    State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
+    Extension(base): Extension<BaseUrl>,
+    Path(id): Path<i64>,
+) -> Result<Json<Repository>, ApiError> {
+    let keys = [RepositoryKey(id)];
+    let found = state.forge.repositories.visible(&viewer, &keys).await?;
+    let repo = found.first().ok_or_else(ApiError::not_found)?;
+    ApiError::require(authorize(&viewer, Action::Read, Some(repo)))?;
+    Ok(Json(describe(&state, repo, &viewer, &base).await?))
+}
+
 /// Changes a repository's settings.
 #[utoipa::path(
     patch,
@@ -195,13 +177,7 @@ pub(super) async fn edit(
     repo: Repo<Administer>,
     Body(body): Body<EditRepoOption>,
 ) -> Result<Json<Repository>, ApiError> {
-    let edit = Edit {
-        name: body.name.as_deref(),
-        description: body.description.as_deref(),
-        is_private: body.private,
-        default_branch: body.default_branch.as_deref(),
-    };
-    let repo = state.forge.repositories.edit(&repo, edit).await?;
+    let repo = state.forge.repositories.edit(&repo, body.to_edit()).await?;
     Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
 

@@ -13,6 +13,8 @@ use crate::api::{
 pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
     OpenApiRouter::new()
         .routes(routes!(version::get))
+        .routes(routes!(version::api_settings))
+        .routes(routes!(repositories::get_by_id))
         .routes(routes!(repositories::list_own, repositories::create))
         .routes(routes!(repositories::list_of_user))
         .routes(routes!(

@@ -1,6 +1,11 @@
+//! Routes that describe the server.
+
 use axum::Json;
+use frontend_core::limits::{PAGE_DEFAULT, PAGE_MAX};
 use serde::Serialize;
 use utoipa::ToSchema;
+
+use crate::limits::{MAX_JSON_FILE_BYTES, TREE_PAGE_SIZE};
 
 /// The Gitea release whose API this server follows, which Gitea's SDKs use for feature detection.
 /// This program's own version follows the plus sign.
@@ -22,4 +27,31 @@ pub(super) struct ServerVersion {
 )]
 pub(super) async fn get() -> Json<ServerVersion> {
     Json(ServerVersion { version: VERSION })
+}
+
+/// The limits of the REST API.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct GeneralAPISettings {
+    max_response_items: u32,
+    default_paging_num: u32,
+    default_git_trees_per_page: usize,
+    /// The largest file whose content is included in a JSON response, in bytes.
+    default_max_blob_size: u64,
+}
+
+/// Gets the limits of the REST API.
+#[utoipa::path(
+    get,
+    path = "/settings/api",
+    tag = "settings",
+    operation_id = "getGeneralAPISettings",
+    responses((status = 200, body = GeneralAPISettings)),
+)]
+pub(super) async fn api_settings() -> Json<GeneralAPISettings> {
+    Json(GeneralAPISettings {
+        max_response_items: PAGE_MAX,
+        default_paging_num: PAGE_DEFAULT,
+        default_git_trees_per_page: TREE_PAGE_SIZE,
+        default_max_blob_size: MAX_JSON_FILE_BYTES,
+    })
 }

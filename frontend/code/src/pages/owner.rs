@@ -21,7 +21,11 @@ pub(super) async fn owner(
     Path(name): Path<String>,
     Query(query): Query<ListQuery>,
 ) -> Result<Response, PageError> {
-    let user = state.forge.accounts.by_name(&name).await?;
+    let user = state
+        .forge
+        .accounts
+        .find_visible(&visitor.viewer, &name)
+        .await?;
     let user = user.ok_or_else(PageError::not_found)?;
     let filter = Filter {
         owner: Some(user.id),

@@ -220,8 +220,13 @@ pub(super) fn heading(repo: &Repository) -> Markup {
             a href={ "/" (repo.full_name()) } { strong { (repo.name) } }
             @if repo.is_private { " " span.badge.private { "private" } }
             @if repo.fork_of.is_some() { " " span.badge { "fork" } }
+            @if repo.archived.is_some() { " " span.badge { "archived" } }
         }
-        p.lead { (repo.description) }
+        p.lead {
+            (repo.description)
+            @if !repo.website.is_empty() { " " a href=(repo.website) rel="nofollow noopener" { (repo.website) } }
+        }
+        @if repo.archived.is_some() { p.notice { "This repository is archived and read-only." } }
     }
 }
 

@@ -1,7 +1,7 @@
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use domain::permissions::{Access, Reason};
-use http::StatusCode;
+use http::{HeaderValue, StatusCode, header};
 use serde::Serialize;
 
 use crate::error::{ToFailure, public_message, set_retry_after};
@@ -11,6 +11,7 @@ use crate::error::{ToFailure, public_message, set_retry_after};
 pub struct ApiError {
     status: StatusCode,
     message: String,
+    location: Option<HeaderValue>,
 }
 
 /// The body of an error response, in Gitea's format.
@@ -29,6 +30,7 @@ impl ApiError {
         Self {
             status,
             message: message.into(),
+            location: None,
         }
     }
 
@@ -52,9 +54,22 @@ impl ApiError {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     }
 
-    /// Creates a 403 error that states the reason.
+    /// Creates a 403 error that states the reason, or Gitea's 423 for an archived repository.
     pub fn forbidden(reason: Reason) -> Self {
-        Self::new(StatusCode::FORBIDDEN, reason.to_string())
+        let status = match reason {
+            Reason::Archived => StatusCode::LOCKED,
+            _ => StatusCode::FORBIDDEN,
+        };
+        Self::new(status, reason.to_string())
+    }
+
+    /// Creates a redirect, by which an extractor ends a request.
+    pub(crate) fn redirect(status: StatusCode, message: String, location: HeaderValue) -> Self {
+        Self {
+            status,
+            message,
+            location: Some(location),
+        }
     }
 
     /// Turns an access decision other than `Granted` into its error.
@@ -73,10 +88,7 @@ impl ApiError {
 
 impl<E: ToFailure> From<E> for ApiError {
     fn from(error: E) -> Self {
-        Self {
-            status: error.status(),
-            message: public_message(&error),
-        }
+        Self::new(error.status(), public_message(&error))
     }
 }
 
@@ -88,6 +100,13 @@ impl IntoResponse for ApiError {
         };
         let mut response = (self.status, Json(body)).into_response();
         set_retry_after(&mut response);
+        if let Some(location) = self.location {
+            let headers = response.headers_mut();
+            headers.insert(header::LOCATION, location);
+            // Browsers would remember it even after the old name is in use again.
+            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+            return response;
+        }
         // Lets the page middleware render the rejection of a shared extractor as a page.
         response.extensions_mut().insert(self);
         response

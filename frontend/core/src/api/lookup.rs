@@ -8,12 +8,12 @@ use domain::{User, Viewer};
 use crate::AppState;
 use crate::api::ApiError;
 
-/// Finds an account by name, or fails with 404.
-pub async fn user(state: &AppState, name: &str) -> Result<User, ApiError> {
+/// Finds an account that the viewer may see, or fails with 404.
+pub async fn user(state: &AppState, viewer: &Viewer, name: &str) -> Result<User, ApiError> {
     state
         .forge
         .accounts
-        .by_name(name)
+        .find_visible(viewer, name)
         .await?
         .ok_or_else(ApiError::not_found)
 }

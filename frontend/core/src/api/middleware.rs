@@ -3,7 +3,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{Request, State};
-use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::middleware::{Next, from_fn, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use domain::{Access, Viewer};
 use futures_util::{StreamExt, stream};
@@ -12,9 +12,8 @@ use tokio::sync::Mutex;
 
 use crate::AppState;
 use crate::admission::{Cost, Tenant};
-use crate::api::ApiError;
-use crate::auth::authenticate;
-use crate::limits::FILES_JSON_BYTES;
+use crate::api::{ApiError, caller};
+use crate::limits::{FILES_JSON_BYTES, JSON_BYTES};
 use crate::request::{Area, BodyStream, Peer, drain_body, observe, security_headers};
 
 /// Wraps REST routes in authentication, admission control, metrics and JSON fallbacks.
@@ -30,6 +29,7 @@ pub fn with_middleware(
                 "this route does not take this method",
             )
         })
+        .layer(map_response(rejection_as_json))
         .layer(from_fn_with_state(Arc::clone(state), identify))
         .layer(from_fn(security_headers))
         .layer(from_fn_with_state(
@@ -45,7 +45,7 @@ async fn identify(
     next: Next,
 ) -> Response {
     let peer = Peer::of(request.extensions());
-    let mut response = match authenticate(&state, request.headers(), peer).await {
+    let mut response = match caller::viewer(&state, request.uri(), request.headers(), peer).await {
         // Every change needs an account, so anonymous request bodies are never parsed.
         Ok(Viewer::Anonymous) if !request.method().is_safe() => {
             let (parts, body) = request.into_parts();
@@ -70,7 +70,7 @@ async fn identify(
         Err(error) => {
             let (parts, body) = request.into_parts();
             drain_body(&parts.headers, body, &state.runtime).await;
-            ApiError::from(error).into_response()
+            error.into_response()
         }
     };
     // Responses depend on the viewer, so they are not cached unless the handler allows it.
@@ -80,6 +80,18 @@ async fn identify(
         .entry(header::CACHE_CONTROL)
         .or_insert(control);
     response
+}
+
+/// Converts the plain-text rejections of axum's extractors, such as an id that is not a number.
+async fn rejection_as_json(response: Response) -> Response {
+    let content_type = response.headers().get(header::CONTENT_TYPE);
+    let is_text = content_type.is_some_and(|value| value.as_bytes().starts_with(b"text/plain"));
+    if response.status() != StatusCode::BAD_REQUEST || !is_text {
+        return response;
+    }
+    let text = axum::body::to_bytes(response.into_body(), JSON_BYTES).await;
+    let text = text.unwrap_or_default();
+    ApiError::new(StatusCode::BAD_REQUEST, String::from_utf8_lossy(&text)).into_response()
 }
 
 /// Runs the handler. If an extractor rejects the request before its body is read, discards the

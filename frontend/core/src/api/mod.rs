@@ -1,8 +1,9 @@
 //! Conventions of the REST API at `/api/v1`, which follows Gitea's API so that its SDKs work.
 //!
-//! A resource that the viewer may not see is reported as 404. Only credentials in headers count
-//! here, never a browser's cookie.
+//! A resource that the viewer may not see is reported as 404. Credentials come from headers or
+//! the query, never from a browser's cookie.
 
+mod caller;
 mod error;
 pub mod json;
 mod lenient;

@@ -1,10 +1,13 @@
 //! The JSON model of a repository.
 
+use std::collections::{HashMap, HashSet};
+
 use domain::permissions::Access;
 use domain::repositories::ContentError;
 use domain::{Action, Viewer, authorize};
 use futures_util::stream::{self, StreamExt};
 use serde::Serialize;
+use storage_node_api::Timestamp;
 use storage_node_api::repository::Repository as StorageRecord;
 use utoipa::ToSchema;
 
@@ -64,8 +67,9 @@ pub struct Repository {
     ssh_url: String,
     clone_url: String,
     original_url: &'static str,
-    website: &'static str,
+    website: String,
     stars_count: u64,
+    /// The number of forks that the viewer may see.
     forks_count: u64,
     watchers_count: u64,
     open_issues_count: u64,
@@ -73,6 +77,8 @@ pub struct Repository {
     release_counter: u64,
     default_branch: String,
     archived: bool,
+    /// The start of 1970 unless the repository is archived, as in Gitea.
+    archived_at: String,
     created_at: String,
     updated_at: String,
     permissions: Permission,
@@ -127,7 +133,7 @@ impl Repository {
             url: api_url,
             link: "",
             original_url: "",
-            website: "",
+            website: repository.website.clone(),
             stars_count: 0,
             forks_count: 0,
             watchers_count: 0,
@@ -135,7 +141,8 @@ impl Repository {
             open_pr_counter: 0,
             release_counter: 0,
             default_branch: record.head.as_branch().unwrap_or_default().to_owned(),
-            archived: false,
+            archived: repository.archived.is_some(),
+            archived_at: rfc3339(repository.archived.unwrap_or(Timestamp(0))),
             created_at: rfc3339(repository.created),
             updated_at: rfc3339(repository.updated.max(record.changed)),
             permissions: Permission::of(viewer, repository),
@@ -157,50 +164,69 @@ impl Repository {
     }
 }
 
-/// Builds the model of one repository, including its fork parent if the viewer may read it.
+/// Builds the model of one repository.
 pub async fn describe(
     state: &AppState,
     repository: &domain::Repository,
     viewer: &Viewer,
     base: &BaseUrl,
 ) -> Result<Repository, ApiError> {
-    let ssh = state.config.ssh.public_url.as_deref();
-    let record = state.forge.repositories.record(repository).await?;
-    let mut model = Repository::of(repository, &record, viewer, base, ssh);
-    if let Some(key) = repository.fork_of {
-        let parent = state.forge.repositories.by_key(key).await?;
-        if let Some(parent) = parent
-            && authorize(viewer, Action::Read, Some(&parent)) == Access::Granted
-        {
-            let record = state.forge.repositories.record(&parent).await?;
-            model.parent = Some(Box::new(Repository::of(
-                &parent, &record, viewer, base, ssh,
-            )));
-        }
-    }
-    Ok(model)
+    let mut models = describe_all(state, std::slice::from_ref(repository), viewer, base).await?;
+    models.pop().ok_or_else(|| ContentError::Gone.into())
 }
 
-/// Builds the models for a list, without fork parents. Skips repositories deleted in the meantime.
+/// Builds the models for a page of a list. Skips repositories deleted in the meantime.
 pub async fn describe_all(
     state: &AppState,
     repositories: &[domain::Repository],
     viewer: &Viewer,
     base: &BaseUrl,
 ) -> Result<Vec<Repository>, ApiError> {
-    let records: Vec<Result<StorageRecord, ContentError>> = stream::iter(repositories.to_vec())
-        .map(|repository| async move { state.forge.repositories.record(&repository).await })
-        .buffered(RECORDS_READ)
-        .collect()
-        .await;
+    let service = &state.forge.repositories;
+    let parents: Vec<_> = repositories.iter().filter_map(|row| row.fork_of).collect();
+    let mut all = service.visible(viewer, &parents).await?;
+    all.retain(|parent| authorize(viewer, Action::Read, Some(parent)) == Access::Granted);
+    let parents: HashSet<_> = all.iter().map(|parent| parent.key).collect();
+    all.extend_from_slice(repositories);
+    let keys: Vec<_> = all.iter().map(|row| row.key).collect();
+    let (forks, records) =
+        tokio::join!(service.count_forks(viewer, &keys), with_records(state, all));
+    let forks = forks?;
     let ssh = state.config.ssh.public_url.as_deref();
-    let mut models = Vec::new();
-    for (repository, record) in repositories.iter().zip(records) {
+    let mut models = HashMap::new();
+    for (row, record) in records? {
+        let mut model = Repository::of(&row, &record, viewer, base, ssh);
+        model.forks_count = forks.get(&row.key).copied().unwrap_or_default();
+        models.insert(row.key, model);
+    }
+    let with_parent = |row: &domain::Repository| {
+        let parent = row.fork_of.filter(|key| parents.contains(key));
+        Some(Repository {
+            parent: parent
+                .and_then(|key| models.get(&key))
+                .cloned()
+                .map(Box::new),
+            ..models.get(&row.key)?.clone()
+        })
+    };
+    Ok(repositories.iter().filter_map(with_parent).collect())
+}
+
+/// Reads the storage record of each repository. Skips repositories deleted in the meantime.
+pub async fn with_records(
+    state: &AppState,
+    repositories: Vec<domain::Repository>,
+) -> Result<Vec<(domain::Repository, StorageRecord)>, ApiError> {
+    let mut reads = stream::iter(repositories)
+        .map(|row| async move { (state.forge.repositories.record(&row).await, row) })
+        .buffered(RECORDS_READ);
+    let mut found = Vec::new();
+    while let Some((record, row)) = reads.next().await {
         match record {
-            Ok(record) => models.push(Repository::of(repository, &record, viewer, base, ssh)),
+            Ok(record) => found.push((row, record)),
             Err(ContentError::Gone) => {}
             Err(error) => return Err(error.into()),
         }
     }
-    Ok(models)
+    Ok(found)
 }

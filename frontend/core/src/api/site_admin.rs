@@ -1,6 +1,7 @@
 use axum::extract::FromRequestParts;
 use domain::Viewer;
 use domain::permissions::authorize_administration;
+use domain::tokens::Level;
 use http::request::Parts;
 
 use crate::api::ApiError;
@@ -14,6 +15,10 @@ impl<S: Send + Sync> FromRequestParts<S> for SiteAdmin {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
         let viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
-        ApiError::require(authorize_administration(viewer)).map(|()| Self)
+        let level = match parts.method.is_safe() {
+            true => Level::Read,
+            false => Level::Write,
+        };
+        ApiError::require(authorize_administration(viewer, level)).map(|()| Self)
     }
 }

@@ -1,7 +1,7 @@
 //! The JSON model of a user.
 
-use domain::accounts::Owner;
-use domain::permissions::authorize_account;
+use domain::accounts::{NO_REPLY_SUFFIX, Owner};
+use domain::permissions::{authorize_account, authorize_administration};
 use domain::tokens::{Category, Level};
 use domain::{Access, User as Account, Viewer};
 use serde::Serialize;
@@ -15,6 +15,8 @@ use crate::time::rfc3339;
 pub struct User {
     id: i64,
     login: String,
+    /// The same as `login`.
+    username: String,
     login_name: &'static str,
     source_id: i64,
     full_name: String,
@@ -40,16 +42,18 @@ pub struct User {
 /// administrators may.
 pub fn sees_all(viewer: &Viewer, account: &Account) -> bool {
     let current = viewer.user();
-    authorize_account(viewer, Level::Read, Category::User) == Access::Granted
-        && current.is_some_and(|current| current.id == account.id || current.is_admin)
+    let is_self_or_admin =
+        current.is_some_and(|current| current.id == account.id || current.is_admin);
+    (is_self_or_admin && authorize_account(viewer, Level::Read, Category::User) == Access::Granted)
+        || authorize_administration(viewer, Level::Read) == Access::Granted
 }
 
 impl User {
     /// Builds the model of an account, with its private fields if the viewer may see them.
     pub fn of(user: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
         let mut model = Self::owner(&user.into(), base);
-        model.active = user.is_active;
-        model.prohibit_login = !user.is_active;
+        model.active = user.is_listed();
+        model.prohibit_login = user.is_login_prohibited || !(user.is_active || user.is_deactivated);
         if sees_all(viewer, user) {
             model.email.clone_from(&user.email);
             model.is_admin = user.is_admin;
@@ -62,23 +66,23 @@ impl User {
         Self {
             id: owner.id.0,
             login: owner.name.clone(),
+            username: owner.name.clone(),
             login_name: "",
             source_id: 0,
             full_name: owner.full_name.clone(),
-            // The placeholder that Gitea uses for a private email address.
-            email: format!("{}@noreply.localhost", owner.name.to_lowercase()),
+            email: format!("{}{NO_REPLY_SUFFIX}", owner.name.to_lowercase()),
             avatar_url: String::new(),
             html_url: format!("{}/{}", base.as_str(), owner.name),
             language: "",
             is_admin: false,
             created: rfc3339(owner.created),
-            restricted: false,
+            restricted: owner.is_restricted,
             active: true,
-            prohibit_login: false,
+            prohibit_login: !owner.is_active,
             location: "",
             website: "",
             description: "",
-            visibility: "public",
+            visibility: owner.visibility.as_str(),
             followers_count: 0,
             following_count: 0,
             starred_repos_count: 0,

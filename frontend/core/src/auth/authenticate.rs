@@ -18,7 +18,23 @@ pub async fn authenticate(
     let Some(credentials) = Credentials::of(headers)? else {
         return Ok(Viewer::Anonymous);
     };
-    verify(state, credentials, peer).await
+    require_usable(verify(state, credentials, peer).await?)
+}
+
+/// Returns the viewer of an access token that was sent outside the headers.
+pub async fn authenticate_token(
+    state: &AppState,
+    token: &str,
+    peer: Peer,
+) -> Result<Viewer, AuthError> {
+    require_usable(verify(state, Credentials::token(token), peer).await?)
+}
+
+fn require_usable(viewer: Viewer) -> Result<Viewer, AuthError> {
+    match viewer.user() {
+        Some(user) if user.must_change_password => Err(AuthError::PasswordChangeRequired),
+        _ => Ok(viewer),
+    }
 }
 
 /// Returns the viewer of a request's access token according to `forge`, which may be stale.
@@ -27,10 +43,10 @@ pub async fn holder(forge: &Forge, headers: &HeaderMap) -> Option<Viewer> {
         return None;
     };
     let found = forge.tokens.authenticate(&secret).await;
-    found.ok().map(Viewer::with_token)
+    require_usable(Viewer::with_token(found.ok()?)).ok()
 }
 
-/// Signs in with a user name and password.
+/// Signs in to the web pages with a user name and password, even one that must be changed.
 pub async fn sign_in(
     state: &AppState,
     name: &str,

@@ -17,6 +17,10 @@ pub(crate) enum Credentials {
 }
 
 impl Credentials {
+    pub(super) fn token(text: &str) -> Self {
+        TokenSecret::parse(text).map_or(Self::NoToken, Self::Token)
+    }
+
     /// Parses a request's credentials, if any. A token is accepted as `Bearer`, as `token`, and in
     /// `Basic` as either the user name or the password, because git's helpers and CI systems
     /// differ.
@@ -31,9 +35,7 @@ impl Credentials {
             return basic(rest).map(Some);
         }
         if scheme.eq_ignore_ascii_case("bearer") || scheme.eq_ignore_ascii_case("token") {
-            return Ok(Some(
-                TokenSecret::parse(rest).map_or(Self::NoToken, Self::Token),
-            ));
+            return Ok(Some(Self::token(rest)));
         }
         Err(AuthError::Malformed)
     }

@@ -17,6 +17,9 @@ pub enum AuthError {
     /// The token is unknown or has expired.
     #[error(transparent)]
     Token(AuthenticateError),
+    /// The credentials are right, but the account's password must be changed first.
+    #[error("you must change your password first: sign in to the web pages to do so")]
+    PasswordChangeRequired,
     /// Too many wrong passwords before.
     #[error("too many failed sign-ins; wait a few minutes")]
     Throttled,
@@ -34,6 +37,7 @@ impl AuthError {
         match self {
             Self::Malformed | Self::Wrong => Failure::Unauthenticated,
             Self::Token(error) => error.failure(),
+            Self::PasswordChangeRequired => Failure::Forbidden,
             Self::Throttled => Failure::Throttled,
             Self::Password(error) => error.failure(),
             Self::Db(error) => error.failure(),

@@ -11,10 +11,10 @@ mod proof;
 mod session;
 mod throttle;
 
-pub use authenticate::{authenticate, holder, sign_in};
+pub use authenticate::{authenticate, authenticate_token, holder, sign_in};
 pub use error::AuthError;
 pub use proof::Proof;
 pub use session::{
-    Session, clear_cookie, form_cookie, form_token, session_cookie, set_form_cookie,
+    PASSWORD_PATH, Session, clear_cookie, form_cookie, form_token, session_cookie, set_form_cookie,
 };
 pub use throttle::Throttle;

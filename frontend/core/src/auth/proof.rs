@@ -41,6 +41,13 @@ impl Proof {
         let (Some(means), Some(account)) = (viewer.means(), viewer.account()) else {
             return Self::None;
         };
+        // A record names one account, so it would turn back into the administrator.
+        if viewer
+            .signed_in()
+            .is_some_and(|someone| someone.sudo_by.is_some())
+        {
+            return Self::None;
+        }
         let account = account.0;
         match means {
             Means::Password => Self::Password {

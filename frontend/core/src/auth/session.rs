@@ -6,6 +6,9 @@ use sha2::{Digest, Sha256};
 
 use crate::AppState;
 
+/// The page on which a password is changed, as in Gitea.
+pub const PASSWORD_PATH: &str = "/user/settings/account";
+
 /// The cookie that holds the secret of a session.
 const SESSION: &str = "devflow_session";
 /// The cookie that ties a form to its browser before there is a session.

@@ -74,7 +74,7 @@ pub(super) async fn get_pack(
     // Bundles of the same pack differ in their header, so the ETag covers it.
     let etag = format!("{}-{}", token.pack, blake3::hash(&header).to_hex());
     let (status, range) = part(&parts.headers, &etag, bytes, &mut headers);
-    set_content_headers(&mut headers, repository.is_private, &file, range.as_ref());
+    set_content_headers(&mut headers, !repository.is_public(), &file, range.as_ref());
     let body = match range {
         Some(range) if parts.method == Method::GET => {
             let tenant = Tenant::of(&context.viewer, Peer::of(&parts.extensions));

@@ -5,6 +5,7 @@ use std::collections::btree_map::Entry;
 
 use domain::AccountId;
 use domain::accounts::Owner;
+use domain::permissions::may_see_account;
 use frontend_core::api::ApiError;
 use frontend_core::api::repository::{Repository, describe};
 use frontend_core::api::user::User;
@@ -141,6 +142,7 @@ impl Api {
                     .accounts
                     .by_id(id, ReadPoint::Linearizable)
                     .await?;
+                let user = user.filter(|user| may_see_account(&self.viewer, &user.into()));
                 entry.insert(user.map(|user| User::of(&user, &self.viewer, base)));
             }
             described.push(PackageVersion {

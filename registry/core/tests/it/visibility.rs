@@ -1,9 +1,10 @@
 //! Visibility, links to repositories, and the owner's page.
 
+use domain::Viewer;
 use platform_testkit::Request;
 use serde_json::{Value, json};
 
-use crate::harness::{DAY, Harness, column};
+use crate::harness::{DAY, Harness, column, key};
 
 async fn with_each_visibility() -> Harness {
     let h = Harness::start().await;
@@ -198,4 +199,88 @@ async fn the_owners_page_is_searchable_paged_and_hides_private_packages() {
     assert!(second.contains("32 packages") && second.contains("generic/public"));
     assert!(!second.contains("generic/internal") && !second.contains("generic/private"));
     assert_eq!(h.forge.get("/nobody/-/packages").await.status, 404);
+}
+
+#[tokio::test]
+async fn a_package_is_no_more_visible_than_its_owner() {
+    let h = with_each_visibility().await;
+    h.forge.account("root", true).await;
+    h.forge.user("guest").await;
+    h.send(
+        "root",
+        "PATCH /admin/users/guest",
+        json!({"restricted": true}),
+        200,
+    )
+    .await;
+    let guest = h
+        .forge
+        .forge
+        .accounts
+        .by_name("guest")
+        .await
+        .unwrap()
+        .unwrap();
+    let bob = h
+        .forge
+        .forge
+        .accounts
+        .by_name("bob")
+        .await
+        .unwrap()
+        .unwrap();
+    let viewers = [
+        ("", Viewer::Anonymous),
+        ("guest", Viewer::with_password(guest)),
+        ("bob", Viewer::with_password(bob)),
+    ];
+    for (change, counts) in [
+        (json!({"prohibit_login": true}), [1, 1, 2]),
+        (json!({"visibility": "limited"}), [0, 0, 2]),
+        (json!({"visibility": "private"}), [0, 0, 0]),
+        (json!({"visibility": "public", "active": false}), [0, 0, 0]),
+    ] {
+        h.send("root", "PATCH /admin/users/alice", change.clone(), 200)
+            .await;
+        for ((user, viewer), count) in viewers.iter().zip(counts) {
+            let catalog = h.registry.catalog(viewer, "generic", "", 10).await.unwrap();
+            assert_eq!(catalog.len(), count, "{change} {user}");
+            let status = if count > 0 { 200 } else { 404 };
+            for line in ["GET /packages/alice", "GET generic/public/1"] {
+                h.send(user, line, Value::Null, status).await;
+            }
+            let download = h
+                .registry
+                .find_download(&key("public"), "1", "data.txt")
+                .await
+                .unwrap();
+            assert_eq!(
+                download.is_some_and(|found| found.read(viewer).is_ok()),
+                count > 0
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_user_with_packages_is_deleted_only_by_a_purge() {
+    let h = with_each_visibility().await;
+    h.forge.account("root", true).await;
+    let refusal = h
+        .send("root", "DELETE /admin/users/alice", Value::Null, 422)
+        .await;
+    assert!(refusal.message().contains("owns packages"));
+    h.send(
+        "root",
+        "DELETE /admin/users/alice?purge=true",
+        Value::Null,
+        204,
+    )
+    .await;
+    h.forge.user("alice").await;
+    h.call("GET generic/public/1", 404).await;
+    h.pass(2 * DAY).await;
+    for table in ["registry_packages", "registry_versions", "registry_blobs"] {
+        assert_eq!(h.count(table).await, 0, "{table}");
+    }
 }

@@ -157,27 +157,24 @@ fn to_signature(
     })
 }
 
-/// Creates a new repository's initial commit: a README with its name and description.
+/// Creates a new repository's initial commit from the path and text of each file.
 pub(crate) async fn initial_commit(
     state: &AppState,
     writer: &CommitWriter,
+    files: Vec<(&'static str, String)>,
 ) -> Result<(), ApiError> {
-    let (name, description) = (&writer.repository.name, &writer.repository.description);
-    let mut text = format!("# {name}\n");
-    if !description.is_empty() {
-        text.push_str(&format!("\n{description}\n"));
-    }
     let options = CommitOptions::default();
     let commit = options.into_commit(state, &writer.viewer, "Initial commit".to_owned())?;
     let write = writer.write(move |context| {
         commit.create(context, |tree| {
-            let content = text.clone().into_bytes();
-            let readme = FileEdit {
-                path: b"README.md".to_vec(),
-                action: FileAction::Write { content },
+            let edits = files.iter().map(|(path, text)| FileEdit {
+                path: path.as_bytes().to_vec(),
+                action: FileAction::Write {
+                    content: text.clone().into_bytes(),
+                },
                 expected: None,
-            };
-            Ok(edit_files(context.draft, tree, vec![readme])?)
+            });
+            Ok(edit_files(context.draft, tree, edits.collect())?)
         })
     });
     write.await?;

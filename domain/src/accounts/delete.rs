@@ -1,0 +1,123 @@
+//! Deleting accounts.
+//!
+//! One batch removes the credentials, strips the account's row of all personal data and marks what
+//! it owned for erasure, which background jobs then carry out.
+
+use std::sync::PoisonError;
+
+use platform_db::{Batch, DbError, Guard, sql};
+
+use crate::Failure;
+use crate::accounts::edit::{an_administrator_remains, is_administrator};
+use crate::accounts::{Accounts, User};
+
+/// A kind of data that accounts own. In its statements `$1` is the account's id.
+#[derive(Clone, Copy, Debug)]
+pub struct OwnedData {
+    /// The plural noun for messages, such as `packages`.
+    pub name: &'static str,
+    /// A query that returns a row if the account owns any that is not deleted.
+    pub exists: &'static str,
+    /// Statements that mark all of it for erasure, including what could still be restored.
+    pub delete: &'static [&'static str],
+}
+
+const REPOSITORIES: OwnedData = OwnedData {
+    name: "repositories",
+    exists: "SELECT id FROM repositories WHERE owner_id = $1 AND state <> 'deleting' LIMIT 1",
+    delete: &[
+        // With `updated` at 0, the reconciler's next run erases them.
+        "UPDATE repositories SET state = 'deleting', updated = 0 WHERE owner_id = $1",
+        "UPDATE removals SET state = 'purging' WHERE kind = 'repository' \
+         AND thing IN (SELECT id FROM removed_repositories WHERE owner_id = $1)",
+    ],
+};
+
+/// Deploy keys that the account added to other repositories belong to those, and stay.
+const PERSONAL: [&str; 3] = [
+    "DELETE FROM tokens WHERE user_id = $1",
+    "DELETE FROM keys WHERE user_id = $1 AND repository_id IS NULL",
+    "DELETE FROM lfs_locks WHERE owner_id = $1",
+];
+
+/// An error from deleting an account.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DeleteUserError {
+    /// The account still owns data of this kind.
+    #[error("the user still owns {0}: delete them first, or purge the user")]
+    Owns(&'static str),
+    /// No administrator would remain.
+    #[error("the last active administrator cannot be deleted")]
+    LastAdministrator,
+    /// The account changed after it was read.
+    #[error("the user was changed at the same time; try again")]
+    Changed,
+    /// The database could not be written.
+    #[error(transparent)]
+    Db(#[from] DbError),
+}
+
+impl DeleteUserError {
+    /// Classifies the error.
+    pub fn failure(&self) -> Failure {
+        match self {
+            Self::Owns(_) | Self::LastAdministrator => Failure::Invalid,
+            Self::Changed => Failure::Conflict,
+            Self::Db(error) => error.failure(),
+        }
+    }
+}
+
+impl Accounts {
+    /// Registers a kind of owned data, for all clones of this service.
+    pub fn add_owned_data(&self, data: OwnedData) {
+        let kinds = self.owned_data.write();
+        kinds.unwrap_or_else(PoisonError::into_inner).push(data);
+    }
+
+    /// Deletes an account for good and frees its name and address. Unless `purge` is set, fails
+    /// while the account owns anything.
+    pub async fn delete(&self, user: &User, purge: bool) -> Result<(), DeleteUserError> {
+        let mut kinds = vec![REPOSITORIES];
+        kinds.extend(
+            self.owned_data
+                .read()
+                .unwrap_or_else(PoisonError::into_inner)
+                .iter(),
+        );
+        // No valid name or address begins with a slash and lacks an at sign.
+        let anonymize = sql!(
+            "UPDATE users SET name = 'Ghost', name_key = $1, email = '', email_key = $1, \
+             full_name = '', password = '', is_admin = 0, is_active = 0, is_deactivated = 1, \
+             is_deleted = 1 WHERE id = $2 AND updated = $3 AND is_deleted = 0",
+            format!("/{}", user.id),
+            user.id,
+            user.updated,
+        );
+        let mut batch = Batch::new();
+        let mut guards = vec![(
+            batch.push(anonymize.guarded(Guard::Rows(1))),
+            DeleteUserError::Changed,
+        )];
+        if is_administrator(user) {
+            guards.push((
+                batch.push(an_administrator_remains()),
+                DeleteUserError::LastAdministrator,
+            ));
+        }
+        for kind in kinds {
+            if !purge {
+                let owns_none = sql!(kind.exists, user.id).guarded(Guard::Rows(0));
+                guards.push((batch.push(owns_none), DeleteUserError::Owns(kind.name)));
+            }
+            batch.extend(kind.delete.iter().map(|text| sql!(*text, user.id)));
+        }
+        batch.extend(PERSONAL.map(|text| sql!(text, user.id)));
+        self.db.execute(batch).await.map(drop).map_err(|error| {
+            let failed = guards
+                .into_iter()
+                .find(|(index, _)| error.failed_guard() == Some(*index));
+            failed.map_or(error.into(), |(_, refusal)| refusal)
+        })
+    }
+}
