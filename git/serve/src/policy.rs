@@ -37,6 +37,8 @@ pub enum WantPolicy {
 /// What a server allows and offers to those who fetch.
 #[derive(Clone, Debug)]
 pub struct UploadPolicy {
+    /// A line that the client shows before it receives a pack.
+    pub notice: Option<String>,
     /// Refs that are not shown.
     pub hidden: HiddenRefs,
     /// What may be wanted. In git's own server, protocol v2 means
@@ -118,6 +120,7 @@ impl Default for FilterPolicy {
 impl Default for UploadPolicy {
     fn default() -> Self {
         Self {
+            notice: None,
             hidden: HiddenRefs::default(),
             wants: WantPolicy::Reachable,
             unborn: true,
@@ -148,6 +151,8 @@ pub enum CheckedOutBranch {
 /// What a server allows and offers to those who push.
 #[derive(Clone, Debug)]
 pub struct ReceivePolicy {
+    /// A line that the client shows with the result of its push.
+    pub notice: Option<String>,
     /// Refs that are neither shown nor updated.
     pub hidden: HiddenRefs,
     /// The most ref updates in one push.
@@ -183,6 +188,7 @@ pub struct ReceivePolicy {
 impl Default for ReceivePolicy {
     fn default() -> Self {
         Self {
+            notice: None,
             hidden: HiddenRefs::default(),
             max_commands: 100_000,
             max_pack_bytes: 16 << 30,

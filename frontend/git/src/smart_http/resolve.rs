@@ -38,6 +38,14 @@ impl Target {
         }
     }
 
+    /// Returns a hint if the request used a former name of the repository.
+    pub(crate) fn rename_notice(&self, requested: &str) -> Option<String> {
+        match self {
+            Self::Existing(repository) => repository.rename_notice(requested),
+            Self::New { .. } => None,
+        }
+    }
+
     /// Returns `owner/name`.
     pub(crate) fn full_name(&self) -> String {
         match self {

@@ -64,7 +64,8 @@ pub(super) async fn fetch(
             return Err(error.into());
         }
     };
-    let policy = state.git.config.policy(id.to_string());
+    let mut policy = state.git.config.policy(id.to_string());
+    policy.upload.notice = row.rename_notice(&name);
     let version = version(&parts.headers);
     let base = BaseUrl::from_parts(&parts);
     let policy = with_pack_uris(policy, &state, proof, &row, version, Some(base.as_str()));
@@ -111,7 +112,8 @@ pub(super) async fn push(
     };
     let (input, fault) = decode_body(&state, service, &parts.headers, body)?;
     let body_state = fault.clone();
-    let policy = state.git.config.policy(id.to_string());
+    let mut policy = state.git.config.policy(id.to_string());
+    policy.receive.notice = target.rename_notice(&name);
     let policy = with_nonces(policy, &state, &context.viewer, &target).await?;
     let version = version(&parts.headers);
     let content_type = service.result_content_type();

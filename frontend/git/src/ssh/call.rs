@@ -54,6 +54,12 @@ pub(super) async fn serve(state: &GitState, call: Call<'_, Caller>) -> Status {
     let running = async {
         let service = service(&command);
         let (asked, target) = authorize(state, &caller.viewer, service, &command).await?;
+        if let Some(notice) = target.rename_notice(&command.name) {
+            // The command itself notices a client that has gone.
+            let _ = stderr
+                .write_all(format!("devflow: {notice}\n").as_bytes())
+                .await;
+        }
         let served = Served {
             state,
             tenant: Tenant::of(&asked.viewer, Peer(address)),

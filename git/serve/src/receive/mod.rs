@@ -79,6 +79,9 @@ pub async fn receive_pack<R: AsyncRead + Unpin + Send>(
         "push"
     );
     let voice = Voice::new(output.clone(), request.sideband, request.quiet);
+    if let Some(notice) = &policy.receive.notice {
+        voice.say(&format!("{notice}\n")).await;
+    }
     let serving = Serving {
         repository,
         policy,

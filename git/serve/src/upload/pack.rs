@@ -23,6 +23,7 @@ pub(super) struct PackJob {
     pub(super) order: Order,
     pub(super) shared: Option<Shared>,
     pub(super) to: Recipient,
+    notice: Option<String>,
 }
 
 /// Who a pack is sent to, and how.
@@ -49,12 +50,25 @@ impl PackJob {
             order,
             shared: view.shared.clone(),
             to,
+            notice: view.policy.notice.clone(),
         }
     }
 
     /// Sends the pack and what ends it. An error goes on the error band.
     pub(super) fn send(self) -> Result<(), Failure> {
-        let Self { order, shared, to } = self;
+        let Self {
+            order,
+            shared,
+            to,
+            notice,
+        } = self;
+        if let Some((sideband, notice)) = to.sideband.zip(notice) {
+            let mut out = BytesMut::new();
+            sideband.put(&mut out, Band::Progress, format!("{notice}\n").as_bytes());
+            to.output
+                .blocking_send(out.freeze())
+                .map_err(Failure::Told)?;
+        }
         let write = |out: &mut dyn Write, progress: Arc<dyn Progress>| {
             let cancel = to.pulse.cancelled();
             match &shared {
