@@ -34,17 +34,17 @@ use crate::server::streams::Streams;
 use frontend_core::metrics::Metrics;
 use frontend_core::request::{Ingress, Peer, Scheme};
 
-/// With these bytes a client begins that speaks HTTP/2 without being asked (RFC
-/// 9113, section 3.4). No method of HTTP/1.1 begins so.
+/// The first bytes of HTTP/2 with prior knowledge (RFC 9113, section 3.4). No HTTP/1.1 method
+/// begins with them.
 const PREFACE: &[u8] = b"PRI";
 
-/// The first byte of a handshake of TLS (RFC 8446, section 5.1).
+/// The first byte of a TLS handshake (RFC 8446, section 5.1).
 const HANDSHAKE: u8 = 22;
 
-/// How long it is waited for the rest of a [`PREFACE`] that came in parts.
+/// The polling interval for the rest of a partly received [`PREFACE`].
 const PREFACE_PAUSE: Duration = Duration::from_millis(5);
 
-/// A connection that was accepted, and all that it is served with.
+/// An accepted connection, with everything needed to serve it.
 pub(super) struct Connection {
     pub(super) stream: TcpStream,
     pub(super) peer: SocketAddr,
@@ -53,129 +53,134 @@ pub(super) struct Connection {
     pub(super) ingress: Ingress,
     pub(super) runtime: Runtime,
     pub(super) metrics: Metrics,
-    pub(super) leave: Leave,
+    pub(super) close: CloseSignals,
 }
 
-/// When a connection ends with the requests under way.
+/// The signals that close a connection once its current requests are done.
 #[derive(Clone, Debug)]
-pub(super) struct Leave {
+pub(super) struct CloseSignals {
     /// The server is shutting down.
     pub(super) closing: CancellationToken,
-    /// There is no room for others, who would do more than this one if it was
-    /// served before and is idle now.
+    /// The connection limit is reached, so a connection that has had a response should free its
+    /// slot.
     pub(super) crowded: CancellationToken,
 }
 
-/// Why a connection ended otherwise than by its client's will.
+/// The reason why a connection ended, other than the client closing it.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Broken {
+pub(super) enum ConnectionError {
     #[error("no handshake")]
     Handshake(#[source] io::Error),
     #[error("the handshake took too long")]
     SlowHandshake,
-    #[error("nothing came")]
+    #[error("no request arrived")]
     Silent,
     #[error(transparent)]
     Http(#[from] hyper::Error),
-    #[error("requests were taken back in large numbers")]
+    #[error("too many requests were reset")]
     Flooded,
-    #[error("the client did not leave when it was told to")]
-    Stayed,
+    #[error("the client did not close the connection in time")]
+    CloseTimeout,
 }
 
-impl Broken {
-    /// As metrics name it.
+impl ConnectionError {
+    /// Returns the metric label.
     pub(super) fn reason(&self) -> &'static str {
         match self {
             Self::Handshake(_) => "handshake",
             Self::Http(error) if !error.is_timeout() => "broken",
-            Self::SlowHandshake | Self::Silent | Self::Http(_) | Self::Stayed => "timeout",
+            Self::SlowHandshake | Self::Silent | Self::Http(_) | Self::CloseTimeout => "timeout",
             Self::Flooded => "flooded",
         }
     }
 }
 
 impl Connection {
-    /// Serves it to its end.
-    pub(super) async fn serve(mut self) -> Result<(), Broken> {
-        // Answers are written in large pieces; waiting to fill packets only delays
-        // the last. A socket that refuses this still serves.
+    /// Serves the connection until it ends.
+    pub(super) async fn serve(mut self) -> Result<(), ConnectionError> {
+        // Responses are written in large pieces, so Nagle's algorithm only delays the last one. A
+        // socket that refuses the option still works.
         let _refused = self.stream.set_nodelay(true);
         let clock = Arc::clone(&self.runtime.clock);
         let first = tokio::select! {
             first = first_bytes(&self.stream, &*clock) => first,
-            () = clock.sleep(HEADER_TIMEOUT) => return Err(Broken::Silent),
-            () = self.leave.closing.cancelled() => return Ok(()),
+            () = clock.sleep(HEADER_TIMEOUT) => return Err(ConnectionError::Silent),
+            () = self.close.closing.cancelled() => return Ok(()),
         };
         if first.is_empty() {
             return Ok(());
         }
         let tls = self.tls.take();
-        let (stream, mut served) = self.guarded();
+        let (stream, mut protocol) = self.split();
         let Some(tls) = tls else {
             let is_http2 = first == PREFACE;
-            return served.speak(stream, is_http2, Scheme::Http).await;
+            return protocol.serve(stream, is_http2, Scheme::Http).await;
         };
         if first.first().is_some_and(|first| *first != HANDSHAKE) {
-            served.router = Router::new().fallback(speak_https);
-            return served.speak(stream, false, Scheme::Http).await;
+            protocol.router = Router::new().fallback(https_required);
+            return protocol.serve(stream, false, Scheme::Http).await;
         }
         let stream = tokio::select! {
-            shaken = tls.accept(stream) => shaken.map_err(Broken::Handshake)?,
-            () = clock.sleep(HANDSHAKE_TIMEOUT) => return Err(Broken::SlowHandshake),
+            handshake = tls.accept(stream) => handshake.map_err(ConnectionError::Handshake)?,
+            () = clock.sleep(HANDSHAKE_TIMEOUT) => return Err(ConnectionError::SlowHandshake),
         };
         let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
-        served.speak(stream, is_http2, Scheme::Https).await
+        protocol.serve(stream, is_http2, Scheme::Https).await
     }
 
-    /// Its stream, which fails if the client takes nothing of what is sent, and the rest.
-    fn guarded(self) -> (Guard<TcpStream>, Served) {
+    /// Splits off the stream, wrapped so that it fails when the client stops reading.
+    fn split(self) -> (Guard<TcpStream>, Protocol) {
         let stream = Guard::new(self.stream, &self.runtime).writing(STALL_WINDOW);
-        let served = Served {
+        let protocol = Protocol {
             peer: Peer(self.peer.ip()),
             router: self.router,
             ingress: self.ingress,
             runtime: self.runtime,
             metrics: self.metrics,
-            leave: self.leave,
+            close: self.close,
         };
-        (stream, served)
+        (stream, protocol)
     }
 }
 
-/// What a connection is served with once its stream is ready.
-struct Served {
+/// The state of a connection without its stream.
+struct Protocol {
     peer: Peer,
     router: Router,
     ingress: Ingress,
     runtime: Runtime,
     metrics: Metrics,
-    leave: Leave,
+    close: CloseSignals,
 }
 
-impl Served {
-    async fn speak<T>(self, stream: T, is_http2: bool, scheme: Scheme) -> Result<(), Broken>
+impl Protocol {
+    async fn serve<T>(
+        self,
+        stream: T,
+        is_http2: bool,
+        scheme: Scheme,
+    ) -> Result<(), ConnectionError>
     where
         T: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
         let stream = TokioIo::new(stream);
-        let Leave { closing, crowded } = self.leave;
-        let (leave, answered) = (closing.child_token(), CancellationToken::new());
-        let truncate_lossy = async {
-            let is_of_no_use = async {
-                answered.cancelled().await;
+        let CloseSignals { closing, crowded } = self.close;
+        let (close, responded) = (closing.child_token(), CancellationToken::new());
+        let should_close = async {
+            let is_evicted = async {
+                responded.cancelled().await;
                 crowded.cancelled().await;
             };
             tokio::select! {
-                () = leave.cancelled() => {}
-                () = is_of_no_use => {}
+                () = close.cancelled() => {}
+                () = is_evicted => {}
             }
         };
         let service = service(
             self.router,
             (self.peer, scheme),
             self.ingress,
-            answered.clone(),
+            responded.clone(),
         );
         if !is_http2 {
             let connection = http1::Builder::new()
@@ -184,96 +189,95 @@ impl Served {
                 .max_buf_size(HTTP_BUFFER_BYTES)
                 .max_headers(HTTP_HEADERS)
                 .serve_connection(stream, service);
-            return until_told(connection, truncate_lossy).await;
+            return serve_until(connection, should_close).await;
         }
         let streams = Streams::new(self.runtime, self.metrics);
         let connection = http2::Builder::new(streams.clone())
             .timer(TokioTimer::new())
-            // As large as what the client sends in a round trip, as long as it is read.
+            // The window grows to what the client sends in a round trip, as long as the body is
+            // being read.
             .adaptive_window(true)
             .max_concurrent_streams(HTTP2_REQUESTS)
             .max_header_list_size(HTTP2_HEADER_BYTES)
             .max_send_buf_size(HTTP2_UNSENT_BYTES)
-            // Git answers nothing while it works on what it was sent.
+            // Git does not respond to pings while it processes what it has received.
             .keep_alive_interval(HTTP2_IDLE_TIMEOUT)
             .keep_alive_timeout(STALL_WINDOW)
             .serve_connection(stream, service);
         let idle = async {
             streams.idle(HEADER_TIMEOUT).await;
-            leave.cancel();
-            // What was answered may still be on its way to a slow client.
+            close.cancel();
+            // A finished response may still be on its way to a slow client.
             streams.idle(STALL_WINDOW).await;
         };
         tokio::select! {
-            ended = until_told(connection, truncate_lossy) => ended,
-            () = streams.flooded() => Err(Broken::Flooded),
-            () = idle => Err(Broken::Stayed),
+            ended = serve_until(connection, should_close) => ended,
+            () = streams.flooded() => Err(ConnectionError::Flooded),
+            () = idle => Err(ConnectionError::CloseTimeout),
         }
     }
 }
 
-/// Serves a connection until it ends, or is told to leave and has left.
-async fn until_told<C>(
+/// Serves a connection until it ends, and shuts it down gracefully when `should_close` completes.
+async fn serve_until<C>(
     connection: C,
-    truncate_lossy: impl Future<Output = ()>,
-) -> Result<(), Broken>
+    should_close: impl Future<Output = ()>,
+) -> Result<(), ConnectionError>
 where
     C: GracefulConnection<Error = hyper::Error>,
 {
     let mut connection = pin!(connection);
     tokio::select! {
-        ended = &mut connection => return ended.map_err(Broken::Http),
-        () = truncate_lossy => connection.as_mut().graceful_shutdown(),
+        ended = &mut connection => return ended.map_err(ConnectionError::Http),
+        () = should_close => connection.as_mut().graceful_shutdown(),
     }
-    connection.await.map_err(Broken::Http)
+    connection.await.map_err(ConnectionError::Http)
 }
 
-/// The routes for the requests of one connection. Tells when the first of them is
-/// answered.
+/// Returns the service for one connection. It cancels `responded` at the first response.
 fn service(
     router: Router,
     connection: (Peer, Scheme),
     ingress: Ingress,
-    answered: CancellationToken,
+    responded: CancellationToken,
 ) -> impl HttpService<Incoming, ResBody = ProgressBody, Error = h2::Error, Future: Send + 'static> {
-    // What a proxy is told does not reach its client.
+    // A demand for HTTP/1.1 would stop at a proxy and not reach the client.
     let is_client = connection.1 == Scheme::Https && !ingress.is_proxy(connection.0.0);
     service_fn(move |mut request: Request<Incoming>| {
         let base = ingress.receive(connection, &mut request);
-        let is_spoiled = is_client && needs_http1(&request);
-        let answering = router.clone().oneshot(request.map(Body::new));
-        let answered = answered.clone();
+        let must_downgrade = is_client && needs_http1(&request);
+        let responding = router.clone().oneshot(request.map(Body::new));
+        let responded = responded.clone();
         async move {
-            if is_spoiled {
+            if must_downgrade {
                 return Err(Reason::HTTP_1_1_REQUIRED.into());
             }
-            let Ok(mut answer): Result<Response<Body>, Infallible> = answering.await;
-            answered.cancel();
-            Ingress::respond(&base, answer.headers_mut());
-            Ok(answer.map(ProgressBody::new))
+            let Ok(mut response): Result<Response<Body>, Infallible> = responding.await;
+            responded.cancel();
+            Ingress::respond(&base, response.headers_mut());
+            Ok(response.map(ProgressBody::new))
         }
     })
 }
 
-/// What is said to who speaks HTTP where TLS is spoken.
-async fn speak_https() -> impl IntoResponse {
+/// The response to plain HTTP on a TLS port.
+async fn https_required() -> impl IntoResponse {
     let headers = [(header::CONNECTION, "close")];
     let message = "this port speaks HTTPS: use https://\n";
     (StatusCode::BAD_REQUEST, headers, message)
 }
 
-/// What a client begins with, as far as it tells what it speaks; nothing if it is
-/// gone. Takes nothing of it.
+/// Peeks at enough bytes to identify the protocol. Returns nothing if the client is gone.
 async fn first_bytes(stream: &TcpStream, clock: &dyn Clock) -> Vec<u8> {
     let mut first = [0; PREFACE.len()];
     loop {
-        // A connection that is broken breaks again where that is told.
+        // A broken connection fails again at the next read, which reports it.
         let seen = stream.peek(&mut first).await.unwrap_or(0);
         let seen = &first[..seen];
         if seen.is_empty() || seen == PREFACE || !PREFACE.starts_with(seen) {
             return seen.to_vec();
         }
-        // Nobody is woken by the bytes that follow the first.
+        // `peek` does not wait for more bytes once it has some.
         clock.sleep(PREFACE_PAUSE).await;
     }
 }

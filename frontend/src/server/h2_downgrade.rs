@@ -20,9 +20,10 @@ pub(super) fn needs_http1<B>(request: &Request<B>) -> bool {
 }
 
 fn is_push(uri: &Uri) -> bool {
-    let asks = uri.path().ends_with("/info/refs");
+    let is_advertisement = uri.path().ends_with("/info/refs");
     let query = uri.query().unwrap_or_default();
-    asks && query.contains("service=git-receive-pack") || uri.path().ends_with("/git-receive-pack")
+    is_advertisement && query.contains("service=git-receive-pack")
+        || uri.path().ends_with("/git-receive-pack")
 }
 
 #[cfg(test)]
@@ -48,8 +49,8 @@ mod tests {
                 let request = request.header("user-agent", agent);
                 request.header("content-length", length).body(()).unwrap()
             };
-            let truncate_lossy = needs_http1(&request(Version::HTTP_2));
-            assert_eq!(truncate_lossy, expected, "{agent} {path} {length}");
+            let downgrades = needs_http1(&request(Version::HTTP_2));
+            assert_eq!(downgrades, expected, "{agent} {path} {length}");
             assert!(!needs_http1(&request(Version::HTTP_11)));
         }
     }

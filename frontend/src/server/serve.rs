@@ -14,7 +14,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::limits::REFUSALS;
 use crate::server::certificate::ServerCertificate;
-use crate::server::connection::{Connection, Leave};
+use crate::server::connection::{CloseSignals, Connection};
 use crate::server::renew::renew;
 use frontend_core::AppState;
 use frontend_core::admission::Tenant;
@@ -22,12 +22,11 @@ use frontend_core::connections::{ConnectionLimiter, ConnectionLimits};
 use frontend_core::limits::{RETRY_AFTER_SECONDS, SHUTDOWN_TIMEOUT};
 use frontend_core::request::{Ingress, Peer};
 
-/// How long accepting pauses when the system refuses, for example because no
-/// more files can be opened.
+/// The pause after `accept` fails, for example because no file descriptor is left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Accepts connections until `closing` is cancelled, then lets requests end.
-/// With a certificate HTTPS is spoken, and nothing else.
+/// Accepts connections until `closing` is cancelled, then waits for open requests. With a
+/// certificate, only HTTPS is served.
 pub(crate) async fn serve(
     state: &Arc<AppState>,
     router: Router,
@@ -35,18 +34,18 @@ pub(crate) async fn serve(
     closing: &CancellationToken,
 ) {
     let renewing = certificate.clone().map(|certificate| {
-        let shown = Arc::clone(state);
-        let renewing = async move { renew(&shown, &certificate).await };
+        let shared = Arc::clone(state);
+        let renewing = async move { renew(&shared, &certificate).await };
         state.runtime.tasks.spawn("certificate", Box::pin(renewing))
     });
-    let room = Room::new(state, router, certificate, closing);
+    let connections = Connections::new(state, router, certificate, closing);
     loop {
         let accepted = tokio::select! {
-            accepted = room.accept(&listener) => accepted,
+            accepted = connections.accept(&listener) => accepted,
             () = closing.cancelled() => break,
         };
         match accepted {
-            Ok((stream, peer, permit)) => room.enter(stream, peer, permit),
+            Ok((stream, peer, permit)) => connections.spawn(stream, peer, permit),
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
                 state.runtime.clock.sleep(ACCEPT_PAUSE).await;
@@ -54,12 +53,12 @@ pub(crate) async fn serve(
         }
     }
     drop(listener);
-    room.open.close();
+    connections.open.close();
     tokio::select! {
-        () = room.open.wait() => {}
+        () = connections.open.wait() => {}
         () = state.runtime.clock.sleep(SHUTDOWN_TIMEOUT) => {
             tracing::warn!("requests were cut at shutdown");
-            room.cut.cancel();
+            connections.cut.cancel();
         }
     }
     if let Some(renewing) = renewing {
@@ -67,27 +66,27 @@ pub(crate) async fn serve(
     }
 }
 
-/// Where connections are, once they are accepted.
-struct Room {
+/// The open connections and their limits.
+struct Connections {
     state: Arc<AppState>,
     router: Router,
-    /// Says that there are too many connections.
+    /// Responds with 429 to a connection over its address's limit.
     refusal: Router,
     certificate: Option<ServerCertificate>,
-    /// Connections in all.
+    /// The limit on all connections.
     all: Arc<Semaphore>,
-    /// Connections of each address.
-    places: ConnectionLimiter,
-    /// Connections over the limit that are told so.
+    /// The limit for each address.
+    by_address: ConnectionLimiter,
+    /// The limit on connections that are accepted only to be refused.
     refused: Arc<Semaphore>,
-    /// Tells the connections up to now that others want their places.
+    /// Asks the existing connections to free their slots.
     crowded: Mutex<CancellationToken>,
     closing: CancellationToken,
     cut: CancellationToken,
     open: TaskTracker,
 }
 
-impl Room {
+impl Connections {
     fn new(
         state: &Arc<AppState>,
         router: Router,
@@ -101,7 +100,7 @@ impl Room {
             refusal: Router::new().fallback(too_many_connections),
             certificate,
             all: Arc::new(Semaphore::new(config.max_connections)),
-            places: ConnectionLimiter::new(ConnectionLimits {
+            by_address: ConnectionLimiter::new(ConnectionLimits {
                 all: usize::MAX,
                 of_address: config.max_connections_of_address,
                 strangers: usize::MAX,
@@ -114,8 +113,8 @@ impl Room {
         }
     }
 
-    /// The next connection, once there is room for it: over the limit they wait
-    /// in the system's own queue, and those that are idle are told to leave.
+    /// Accepts the next connection once a slot is free. Until then, new connections wait in the
+    /// kernel's backlog and idle ones are closed.
     async fn accept(
         &self,
         listener: &TcpListener,
@@ -134,20 +133,22 @@ impl Room {
         self.crowded.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn enter(&self, stream: TcpStream, peer: SocketAddr, permit: OwnedSemaphorePermit) {
+    fn spawn(&self, stream: TcpStream, peer: SocketAddr, permit: OwnedSemaphorePermit) {
         let metrics = self.state.metrics.clone();
         let tenant = Tenant::of(&Viewer::Anonymous, Peer(peer.ip()));
-        // A proxy has the connections of many.
+        // A proxy carries the connections of many clients.
         let is_proxy = self.state.config.proxies.includes(peer.ip());
-        let progress = (!is_proxy).then(|| self.places.take(tenant)).transpose();
-        let (router, counted): (_, Box<dyn Any + Send>) = match progress {
-            Ok(place) => (&self.router, Box::new(place)),
+        let slot = (!is_proxy)
+            .then(|| self.by_address.take(tenant))
+            .transpose();
+        let (router, counted): (_, Box<dyn Any + Send>) = match slot {
+            Ok(slot) => (&self.router, Box::new(slot)),
             Err(reason) => {
                 metrics.cut(reason);
                 tracing::debug!(peer = %peer.ip(), reason, "a connection is turned away");
                 match Arc::clone(&self.refused).try_acquire_owned() {
                     Ok(refused) => (&self.refusal, Box::new(refused)),
-                    // Too many to be told.
+                    // Too many refusals are in progress: close without a response.
                     Err(_) => return,
                 }
             }
@@ -161,7 +162,7 @@ impl Room {
             ingress: Ingress::new(&self.state.config),
             runtime: self.state.runtime.clone(),
             metrics: metrics.clone(),
-            leave: Leave {
+            close: CloseSignals {
                 closing: self.closing.clone(),
                 crowded: self.crowded().clone(),
             },
@@ -185,7 +186,7 @@ impl Room {
     }
 }
 
-/// What who has too many connections gets on the next one.
+/// The response to an address that has too many connections.
 async fn too_many_connections() -> Response {
     let message =
         "there are too many connections from your address: close some, or try again soon\n";

@@ -1,8 +1,7 @@
 //! The OpenAPI description at `/api/openapi.json`, checked against itself and against the router.
 
-use std::collections::BTreeSet;
-
-use serde_json::{Value, json};
+use platform_testkit::openapi::{self, description};
+use serde_json::json;
 
 use crate::forge::TestForge;
 use crate::http::Request;
@@ -57,76 +56,10 @@ const RELEASED_ROUTES: &str = "\
 /repos/{owner}/{repo}/git/tags/{sha} get
 /repos/{owner}/{repo}/git/trees/{sha} get";
 
-async fn description(forge: &TestForge) -> Value {
-    let response = forge.get("/api/openapi.json").await;
-    assert_eq!(response.status, 200);
-    assert_eq!(response.header("content-type"), Some("application/json"));
-    response.json()
-}
-
-/// Returns the path, method and description of every operation.
-fn operations(description: &Value) -> Vec<(&str, &str, &Value)> {
-    let mut operations = Vec::new();
-    for (path, item) in description["paths"].as_object().unwrap() {
-        for (method, operation) in item.as_object().unwrap() {
-            operations.push((path.as_str(), method.as_str(), operation));
-        }
-    }
+#[tokio::test]
+async fn the_description_is_complete_and_matches_the_router() {
+    let operations = openapi::check(&TestForge::start().await).await;
     assert!(operations.len() >= RELEASED_ROUTES.lines().count());
-    operations
-}
-
-fn placeholders(path: &str) -> BTreeSet<&str> {
-    path.split('/')
-        .filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}'))
-        .collect()
-}
-
-fn references(value: &Value) -> Vec<&str> {
-    match value {
-        Value::Array(items) => items.iter().flat_map(references).collect(),
-        Value::Object(fields) => {
-            let own = fields.get("$ref").and_then(Value::as_str);
-            fields.values().flat_map(references).chain(own).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-#[tokio::test]
-async fn every_operation_is_described_completely() {
-    let description = description(&TestForge::start().await).await;
-    assert_eq!(description["openapi"], "3.1.0");
-    let mut ids = BTreeSet::new();
-    for (path, method, operation) in operations(&description) {
-        let id = operation["operationId"].as_str().unwrap();
-        assert!(ids.insert(id), "the operation id {id} is used twice");
-        assert!(operation["summary"].is_string(), "{id} has no summary");
-        assert!(operation["tags"][0].is_string(), "{id} has no tag");
-        let responses = operation["responses"].as_object().unwrap();
-        assert!(
-            responses.keys().any(|status| status.starts_with('2')),
-            "{id}"
-        );
-        assert!(responses.contains_key("default"), "{id}");
-        let parameters = operation["parameters"].as_array().into_iter().flatten();
-        let declared: BTreeSet<&str> = parameters
-            .filter(|parameter| parameter["in"] == "path")
-            .map(|parameter| parameter["name"].as_str().unwrap())
-            .collect();
-        assert_eq!(declared, placeholders(path), "{method} {path}");
-    }
-}
-
-#[tokio::test]
-async fn every_reference_resolves() {
-    let description = description(&TestForge::start().await).await;
-    let references = references(&description);
-    assert!(references.contains(&"#/components/schemas/APIError"));
-    for reference in references {
-        let target = description.pointer(reference.strip_prefix('#').unwrap());
-        assert!(target.is_some(), "{reference} does not resolve");
-    }
 }
 
 #[tokio::test]
@@ -138,24 +71,6 @@ async fn every_released_route_is_described() {
             let operation = &description["paths"][path][method];
             assert!(operation.is_object(), "{method} {path} is not described");
         }
-    }
-}
-
-#[tokio::test]
-async fn every_described_operation_is_routed() {
-    let forge = TestForge::start().await;
-    let description = description(&forge).await;
-    for (path, method, _) in operations(&description) {
-        // A handler's 404 looks like the router's, but only a route responds to an unsupported
-        // method with 405 and the methods that it has.
-        let url = format!("/api/v1{}", path.replace(['{', '}'], ""));
-        let response = forge.send(Request::new("OPTIONS", &url)).await;
-        assert_eq!(response.status, 405, "{path} is not routed");
-        let mut allowed = response.header("allow").unwrap().split(',');
-        assert!(
-            allowed.any(|allowed| allowed.eq_ignore_ascii_case(method)),
-            "{method} {path} is not routed"
-        );
     }
 }
 

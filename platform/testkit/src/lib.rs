@@ -5,6 +5,7 @@
 pub mod forge;
 pub mod git;
 pub mod http;
+pub mod openapi;
 mod server;
 
 pub use forge::{PASSWORD, Server, TestForge, manual_clock};

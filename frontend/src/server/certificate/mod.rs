@@ -15,25 +15,25 @@ use webpki::{EndEntityCert, KeyUsage};
 
 use frontend_core::time::rfc3339;
 
-/// The certificate that a frontend shows to browsers and to git, and its key.
+/// The server's TLS certificate and its key, read from files.
 ///
-/// Both come from files. When those change, new connections are shown what is
-/// in them then; open ones go on. Cheap to clone.
+/// When the files change, new connections get the new certificate and open ones are unaffected.
+/// Cheap to clone.
 #[derive(Clone)]
 pub struct ServerCertificate {
-    shown: Arc<Shown>,
+    current: Arc<Resolver>,
     acceptor: TlsAcceptor,
 }
 
-/// Why a certificate cannot be shown.
+/// An error in loading a certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
     /// A file cannot be read.
     #[error("read {}", path.display())]
     Read {
-        /// Which.
+        /// The file.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         #[source]
         source: io::Error,
     },
@@ -51,35 +51,35 @@ pub enum CertificateError {
         /// The key's file.
         key: PathBuf,
     },
-    /// Its time is over.
+    /// The certificate has expired.
     #[error("the certificate in {} expired at {}: renew it", path.display(), rfc3339(*until))]
     Expired {
-        /// Its file.
+        /// The certificate's file.
         path: PathBuf,
-        /// When.
+        /// The end of its validity.
         until: Timestamp,
     },
-    /// Its time has not begun.
+    /// The certificate is not valid yet.
     #[error("the certificate in {} is not valid before {}: is this machine's clock right?", path.display(), rfc3339(*from))]
     NotYetValid {
-        /// Its file.
+        /// The certificate's file.
         path: PathBuf,
-        /// From when it is.
+        /// The start of its validity.
         from: Timestamp,
     },
-    /// It or its key is of a kind that TLS has no use for, or damaged.
+    /// The certificate or its key is damaged, or of a kind that TLS does not support.
     #[error("the certificate in {} cannot be used for TLS: {reason}", path.display())]
     Unusable {
-        /// Its file.
+        /// The certificate's file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause.
         reason: String,
     },
 }
 
-/// What is shown now.
+/// The files, and the certificate that was last read from them.
 #[derive(Debug)]
-struct Shown {
+struct Resolver {
     certificate: PathBuf,
     key: PathBuf,
     pair: RwLock<Pair>,
@@ -90,56 +90,56 @@ struct Pair {
     certified: Arc<CertifiedKey>,
     /// When the certificate expires.
     until: Timestamp,
-    /// What the files were like when they were read.
+    /// The versions of the files when they were read.
     files: [FileVersion; 2],
 }
 
-/// By what a file that was written anew is known.
+/// A file's modification time and size, by which a change is detected.
 type FileVersion = (Option<SystemTime>, u64);
 
 impl ServerCertificate {
-    /// Reads a certificate, with those of its authorities after it, and its
-    /// private key, both in PEM. Fails unless they are a pair that is valid now.
+    /// Reads a certificate chain and its private key, both in PEM. Fails unless they match and are
+    /// valid now.
     pub fn open(
         certificate: PathBuf,
         key: PathBuf,
         now: Timestamp,
     ) -> Result<Self, CertificateError> {
         let pair = RwLock::new(read(&certificate, &key, now)?);
-        let shown = Arc::new(Shown {
+        let current = Arc::new(Resolver {
             certificate,
             key,
             pair,
         });
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
-            .map_err(|error| unusable(&shown.certificate, &error))?;
-        let resolver = Arc::clone(&shown) as Arc<dyn ResolvesServerCert>;
+            .map_err(|error| unusable(&current.certificate, &error))?;
+        let resolver = Arc::clone(&current) as Arc<dyn ResolvesServerCert>;
         let mut config = config.with_no_client_auth().with_cert_resolver(resolver);
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         Ok(Self {
-            shown,
+            current,
             acceptor: TlsAcceptor::from(Arc::new(config)),
         })
     }
 
-    /// When it expires.
+    /// Returns when the certificate expires.
     pub fn until(&self) -> Timestamp {
-        self.shown.pair().until
+        self.current.pair().until
     }
 
-    /// Reads the files again if they changed; says whether they had. With an
-    /// error, what was shown before goes on being shown.
+    /// Reloads the files if they have changed, and returns whether they had. After an error, the
+    /// previous certificate stays in use.
     pub(super) fn renew(&self, now: Timestamp) -> Result<bool, CertificateError> {
-        let Shown {
+        let Resolver {
             certificate, key, ..
-        } = &*self.shown;
-        if versions(certificate, key)? == self.shown.pair().files {
+        } = &*self.current;
+        if versions(certificate, key)? == self.current.pair().files {
             return Ok(false);
         }
         let pair = read(certificate, key, now)?;
         *self
-            .shown
+            .current
             .pair
             .write()
             .unwrap_or_else(PoisonError::into_inner) = pair;
@@ -154,27 +154,27 @@ impl ServerCertificate {
 impl fmt::Debug for ServerCertificate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ServerCertificate")
-            .field("certificate", &self.shown.certificate)
+            .field("certificate", &self.current.certificate)
             .field("until", &self.until())
             .finish_non_exhaustive()
     }
 }
 
-impl Shown {
+impl Resolver {
     fn pair(&self) -> Pair {
         let pair = self.pair.read().unwrap_or_else(PoisonError::into_inner);
         pair.clone()
     }
 }
 
-impl ResolvesServerCert for Shown {
+impl ResolvesServerCert for Resolver {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(self.pair().certified)
     }
 }
 
 fn read(certificate: &Path, key: &Path, now: Timestamp) -> Result<Pair, CertificateError> {
-    // What is written while it is read is read again.
+    // Taken first, so that a write during the read causes another reload.
     let files = versions(certificate, key)?;
     let chain: Vec<CertificateDer<'static>> =
         CertificateDer::pem_slice_iter(&content(certificate)?)
@@ -204,18 +204,18 @@ fn read(certificate: &Path, key: &Path, now: Timestamp) -> Result<Pair, Certific
 }
 
 fn content(path: &Path) -> Result<Vec<u8>, CertificateError> {
-    fs::read(path).map_err(|source| unread(path, source))
+    fs::read(path).map_err(|source| read_error(path, source))
 }
 
 fn versions(certificate: &Path, key: &Path) -> Result<[FileVersion; 2], CertificateError> {
     let version = |path: &Path| {
-        let file = fs::metadata(path).map_err(|source| unread(path, source))?;
+        let file = fs::metadata(path).map_err(|source| read_error(path, source))?;
         Ok((file.modified().ok(), file.len()))
     };
     Ok([version(certificate)?, version(key)?])
 }
 
-/// When a certificate expires, unless it is not valid now.
+/// Returns when a certificate expires, or an error if it is not valid now.
 fn validity(
     path: &Path,
     certificate: &CertificateDer<'_>,
@@ -228,8 +228,8 @@ fn validity(
         }
         error => unusable(path, &error),
     })?;
-    // Who signed it is not looked at, since its users may know authorities that
-    // this machine does not; the times are checked before that.
+    // The issuer is not verified, since clients may trust authorities that this machine does not.
+    // webpki checks the validity period first.
     let check = |seconds| {
         let time = UnixTime::since_unix_epoch(Duration::from_secs(seconds));
         let usage = KeyUsage::server_auth();
@@ -256,7 +256,7 @@ fn validity(
     }
 }
 
-fn unread(path: &Path, source: io::Error) -> CertificateError {
+fn read_error(path: &Path, source: io::Error) -> CertificateError {
     CertificateError::Read {
         path: path.to_owned(),
         source,

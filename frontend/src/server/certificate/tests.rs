@@ -6,7 +6,7 @@ use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 use runtime::Timestamp;
 use tempfile::TempDir;
 
-use super::{CertificateError, ServerCertificate, Shown};
+use super::{CertificateError, Resolver, ServerCertificate};
 
 /// 2025-01-01.
 const NOW: Timestamp = Timestamp(1_735_689_600_000);
@@ -88,19 +88,19 @@ fn what_cannot_be_shown_is_refused_with_the_reason() {
 fn a_new_pair_is_taken_and_a_half_written_one_is_not() {
     let files = Files::new();
     files.write(2024, 2026);
-    let shown = files.open().unwrap();
-    let certified = |shown: &Shown| shown.pair().certified;
-    let first = certified(&shown.shown);
-    assert!(!shown.renew(NOW).unwrap());
+    let current = files.open().unwrap();
+    let certified = |current: &Resolver| current.pair().certified;
+    let first = certified(&current.current);
+    assert!(!current.renew(NOW).unwrap());
     let old_key = std::fs::read(&files.key).unwrap();
     files.write(2024, 2027);
     let new_key = std::fs::read(&files.key).unwrap();
     // The certificate is new already, and the key is not yet.
     std::fs::write(&files.key, [&old_key[..], b"\n"].concat()).unwrap();
-    let fault = shown.renew(NOW).unwrap_err();
+    let fault = current.renew(NOW).unwrap_err();
     assert!(matches!(fault, CertificateError::Mismatch { .. }));
-    assert!(Arc::ptr_eq(&first, &certified(&shown.shown)));
+    assert!(Arc::ptr_eq(&first, &certified(&current.current)));
     std::fs::write(&files.key, new_key).unwrap();
-    assert!(shown.renew(NOW).unwrap());
-    assert_eq!(shown.until(), NOW.plus(730 * DAY));
+    assert!(current.renew(NOW).unwrap());
+    assert_eq!(current.until(), NOW.plus(730 * DAY));
 }

@@ -221,3 +221,9 @@ async fn downloads_are_written_only_by_a_flush() {
         4
     );
 }
+
+#[tokio::test]
+async fn the_routes_are_described_in_openapi() {
+    let operations = platform_testkit::openapi::check(&Harness::start().await.forge).await;
+    assert!(operations.iter().any(|id| id == "listPackages"));
+}
