@@ -121,6 +121,11 @@ impl Appender {
         Ok(places)
     }
 
+    /// Seals the current volume before it is full, and begins the next.
+    pub(super) fn rotate(&mut self) -> Result<(), AppendError> {
+        self.make_room(self.config.volume_bytes).map(drop)
+    }
+
     /// The current volume if it has room for a record of this size, or a new one.
     fn make_room(&mut self, size: u64) -> Result<&mut Current, AppendError> {
         let limit = self.config.volume_bytes;

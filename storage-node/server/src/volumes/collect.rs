@@ -14,6 +14,7 @@ use super::commit::Committer;
 use super::error::StoreError;
 use super::index::{Changes, Key, Place};
 use super::record::{Kind, MAX_TOUCHES};
+use super::volume::VolumeId;
 
 /// What the collector asks of the writer.
 #[derive(Debug)]
@@ -29,6 +30,8 @@ pub(super) enum Collect {
         chunks: Vec<Moving>,
         done: Arc<Tally>,
     },
+    /// Seal this volume if it is still the open one, so that it can be compacted.
+    Seal(VolumeId),
 }
 
 /// A record of a volume that is to go, with the bytes of its chunk.
@@ -57,7 +60,7 @@ impl Collect {
     /// Bytes of its chunks.
     pub(super) fn bytes(&self) -> usize {
         match self {
-            Self::Drop { .. } => 0,
+            Self::Drop { .. } | Self::Seal(_) => 0,
             Self::Move { chunks, .. } => chunks.iter().map(|chunk| chunk.bytes.len()).sum(),
         }
     }
@@ -80,6 +83,17 @@ impl Committer {
                 chunks,
                 done,
             } => self.drop_chunks(domain, *before, chunks, done),
+            Collect::Seal(volume) => {
+                if self
+                    .appender
+                    .current()
+                    .is_some_and(|open| open.volume == *volume)
+                {
+                    let rotated = self.appender.rotate();
+                    rotated.map_err(|error| self.append_failed(error))?;
+                }
+                self.keep(&self.changes())
+            }
             Collect::Move { chunks, done } => {
                 let records = self.moved_chunks(domain, chunks, done)?;
                 let mut changes = self.changes();
@@ -184,21 +198,25 @@ impl Committer {
     fn append_all(&mut self, records: &[Pending]) -> Result<Vec<Place>, StoreError> {
         let mut places = Vec::with_capacity(records.len());
         while places.len() < records.len() {
-            match self.appender.append(&records[places.len()..]) {
-                Ok(more) => places.extend(more),
-                Err(AppendError::Full) => return Err(StoreError::Full),
-                Err(AppendError::Io {
-                    doing,
-                    volume,
-                    source,
-                }) => {
-                    tracing::error!(%volume, doing, error = &source as &dyn std::error::Error, "a volume failed");
-                    self.fail();
-                    return Err(StoreError::Failing);
-                }
-            }
+            let appended = self.appender.append(&records[places.len()..]);
+            places.extend(appended.map_err(|error| self.append_failed(error))?);
         }
         Ok(places)
+    }
+
+    /// Converts the error, and marks the store as failing unless the disk is only full.
+    fn append_failed(&self, error: AppendError) -> StoreError {
+        let AppendError::Io {
+            doing,
+            volume,
+            source,
+        } = error
+        else {
+            return StoreError::Full;
+        };
+        tracing::error!(%volume, doing, error = &source as &dyn std::error::Error, "a volume failed");
+        self.fail();
+        StoreError::Failing
     }
 
     fn keep(&mut self, changes: &Changes) -> Result<(), StoreError> {

@@ -167,6 +167,32 @@ impl ChunkStore {
         Ok(compacted)
     }
 
+    /// Seals the open volume if at least `dead_percent` and `dead_bytes` of it are dead, so that
+    /// [`compact`](Self::compact) can remove it. On a quiet node it might not fill up for years.
+    pub async fn seal_if_sparse(
+        &self,
+        dead_percent: u8,
+        dead_bytes: u64,
+    ) -> Result<(), StoreError> {
+        let store = self.clone();
+        let find = move || -> Result<Option<VolumeId>, StoreError> {
+            let open = store.index().checkpoint()?;
+            let Some(open) = open.filter(|open| open.offset > dead_bytes) else {
+                return Ok(None);
+            };
+            let live = store.live()?.get(&open.volume).map_or(0, |live| live.bytes);
+            let dead = open.offset.saturating_sub(live);
+            let is_sparse =
+                dead >= dead_bytes && dead * 100 >= open.offset * u64::from(dead_percent);
+            Ok(is_sparse.then_some(open.volume))
+        };
+        if let Some(volume) = self.blocking("measure the open volume", find).await?? {
+            let seal = Work::Collect(Collect::Seal(volume));
+            self.submit(DedupDomain(0), seal, None).await?;
+        }
+        Ok(())
+    }
+
     /// Whether so many more bytes leave twice the reserve free. With less, volumes go to the cold store.
     pub(super) async fn has_room(&self, bytes: u64) -> Result<bool, StoreError> {
         let store = self.clone();

@@ -59,6 +59,9 @@ const LOOK: Duration = Duration::from_secs(60);
 /// again.
 const DEAD_PERCENT: u8 = 30;
 
+/// The least dead space for which the open volume is sealed early and compacted.
+const OPEN_DEAD_BYTES: u64 = 16 << 20;
+
 /// What a look came to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Looked {
@@ -192,8 +195,11 @@ impl StorageNode {
     async fn compact_volumes(&self) {
         let collecting = &self.parts.collecting;
         collecting.enter(Phase::Compacts);
+        let chunks = &self.parts.chunks;
+        if let Err(error) = chunks.seal_if_sparse(DEAD_PERCENT, OPEN_DEAD_BYTES).await {
+            tracing::warn!(%error, "the open volume cannot be sealed for compaction");
+        }
         loop {
-            let chunks = &self.parts.chunks;
             match chunks.compact(DEAD_PERCENT, collecting.pace()).await {
                 Ok(compacted) if compacted.volumes == 0 => return,
                 Ok(compacted) => collecting.compacted(&compacted),

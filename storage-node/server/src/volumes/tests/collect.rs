@@ -279,3 +279,37 @@ fn a_volume_with_a_corrupt_chunk_waits_for_repair() {
         assert_eq!(served(&store, &live).await, vec![true; live.len()]);
     });
 }
+
+#[test]
+fn a_sparse_open_volume_is_freed_and_a_failure_meanwhile_loses_nothing() {
+    run(async {
+        for calls in 0..100 {
+            let world = World::new();
+            let (store, live, dead) = filled(&world, 3).await;
+            store.seal_if_sparse(50, 1).await.unwrap();
+            assert_eq!(volumes(&world), 1, "a live volume stays open");
+            assert_eq!(collect(&store).await.unwrap().1.volumes, 0);
+            store.seal_if_sparse(50, 1 << 21).await.unwrap();
+            assert_eq!(volumes(&world), 1, "too little is dead");
+
+            world.files.faults().fail_all_after(calls);
+            let sealed = store.seal_if_sparse(50, 1 << 20).await;
+            let collected = collect(&store).await;
+            drop(store);
+            world.files.faults().heal();
+            let crashed = world.crash(Survives::Random(calls));
+            for world in [crashed.clone(), crashed.without_index()] {
+                let store = world.open().await;
+                assert_eq!(served(&store, &live).await, [true], "call {calls}");
+                store.put(NEXT, DOMAIN, dead.clone()).await.unwrap();
+                assert_eq!(served(&store, &dead).await, [true, true], "call {calls}");
+            }
+            if let (Ok(()), Ok((_, compacted))) = (sealed, collected) {
+                assert!(compacted.freed_bytes > 3 * CHUNK_BYTES as u64);
+                assert_eq!(compacted.moved_bytes, CHUNK_BYTES as u64);
+                return;
+            }
+        }
+        panic!("sealing and compacting never succeeded");
+    });
+}
