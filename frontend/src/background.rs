@@ -22,7 +22,11 @@ pub(crate) async fn run(state: &AppState, modules: &[Box<dyn Module>], migrator:
             state.runtime.clock.sleep(FLUSH_INTERVAL).await;
         }
     };
-    tokio::join!(periodic, state.git.run_maintenance());
+    tokio::join!(
+        periodic,
+        state.git.run_maintenance(),
+        state.forge.blobs.run_cache_eviction()
+    );
 }
 
 /// Writes what the modules have gathered in memory.

@@ -7,7 +7,13 @@ use storage_node_api::DedupDomain;
 /// The tables of the blob service.
 pub const SCHEMA: Schema = Schema {
     module: "blobs",
-    migrations: &[("blobs, references and upload sessions", TABLES)],
+    migrations: &[
+        ("blobs, references and upload sessions", TABLES),
+        (
+            "blobs by digest",
+            "CREATE INDEX blobs_sha256 ON blobs (sha256)",
+        ),
+    ],
 };
 
 /// * `blobs`: `owner` names the owner record in `slot`. `stored` is 1 once that record is known

@@ -89,6 +89,16 @@ impl DiskCache {
     fn discard(&self, key: SegmentKey, error: &io::Error) {
         tracing::warn!(blob = %key.digest, %error, "discarding a damaged file of the blob cache");
         self.metrics.cache_corrupt.inc();
+        self.remove(key);
+    }
+
+    /// Lists the cached segments.
+    pub(super) fn keys(&self) -> Vec<SegmentKey> {
+        let index = self.index.get_or_init(|| Mutex::new(self.scan()));
+        lock(index).keys().copied().collect()
+    }
+
+    pub(super) fn remove(&self, key: SegmentKey) {
         self.unlink(key);
         if let Some(index) = self.index.get() {
             self.update(index, |index| index.remove(&key));

@@ -24,6 +24,10 @@ impl<K: Hash + Eq, V> WeightedLru<K, V> {
         self.weight
     }
 
+    pub(super) fn keys(&self) -> impl Iterator<Item = &K> {
+        self.entries.keys()
+    }
+
     /// Returns the entry and marks it as the most recently used.
     pub(super) fn get(&mut self, key: &K) -> Option<&V> {
         self.entries.to_back(key).map(|(value, _)| &*value)

@@ -5,6 +5,7 @@
 //! without fetching the whole blob, and works for blobs larger than the cache.
 
 mod disk;
+mod evict;
 mod lru;
 mod segment;
 

@@ -154,3 +154,23 @@ async fn the_least_recently_used_segment_is_evicted() {
     assert_eq!(metrics.cache_misses.get(), 4);
     assert_eq!(metrics.cache_bytes.get(), 2 * MIB as i64);
 }
+
+#[tokio::test]
+async fn a_collected_blob_leaves_the_cache_directory() {
+    let (world, blob, purged, directory) = setup(9 * MIB).await;
+    let kept = content(2, 1000);
+    let kept_blob = world.store(&kept, "b").await.unwrap();
+    let (blobs, _) = world.instance(config(directory.path()));
+    assert_reads(&blobs, &blob, &purged).await;
+    assert_reads(&blobs, &kept_blob, &kept).await;
+    blobs.evict_collected().await.unwrap();
+    assert_eq!(files(directory.path()).len(), 4);
+
+    world.unlink(&blob, "a").await;
+    assert_eq!(world.collect_after_grace().await, 1);
+    let (restarted, metrics) = world.instance(config(directory.path()));
+    restarted.evict_collected().await.unwrap();
+    assert_eq!(files(directory.path()).len(), 1);
+    assert_reads(&restarted, &kept_blob, &kept).await;
+    assert_eq!(metrics.cache_misses.get(), 0);
+}
