@@ -9,13 +9,21 @@ use frontend_core::permission::Permission;
 use platform_db::{SqlBuilder, sql};
 
 use crate::package::select_packages;
-use crate::permission::clearance;
+use crate::permission::{authorize_administration, clearance};
 use crate::{Package, PackageKey, Registry, RegistryError, Visibility, authorize};
 
 fn level<P: Permission>() -> Level {
     match P::ACTION {
         Action::Read => Level::Read,
         Action::Write | Action::Administer => Level::Write,
+    }
+}
+
+/// Checks the scope that `P` needs beyond its level.
+fn require_extra_scope<P: Permission>(viewer: &Viewer) -> Result<(), RegistryError> {
+    match P::ACTION {
+        Action::Read | Action::Write => Ok(()),
+        Action::Administer => RegistryError::require(authorize_administration(viewer)),
     }
 }
 
@@ -109,6 +117,7 @@ impl Registry {
             permission: PhantomData,
         };
         authorized.require(level::<P>())?;
+        require_extra_scope::<P>(viewer)?;
         Ok(authorized)
     }
 
@@ -125,6 +134,7 @@ impl Registry {
             Level::Write => Visibility::Private,
         };
         RegistryError::require(authorize(viewer, level::<P>(), owner.id, visibility))?;
+        require_extra_scope::<P>(viewer)?;
         Ok(OwnerAccess {
             clearance: clearance(viewer, owner.id),
             owner,
@@ -132,10 +142,11 @@ impl Registry {
         })
     }
 
+    /// Finds an owner. Only administrators see a disabled account.
     async fn find_owner(&self, viewer: &Viewer, name: &str) -> Result<Owner, RegistryError> {
         let user = self.state.forge.accounts.find_visible(viewer, name).await?;
         user.as_ref()
-            .filter(|user| user.is_listed())
+            .filter(|user| user.is_listed() || viewer.user().is_some_and(|user| user.is_admin))
             .map(Owner::from)
             .ok_or(RegistryError::PackageNotFound)
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use frontend_core::permission::Write;
+use frontend_core::permission::{Administer, Write};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::Job;
 
@@ -21,7 +21,12 @@ pub enum Cascade {
 }
 
 const PARENTS: &str = "v.id IN (SELECT parent_id FROM registry_edges WHERE child_id IN ({ids}))";
-const CHILDREN: &str = "v.id IN (SELECT child_id FROM registry_edges WHERE parent_id IN ({ids}))";
+
+/// The deleted children of a set of versions, and the signatures that were deleted with them.
+const DELETED_PARTS: &str = "v.id IN (SELECT child_id FROM registry_edges WHERE parent_id IN ({ids}) \
+     UNION SELECT a.id FROM registry_versions s JOIN registry_versions a \
+     ON a.package_id = s.package_id AND a.subject = s.version \
+     WHERE s.id IN ({ids}) AND a.deletion + 0 = s.deletion) AND v.deletion + 0 IS NOT NULL";
 
 /// The live children and signatures of a set of versions that nothing outside the set needs.
 const UNUSED: &str = "v.id IN (SELECT child_id FROM registry_edges WHERE parent_id IN ({ids}) \
@@ -119,9 +124,7 @@ impl Registry {
         for _ in 0..MAX_ATTEMPTS {
             let root = self.deleted_version(target, name).await?;
             let mut versions = self.deleted_together(&root).await?;
-            let deleted_children = format!("{CHILDREN} AND v.deletion + 0 IS NOT NULL");
-            self.expand(&mut versions, &deleted_children, |_| true)
-                .await?;
+            self.expand(&mut versions, DELETED_PARTS, |_| true).await?;
             let ids = ids_of(&versions)?;
             let revive = "UPDATE registry_versions SET deletion = NULL, purge_after = NULL WHERE id IN ({ids})";
             let batch = vec![
@@ -140,7 +143,7 @@ impl Registry {
     /// versions that need it.
     pub async fn purge_version(
         &self,
-        target: &Authorized<Write>,
+        target: &Authorized<Administer>,
         name: &str,
     ) -> Result<(), RegistryError> {
         let root = self.deleted_version(target, name).await?;
@@ -159,9 +162,9 @@ impl Registry {
         }
     }
 
-    async fn deleted_version(
+    async fn deleted_version<P>(
         &self,
-        target: &Authorized<Write>,
+        target: &Authorized<P>,
         name: &str,
     ) -> Result<Version, RegistryError> {
         let found = self

@@ -43,3 +43,7 @@ pub(crate) const MAX_PENDING_COUNTS: usize = 100_000;
 
 /// The versions whose download counts one batch writes.
 pub(crate) const FLUSH_VERSIONS: usize = 100;
+
+/// How long untagged versions of a new package count as parts of its first push, such as the
+/// platform images that precede their index.
+pub(crate) const ONE_PUSH_MILLIS: u64 = 3_600_000;

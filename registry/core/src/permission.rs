@@ -9,7 +9,7 @@ use crate::Visibility;
 /// Decides whether `viewer` may read or write a package of `owner`.
 ///
 /// A package that does not exist yet is checked as a private one, so a caller cannot tell the two
-/// apart. Writing covers publishing, deleting and changing settings.
+/// apart. Writing covers publishing, deleting and restoring.
 pub fn authorize(
     viewer: &Viewer,
     level: Level,
@@ -33,6 +33,17 @@ pub fn authorize(
         return Access::Forbidden(Reason::Scope { level, category });
     }
     Access::Granted
+}
+
+/// Decides whether a viewer who may write may also change settings and purge. A token that only
+/// publishes may not: if it leaks, it cannot lift immutability or reveal a package.
+pub(crate) fn authorize_administration(viewer: &Viewer) -> Access {
+    let (level, category) = (Level::Write, Category::User);
+    match viewer.signed_in() {
+        Some(account) if account.scopes.allow(level, category) => Access::Granted,
+        Some(_) => Access::Forbidden(Reason::Scope { level, category }),
+        None => Access::SignIn,
+    }
 }
 
 /// The most restricted visibility among `owner`'s packages that `viewer` can see.

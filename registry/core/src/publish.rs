@@ -12,7 +12,7 @@ use platform_db::{Batch, Guard, SqlBuilder, ToValue, Value, sql};
 use crate::content::REFERENCE_KIND;
 use crate::limits::{
     INSERT_ROWS, MAX_ATTEMPTS, MAX_METADATA_BYTES, MAX_NAME_BYTES, MAX_TAGS_PER_PUBLISH,
-    MAX_VERSION_ITEMS,
+    MAX_VERSION_ITEMS, ONE_PUSH_MILLIS,
 };
 use crate::version::with_ids;
 use crate::{
@@ -286,8 +286,9 @@ impl<'a> Attempt<'a> {
                 .push(live.guarded(Guard::Rows(parts.len() as u64)));
         }
         if self.find(&self.new.name).is_some() {
-            let revive =
-                "UPDATE registry_versions SET deletion = NULL, purge_after = NULL WHERE id = $1";
+            let revive = "UPDATE registry_versions SET deletion = NULL, purge_after = NULL, \
+                 state = CASE WHEN deletion IS NULL THEN state ELSE 'active' END, \
+                 reason = CASE WHEN deletion IS NULL THEN reason ELSE '' END WHERE id = $1";
             self.batch.push(sql!(revive, id).guarded(Guard::Rows(1)));
         } else {
             self.insert_version(staged, &parts);
@@ -363,21 +364,52 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Links the package to its source. Labels are inherited from base images, so a label must not
-    /// reveal what was published earlier: a package that has other versions stays private.
+    /// Links the package to its source. Labels are inherited from base images, so the link makes a
+    /// package follow its repository only if it is named after it and nothing was published under
+    /// its name before this push. Any other package stays private.
     fn write_link(&mut self) {
         let Some(repository) = &self.new.source else {
             return;
         };
+        let key = &self.target.key;
+        let first_component = key.name.split('/').next().unwrap_or_default();
+        let now = self.registry.db.now().millis();
         self.batch.push(sql!(
             "UPDATE registry_packages SET repository_id = $1, auto_link = 0, visibility = CASE \
-             WHEN visibility = 'inherit' AND EXISTS (SELECT 1 FROM registry_versions v \
-               WHERE v.package_id = $2 AND v.id <> $3 \
-               AND v.id NOT IN (SELECT child_id FROM registry_edges WHERE parent_id = $3)) \
+             WHEN visibility = 'inherit' AND ($3 = 0 OR created < $4 \
+               OR EXISTS (SELECT 1 FROM registry_versions v WHERE v.package_id = $2 AND v.target_id <> v.id) \
+               OR EXISTS (SELECT 1 FROM registry_packages p \
+                 WHERE p.owner_id = $5 AND p.type = $6 AND p.name_key = $7 AND p.tombstone <> 0)) \
              THEN 'private' ELSE visibility END WHERE id = $2 AND auto_link = 1",
             repository.key.0,
             self.package_id,
-            self.version_id,
+            first_component.eq_ignore_ascii_case(repository.name.as_str()),
+            now.saturating_sub(ONE_PUSH_MILLIS),
+            self.target.owner.id.0,
+            key.package_type,
+            key.name_key(),
+        ));
+    }
+
+    /// Deletes what a signature tag pointed at before. Signing again replaces the whole list of
+    /// signatures, and the old list would look like an image of its own.
+    fn delete_superseded(&mut self, tag: &NewTag) {
+        let old = self.find(&tag.name).filter(|old| old.is_live());
+        let Some(old) = old
+            .filter(|_| tag.subject.is_some())
+            .map(|old| old.target_id)
+        else {
+            return;
+        };
+        let db = &self.registry.db;
+        self.batch.push(sql!(
+            "UPDATE registry_versions SET deletion = $1, purge_after = $2 \
+             WHERE id = $3 AND deletion IS NULL AND NOT EXISTS (SELECT 1 FROM registry_edges e \
+             JOIN registry_versions parent ON parent.id = e.parent_id \
+             WHERE e.child_id = $3 AND parent.deletion IS NULL)",
+            db.new_id(),
+            db.now().plus(self.registry.config.undelete_window),
+            old,
         ));
     }
 
@@ -414,5 +446,6 @@ impl<'a> Attempt<'a> {
             sql!(unlink, package, tag.name),
             sql!(link, package, tag.name),
         ]);
+        self.delete_superseded(tag);
     }
 }

@@ -2,24 +2,25 @@
 
 use domain::permissions::SignedIn;
 use domain::{Access, Action, Repository, Scopes, Viewer};
-use frontend_core::permission::Write;
+use frontend_core::permission::{Administer, Write};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::Job;
 
 use crate::limits::MAX_REASON_BYTES;
 use crate::package::select_packages;
+use crate::permission::authorize_administration;
 use crate::purge::Purge;
 use crate::registry::search_text;
 use crate::{
     Authorized, OwnerAccess, Package, PackageId, Registry, RegistryError, TagPatterns,
-    VersionState, VisibilitySetting,
+    VersionState, Visibility, VisibilitySetting,
 };
 
 impl Registry {
     /// Changes the given settings and returns the package.
     pub async fn configure(
         &self,
-        target: &Authorized<Write>,
+        target: &Authorized<Administer>,
         visibility: Option<VisibilitySetting>,
         immutable_tags: Option<&TagPatterns>,
     ) -> Result<Package, RegistryError> {
@@ -64,7 +65,8 @@ impl Registry {
         }))
     }
 
-    /// Links the package to the named repository of its owner, or unlinks it.
+    /// Links the package to the named repository of its owner, or unlinks it. A caller who may not
+    /// change the visibility cannot reveal the package this way.
     pub async fn link(
         &self,
         target: &Authorized<Write>,
@@ -77,8 +79,14 @@ impl Registry {
             }
             None => None,
         };
-        let link = "UPDATE registry_packages SET repository_id = $1, auto_link = 0 WHERE id = $2 AND tombstone = 0";
-        self.update_package(sql!(link, id, target.package()?.id))
+        let package = target.package()?;
+        let stays_private = id.is_some()
+            && package.visibility == Visibility::Private
+            && authorize_administration(&target.viewer) != Access::Granted;
+        let link = "UPDATE registry_packages SET repository_id = $1, auto_link = 0, \
+             visibility = CASE WHEN $3 = 1 THEN 'private' ELSE visibility END \
+             WHERE id = $2 AND tombstone = 0";
+        self.update_package(sql!(link, id, package.id, stays_private))
             .await
     }
 
@@ -151,7 +159,7 @@ impl Registry {
     /// Ends the undelete window of a deleted package.
     pub async fn purge_package(
         &self,
-        owner: &OwnerAccess<Write>,
+        owner: &OwnerAccess<Administer>,
         id: PackageId,
     ) -> Result<(), RegistryError> {
         let mut batch = Batch::from(self.update_deleted("purge_after = 0", owner, id));
@@ -162,7 +170,7 @@ impl Registry {
         }
     }
 
-    fn update_deleted(&self, set: &str, owner: &OwnerAccess<Write>, id: PackageId) -> Statement {
+    fn update_deleted<P>(&self, set: &str, owner: &OwnerAccess<P>, id: PackageId) -> Statement {
         let update = format!(
             "UPDATE registry_packages SET {set} WHERE id = $1 AND owner_id = $2 AND purge_after > $3"
         );

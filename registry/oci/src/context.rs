@@ -1,6 +1,6 @@
 //! One request below `/v2/`, with the steps that all handlers share.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use axum::body::Body;
 use bytes::Bytes;
@@ -8,7 +8,7 @@ use domain::Viewer;
 use frontend_core::AppState;
 use frontend_core::admission::{Cost, Permit, Tenant};
 use frontend_core::permission::{Read, Write};
-use frontend_core::request::{BaseUrl, BodyStream, Peer, drain_body, read_body};
+use frontend_core::request::{BaseUrl, BodyStream, Fault, Peer, drain_body, read_body};
 use http::request::Parts;
 use http::{HeaderName, header};
 use registry_core::{Authorized, Guarded, Registry, RegistryError};
@@ -48,6 +48,8 @@ pub(crate) struct Context {
     pub(crate) parts: Parts,
     pub(crate) query: Query,
     body: Mutex<Body>,
+    /// Set once the body is being streamed.
+    stream_state: OnceLock<Fault>,
 }
 
 impl Context {
@@ -63,6 +65,7 @@ impl Context {
             query: Query::parse(parts.uri.query().unwrap_or_default().as_bytes()),
             parts,
             body: Mutex::new(body),
+            stream_state: OnceLock::new(),
         }
     }
 
@@ -87,7 +90,14 @@ impl Context {
     }
 
     pub(crate) fn stream_body(&self) -> BodyStream {
-        BodyStream::new(self.take_body(), self.state.runtime.clone())
+        let stream = BodyStream::new(self.take_body(), self.state.runtime.clone());
+        self.stream_state.get_or_init(|| stream.fault());
+        stream
+    }
+
+    /// Whether the handler is waiting for the client to send more of a streamed body.
+    pub(crate) fn is_waiting_for_client(&self) -> bool {
+        self.stream_state.get().is_some_and(Fault::is_awaited)
     }
 
     pub(crate) async fn read_body(&self, limit: usize) -> Result<Bytes, OciError> {

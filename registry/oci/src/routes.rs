@@ -121,24 +121,29 @@ async fn write(
     let caller = context.caller().await?;
     let target = context.open_for_push(&caller, image).await?;
     let method = context.parts.method.as_str();
-    let _permit = uploads::admit(context, &caller).await?;
+    let permit = uploads::admit(context, &caller).await?;
     let push = push::Push {
         context,
         caller,
         image,
         target,
     };
-    match (endpoint, method) {
-        (Endpoint::Manifest(reference), "PUT") => push.put_manifest(reference.parse()?).await,
-        (Endpoint::Manifest(reference), "DELETE") => push.delete_manifest(reference).await,
-        (Endpoint::Blob(digest), "DELETE") => push.delete_blob(digest).await,
-        (Endpoint::Uploads, "POST") => push.start_upload().await,
-        (Endpoint::Upload(id), "GET" | "HEAD") => push.upload_status(id).await,
-        (Endpoint::Upload(id), "PATCH") => push.append_chunk(id).await,
-        (Endpoint::Upload(id), "PUT") => push.finish_upload(id).await,
-        (Endpoint::Upload(id), "DELETE") => push.cancel_upload(id).await,
-        _ => Err(method_not_allowed()),
-    }
+    let work = async move {
+        match (endpoint, method) {
+            (Endpoint::Manifest(reference), "PUT") => push.put_manifest(reference.parse()?).await,
+            (Endpoint::Manifest(reference), "DELETE") => push.delete_manifest(reference).await,
+            (Endpoint::Blob(digest), "DELETE") => push.delete_blob(digest).await,
+            (Endpoint::Uploads, "POST") => push.start_upload().await,
+            (Endpoint::Upload(id), "GET" | "HEAD") => push.upload_status(id).await,
+            (Endpoint::Upload(id), "PATCH") => push.append_chunk(id).await,
+            (Endpoint::Upload(id), "PUT") => push.finish_upload(id).await,
+            (Endpoint::Upload(id), "DELETE") => push.cancel_upload(id).await,
+            _ => Err(method_not_allowed()),
+        }
+    };
+    permit
+        .during(work, || context.is_waiting_for_client())
+        .await
 }
 
 fn method_not_allowed() -> OciError {

@@ -35,7 +35,7 @@ impl Client {
     /// Creates an access token, which spares the frontends a password hash per request.
     pub(super) fn connect(mut frontends: Vec<Door>) -> anyhow::Result<Self> {
         let http = Http::new(&frontends.first().context("no frontend")?.base);
-        let body = json!({"name": "images", "scopes": ["write:package"]});
+        let body = json!({"name": "images", "scopes": ["write:package", "write:user"]});
         let path = format!("/api/v1/users/{ADMINISTRATOR}/tokens");
         let created = http.call("POST", &path, Some(&body))?;
         let token = created["sha1"].as_str().context("no token was returned")?;

@@ -4,7 +4,7 @@ use axum::extract::Path;
 use axum::response::Response;
 use frontend_core::api::ApiError;
 use frontend_core::api::paging::{PageQuery, Paging};
-use frontend_core::permission::Write;
+use frontend_core::permission::{Administer, Write};
 use http::StatusCode;
 
 use crate::api::extract::{Api, DeletedPath, OwnerPath, VersionPath};
@@ -64,7 +64,7 @@ pub(super) async fn restore_package(
 )]
 pub(super) async fn purge_package(
     api: Api,
-    access: OwnerAccess<Write>,
+    access: OwnerAccess<Administer>,
     Path(path): Path<DeletedPath>,
 ) -> Result<StatusCode, ApiError> {
     api.registry
@@ -123,7 +123,7 @@ pub(super) async fn restore_version(
 )]
 pub(super) async fn purge_version(
     api: Api,
-    target: Authorized<Write>,
+    target: Authorized<Administer>,
     Path(path): Path<VersionPath>,
 ) -> Result<StatusCode, ApiError> {
     api.registry.purge_version(&target, &path.version).await?;

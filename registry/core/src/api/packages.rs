@@ -6,7 +6,7 @@ use axum::response::Response;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::{Read, Write};
+use frontend_core::permission::{Administer, Read, Write};
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -162,7 +162,7 @@ pub(super) async fn settings(access: Authorized<Read>) -> Result<Json<PackageSet
 )]
 pub(super) async fn edit_settings(
     api: Api,
-    target: Authorized<Write>,
+    target: Authorized<Administer>,
     Body(edit): Body<EditPackageSettings>,
 ) -> Result<Json<PackageSettings>, ApiError> {
     let patterns = edit

@@ -88,6 +88,7 @@ pub(super) async fn submit(
     let mut next = package_path(target.owner(), target.package()?);
     match form.action {
         FormAction::Configure => {
+            let target = registry.open(&visitor.viewer, target.key.clone()).await?;
             let patterns = form
                 .immutable_tags
                 .map(|text| TagPatterns::new(text.split_whitespace()));

@@ -284,3 +284,65 @@ async fn a_user_with_packages_is_deleted_only_by_a_purge() {
         assert_eq!(h.count(table).await, 0, "{table}");
     }
 }
+
+#[tokio::test]
+async fn a_publishing_token_cannot_change_settings_purge_or_reveal_a_package() {
+    let h = Harness::start().await;
+    h.publish("lib", "1").await;
+    h.send(
+        "alice",
+        "POST /user/repos",
+        json!({"name": "code", "private": false}),
+        201,
+    )
+    .await;
+    let alice = h.alice.user().unwrap();
+    let token = h.forge.token(alice, &["write:package"]).await;
+    let send = async |method: &str, path: &str, token: &str| {
+        let request = Request::new(method, &format!("/api/v1/packages/alice/{path}"));
+        h.forge
+            .send(request.json(&json!({"visibility": "public"})).token(token))
+            .await
+    };
+    for (method, path) in [
+        ("PATCH", "generic/lib/-/settings"),
+        ("DELETE", "generic/lib/-/deleted/1"),
+        ("DELETE", "-/deleted/1"),
+    ] {
+        let refused = send(method, path, &token).await;
+        assert_eq!(refused.status, 403, "{path}");
+        assert!(refused.message().contains("write:user"));
+    }
+    assert_eq!(
+        send("POST", "generic/lib/-/link/code", &token).await.status,
+        201
+    );
+    h.send("", "GET generic/lib/1", Value::Null, 404).await;
+
+    let token = h.forge.token(alice, &["write:package", "write:user"]).await;
+    assert_eq!(
+        send("PATCH", "generic/lib/-/settings", &token).await.status,
+        200
+    );
+    h.send("", "GET generic/lib/1", Value::Null, 200).await;
+}
+
+#[tokio::test]
+async fn only_administrators_reach_the_packages_of_a_disabled_account() {
+    let h = with_each_visibility().await;
+    h.forge.account("root", true).await;
+    h.send(
+        "root",
+        "PATCH /admin/users/alice",
+        json!({"active": false}),
+        200,
+    )
+    .await;
+    h.send("bob", "GET /packages/alice", Value::Null, 404).await;
+    let list = h
+        .send("root", "GET /packages/alice", Value::Null, 200)
+        .await;
+    assert_eq!(list.header("x-total-count"), Some("3"));
+    h.send("root", "DELETE generic/private", Value::Null, 204)
+        .await;
+}

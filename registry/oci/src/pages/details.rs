@@ -40,7 +40,7 @@ impl ImagePage<'_> {
                 }
                 div.inside {
                     @if !version.reason.is_empty() { p.notice { (version.reason) } }
-                    pre.box {
+                    pre.box.wrap {
                         @if self.package.visibility != Visibility::Public {
                             (client) " login " (self.full_name.split('/').next().unwrap_or_default()) "\n"
                         }
@@ -110,11 +110,11 @@ impl ImagePage<'_> {
             @if !found.is_empty() {
                 h2 { "Signatures and attachments" }
                 div.card.scroll { table.data {
-                    thead { tr { th { "Kind" } th { "Digest" } th { "Stored as" } th.number { "Pushed" } } }
+                    thead { tr { th { "Kind" } th { "Digest" } th.optional { "Stored as" } th.number { "Pushed" } } }
                     @for attachment in &found { tr {
                         td { (attachment_label(attachment)) }
                         td { (self.digest_link(&attachment.target)) }
-                        td.faint { @if attachment.is_tag() { "cosign tag" } @else { "referrer " (attachment.kind) } }
+                        td.faint.optional { @if attachment.is_tag() { "cosign tag" } @else { "referrer " (attachment.kind) } }
                         td.number { (date(attachment.created)) }
                     } }
                 } }
@@ -131,7 +131,7 @@ fn layers(manifest: &Manifest) -> Markup {
                 @let title = layer.annotations.as_ref().and_then(|all| all.get(TITLE_KEY));
                 tr {
                     td { (short_digest(&layer.digest.to_string())) }
-                    td {
+                    td.wrap {
                         @if let Some(title) = title { (truncate(title)) " " }
                         span.faint { (truncate(&layer.media_type)) }
                     }

@@ -41,8 +41,8 @@ impl ImagePage<'_> {
             } @else {
                 div.card.scroll { table.data {
                     thead { tr {
-                        th { "Tag" } th { "Digest" } th { "Platforms" } th.number { "Size" }
-                        th.number { "Pulls" } th.number { "Pushed" } @if may_write { th {} }
+                        th { "Tag" } th { "Digest" } th.optional { "Platforms" } th.number { "Size" }
+                        th.number.optional { "Pulls" } th.number.optional { "Pushed" } @if may_write { th {} }
                     } }
                     @for version in &page.items { tr {
                         td {
@@ -57,10 +57,10 @@ impl ImagePage<'_> {
                             }
                         }
                         td { (self.digest_link(&version.target)) }
-                        td { (Summary::decode(&version.metadata).platforms.join(", ")) }
+                        td.optional { (Summary::decode(&version.metadata).platforms.join(", ")) }
                         td.number { (byte_size(version.size)) }
-                        td.number { (version.downloads) }
-                        td.number { (date(version.created)) }
+                        td.number.optional { (version.downloads) }
+                        td.number.optional { (date(version.created)) }
                         @if may_write {
                             td.number {
                                 @if version.is_tag() && self.package.immutable_tags.matches(&version.name) {

@@ -134,3 +134,74 @@ async fn content_pushed_again_survives_the_purge_of_its_earlier_copy() {
         assert_eq!(h.count("blob_references").await, 3);
     }
 }
+
+#[tokio::test]
+async fn restoring_the_first_of_two_deleted_tags_brings_back_the_signatures() {
+    let h = Harness::start().await;
+    let (image, signature) = (Image::new("layer"), Image::new("signature"));
+    let sbom = image.referrer("application/spdx+json", "sbom");
+    let (sbom_digest, cosign_tag) = (sbom.digest(), image.cosign_tag());
+    let all = [
+        ("1.0", &image),
+        (&sbom_digest, &sbom),
+        (&cosign_tag, &signature),
+    ];
+    h.alice.push(APP, "latest", &image).await;
+    for (reference, content) in all {
+        h.alice.push(APP, reference, content).await;
+    }
+    for (method, path) in [
+        ("DELETE", "/1.0"),
+        ("DELETE", "/latest"),
+        ("POST", "/-/deleted/1.0/restore"),
+    ] {
+        h.alice.rest(method, APP, path, Value::Null).await.ok(204);
+    }
+    h.pass(8 * 24 * HOUR).await;
+    for (reference, content) in all {
+        h.alice.assert_pulls(APP, reference, content).await;
+    }
+    assert_eq!(h.alice.tags(APP).await, json!(["1.0", cosign_tag]));
+}
+
+#[tokio::test]
+async fn a_replaced_signature_list_is_not_left_as_an_image() {
+    let h = Harness::start().await;
+    let image = Image::new("layer");
+    h.alice.push(APP, "v1", &image).await;
+    let both = Image::with_config(&json!({}), &["first", "second"]);
+    for list in [&Image::new("first"), &both, &both] {
+        h.clock.advance(Duration::from_millis(1));
+        h.alice.push(APP, &image.cosign_tag(), list).await;
+    }
+    let latest = h.alice.rest("GET", APP, "/-/latest", Value::Null).await;
+    assert_eq!(latest.ok(200).json()["version"], "v1");
+    h.pass(8 * 24 * HOUR).await;
+    h.alice.assert_pulls(APP, &image.cosign_tag(), &both).await;
+    h.alice
+        .rest("DELETE", APP, "/v1", Value::Null)
+        .await
+        .ok(204);
+    h.pass(8 * 24 * HOUR).await;
+    assert_eq!(h.count("registry_versions").await, 0);
+}
+
+#[tokio::test]
+async fn a_yanked_and_deleted_image_is_active_when_pushed_again() {
+    let h = Harness::start().await;
+    let image = Image::new("layer");
+    let path = format!("/{}", image.digest());
+    h.alice.push(APP, "1.0", &image).await;
+    let yank = json!({"state": "yanked", "reason": "broken"});
+    let yanked = h
+        .alice
+        .rest("PUT", APP, &format!("{path}/state"), yank)
+        .await;
+    assert!(yanked.status < 300, "{}", yanked.text());
+    h.alice
+        .rest("DELETE", APP, &path, Value::Null)
+        .await
+        .ok(204);
+    h.alice.push(APP, "2.0", &image).await;
+    assert_eq!(h.alice.tags(APP).await, json!(["2.0"]));
+}

@@ -273,12 +273,23 @@ async fn the_source_label_links_a_package_without_revealing_earlier_images() {
     let annotated = Image::index(&[&Image::new("layer")]).with("annotations", source("alice"));
     let foreign = Image::new("layer").with("annotations", source("bob"));
     h.alice
-        .push("alice/older", "secret", &Image::new("secret"))
+        .push("alice/code/older", "secret", &Image::new("secret"))
         .await;
+    h.alice
+        .push("alice/code/deleted", "v0", &Image::new("secret"))
+        .await;
+    h.alice
+        .rest("DELETE", "alice/code/deleted", "", Value::Null)
+        .await
+        .ok(204);
+    let attested = Image::index(&[&Image::new("attestation"), &labelled]);
     let cases = [
-        ("alice/labelled", &labelled, json!("alice/code"), 200),
-        ("alice/annotated", &annotated, json!("alice/code"), 200),
-        ("alice/older", &labelled, json!("alice/code"), 401),
+        ("alice/code", &labelled, json!("alice/code"), 200),
+        ("alice/code/annotated", &annotated, json!("alice/code"), 200),
+        ("alice/code/attested", &attested, json!("alice/code"), 200),
+        ("alice/code/older", &labelled, json!("alice/code"), 401),
+        ("alice/code/deleted", &labelled, json!("alice/code"), 401),
+        ("alice/derived", &labelled, json!("alice/code"), 401),
         ("alice/foreign", &foreign, Value::Null, 401),
     ];
     for (name, image, repository, anonymous_status) in cases {
@@ -296,12 +307,12 @@ async fn the_source_label_links_a_package_without_revealing_earlier_images() {
             .ok(anonymous_status);
     }
     h.alice
-        .rest("POST", "alice/labelled", "/-/unlink", Value::Null)
+        .rest("POST", "alice/code", "/-/unlink", Value::Null)
         .await
         .ok(201);
-    h.alice.push("alice/labelled", "v2", &labelled).await;
+    h.alice.push("alice/code", "v2", &labelled).await;
     h.anonymous
-        .manifest("GET", "alice/labelled", "v2")
+        .manifest("GET", "alice/code", "v2")
         .await
         .ok(401);
 }

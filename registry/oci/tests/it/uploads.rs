@@ -174,3 +174,35 @@ async fn a_mount_needs_a_token_for_its_source() {
         .await;
     mount(&wide, "alice/app", "alice/base").await.ok(201);
 }
+
+#[tokio::test]
+async fn slow_uploads_do_not_block_the_accounts_other_pushes() {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    let h = Harness::start().await;
+    let pushes = async {
+        let mut stalled = Vec::new();
+        // With the limits of a test forge, each takes the whole share of the account.
+        for _ in 0..2 {
+            let head = format!(
+                "PATCH {} HTTP/1.1\r\nHost: forge\r\nAuthorization: Bearer {}\r\n\
+                 Transfer-Encoding: chunked\r\nExpect: 100-continue\r\n\r\n",
+                h.alice.start_upload("alice/app").await,
+                h.alice.bearer.as_ref().unwrap(),
+            );
+            let mut stream = tokio::net::TcpStream::connect(h.alice.address)
+                .await
+                .unwrap();
+            stream.write_all(head.as_bytes()).await.unwrap();
+            // The server sends this when it begins to wait for the body.
+            let mut status = [0; 12];
+            stream.read_exact(&mut status).await.unwrap();
+            assert_eq!(&status, b"HTTP/1.1 100");
+            stalled.push(stream);
+            h.clock.advance(frontend_core::limits::SLOW_AFTER);
+        }
+        h.alice.push("alice/app", "v1", &Image::new("layer")).await;
+    };
+    let pushed = tokio::time::timeout(std::time::Duration::from_secs(60), pushes).await;
+    assert!(pushed.is_ok(), "a push waits for the slow uploads");
+}
