@@ -13,6 +13,7 @@ mod edges;
 mod features;
 mod fuzz;
 mod licences;
+mod package;
 mod programs;
 mod rocksdb;
 mod s3;
@@ -36,6 +37,11 @@ const CHORES: &[(&str, &str, Chore)] = &[
         "test",
         "what CI runs (--all adds the long tests; -p CRATE and FILTER run fewer, without the checks)",
         test::run,
+    ),
+    (
+        "package",
+        "build a release as a .deb and a tarball, in dist/ (--out DIR)",
+        package::run,
     ),
     (
         "setup",

@@ -18,6 +18,8 @@ const PACKAGES: &[(&str, &str)] = &[
     // For the tests in network namespaces.
     ("iproute2", "/bin/ip"),
     ("g++", "/usr/bin/g++"),
+    // Finds the library dependencies of the Debian package.
+    ("dpkg-dev", "/usr/bin/dpkg-shlibdeps"),
     // The bindings of RocksDB are generated from its header.
     ("libclang-dev", "/usr/share/doc/libclang-dev"),
     ("librocksdb-dev", "/usr/include/rocksdb/c.h"),
@@ -41,6 +43,7 @@ pub(crate) fn crates() -> Result<(), String> {
 /// Does what [`for_building`] does, and installs the programs that only tests use.
 pub(crate) fn for_testing() -> Result<(), String> {
     let mut wanted = PACKAGES.to_vec();
+    wanted.push(("shellcheck", "/usr/bin/shellcheck"));
     // Go builds porcupine, the linearizability checker; skopeo is a registry client.
     for (program, package, file) in [
         ("go", "golang-go", "/usr/bin/go"),

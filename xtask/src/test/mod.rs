@@ -7,6 +7,7 @@ mod options;
 mod outcome;
 mod process;
 mod runner;
+mod shellcheck;
 
 use std::time::{Duration, Instant};
 
@@ -49,9 +50,14 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// Runs tidy, rustfmt and clippy. A check that fails or is missing counts like a test, and the run continues.
+/// Runs tidy, shellcheck, rustfmt and clippy. A check that fails or is missing counts like a test, and the run continues.
 fn run_checks(phases: &mut Phases, total: &mut Outcome) {
     let mut results = vec![("tidy", phases.time("tidy", tidy::run))];
+    if shellcheck::is_installed() {
+        results.push(("shellcheck", phases.time("shellcheck", shellcheck::run)));
+    } else {
+        total.skipped.push("shellcheck: not installed".to_owned());
+    }
     let format = "fmt --all --check";
     let clippy = "clippy --frozen --workspace --all-targets --quiet -- --deny warnings";
     for (component, command) in [("rustfmt", format), ("clippy", clippy)] {
