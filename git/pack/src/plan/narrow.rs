@@ -42,5 +42,14 @@ pub(super) fn narrow(
         })?;
         narrowed.insert(peeled);
     }
+    // `include-tag` adds the tags of the objects that are sent, even if the filter excludes tags.
+    for (tag, target) in &selection.include_tags {
+        let is_sent = graph.number(target).is_some_and(|n| narrowed.contains(n));
+        if let Some(tag) = graph.number(tag).filter(|n| is_sent && all.contains(*n)) {
+            graph.peel(tag, &mut |tag| {
+                narrowed.insert(tag);
+            })?;
+        }
+    }
     Ok(narrowed)
 }
