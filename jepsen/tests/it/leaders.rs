@@ -67,7 +67,11 @@ fn a_namespace_has_its_repositories_in_groups_that_vote_and_lead_in_its_region()
 #[ignore = "long: real processes"]
 fn the_founder_of_many_groups_does_not_lead_them_all() {
     let place = tempfile::tempdir().unwrap();
-    let layout = Layout::all_with("DEVFLOW_NODE__GROUPS", "30");
+    let layout = Layout {
+        // Unoptimised nodes on a busy machine add the voters of thirty groups slowly.
+        patience: Some(4 * PATIENCE),
+        ..Layout::all_with("DEVFLOW_NODE__GROUPS", "30")
+    };
     let cluster = Cluster::start_as(place.path(), 3, 0, layout).unwrap();
     let spread = cluster.operator().wait_until(PATIENCE, |status| {
         for node in &status.nodes {
