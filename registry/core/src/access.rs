@@ -146,7 +146,6 @@ impl Registry {
     async fn find_owner(&self, viewer: &Viewer, name: &str) -> Result<Owner, RegistryError> {
         let user = self.state.forge.accounts.find_visible(viewer, name).await?;
         user.as_ref()
-            .filter(|user| user.is_listed() || viewer.user().is_some_and(|user| user.is_admin))
             .map(Owner::from)
             .ok_or(RegistryError::PackageNotFound)
     }
