@@ -7,7 +7,8 @@ use crate::content::{API, forge_with_sample};
 use crate::forge::TestForge;
 use crate::git::{commit, git};
 use crate::http::Request;
-use crate::revisions::{get_json, mirror};
+use crate::revisions::{get_json, mirror, write_object};
+use crate::ssh::client::KeyFile;
 
 #[tokio::test]
 async fn an_empty_repository_has_no_files_and_no_history() {
@@ -109,4 +110,73 @@ async fn a_move_keeps_the_content_and_is_never_ignored() {
         json!({"from_path": "README.md", "sha": old["sha"], "content": null, "author": null});
     let moved = forge.send(put().json(&body)).await;
     assert_eq!(moved.json()["content"]["sha"], old["sha"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_signature_by_the_committers_key_is_verified() {
+    let (forge, work) = forge_with_sample(false).await;
+    // The sample's commits have the committer `committer@example.org`.
+    let (committer, bob) = (forge.user("committer").await, forge.user("bob").await);
+    for (name, user) in [("own", &committer), ("foreign", &bob)] {
+        let key = KeyFile::new(&forge, name)
+            .await
+            .of_account(&forge, user)
+            .await;
+        let key = format!("user.signingKey={}", key.0.display());
+        let signing = ["-c", "gpg.format=ssh", "-c", &key];
+        let commit = [
+            "commit",
+            "-q",
+            "-S",
+            "--allow-empty",
+            "--author=B <BOB@example.org>",
+            "-mx",
+        ];
+        git(&work, &[&signing[..], &commit].concat()).await;
+        let tag = ["tag", "-s", "-mx", &format!("{name}-tag")];
+        git(&work, &[&signing[..], &tag].concat()).await;
+        git(&work, &["branch", name]).await;
+    }
+    let altered = git(&work, &["cat-file", "commit", "own"]).await + " altered\n";
+    let altered = write_object(&work, "commit", &altered).await;
+    git(&work, &["branch", "altered", &altered]).await;
+    mirror(&forge, &work).await;
+
+    for (name, reason) in [
+        ("own", "committer / SHA256:"),
+        ("foreign", "gpg.error.no_gpg_keys_found"),
+        ("altered", "gpg.error.probable_bad_signature"),
+        ("feature/x", "gpg.error.not_signed_commit"),
+    ] {
+        let commit = get_json(&forge, &format!("git/commits/{name}")).await;
+        let verification = &commit["commit"]["verification"];
+        assert_eq!(verification["verified"], name == "own", "{name}");
+        assert!(
+            verification["reason"].as_str().unwrap().starts_with(reason),
+            "{verification}"
+        );
+        assert_eq!(commit["committer"]["login"], "committer");
+        assert_eq!(
+            commit["author"]["login"].as_str(),
+            (name != "feature/x").then_some("bob")
+        );
+        assert_eq!(
+            get_json(&forge, &format!("commits?sha={name}")).await[0],
+            commit
+        );
+        let tip = &get_json(&forge, &format!("branches/{name}")).await["commit"];
+        assert_eq!(&tip["verification"], verification);
+        assert_eq!(tip["committer"]["username"], "committer");
+    }
+    for (name, signer) in [("own-tag", Some("committer")), ("foreign-tag", None)] {
+        let tag = get_json(&forge, &format!("git/tags/{name}")).await;
+        assert_eq!(tag["verification"]["signer"]["username"].as_str(), signer);
+        assert!(
+            tag["verification"]["signature"]
+                .as_str()
+                .unwrap()
+                .contains("SSH SIGNATURE")
+        );
+        assert_eq!(tag["message"], "x\n");
+    }
 }

@@ -91,6 +91,10 @@ async fn private_downloads_take_tokens_and_passwords() {
             (request().token(&token), 200),
             (request().basic("alice", &token), 200),
             (request().by("alice"), 200),
+            (
+                Request::get(&format!("/alice/project/{path}?token={token}")),
+                200,
+            ),
             (request(), 404),
             (request().by("bob"), 404),
             (request().token(&other_scope), 403),

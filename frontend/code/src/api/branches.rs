@@ -13,6 +13,7 @@ use git_id::{ObjectId, RefName};
 use git_store::View;
 use serde::Deserialize;
 
+use crate::api::attribution::attribute_tips;
 use crate::api::model::{Branch, BranchCommit, Permission, Verification};
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -49,7 +50,7 @@ pub(super) async fn list(
             .map(|name| (name.to_owned(), entry.id))
     });
     let (branches, total) = paging.cut(branches.collect());
-    let models = to_models(&viewer, &repo, &view, &base, branches).await?;
+    let models = to_models(&state, &viewer, &repo, &view, &base, branches).await?;
     Ok(paging.respond(&models, total))
 }
 
@@ -88,11 +89,12 @@ pub(super) async fn load(
         .ok_or_else(ApiError::not_found)?
         .id;
     let branches = vec![(branch.to_owned(), id)];
-    let mut models = to_models(viewer, repo, &view, base, branches).await?;
+    let mut models = to_models(state, viewer, repo, &view, base, branches).await?;
     models.pop().ok_or_else(ApiError::not_found)
 }
 
 async fn to_models(
+    state: &AppState,
     viewer: &Viewer,
     repo: &Repository,
     view: &View,
@@ -105,18 +107,27 @@ async fn to_models(
     let may_push = Permission::of(viewer, repo).may_push();
     let url = format!("{}/{}", base.as_str(), repo.full_name());
     let read = view.read(move |objects| {
-        let mut models = Vec::new();
+        let (mut names, mut tips) = (Vec::new(), Vec::new());
         for (name, id) in branches {
             if let Some(commit) = objects.commit(&id)? {
-                let (url, signature) = (
-                    format!("{url}/commit/{id}"),
-                    Verification::read(objects, &id)?,
-                );
-                let commit = BranchCommit::new(id.to_string(), &commit, url, signature);
-                models.push(Branch::new(&name, commit, may_push));
+                let url = format!("{url}/commit/{id}");
+                let verification = Verification::read(objects, &id)?;
+                tips.push(BranchCommit::new(
+                    id.to_string(),
+                    &commit,
+                    url,
+                    verification,
+                ));
+                names.push(name);
             }
         }
-        Ok(models)
+        Ok((names, tips))
     });
-    Ok(read.await?)
+    let (names, mut tips) = read.await?;
+    attribute_tips(state, viewer, &mut tips).await?;
+    let models = names
+        .iter()
+        .zip(tips)
+        .map(|(name, tip)| Branch::new(name, tip, may_push));
+    Ok(models.collect())
 }

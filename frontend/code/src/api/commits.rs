@@ -1,8 +1,10 @@
+use std::slice;
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use domain::Viewer;
 use frontend_core::AppState;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
@@ -16,6 +18,7 @@ use git_store::View;
 use http::StatusCode;
 use serde::Deserialize;
 
+use crate::api::attribution::attribute_commits;
 use crate::api::model::{Commit, CommitDetails, Comparison, RepoUrls};
 use crate::content::{CommitPatch, Expected, PatchFormat, Revision};
 use crate::limits::MAX_COMPARED_COMMITS;
@@ -50,6 +53,7 @@ pub(super) struct CommitQuery {
 )]
 pub(super) async fn list(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
     Query(query): Query<CommitQuery>,
     Query(details): Query<CommitDetails>,
@@ -90,7 +94,8 @@ pub(super) async fn list(
         let commits = read_commits(services, &page.commits, &urls, details)?;
         Ok((commits, total as u64))
     });
-    let (commits, total) = read.await?;
+    let (mut commits, total) = read.await?;
+    attribute_commits(&state, &viewer, &base, &mut commits).await?;
     Ok(paging.respond(&commits, total))
 }
 
@@ -142,6 +147,7 @@ fn read_commits(
 )]
 pub(super) async fn get(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
     Path((_, _, sha)): Path<(String, String, String)>,
     Query(details): Query<CommitDetails>,
@@ -160,7 +166,8 @@ pub(super) async fn get(
     let tip = resolve_commit(&view, &sha).await?;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.run(move |services| Commit::read(services, &tip, &urls, details));
-    let commit = read.await?.ok_or_else(ApiError::not_found)?;
+    let mut commit = read.await?.ok_or_else(ApiError::not_found)?;
+    attribute_commits(&state, &viewer, &base, slice::from_mut(&mut commit)).await?;
     Ok(Json(commit).into_response())
 }
 
@@ -190,6 +197,7 @@ fn too_large() -> ApiError {
 )]
 pub(super) async fn compare(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
     Path((_, _, range)): Path<(String, String, String)>,
     Query(details): Query<CommitDetails>,
@@ -211,7 +219,8 @@ pub(super) async fn compare(
     }
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.run(move |services| read_commits(services, &ids, &urls, details));
-    let commits = read.await?;
+    let mut commits = read.await?;
+    attribute_commits(&state, &viewer, &base, &mut commits).await?;
     let comparison = Comparison {
         total_commits,
         commits,

@@ -1,6 +1,7 @@
 //! REST routes for repositories. They follow Gitea's API, so that its SDKs and tools work.
 
 mod archive;
+mod attribution;
 mod branches;
 mod changes;
 mod code_search;

@@ -6,7 +6,7 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use domain::Repository;
+use domain::{Repository, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
@@ -18,6 +18,7 @@ use git_store::View;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::api::attribution::attribute_tag;
 use crate::api::model::{
     AnnotatedTag, Blob, CommitUser, GitObject, Reference, RepoUrls, Tree, TreeEntry, Verification,
 };
@@ -174,6 +175,7 @@ pub(super) fn read_base64(
 )]
 pub(super) async fn tag(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
     Path((_, _, sha)): Path<(String, String, String)>,
     repo: Repo<Read>,
@@ -195,7 +197,9 @@ pub(super) async fn tag(
             verification: Verification::read(objects, &id)?,
         }))
     });
-    read.await?.map(Json).ok_or_else(ApiError::not_found)
+    let mut tag = read.await?.ok_or_else(ApiError::not_found)?;
+    attribute_tag(&state, &viewer, &mut tag).await?;
+    Ok(Json(tag))
 }
 
 fn git_object(id: &ObjectId, kind: Kind, urls: &RepoUrls) -> GitObject {

@@ -17,7 +17,7 @@ struct CallerQuery {
 }
 
 /// Authenticates by the `Authorization` header or else a token in the query, then applies `sudo`.
-pub(super) async fn viewer(
+pub async fn viewer(
     state: &AppState,
     uri: &Uri,
     headers: &HeaderMap,

@@ -3,7 +3,7 @@
 //! A resource that the viewer may not see is reported as 404. Credentials come from headers or
 //! the query, never from a browser's cookie.
 
-mod caller;
+pub mod caller;
 mod error;
 pub mod json;
 mod lenient;

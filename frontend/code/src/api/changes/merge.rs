@@ -1,3 +1,4 @@
+use std::slice;
 use std::sync::Arc;
 
 use axum::Json;
@@ -15,6 +16,7 @@ use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
+use crate::api::attribution::attribute_commits;
 use crate::api::changes::caller::Caller;
 use crate::api::changes::options::require_user;
 use crate::api::model::{Commit, CommitDetails, RepoUrls};
@@ -131,6 +133,13 @@ pub(crate) async fn merge(
     let view = View::open(&state.git, &writer.repository).await?;
     let read =
         view.run(move |services| Commit::read(services, &tip, &urls, CommitDetails::default()));
-    let commit = read.await?.ok_or_else(ApiError::not_found)?;
+    let mut commit = read.await?.ok_or_else(ApiError::not_found)?;
+    attribute_commits(
+        &state,
+        &caller.viewer,
+        &caller.base,
+        slice::from_mut(&mut commit),
+    )
+    .await?;
     Ok((StatusCode::CREATED, Json(commit)).into_response())
 }

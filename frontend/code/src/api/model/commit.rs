@@ -1,3 +1,4 @@
+use frontend_core::api::user::User;
 use frontend_core::time::rfc3339_at;
 use git_id::ObjectId;
 use git_pack::{ReadError, Signature};
@@ -17,11 +18,10 @@ pub(crate) struct Commit {
     pub(crate) created: String,
     pub(crate) html_url: String,
     pub(crate) commit: CommitContent,
-    /// Always null: accounts are not looked up by email address.
-    #[schema(value_type = Option<Object>)]
-    pub(crate) author: Option<()>,
-    #[schema(value_type = Option<Object>)]
-    pub(crate) committer: Option<()>,
+    /// The account with the author's email address, if there is one.
+    pub(crate) author: Option<User>,
+    /// The account with the committer's email address, if there is one.
+    pub(crate) committer: Option<User>,
     pub(crate) parents: Vec<CommitMeta>,
     pub(crate) files: Option<Vec<AffectedFile>>,
     pub(crate) stats: Option<CommitStats>,

@@ -1,3 +1,4 @@
+use domain::User;
 use frontend_ssh::{SignatureError, check_signature};
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError, Signature};
@@ -26,6 +27,9 @@ pub(crate) struct Verification {
     signer: Option<PayloadUser>,
     /// The text that was signed.
     payload: String,
+    /// The fingerprint of the key, if the signature is valid.
+    #[serde(skip)]
+    pub(crate) fingerprint: Option<String>,
 }
 
 /// An author, committer or signer.
@@ -48,7 +52,7 @@ impl PayloadUser {
 }
 
 impl Verification {
-    /// Reads and checks an object's signature.
+    /// Reads and checks an object's signature. It is unverified until [`Self::confirm`] is called.
     pub(crate) fn read(objects: &Objects, id: &ObjectId) -> Result<Self, ReadError> {
         let object = objects.read(id)?;
         let signed = object.and_then(|object| signed(object.kind, &object.data));
@@ -62,6 +66,7 @@ impl Verification {
             signature: String::new(),
             signer: None,
             payload: String::new(),
+            fingerprint: None,
         }
     }
 
@@ -82,7 +87,22 @@ impl Verification {
             reason: reason.to_owned(),
             signature: text(signature),
             payload: text(payload),
+            fingerprint: checked.and_then(Result::ok),
             ..Self::unsigned()
         }
+    }
+
+    /// Marks a valid signature as verified, because `user` has its key and the signer's address.
+    pub(crate) fn confirm(&mut self, user: &User, email: &str) {
+        let Some(fingerprint) = &self.fingerprint else {
+            return;
+        };
+        self.verified = true;
+        self.reason = format!("{} / {fingerprint}", user.name);
+        self.signer = Some(PayloadUser {
+            name: user.name.clone(),
+            email: email.to_owned(),
+            username: user.name.clone(),
+        });
     }
 }
