@@ -273,7 +273,7 @@ fn take(pack: &[u8], directory: &Path, bases: &Objects) -> Result<ReceivedPack, 
         max_bytes: 1 << 20,
         max_objects: 1000,
         max_object_bytes: 1 << 20,
-        check: true,
+        fsck: Some(std::sync::Arc::default()),
         threads: 1,
         sync: false,
     };

@@ -78,6 +78,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         &[
             "domain",
             "frontend-ssh",
+            "git-pack",
             "git-store",
             "platform-blobs",
             "platform-db",

@@ -22,7 +22,7 @@ fn main() {
         max_bytes: 1 << 40,
         max_objects: u32::MAX,
         max_object_bytes: 1 << 31,
-        check: arguments.get(4).is_some(),
+        fsck: arguments.get(4).map(|_| std::sync::Arc::default()),
         threads: arguments[3].parse().expect("a number of threads"),
         sync: false,
     };

@@ -50,8 +50,8 @@ pub use defect::Defect;
 pub use derived::{ChangedPath, ChangedPaths};
 pub use draft::{Draft, DraftError, DraftPack};
 pub use filter::Filter;
-pub use fsck::FsckProblem;
 pub use fsck::submodules::submodule_urls;
+pub use fsck::{FsckPolicy, FsckProblem, FsckWarning, Severity, UnknownCheck};
 pub use history::{
     Depth, History, Links, ShallowChange, ShallowError, all_wants_reach_common, shallow_boundary,
 };

@@ -71,7 +71,7 @@ pub async fn advertise(
                 atomic: policy.receive.atomic,
                 push_options: policy.receive.push_options,
                 nonce: nonce.as_deref(),
-                any_hash: repository.open_hash().is_some(),
+                any_hash: policy.receive.offer_all_hashes && repository.open_hash().is_some(),
             };
             let refs = RefAdvertisement::receive_pack(&mut out, version, &offer, receive);
             let (hidden, lent) = (&policy.receive.hidden, repository.lent_tips().await?);

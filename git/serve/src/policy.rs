@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use git_pack::FsckPolicy;
 use git_wire::advertisement::V2Offer;
 use git_wire::v2::PromisorRemote;
 
@@ -165,6 +166,13 @@ pub struct ReceivePolicy {
     pub max_object_bytes: u64,
     /// Check every object as `git fsck --strict` does.
     pub check_objects: bool,
+    /// The problems that the check accepts with a warning.
+    pub fsck: Arc<FsckPolicy>,
+    /// The section of the settings in which an administrator allows more; refusals name it.
+    pub fsck_settings: Option<&'static str>,
+    /// Offer all hash functions for a repository that the push creates. Only git itself parses
+    /// such an advertisement.
+    pub offer_all_hashes: bool,
     /// Threads for indexing one pack; at least 1.
     pub threads: usize,
     /// Sync the pack's files before they are referred to.
@@ -195,6 +203,9 @@ impl Default for ReceivePolicy {
             max_objects: 50_000_000,
             max_object_bytes: 2 << 30,
             check_objects: true,
+            fsck: Arc::default(),
+            fsck_settings: None,
+            offer_all_hashes: false,
             threads: 2,
             sync: true,
             deny_non_fast_forwards: false,

@@ -1,6 +1,8 @@
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
+use git_pack::FsckPolicy;
 use git_serve::{Policy, ReceivePolicy, UploadPolicy};
 
 /// Settings of a [`GitStore`](crate::GitStore), taken from the frontend's configuration.
@@ -24,6 +26,8 @@ pub struct Config {
     pub max_push_objects: u32,
     /// The size limit of a pushed object.
     pub max_object_bytes: u64,
+    /// The problems of pushed objects that are accepted.
+    pub fsck: Arc<FsckPolicy>,
     /// The number of packs at which a repository is maintained; 0 for never.
     pub maintenance_packs: u32,
     /// Threads used for maintenance.
@@ -45,6 +49,8 @@ impl Config {
                 max_pack_bytes: self.max_push_bytes,
                 max_objects: self.max_push_objects,
                 max_object_bytes: self.max_object_bytes,
+                fsck: Arc::clone(&self.fsck),
+                fsck_settings: Some("frontend.fsck"),
                 threads: self.push_threads,
                 // Durability comes from the storage tier; quarantine and cache are disposable.
                 sync: false,

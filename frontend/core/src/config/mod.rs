@@ -1,5 +1,6 @@
 //! The `[frontend]` settings.
 
+mod fsck;
 mod proxies;
 mod ssh;
 
@@ -12,6 +13,7 @@ use frontend_ssh::{Authorities, AuthorityError};
 use http::uri::{Authority, Scheme, Uri};
 use serde::Deserialize;
 
+pub use fsck::{FsckConfig, FsckConfigError};
 pub use proxies::Proxies;
 pub use ssh::SshConfig;
 
@@ -87,6 +89,8 @@ pub struct Config {
     pub domains: BTreeMap<String, u64>,
     /// Stored files: LFS objects, image layers and packages.
     pub blobs: platform_blobs::Config,
+    /// Faults of pushed objects that are accepted.
+    pub fsck: FsckConfig,
     /// Git over SSH.
     pub ssh: SshConfig,
     /// The cost of password hashing.
@@ -125,6 +129,7 @@ impl Default for Config {
             fetch_staleness_seconds: 0,
             domains: BTreeMap::new(),
             blobs: platform_blobs::Config::default(),
+            fsck: FsckConfig::default(),
             ssh: SshConfig::default(),
             password_cost: PasswordCost::Production,
         }
@@ -136,6 +141,7 @@ impl Default for Config {
 pub struct CheckedConfig {
     /// The settings as given.
     config: Config,
+    fsck_policy: git_pack::FsckPolicy,
     /// The public URL without a trailing slash, if it was given.
     pub public_url: Option<String>,
     /// The trusted SSH certificate authorities.
@@ -159,6 +165,9 @@ pub enum ConfigError {
     /// Not a URL of SSH without path.
     #[error("ssh.public_url {0:?}: use the form ssh://git@git.example.org:2222, without a path")]
     SshUrl(String),
+    /// An invalid entry in `[frontend.fsck]`.
+    #[error(transparent)]
+    Fsck(#[from] FsckConfigError),
     /// A limit is too small to work.
     #[error("{name} must be at least {least}")]
     TooSmall {
@@ -231,6 +240,7 @@ impl Config {
             .map(parse_public_url)
             .transpose()?;
         Ok(CheckedConfig {
+            fsck_policy: self.fsck.policy()?,
             config: self,
             public_url,
             authorities,
@@ -270,6 +280,7 @@ impl CheckedConfig {
             max_push_bytes: self.max_push_bytes,
             max_push_objects: self.max_push_objects,
             max_object_bytes: self.max_object_bytes,
+            fsck: self.fsck_policy.clone().into(),
             maintenance_packs: self.maintenance_packs,
             maintenance_threads: self.maintenance_threads,
             unreachable_kept: (hours > 0).then(|| Duration::from_secs(hours * 3600)),

@@ -126,10 +126,10 @@ async fn an_object_that_fails_gits_own_checks() {
     sample(&work).await;
     let tree = git(&work, &["rev-parse", "HEAD^{tree}"]).await;
     let bad = work.join("bad");
-    // No author.
+    // A NUL byte in the header.
     std::fs::write(
         &bad,
-        format!("tree {tree}\ncommitter C <c@example.org> 1 +0000\n\nbad\n"),
+        format!("tree {tree}\ncommitter C\0 <c@example.org> 1 +0000\n\nbad\n"),
     )
     .unwrap();
     let id = git(
@@ -143,7 +143,7 @@ async fn an_object_that_fails_gits_own_checks() {
         &["push", &forge.url("alice", "alice/project.git"), &refspec],
     )
     .await;
-    assert!(said.contains("missingAuthor"), "{said}");
+    assert!(said.contains("nulInHeader"), "{said}");
     assert_eq!(
         git(
             &work,

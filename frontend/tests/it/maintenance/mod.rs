@@ -83,7 +83,7 @@ async fn artefacts(forge: &TestForge) -> Option<Artefacts> {
 }
 
 /// Waits until what is derived is of the packs that there are.
-async fn wait_for_artefacts(forge: &TestForge) -> Artefacts {
+pub(crate) async fn wait_for_artefacts(forge: &TestForge) -> Artefacts {
     let there = async {
         loop {
             let objects = u64::from(objects(&packs(forge).await));

@@ -1,10 +1,10 @@
-use super::FsckProblem;
 use super::config::Variables;
 use super::url::is_allowed_url;
+use super::{FsckProblem, Problems};
 
 /// Checks the settings of a `.gitmodules` file that made clients run or fetch what
 /// they should not. A file with a syntax error is checked up to there.
-pub(super) fn check_gitmodules(text: &[u8]) -> Result<(), FsckProblem> {
+pub(super) fn check_gitmodules(text: &[u8], problems: &mut Problems) {
     for variable in Variables::new(text) {
         let Some(name) = variable
             .subsection
@@ -13,20 +13,19 @@ pub(super) fn check_gitmodules(text: &[u8]) -> Result<(), FsckProblem> {
             continue;
         };
         if !is_allowed_name(until_nul(&name)) {
-            return Err(FsckProblem::GitmodulesName);
+            problems.add(FsckProblem::GitmodulesName);
         }
         let Some(value) = variable.value else {
             continue;
         };
         let value = until_nul(&value);
         match variable.key.as_slice() {
-            b"url" if !is_allowed_url(value) => return Err(FsckProblem::GitmodulesUrl),
-            b"path" if value.starts_with(b"-") => return Err(FsckProblem::GitmodulesPath),
-            b"update" if value.starts_with(b"!") => return Err(FsckProblem::GitmodulesUpdate),
+            b"url" if !is_allowed_url(value) => problems.add(FsckProblem::GitmodulesUrl),
+            b"path" if value.starts_with(b"-") => problems.add(FsckProblem::GitmodulesPath),
+            b"update" if value.starts_with(b"!") => problems.add(FsckProblem::GitmodulesUpdate),
             _ => {}
         }
     }
-    Ok(())
 }
 
 /// A submodule's name becomes a directory: `..` must be no part of it.
@@ -43,8 +42,8 @@ fn until_nul(text: &[u8]) -> &[u8] {
 
 #[cfg(test)]
 mod tests {
-    use super::check_gitmodules;
     use crate::FsckProblem;
+    use crate::fsck::{SpecialFile, check_special};
 
     #[test]
     fn dangerous_settings_are_found() {
@@ -83,8 +82,8 @@ mod tests {
             ("[submodule \"a\"]\n update = \"!rm\n", Ok(())),
         ] {
             assert_eq!(
-                check_gitmodules(settings.as_bytes()),
-                expected,
+                check_special(SpecialFile::Modules, settings.as_bytes()).as_slice(),
+                expected.err().as_slice(),
                 "{settings:?}"
             );
         }

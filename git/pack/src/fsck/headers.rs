@@ -39,7 +39,7 @@ pub(super) fn take_prefix(rest: &mut &[u8], prefix: &[u8]) -> bool {
         .is_some()
 }
 
-/// Checks who and when in an author, committer or tagger line.
+/// Returns the first problem of an author, committer or tagger line.
 pub(super) fn check_ident(line: &[u8]) -> Result<(), FsckProblem> {
     if line.first() == Some(&b'<') {
         return Err(FsckProblem::MissingNameBeforeEmail);
@@ -62,7 +62,8 @@ pub(super) fn check_ident(line: &[u8]) -> Result<(), FsckProblem> {
     if email[close] == b'<' {
         return Err(FsckProblem::BadEmail);
     }
-    let date = &email[close + 1..];
+    let date = email[close + 1..].strip_prefix(b" ");
+    let date = date.ok_or(FsckProblem::MissingSpaceBeforeDate)?;
     let blanks = date
         .iter()
         .take_while(|byte| matches!(byte, b' ' | b'\t'))
@@ -82,8 +83,13 @@ fn check_date(date: &[u8]) -> Result<(), FsckProblem> {
     if seconds.parse::<i64>().is_err() {
         return Err(FsckProblem::BadDateOverflow);
     }
-    match zone.first() {
-        Some(b' ') => Ok(()),
+    match zone {
+        [b' ', b'+' | b'-', zone @ ..]
+            if zone.len() == 4 && zone.iter().all(u8::is_ascii_digit) =>
+        {
+            Ok(())
+        }
+        [b' ', ..] => Err(FsckProblem::BadTimezone),
         _ => Err(FsckProblem::BadDate),
     }
 }

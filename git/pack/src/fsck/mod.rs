@@ -1,9 +1,7 @@
-//! Git's own strict checks of single objects, as `receive.fsckObjects` applies
-//! them: what git calls an error or a warning is refused, what it calls info is
-//! not looked at. Message names are those of git-fsck(1).
+//! Git's strict checks of single objects. Message ids are those of git-fsck(1).
 //!
-//! Three faults that old programs left in well-known histories and that do no harm are let pass, as the large
-//! forges do: `zeroPaddedFilemode`, `badTimezone` and `missingSpaceBeforeDate`.
+//! A check finds every problem of an object, so that an accepted one cannot hide another.
+//! [`FsckPolicy`] decides which of them refuse a pack.
 //!
 //! Whether referenced objects exist is not judged here but by
 //! [`crate::check_connected`].
@@ -13,6 +11,8 @@ mod config;
 mod dot_names;
 mod gitmodules;
 mod headers;
+mod policy;
+mod problem;
 pub(crate) mod submodules;
 mod tag;
 mod tree;
@@ -20,11 +20,12 @@ mod url;
 
 use git_id::{HashKind, ObjectId};
 
-pub use problem::FsckProblem;
+pub(crate) use policy::FsckWarnings;
+pub use policy::{FsckPolicy, FsckWarning, UnknownCheck};
+pub(crate) use problem::Problems;
+pub use problem::{FsckProblem, Severity};
 
 use crate::Kind;
-
-mod problem;
 
 /// The longest line of a `.gitattributes` file, git's limit.
 const MAX_ATTRIBUTES_LINE: usize = 2048;
@@ -83,26 +84,29 @@ pub(crate) fn check_object(
     data: &[u8],
     hash: HashKind,
     special: &mut dyn FnMut(SpecialFile, ObjectId),
-) -> Result<(), FsckProblem> {
-    match kind {
+) -> Problems {
+    let mut problems = Problems::default();
+    let parsed = match kind {
         Kind::Blob => Ok(()),
-        Kind::Tree => tree::check_tree(data, hash, special),
-        Kind::Commit => commit::check_commit(data, hash),
-        Kind::Tag => tag::check_tag(data, hash),
-    }
+        Kind::Tree => tree::check_tree(data, hash, special, &mut problems),
+        Kind::Commit => commit::check_commit(data, hash, &mut problems),
+        Kind::Tag => tag::check_tag(data, hash, &mut problems),
+    };
+    problems.add_error(parsed);
+    problems
 }
 
 /// Checks the content of a blob that has a special name.
-pub(crate) fn check_special(file: SpecialFile, data: &[u8]) -> Result<(), FsckProblem> {
+pub(crate) fn check_special(file: SpecialFile, data: &[u8]) -> Problems {
+    let mut problems = Problems::default();
     match file {
-        SpecialFile::Modules => gitmodules::check_gitmodules(data),
+        SpecialFile::Modules => gitmodules::check_gitmodules(data, &mut problems),
         SpecialFile::Attributes => {
             let text = data.split(|byte| *byte == 0).next().unwrap_or_default();
-            let longest = text.split(|byte| *byte == b'\n').map(<[u8]>::len).max();
-            if longest.is_some_and(|length| length >= MAX_ATTRIBUTES_LINE) {
-                return Err(FsckProblem::GitattributesLineLength);
-            }
-            Ok(())
+            let mut lines = text.split(|byte| *byte == b'\n');
+            let has_long_line = lines.any(|line| line.len() >= MAX_ATTRIBUTES_LINE);
+            problems.add_if(has_long_line, FsckProblem::GitattributesLineLength);
         }
     }
+    problems
 }

@@ -1,13 +1,17 @@
 use git_id::HashKind;
 
-use super::FsckProblem;
 use super::headers::{check_headers, check_ident, take_id, take_line, take_prefix};
+use super::{FsckProblem, Problems};
 use crate::Kind;
 
 /// Checks an annotated tag. Its name and the absence of a tagger are no concern
-/// of git's strict checks.
-pub(super) fn check_tag(data: &[u8], hash: HashKind) -> Result<(), FsckProblem> {
-    check_headers(data)?;
+/// of git's strict checks. Returns the problem that ends parsing.
+pub(super) fn check_tag(
+    data: &[u8],
+    hash: HashKind,
+    problems: &mut Problems,
+) -> Result<(), FsckProblem> {
+    problems.add_error(check_headers(data));
     let mut rest = data;
     if !take_prefix(&mut rest, b"object ") {
         return Err(FsckProblem::MissingObject);
@@ -23,7 +27,8 @@ pub(super) fn check_tag(data: &[u8], hash: HashKind) -> Result<(), FsckProblem> 
     }
     take_line(&mut rest).ok_or(FsckProblem::MissingTag)?;
     if take_prefix(&mut rest, b"tagger ") {
-        check_ident(take_line(&mut rest).ok_or(FsckProblem::UnterminatedHeader)?)?;
+        let line = take_line(&mut rest).ok_or(FsckProblem::UnterminatedHeader)?;
+        problems.add_error(check_ident(line));
     }
     if take_prefix(&mut rest, b"gpgsig ") || take_prefix(&mut rest, b"gpgsig-sha256 ") {
         take_line(&mut rest).ok_or(FsckProblem::BadGpgsig)?;

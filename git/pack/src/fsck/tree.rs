@@ -1,113 +1,100 @@
+use std::collections::HashSet;
+
 use git_id::{HashKind, ObjectId};
 
 use super::dot_names::{DotName, dot_name, is_ntfs_dotgit, is_ntfs_dotgitmodules};
-use super::{FsckProblem, SpecialFile};
+use super::{FsckProblem, Problems, SpecialFile};
 use crate::parse::{EntryKind, RawEntries, RawEntry};
 
 /// The longest name of an entry, git's default.
 const MAX_NAME_BYTES: usize = 4096;
 
-/// Checks a tree. All entries are read before the verdict, which is the first
-/// of git's list that applies.
+/// Checks a tree. Returns the problem that ends parsing.
 pub(super) fn check_tree(
     data: &[u8],
     hash: HashKind,
     special: &mut dyn FnMut(SpecialFile, ObjectId),
+    problems: &mut Problems,
 ) -> Result<(), FsckProblem> {
-    let mut seen = Seen::default();
     let mut previous: Option<RawEntry<'_>> = None;
     let mut candidates = Vec::new();
+    let mut is_sorted = true;
     for entry in RawEntries::new(data, hash) {
-        let Ok(entry) = entry else {
-            return Err(FsckProblem::BadTree);
-        };
-        seen.look(&entry, special);
+        let entry = entry.map_err(|_| FsckProblem::BadTree)?;
+        problems.add_if(
+            entry.id.iter().all(|byte| *byte == 0),
+            FsckProblem::NullSha1,
+        );
+        problems.add_if(entry.raw[0] == b'0', FsckProblem::ZeroPaddedFilemode);
+        problems.add_if(
+            entry.mode != entry.canonical_mode(),
+            FsckProblem::BadFilemode,
+        );
+        check_name(&entry, special, problems);
         if let Some(previous) = &previous {
             match order(previous, &entry, &mut candidates) {
                 Order::Sorted => {}
-                Order::Unsorted => seen.unsorted = true,
-                Order::Duplicate => seen.duplicate = true,
+                Order::Unsorted => is_sorted = false,
+                Order::Duplicate => problems.add(FsckProblem::DuplicateEntries),
             }
         }
         previous = Some(entry);
     }
-    seen.verdict()
+    if !is_sorted {
+        problems.add(FsckProblem::TreeNotSorted);
+        // Comparing neighbours finds duplicates only in a sorted tree.
+        let mut names = HashSet::new();
+        let mut entries = RawEntries::new(data, hash).flatten();
+        let has_duplicate = entries.any(|entry| !names.insert(entry.name));
+        problems.add_if(has_duplicate, FsckProblem::DuplicateEntries);
+    }
+    Ok(())
 }
 
-#[derive(Default)]
-struct Seen {
-    symlinked_modules: bool,
-    null_id: bool,
-    full_path: bool,
-    dot: bool,
-    dotdot: bool,
-    dotgit: bool,
-    duplicate: bool,
-    unsorted: bool,
-    large_name: bool,
-}
-
-impl Seen {
-    fn look(&mut self, entry: &RawEntry<'_>, special: &mut dyn FnMut(SpecialFile, ObjectId)) {
-        self.null_id |= entry.id.iter().all(|byte| *byte == 0);
-        self.large_name |= entry.name.len() > MAX_NAME_BYTES;
-        let mut marks = entry
-            .name
-            .iter()
-            .fold(0, |marks, byte| marks | MARKS[usize::from(*byte)]);
-        // A dot, or the beginning of a character that HFS+ ignores.
-        if matches!(entry.name[0], b'.' | 0xe2 | 0xef) {
-            marks |= UNUSUAL;
-        }
-        if marks == 0 {
-            return;
-        }
-        self.full_path |= marks & SLASH != 0;
-        self.dot |= entry.name == b".";
-        self.dotdot |= entry.name == b"..";
-        match dot_name(entry.name) {
-            Some(DotName::Git) => self.dotgit = true,
-            Some(DotName::Modules) => self.modules(entry, special),
-            Some(DotName::Attributes) if entry.mode & 0o170_000 != 0o120_000 => {
+fn check_name(
+    entry: &RawEntry<'_>,
+    special: &mut dyn FnMut(SpecialFile, ObjectId),
+    problems: &mut Problems,
+) {
+    let name = entry.name;
+    problems.add_if(name.len() > MAX_NAME_BYTES, FsckProblem::LargePathname);
+    let mut marks = (name.iter()).fold(0, |marks, byte| marks | MARKS[usize::from(*byte)]);
+    // A dot, or the beginning of a character that HFS+ ignores.
+    if matches!(name[0], b'.' | 0xe2 | 0xef) {
+        marks |= UNUSUAL;
+    }
+    if marks == 0 {
+        return;
+    }
+    problems.add_if(marks & SLASH != 0, FsckProblem::FullPathname);
+    let is_link = entry.mode & 0o170_000 == 0o120_000;
+    let mut is_modules = false;
+    // There are several parts only with `fullPathname`. Allowing that must not allow `a/.git`.
+    for part in name
+        .split(|byte| *byte == b'/')
+        .filter(|part| !part.is_empty())
+    {
+        problems.add_if(part == b".", FsckProblem::HasDot);
+        problems.add_if(part == b"..", FsckProblem::HasDotdot);
+        match dot_name(part) {
+            Some(DotName::Git) => problems.add(FsckProblem::HasDotgit),
+            Some(DotName::Modules) => is_modules = true,
+            Some(DotName::Attributes) if !is_link => {
                 special(SpecialFile::Attributes, entry.object_id());
             }
             Some(DotName::Attributes) | None => {}
         }
-        if marks & BACKSLASH != 0 {
-            let starts = (0..entry.name.len()).filter(|at| entry.name[*at] == b'\\');
-            for start in starts.map(|at| at + 1) {
-                self.dotgit |= is_ntfs_dotgit(&entry.name[start..]);
-                if is_ntfs_dotgitmodules(&entry.name[start..]) {
-                    self.modules(entry, special);
-                }
-            }
+    }
+    if marks & BACKSLASH != 0 {
+        for at in (0..name.len()).filter(|at| name[*at] == b'\\') {
+            problems.add_if(is_ntfs_dotgit(&name[at + 1..]), FsckProblem::HasDotgit);
+            is_modules |= is_ntfs_dotgitmodules(&name[at + 1..]);
         }
     }
-
-    fn modules(&mut self, entry: &RawEntry<'_>, special: &mut dyn FnMut(SpecialFile, ObjectId)) {
-        if entry.mode & 0o170_000 == 0o120_000 {
-            self.symlinked_modules = true;
-        } else {
-            special(SpecialFile::Modules, entry.object_id());
-        }
-    }
-
-    fn verdict(&self) -> Result<(), FsckProblem> {
-        let findings = [
-            (self.symlinked_modules, FsckProblem::GitmodulesSymlink),
-            (self.null_id, FsckProblem::NullSha1),
-            (self.full_path, FsckProblem::FullPathname),
-            (self.dot, FsckProblem::HasDot),
-            (self.dotdot, FsckProblem::HasDotdot),
-            (self.dotgit, FsckProblem::HasDotgit),
-            (self.duplicate, FsckProblem::DuplicateEntries),
-            (self.unsorted, FsckProblem::TreeNotSorted),
-            (self.large_name, FsckProblem::LargePathname),
-        ];
-        findings
-            .into_iter()
-            .find(|(found, _)| *found)
-            .map_or(Ok(()), |(_, problem)| Err(problem))
+    if is_modules && is_link {
+        problems.add(FsckProblem::GitmodulesSymlink);
+    } else if is_modules {
+        special(SpecialFile::Modules, entry.object_id());
     }
 }
 

@@ -4,9 +4,7 @@ use git_id::ObjectId;
 
 use super::{Header, MAX_TAG_CHAIN, Object, Objects, Place, ReadError, Reader};
 use crate::Kind;
-use crate::parse::{
-    Commit, EntryKind, RawEntries, Tag, TreeEntry, parse_commit, parse_tag, tag_target,
-};
+use crate::parse::{Commit, RawEntries, Tag, TreeEntry, parse_commit, parse_tag, tag_target};
 
 /// Readers kept for reuse; more may be in use at a time.
 const MAX_IDLE_READERS: usize = 4;
@@ -124,7 +122,7 @@ impl Objects {
         };
         let entries = RawEntries::new(&data, self.hash()).map(|entry| {
             entry.map(|entry| TreeEntry {
-                mode: entry.mode,
+                mode: entry.canonical_mode(),
                 name: entry.name.to_vec(),
                 id: entry.object_id(),
             })
@@ -170,13 +168,8 @@ impl Objects {
                 })?;
                 if entry.name == part {
                     let id = entry.object_id();
-                    let mode = if entry.kind() == EntryKind::Tree {
-                        0o040_000
-                    } else {
-                        entry.mode
-                    };
                     found = Some(TreeEntry {
-                        mode,
+                        mode: entry.canonical_mode(),
                         name: entry.name.to_vec(),
                         id,
                     });

@@ -102,19 +102,24 @@ pub(super) fn signature(line: &[u8]) -> Signature {
         .iter()
         .position(|byte| *byte == b'<')
         .unwrap_or(close);
+    // As in git, the address ends at the first `>` and the date follows the last.
+    let email = line.get(open + 1..close).unwrap_or_default();
+    let email = email.split(|byte| *byte == b'>').next().unwrap_or_default();
     let mut words = line[close + 1..]
-        .split(|byte| *byte == b' ')
+        .split(u8::is_ascii_whitespace)
         .filter(|word| !word.is_empty());
     let mut number = || {
         words
             .next()
             .and_then(|word| std::str::from_utf8(word).ok()?.parse::<i64>().ok())
     };
-    let time = number().unwrap_or(0);
-    let zone = number().filter(|zone| zone.abs() < 10_000).unwrap_or(0) as i32;
+    let time = number().unwrap_or(0).max(0);
+    let zone = number()
+        .filter(|zone| zone.unsigned_abs() < 10_000)
+        .unwrap_or(0) as i32;
     Signature {
         name: line[..open].trim_ascii().to_vec(),
-        email: line.get(open + 1..close).unwrap_or_default().to_vec(),
+        email: email.to_vec(),
         time,
         offset_minutes: zone / 100 * 60 + zone % 100,
     }
@@ -194,6 +199,26 @@ mod tests {
                 .time,
             0
         );
+    }
+
+    #[test]
+    fn malformed_signatures_are_split_as_git_splits_them() {
+        for (line, name, email, time) in [
+            ("A <a> <b> 5 +0000", "A", "a", 5),
+            ("A<a>5 +0000", "A", "a", 5),
+            ("<a> \t5 +051800", "", "a", 5),
+            ("A <a>", "A", "a", 0),
+            ("A <a> -5 -9223372036854775808", "A", "a", 0),
+            ("A <a> 99999999999999999999 +0000", "A", "a", 0),
+        ] {
+            let expected = super::Signature {
+                name: name.into(),
+                email: email.into(),
+                time,
+                offset_minutes: 0,
+            };
+            assert_eq!(super::signature(line.as_bytes()), expected, "{line}");
+        }
     }
 
     proptest! {

@@ -5,7 +5,7 @@ use git_id::{HashKind, ObjectId};
 /// An entry of a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TreeEntry {
-    /// The file mode as git stores it: 0o40000 for a directory, 0o100644, 0o100755,
+    /// The canonical file mode: 0o40000 for a directory, 0o100644, 0o100755,
     /// 0o120000 for a symbolic link, 0o160000 for a submodule.
     pub mode: u32,
     /// The name, in whatever encoding it was written.
@@ -45,6 +45,16 @@ impl RawEntry<'_> {
             0o040_000 => EntryKind::Tree,
             0o100_000 | 0o120_000 => EntryKind::Blob,
             _ => EntryKind::Submodule,
+        }
+    }
+
+    /// Returns the mode as git interprets it. Old tools wrote others, such as 0o100664.
+    pub const fn canonical_mode(&self) -> u32 {
+        match self.mode & 0o170_000 {
+            0o100_000 if self.mode & 0o100 != 0 => 0o100_755,
+            0o100_000 => 0o100_644,
+            kind @ (0o040_000 | 0o120_000) => kind,
+            _ => 0o160_000,
         }
     }
 

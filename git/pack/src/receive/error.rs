@@ -109,7 +109,7 @@ pub enum ReceiveError {
         /// Which object, in the order of the pack, from 0.
         entry: u32,
     },
-    /// An object fails git's strict checks.
+    /// An object has a problem that the policy does not allow.
     #[error("object {id}: {problem}")]
     Fsck {
         /// The object.

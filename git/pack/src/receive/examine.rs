@@ -1,11 +1,12 @@
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use git_id::{HashKind, ObjectId};
 
 use super::{Named, ReceiveError, ReceiveOptions};
 use crate::Kind;
 use crate::edges::References;
-use crate::fsck::{SpecialFile, check_object};
+use crate::fsck::{FsckPolicy, FsckWarnings, SpecialFile, check_object};
 use crate::hashing::{Collision, object_id};
 use crate::resolve::Examine;
 
@@ -25,7 +26,8 @@ pub(super) const MESSAGE_BYTES: usize = 16 << 20;
 /// Names, checks and notes the references of one thread's objects.
 pub(super) struct Examiner {
     hash: HashKind,
-    check: bool,
+    fsck: Option<Arc<FsckPolicy>>,
+    pub(super) warnings: FsckWarnings,
     pub(super) named: Vec<Named>,
     pub(super) references: References,
     /// Blobs with a special name.
@@ -37,7 +39,8 @@ impl Examiner {
         let limit = MIN_REFERENCES.max(objects as usize * REFERENCES_PER_OBJECT);
         Self {
             hash: options.hash,
-            check: options.check,
+            fsck: options.fsck.clone(),
+            warnings: FsckWarnings::default(),
             named: Vec::new(),
             references: References::new(options.hash, objects, limit),
             special: BTreeMap::new(),
@@ -57,11 +60,11 @@ impl Examine for Examiner {
     fn examine(&mut self, entry: u32, kind: Kind, data: &[u8]) -> Result<ObjectId, ReceiveError> {
         let id = object_id(self.hash, kind, data)
             .map_err(|Collision| ReceiveError::Collision { entry })?;
-        if self.check && matches!(kind, Kind::Commit | Kind::Tag) && data.len() > MESSAGE_BYTES {
-            let size = data.len();
-            return Err(ReceiveError::LongMessage { id, kind, size });
-        }
-        if self.check {
+        if let Some(policy) = &self.fsck {
+            if matches!(kind, Kind::Commit | Kind::Tag) && data.len() > MESSAGE_BYTES {
+                let size = data.len();
+                return Err(ReceiveError::LongMessage { id, kind, size });
+            }
             let special = &mut self.special;
             let mut too_many = None;
             let mut note = |file: SpecialFile, blob| {
@@ -71,8 +74,9 @@ impl Examine for Examiner {
                     too_many = Some(file.too_large());
                 }
             };
-            let checked = check_object(kind, data, self.hash, &mut note);
-            checked
+            let problems = check_object(kind, data, self.hash, &mut note);
+            policy
+                .apply(id, problems.as_slice(), &mut self.warnings)
                 .and(too_many.map_or(Ok(()), Err))
                 .map_err(|problem| ReceiveError::Fsck { id, kind, problem })?;
         }

@@ -14,7 +14,7 @@ use super::{Named, ReceiveError, ReceiveOptions, ReceivedPack};
 use crate::Kind;
 use crate::derived::{IndexEntry, encode_index};
 use crate::edges::{Edges, MismatchedReference};
-use crate::fsck::{SpecialFile, check_special};
+use crate::fsck::{FsckPolicy, FsckWarnings, SpecialFile, check_special};
 use crate::hashing::gix_kind;
 use crate::objects::Objects;
 use crate::staging::{PublishError, Staging};
@@ -85,6 +85,7 @@ impl Workplace {
             objects: 0,
             bytes,
             completed_bases: 0,
+            warnings: Vec::new(),
         }
     }
 
@@ -123,7 +124,11 @@ pub(super) fn finish(
         .collect();
     let mut named = Vec::with_capacity(streamed.crcs.len());
     let mut references = None;
+    let mut warnings = FsckWarnings::default();
     for mut examiner in examiners {
+        for warning in examiner.warnings.into_vec() {
+            warnings.add(warning);
+        }
         named.append(&mut examiner.named);
         references = Some(match references {
             None => examiner.references,
@@ -147,7 +152,9 @@ pub(super) fn finish(
     write_index(work, options, &streamed, &named, &completed, checksum)?;
     let objects = named.len() as u32;
     drop(named);
-    check_special_blobs(work, bases, &special, cancel)?;
+    if let Some(policy) = &options.fsck {
+        check_special_blobs(work, bases, &special, policy, &mut warnings, cancel)?;
+    }
     let completed_bases = completed.len() as u32;
     let edges = publish(work, target, options, checksum, edges.as_ref())?;
     let pack = target.join(format!("pack-{checksum}.pack"));
@@ -160,6 +167,7 @@ pub(super) fn finish(
         objects,
         bytes: streamed.bytes,
         completed_bases,
+        warnings: warnings.into_vec(),
     })
 }
 
@@ -211,6 +219,8 @@ fn check_special_blobs(
     work: &Workplace,
     bases: &dyn Bases,
     special: &BTreeSet<(SpecialFile, ObjectId)>,
+    policy: &FsckPolicy,
+    warnings: &mut FsckWarnings,
     cancel: &AtomicBool,
 ) -> Result<(), ReceiveError> {
     if special.is_empty() {
@@ -227,28 +237,20 @@ fn check_special_blobs(
         if cancel.load(Ordering::Relaxed) {
             return Err(ReceiveError::Cancelled);
         }
-        let refused = |kind, problem| {
-            Err(ReceiveError::Fsck {
-                id: *id,
-                kind,
-                problem,
-            })
+        let id = *id;
+        let header = objects.header(&id).map_err(ReceiveError::Base)?;
+        let kind = header.as_ref().map_or(Kind::Blob, |header| header.kind);
+        let problems = match header {
+            None => vec![file.missing()],
+            Some(_) if kind != Kind::Blob => vec![file.not_a_blob()],
+            Some(header) if header.size > file.limit() => vec![file.too_large()],
+            Some(_) => match objects.read(&id).map_err(ReceiveError::Base)? {
+                Some(blob) => check_special(*file, &blob.data).as_slice().to_vec(),
+                None => vec![file.missing()],
+            },
         };
-        match objects.header(id).map_err(ReceiveError::Base)? {
-            None => return refused(Kind::Blob, file.missing()),
-            Some(header) if header.kind != Kind::Blob => {
-                return refused(header.kind, file.not_a_blob());
-            }
-            Some(header) if header.size > file.limit() => {
-                return refused(Kind::Blob, file.too_large());
-            }
-            Some(_) => {}
-        }
-        if let Some(object) = objects.read(id).map_err(ReceiveError::Base)?
-            && let Err(problem) = check_special(*file, &object.data)
-        {
-            return refused(Kind::Blob, problem);
-        }
+        let applied = policy.apply(id, &problems, warnings);
+        applied.map_err(|problem| ReceiveError::Fsck { id, kind, problem })?;
     }
     Ok(())
 }

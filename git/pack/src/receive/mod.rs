@@ -22,6 +22,7 @@ mod stream;
 
 use std::io::BufRead;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use git_id::{HashKind, ObjectId};
@@ -32,7 +33,7 @@ use examine::Examiner;
 use finish::Workplace;
 
 use crate::resolve::{DeltaForest, LargeTurn, Resolver, Start, most_rebuilt};
-use crate::{Kind, Progress};
+use crate::{FsckPolicy, FsckWarning, Kind, Progress};
 
 /// So many objects are examined sooner than a thread is started.
 const FEW_OBJECTS: u32 = 32;
@@ -52,8 +53,8 @@ pub struct ReceiveOptions {
     /// The largest single object, in bytes when rebuilt. A rebuilding thread may hold two
     /// of this size.
     pub max_object_bytes: u64,
-    /// Apply git's strict checks to every object.
-    pub check: bool,
+    /// The policy by which every object is checked; `None` checks nothing.
+    pub fsck: Option<Arc<FsckPolicy>>,
     /// Threads that rebuild objects; at least 1 are used, at most 16.
     pub threads: usize,
     /// Sync files and directory before returning.
@@ -79,6 +80,8 @@ pub struct ReceivedPack {
     /// Objects added from the bases; 0 means that the stored bytes are exactly those
     /// received.
     pub completed_bases: u32,
+    /// The problems of objects that the policy accepted.
+    pub warnings: Vec<FsckWarning>,
 }
 
 /// One object of the pack, once its name is known.

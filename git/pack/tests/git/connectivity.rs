@@ -226,7 +226,7 @@ fn unchecked_nonsense_is_found_when_it_is_walked() {
     )]);
     let directory = directory();
     let options = ReceiveOptions {
-        check: false,
+        fsck: None,
         ..options(HashKind::Sha1)
     };
     let empty = Objects::empty(HashKind::Sha1);

@@ -260,7 +260,7 @@ pub(crate) fn options(hash: HashKind) -> ReceiveOptions {
         max_bytes: 1 << 30,
         max_objects: 1 << 20,
         max_object_bytes: 100 << 20,
-        check: true,
+        fsck: Some(std::sync::Arc::default()),
         threads: 2,
         sync: false,
     }

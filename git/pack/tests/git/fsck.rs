@@ -1,9 +1,9 @@
 use std::collections::BTreeSet;
 
 use git_id::HashKind;
-use git_pack::{Objects, ReceiveError};
+use git_pack::{FsckPolicy, NoProgress, Objects, ReceiveError, ReceiveOptions, receive};
 
-use crate::fixture::{Repository, directory, take, try_git};
+use crate::fixture::{NEVER, Repository, directory, options, try_git};
 use crate::packs::{BLOB, COMMIT, Entry, TAG, TREE, id, pack};
 
 /// Git's own strict checks on a pack: what messages it has, or that it is content.
@@ -26,37 +26,66 @@ fn judged_by_git(scratch: &Repository, bytes: &[u8]) -> Result<(), BTreeSet<Stri
     Err(text.lines().filter_map(message).collect())
 }
 
-/// Our verdict on a pack.
-fn judged_here(bytes: &[u8]) -> Result<(), &'static str> {
+/// Receives a pack. Returns the ids of its warnings, or the id of the problem that refuses it.
+pub(crate) fn verdict(
+    bytes: &[u8],
+    policy: &FsckPolicy,
+) -> Result<Vec<&'static str>, &'static str> {
     let directory = directory();
-    match take(bytes, directory.path(), &Objects::empty(HashKind::Sha1)) {
-        Ok(_) => Ok(()),
+    let options = ReceiveOptions {
+        fsck: Some(policy.clone().into()),
+        ..options(HashKind::Sha1)
+    };
+    let bases = Objects::empty(HashKind::Sha1);
+    match receive(
+        &mut &*bytes,
+        directory.path(),
+        &bases,
+        &options,
+        &NoProgress,
+        &NEVER,
+    ) {
+        Ok(pack) => Ok(pack
+            .warnings
+            .iter()
+            .map(|found| found.problem.id())
+            .collect()),
         Err(ReceiveError::Fsck { problem, .. }) => Err(problem.id()),
         Err(error) => panic!("{error}"),
     }
 }
 
-/// What git finds fault with and we do not.
-const LET_PASS: [&str; 3] = [
-    "zeroPaddedFilemode",
-    "badTimezone",
-    "missingSpaceBeforeDate",
-];
+/// The verdict of the strict policy on a pack.
+fn judged_here(bytes: &[u8]) -> Result<(), &'static str> {
+    verdict(bytes, &FsckPolicy::strict()).map(drop)
+}
 
+/// Asserts that every problem that git reports is found here, and that the strict policy refuses
+/// only what git refuses, under the same id.
 fn compare(cases: &[(&str, Vec<u8>)]) {
     let scratch = Repository::empty(HashKind::Sha1);
+    let mut lenient = FsckPolicy::default();
+    for problem in git_pack::FsckProblem::ALL {
+        lenient.allow_check(problem.id()).unwrap();
+    }
     for (what, bytes) in cases {
-        match (judged_here(bytes), judged_by_git(&scratch, bytes)) {
-            (Ok(()), Ok(())) => {}
-            (_, Err(theirs)) if LET_PASS.iter().any(|fault| theirs.contains(*fault)) => {}
-            (Err(ours), Err(theirs)) if theirs.is_empty() || theirs.contains(ours) => {}
-            (ours, theirs) => panic!("{what}: here {ours:?}, git {theirs:?}"),
-        }
+        let found = verdict(bytes, &lenient).unwrap();
+        let (ours, theirs) = (judged_here(bytes), judged_by_git(&scratch, bytes));
+        let agrees = match &theirs {
+            Ok(()) => found.iter().all(|id| *id == "badFilemode"),
+            // Git could not parse the object, and names no check.
+            Err(theirs) if theirs.is_empty() => ours.is_err(),
+            Err(theirs) => {
+                theirs.iter().all(|id| found.contains(&id.as_str()))
+                    && ours.err().is_none_or(|id| theirs.contains(id))
+            }
+        };
+        assert!(agrees, "{what}: here {ours:?} of {found:?}, git {theirs:?}");
     }
 }
 
-const HEX: &str = "4b825dc642cb6eb9a060e54bf8d69288fbee4904";
-const WHO: &str = "A U Thor <a@example.com> 1700000000 +0100";
+pub(crate) const HEX: &str = "4b825dc642cb6eb9a060e54bf8d69288fbee4904";
+pub(crate) const WHO: &str = "A U Thor <a@example.com> 1700000000 +0100";
 
 #[test]
 fn commits_are_judged_as_git_judges_them() {
@@ -153,7 +182,7 @@ fn tags_are_judged_as_git_judges_them() {
     compare(&cases);
 }
 
-fn tree(entries: &[(&str, &str)], id: &[u8]) -> Vec<u8> {
+pub(crate) fn tree(entries: &[(&str, &str)], id: &[u8]) -> Vec<u8> {
     let mut data = Vec::new();
     for (mode, name) in entries {
         data.extend_from_slice(format!("{mode} {name}\0").as_bytes());

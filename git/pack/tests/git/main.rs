@@ -8,6 +8,7 @@ mod connectivity;
 mod fetch;
 mod fixture;
 mod fsck;
+mod fsck_policy;
 mod histories;
 mod maintain;
 mod packs;

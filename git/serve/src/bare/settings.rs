@@ -163,6 +163,7 @@ impl Settings {
                     Some(check) => check,
                     None => flag("transfer.fsckobjects", false)?,
                 },
+                fsck: git_pack::FsckPolicy::strict().into(),
                 threads,
                 deny_non_fast_forwards: flag("receive.denynonfastforwards", false)?,
                 deny_deletes: flag("receive.denydeletes", false)?,

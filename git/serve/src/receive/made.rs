@@ -62,7 +62,7 @@ pub async fn push_pack(
     let (judged, failure) = match serving.receive(&mut packets).await {
         Ok(received) => received,
         Err(error) if is_refusal(&error) => {
-            let message = error.text_for_client();
+            let message = error.text_for_client(&policy.receive);
             return Err(PushPackError::Refused { message });
         }
         Err(error) => return Err(ServeError::from(error).into()),

@@ -178,7 +178,7 @@ impl Serving<'_> {
         match self.receive(packets).await {
             Ok((judged, failure)) => (self.report(None, &judged), failure),
             Err(error) => {
-                let text = error.text_for_client();
+                let text = error.text_for_client(&self.policy.receive);
                 (self.report(Some(text), &[]), Some(error.into()))
             }
         }
@@ -336,6 +336,7 @@ impl Serving<'_> {
             return Ok(None);
         }
         session.indexed(&pack);
+        self.voice.warn(&pack.warnings).await;
         Ok(Some(pack))
     }
 

@@ -3,7 +3,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use git_id::HashKind;
-use git_pack::{Progress, ReceiveError, ReceiveOptions, ReceivedPack};
+use git_pack::{Progress, ReceiveError, ReceiveOptions, ReceivedPack, Severity};
 use git_wire::sideband::KEEPALIVE_PROGRESS;
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
@@ -45,7 +45,17 @@ pub(super) enum PackError {
 
 impl PackError {
     /// What the client reads in the report.
-    pub(super) fn text_for_client(&self) -> String {
+    pub(super) fn text_for_client(&self, policy: &ReceivePolicy) -> String {
+        if let Self::Index(error @ ReceiveError::Fsck { problem, .. }) = self
+            && let Some(section) = policy.fsck_settings
+            && problem.severity() != Severity::Broken
+        {
+            return format!(
+                "{error}; an administrator can accept it by adding \"{}\" to the setting \
+                 {section}.allow, or the object's id to {section}.allow_objects",
+                problem.id()
+            );
+        }
         match self {
             Self::Index(error) => error.to_string(),
             Self::TooLarge { .. } | Self::TrailingBytes | Self::Repository(_) => self.to_string(),
@@ -138,7 +148,7 @@ pub(super) fn receive_options(hash: HashKind, policy: &ReceivePolicy) -> Receive
         max_bytes: policy.max_pack_bytes,
         max_objects: policy.max_objects,
         max_object_bytes: policy.max_object_bytes,
-        check: policy.check_objects,
+        fsck: policy.check_objects.then(|| Arc::clone(&policy.fsck)),
         threads: policy.threads,
         sync: policy.sync,
     }

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use git_pack::{NoProgress, Progress};
+use git_pack::{FsckWarning, NoProgress, Progress};
 use git_wire::sideband::{Band, Sideband};
 
 use super::judge::Judged;
@@ -52,6 +52,19 @@ impl Voice {
                 pulse.clone(),
             )),
             _ => Arc::new(NoProgress),
+        }
+    }
+
+    /// Reports the problems of objects that were accepted, one line per check.
+    pub(super) async fn warn(&self, warnings: &[FsckWarning]) {
+        for warning in warnings {
+            let more = match warning.objects {
+                ..=1 => String::new(),
+                objects => format!(" and {} more", objects - 1),
+            };
+            let (example, problem) = (warning.example, warning.problem);
+            self.say(&format!("warning: object {example}{more}: {problem}\n"))
+                .await;
         }
     }
 

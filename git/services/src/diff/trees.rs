@@ -54,7 +54,10 @@ impl Comparison<'_> {
             Some(id) => expect_tree(self.objects, id),
             None => Ok(Vec::new()),
         };
-        let (before, after) = (read(before)?, read(after)?);
+        let (mut before, mut after) = (read(before)?, read(after)?);
+        // Old tools wrote unsorted trees.
+        before.sort_by(tree_order);
+        after.sort_by(tree_order);
         let (mut old, mut new) = (before.iter().peekable(), after.iter().peekable());
         loop {
             let order = match (old.peek(), new.peek()) {
@@ -115,6 +118,6 @@ fn tree_order(one: &TreeEntry, other: &TreeEntry) -> Ordering {
         let is_tree = Mode::of(entry.mode) == Mode::Directory;
         is_tree.then_some(b'/')
     };
-    let bytes = |entry: &TreeEntry| entry.name.clone().into_iter().chain(end(entry));
-    bytes(one).cmp(bytes(other))
+    let other = other.name.iter().copied().chain(end(other));
+    one.name.iter().copied().chain(end(one)).cmp(other)
 }

@@ -248,7 +248,7 @@ impl<'a> Search<'a> {
                 },
             };
             let listed = &self.entries[at];
-            is_same[at] = listed.mode == entry.mode && listed.id.as_bytes() == entry.id;
+            is_same[at] = listed.mode == entry.canonical_mode() && listed.id.as_bytes() == entry.id;
             guess = at + 1;
         }
         Ok(is_same)
