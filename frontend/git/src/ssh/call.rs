@@ -17,9 +17,9 @@ use crate::ssh::push::push;
 use crate::ssh::shell::Caller;
 
 /// An authorized SSH command and its streams.
-pub(super) struct Served<'a> {
+pub(super) struct Invocation<'a> {
     pub(super) state: &'a GitState,
-    pub(super) asked: GitRequestContext,
+    pub(super) context: GitRequestContext,
     pub(super) tenant: Tenant,
     pub(super) target: Target,
     pub(super) version: ProtocolVersion,
@@ -53,17 +53,17 @@ pub(super) async fn serve(state: &GitState, call: Call<'_, Caller>) -> Status {
     );
     let running = async {
         let service = service(&command);
-        let (asked, target) = authorize(state, &caller.viewer, service, &command).await?;
+        let (context, target) = authorize(state, &caller.viewer, service, &command).await?;
         if let Some(notice) = target.rename_notice(&command.name) {
             // The command itself notices a client that has gone.
             let _ = stderr
                 .write_all(format!("devflow: {notice}\n").as_bytes())
                 .await;
         }
-        let served = Served {
+        let invocation = Invocation {
             state,
-            tenant: Tenant::of(&asked.viewer, Peer(address)),
-            asked,
+            tenant: Tenant::of(&context.viewer, Peer(address)),
+            context,
             target,
             version: ProtocolVersion::from_header(&protocol),
             id,
@@ -71,11 +71,11 @@ pub(super) async fn serve(state: &GitState, call: Call<'_, Caller>) -> Status {
             output,
         };
         match command.verb {
-            Verb::UploadPack => fetch(served).await,
-            Verb::ReceivePack => push(served).await,
-            Verb::LfsAuthenticate => lfs::authenticate(served, operation(&command)).await,
-            Verb::LfsTransfer => lfs::transfer(served, operation(&command)).await,
-            Verb::UploadArchive => archive(served).await,
+            Verb::UploadPack => fetch(invocation).await,
+            Verb::ReceivePack => push(invocation).await,
+            Verb::LfsAuthenticate => lfs::authenticate(invocation, operation(&command)).await,
+            Verb::LfsTransfer => lfs::transfer(invocation, operation(&command)).await,
+            Verb::UploadArchive => archive(invocation).await,
         }
     };
     match running.instrument(span.clone()).await {
@@ -120,13 +120,13 @@ async fn authorize(
 ) -> Result<(GitRequestContext, Target), GitError> {
     let path = (command.owner.as_str(), command.name.as_str());
     let current = async { Ok(state.forge.present(viewer, ReadPoint::Linearizable).await?) };
-    let mut asked = GitRequestContext::with(state, current, path, Needs::Refs).await?;
-    if asked.viewer == Viewer::Anonymous {
+    let mut context = GitRequestContext::with(state, current, path, Needs::Refs).await?;
+    if context.viewer == Viewer::Anonymous {
         return Err(GitError::new(
             StatusCode::FORBIDDEN,
             "what you signed in with is no longer valid",
         ));
     }
-    let target = resolve(state, &asked.viewer, service, path, asked.found.take())?;
-    Ok((asked, target))
+    let target = resolve(state, &context.viewer, service, path, context.found.take())?;
+    Ok((context, target))
 }

@@ -5,15 +5,15 @@ use git_store::{Authorization, StorageRepository};
 use tokio::io::{AsyncReadExt, duplex};
 
 use crate::smart_http::{GitError, PEEK_BYTES, Target, note, with_pack_uris};
-use crate::ssh::call::Served;
+use crate::ssh::call::Invocation;
 use crate::ssh::gate::forward;
 use crate::ssh::idle_reader::IdleReader;
 
 /// Serves fetches and clones.
-pub(super) async fn fetch(served: Served<'_>) -> Result<Result<(), ServeError>, GitError> {
-    let Served {
+pub(super) async fn fetch(invocation: Invocation<'_>) -> Result<Result<(), ServeError>, GitError> {
+    let Invocation {
         state,
-        asked,
+        context,
         tenant,
         target,
         version,
@@ -21,21 +21,24 @@ pub(super) async fn fetch(served: Served<'_>) -> Result<Result<(), ServeError>, 
         input,
         output,
         ..
-    } = served;
+    } = invocation;
     let Target::Existing(row) = target else {
         return Err(GitError::not_found());
     };
-    let (proof, base) = (Proof::of(&asked.viewer), state.config.public_url.as_deref());
+    let (proof, base) = (
+        Proof::of(&context.viewer),
+        state.config.public_url.as_deref(),
+    );
     let authorization = Authorization {
         forge: state.forge.clone(),
-        viewer: asked.viewer,
+        viewer: context.viewer,
         repository: row.key,
         action: Action::Read,
-        read_at: asked.read_at,
-        confirmation: asked.confirmation,
+        read_at: context.read_at,
+        confirmation: context.confirmation,
     };
     let repository = StorageRepository::new(state.git.cache.clone(), &row)
-        .with_prefetched_refs(asked.refs)
+        .with_prefetched_refs(context.refs)
         .with_read_rechecks(authorization);
     let policy = state.git.config.policy(id);
     let policy = with_pack_uris(policy, state, proof, &row, version, base);
@@ -63,7 +66,7 @@ pub(super) async fn fetch(served: Served<'_>) -> Result<Result<(), ServeError>, 
         )
     };
     let (result, poured) = tokio::select! {
-        served = serving => served,
+        results = serving => results,
         error = forwarding => return Err(error.into()),
     };
     let result = result.and(poured.map_err(|_| ServeError::ClientGone));

@@ -4,26 +4,26 @@ use tokio::io::{AsyncReadExt, sink};
 
 use crate::limits::DRAINED_PACK_BYTES;
 use crate::smart_http::{GitError, note, open_push_target, with_nonces};
-use crate::ssh::call::Served;
+use crate::ssh::call::Invocation;
 use crate::ssh::idle_reader::IdleReader;
 
 /// Serves a push. Once its commit has started, it completes even if the client disconnects.
-pub(super) async fn push(served: Served<'_>) -> Result<Result<(), ServeError>, GitError> {
-    let Served {
+pub(super) async fn push(invocation: Invocation<'_>) -> Result<Result<(), ServeError>, GitError> {
+    let Invocation {
         state,
-        asked,
+        context,
         tenant,
         target,
         version,
         id,
         input,
         output,
-    } = served;
+    } = invocation;
     // The size is not known in advance.
     let permit = state.pushes.enter(tenant, Cost::SSH_PUSH).await?;
     let policy = state.git.config.policy(id);
-    let policy = with_nonces(policy, state, &asked.viewer, &target).await?;
-    let repository = open_push_target(state, asked, target);
+    let policy = with_nonces(policy, state, &context.viewer, &target).await?;
+    let repository = open_push_target(state, context, target);
     let (sender, pieces) = Output::channel();
     // Git uploads LFS objects before it sends the push. They need permits of their own, so this one
     // must not block them while it is idle.

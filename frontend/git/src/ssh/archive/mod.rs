@@ -22,7 +22,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::limits::{ARCHIVE_ARGUMENT_BYTES, ARCHIVE_ARGUMENTS};
 use crate::smart_http::{GitError, Target, note};
-use crate::ssh::call::Served;
+use crate::ssh::call::Invocation;
 use arguments::{ArchiveRequest, Arguments};
 
 /// The sideband that git-upload-archive uses.
@@ -44,19 +44,21 @@ impl From<ServeError> for ArchiveFailure {
 }
 
 /// Serves one archive.
-pub(super) async fn archive(served: Served<'_>) -> Result<Result<(), ServeError>, GitError> {
-    let Target::Existing(repository) = &served.target else {
+pub(super) async fn archive(
+    invocation: Invocation<'_>,
+) -> Result<Result<(), ServeError>, GitError> {
+    let Target::Existing(repository) = &invocation.target else {
         return Err(GitError::not_found());
     };
-    let cost = Cost::of_fetch(served.state.git.cache.stored_bytes(repository.storage));
-    let view = View::open(&served.state.git, repository).await?;
-    let Served {
+    let cost = Cost::of_fetch(invocation.state.git.cache.stored_bytes(repository.storage));
+    let view = View::open(&invocation.state.git, repository).await?;
+    let Invocation {
         state,
         tenant,
         input,
         mut output,
         ..
-    } = served;
+    } = invocation;
     let mut packets = Packets::new(input);
     let words = read_arguments(&mut packets).await;
     // Take the permit only after reading the arguments, so that a silent client holds none.

@@ -15,23 +15,23 @@ use tokio::io::AsyncWriteExt;
 use crate::lfs::Grant;
 use crate::limits::LFS_GRANT_LIFE;
 use crate::smart_http::{GitError, note};
-use crate::ssh::call::Served;
+use crate::ssh::call::Invocation;
 use session::Session;
 
 /// `git-lfs-authenticate`: returns the LFS URL and credentials for it.
 pub(super) async fn authenticate(
-    served: Served<'_>,
+    invocation: Invocation<'_>,
     operation: Operation,
 ) -> Result<Result<(), ServeError>, GitError> {
-    let Served {
+    let Invocation {
         state,
-        asked,
+        context,
         target,
         mut output,
         ..
-    } = served;
-    let repository = target.made(state, &asked.viewer).await?;
-    let grant = Grant::new(&asked.viewer, repository.key, operation);
+    } = invocation;
+    let repository = target.made(state, &context.viewer).await?;
+    let grant = Grant::new(&context.viewer, repository.key, operation);
     let unable = || GitError::new(StatusCode::FORBIDDEN, "sign in with a key to use LFS");
     let authorization = grant.ok_or_else(unable)?.header(state).await?;
     let mut response = json!({
@@ -49,22 +49,22 @@ pub(super) async fn authenticate(
 
 /// `git-lfs-transfer`: serves objects and locks over the connection.
 pub(super) async fn transfer(
-    served: Served<'_>,
+    invocation: Invocation<'_>,
     operation: Operation,
 ) -> Result<Result<(), ServeError>, GitError> {
-    let Served {
+    let Invocation {
         state,
-        asked,
+        context,
         tenant,
         target,
         input,
         output,
         ..
-    } = served;
-    let repository = target.made(state, &asked.viewer).await?;
+    } = invocation;
+    let repository = target.made(state, &context.viewer).await?;
     let session = Session {
         state,
-        viewer: asked.viewer,
+        viewer: context.viewer,
         tenant,
         repository,
         operation,
