@@ -77,13 +77,20 @@ impl CreateRepositoryError {
 }
 
 impl Repositories {
-    /// Makes an empty repository. A crash leaves nothing that anyone sees, and
-    /// what it leaves [`reconcile`](Self::reconcile) or a second try finishes.
-    pub async fn create(
+    /// Returns the repository that [`Self::create`] would create, with other ids. Stores nothing.
+    pub async fn preview(
         &self,
         owner: Owner,
         new: NewRepository<'_>,
     ) -> Result<Repository, CreateRepositoryError> {
+        Ok(self.new_row(owner, new).await?.repository)
+    }
+
+    async fn new_row(
+        &self,
+        owner: Owner,
+        new: NewRepository<'_>,
+    ) -> Result<Row, CreateRepositoryError> {
         let name = RepositoryName::new(new.name)?;
         check_description(new.description)?;
         let branch = new.default_branch.unwrap_or(DEFAULT_BRANCH);
@@ -109,11 +116,21 @@ impl Repositories {
             created: now,
             updated: now,
         };
-        let row = Row {
+        Ok(Row {
             repository,
             state: State::Creating,
             initial_head,
-        };
+        })
+    }
+
+    /// Makes an empty repository. A crash leaves nothing that anyone sees, and
+    /// what it leaves [`reconcile`](Self::reconcile) or a second try finishes.
+    pub async fn create(
+        &self,
+        owner: Owner,
+        new: NewRepository<'_>,
+    ) -> Result<Repository, CreateRepositoryError> {
+        let row = self.new_row(owner, new).await?;
         let row = match self.db.execute_raw(insert(&row)).await {
             Ok(_) => row,
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {

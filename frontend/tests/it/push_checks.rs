@@ -54,6 +54,29 @@ async fn start() -> (TestForge, std::path::PathBuf, String) {
     (forge, work, url)
 }
 
+/// Like [`start`], with the repository already created.
+async fn start_with_project() -> (TestForge, std::path::PathBuf, String) {
+    let (forge, work, url) = start().await;
+    let alice = forge.forge.accounts.by_name("alice").await.unwrap();
+    crate::clone_and_push::create(&forge, &alice.unwrap(), "project", true).await;
+    (forge, work, url)
+}
+
+#[tokio::test]
+async fn a_first_push_that_the_checks_refuse_creates_no_repository() {
+    let (forge, work, url) = start().await;
+    for (arguments, reason) in [
+        (&["bad"][..], "may not push a secret to project"),
+        (&["--atomic", "bad", "main"], "may not push a secret"),
+        (&["-o", "fail", "main"], "not stored"),
+    ] {
+        let stderr = fails(&work, &[&["push", &url], arguments].concat()).await;
+        assert!(stderr.contains(reason), "{stderr}");
+        let found = forge.forge.repositories.find("alice", "project").await;
+        assert_eq!(found.unwrap(), None, "{arguments:?}");
+    }
+}
+
 #[tokio::test]
 async fn a_check_reads_quarantined_objects_and_rejects_single_refs() {
     let (_forge, work, url) = start().await;
@@ -67,7 +90,7 @@ async fn a_check_reads_quarantined_objects_and_rejects_single_refs() {
 
 #[tokio::test]
 async fn one_rejection_fails_an_atomic_push() {
-    let (_forge, work, url) = start().await;
+    let (_forge, work, url) = start_with_project().await;
     let stderr = fails(&work, &["push", "--atomic", &url, "bad", "main"]).await;
     assert!(stderr.contains("may not push a secret"), "{stderr}");
     assert_eq!(git(&work, &["ls-remote", "--heads", &url]).await, "");
@@ -75,7 +98,7 @@ async fn one_rejection_fails_an_atomic_push() {
 
 #[tokio::test]
 async fn a_check_that_fails_lets_nothing_in() {
-    let (_forge, work, url) = start().await;
+    let (_forge, work, url) = start_with_project().await;
     fails(&work, &["push", "-o", "fail", &url, "main"]).await;
     assert_eq!(git(&work, &["ls-remote", "--heads", &url]).await, "");
 }

@@ -35,7 +35,9 @@ pub use error_chain::error_chain;
 pub use maintenance::{Extent, MaintenanceRequest};
 pub use metrics::Metrics;
 pub use name_cache::{CachedName, NameCache};
-pub use push::{Authorization, CheckError, Confirmation, IncomingPush, PushCheck, Verdict};
+pub use push::{
+    Authorization, CheckError, Confirmation, FirstPush, IncomingPush, PushCheck, Verdict, decline,
+};
 pub use refs_prefetch::RefsPrefetch;
 pub use storage_repository::StorageRepository;
 pub use store::GitStore;

@@ -60,6 +60,10 @@ impl GitStore {
         result.expect("push checks are installed once");
     }
 
+    pub(crate) fn push_checks(&self) -> Arc<[Arc<dyn PushCheck>]> {
+        self.push_checks.get().cloned().unwrap_or_default()
+    }
+
     /// Opens a repository for a push under that authorization.
     pub fn open_for_push(
         &self,
@@ -72,7 +76,7 @@ impl GitStore {
             commits: self.commits.clone(),
             threads: self.config.push_threads,
             repository: Arc::new(repository.clone()),
-            checks: self.push_checks.get().cloned().unwrap_or_default(),
+            checks: self.push_checks(),
         });
         opened
     }

@@ -1,4 +1,4 @@
-use std::fmt;
+use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -6,46 +6,38 @@ use async_trait::async_trait;
 use domain::{User, Viewer};
 use git_id::HashKind;
 use git_pack::Objects;
-use git_serve::{PushSession, RefSnapshot, Repository, RepositoryError};
-use git_store::EmptyRepository;
+use git_serve::{
+    CommitError, Push, PushSession, RefOutcome, RefSnapshot, Repository, RepositoryError,
+};
+use git_store::{EmptyRepository, FirstPush, decline};
 
 use crate::GitState;
+use crate::smart_http::GitError;
 use crate::smart_http::context::GitRequestContext;
-use crate::smart_http::resolve::create;
+use crate::smart_http::resolve::{create, new_repository};
 use crate::smart_http::service::open_existing_for_push;
 
-/// A repository that is created when a push to it begins, rather than by the advertisement. The
-/// push chooses its hash function.
-pub(crate) struct PushToCreate<'a> {
-    pub(crate) state: &'a GitState,
+/// A repository that is created once a push to it has passed every check. The push chooses its
+/// hash function.
+pub(crate) struct PushToCreate {
+    pub(crate) request: CreateRequest,
+    /// Stands in for the repository until it exists.
+    pub(crate) placeholder: EmptyRepository,
+}
+
+/// An authorized request to create a repository.
+#[derive(Clone)]
+pub(crate) struct CreateRequest {
+    pub(crate) state: Arc<GitState>,
     pub(crate) viewer: Viewer,
     /// The monotonic time at which the viewer's permission was read.
     pub(crate) read_at: Duration,
     pub(crate) owner: Box<User>,
     pub(crate) name: String,
-    /// Stands in for the repository until it exists.
-    pub(crate) placeholder: EmptyRepository,
-}
-
-/// An error while creating the repository.
-#[derive(Debug, thiserror::Error)]
-enum CreateError {
-    #[error("make the repository: {0}")]
-    Refused(String),
-    #[error("another push made the repository meanwhile, with objects that are named by {0}")]
-    OtherHash(HashKind),
-}
-
-impl fmt::Debug for PushToCreate<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("PushToCreate")
-            .field("name", &self.name)
-            .finish_non_exhaustive()
-    }
 }
 
 #[async_trait]
-impl Repository for PushToCreate<'_> {
+impl Repository for PushToCreate {
     fn hash(&self) -> HashKind {
         self.placeholder.hash()
     }
@@ -63,26 +55,77 @@ impl Repository for PushToCreate<'_> {
     }
 
     async fn begin_push(&self) -> Result<Box<dyn PushSession>, RepositoryError> {
-        let unavailable = |source: CreateError| RepositoryError::Unavailable {
-            action: "make the repository",
-            source: source.into(),
+        Ok(Box::new(CreatingSession {
+            first: FirstPush::begin(&self.request.state.git).await?,
+            request: self.request.clone(),
+            hash: self.hash(),
+        }))
+    }
+}
+
+/// A push that creates its repository just before the commit.
+struct CreatingSession {
+    first: FirstPush,
+    request: CreateRequest,
+    hash: HashKind,
+}
+
+#[async_trait]
+impl PushSession for CreatingSession {
+    fn quarantine(&self) -> &Path {
+        self.first.quarantine()
+    }
+
+    async fn commit(self: Box<Self>, push: Push) -> Result<Vec<RefOutcome>, CommitError> {
+        let CreateRequest {
+            state,
+            viewer,
+            owner,
+            name,
+            read_at,
+        } = &self.request;
+        let not_created = |push: &Push, error: GitError| {
+            decline(
+                push,
+                &format!("cannot create the repository: {}", error.message()),
+            )
         };
-        let hash = self.hash();
-        let created = create(self.state, &self.viewer, &self.owner, &self.name, hash).await;
-        let repository = created
-            .map_err(|error| unavailable(CreateError::Refused(error.message().to_owned())))?;
-        if repository.hash != hash {
-            return Err(unavailable(CreateError::OtherHash(repository.hash)));
+        let new = new_repository(state, name, self.hash);
+        let preview = match state
+            .forge
+            .repositories
+            .preview((&**owner).into(), new)
+            .await
+        {
+            Ok(preview) => preview,
+            Err(error) => return Ok(not_created(&push, error.into())),
+        };
+        if let Some(outcomes) = self.first.refusal(viewer, &preview, &push).await? {
+            return Ok(outcomes);
+        }
+        let repository = match create(state, viewer, owner, name, self.hash).await {
+            Ok(repository) => repository,
+            Err(error) => return Ok(not_created(&push, error)),
+        };
+        if repository.hash != self.hash {
+            let message = format!(
+                "the repository was created meanwhile, with {}",
+                repository.hash
+            );
+            return Ok(decline(&push, &message));
         }
         let context = GitRequestContext {
-            viewer: self.viewer.clone(),
+            viewer: viewer.clone(),
             found: None,
             refs: None,
             confirmation: None,
-            read_at: self.read_at,
+            read_at: *read_at,
         };
-        open_existing_for_push(self.state, context, &repository)
-            .begin_push()
-            .await
+        let repository = open_existing_for_push(state, context, &repository);
+        let session = repository.begin_push().await;
+        let session = session.map_err(|error| CommitError::NotStored {
+            source: error.into(),
+        })?;
+        session.commit(push).await
     }
 }

@@ -107,6 +107,21 @@ fn authorize_create(viewer: &Viewer, user: &User, name: &str) -> Result<Target, 
     })
 }
 
+/// Returns the settings of a repository that a push creates.
+pub(super) fn new_repository<'a>(
+    state: &GitState,
+    name: &'a str,
+    hash: HashKind,
+) -> NewRepository<'a> {
+    NewRepository {
+        name,
+        description: "",
+        is_private: state.config.push_to_create_private,
+        default_branch: None,
+        hash,
+    }
+}
+
 /// Creates the repository for a push. If a concurrent push created it first, returns that one.
 pub(super) async fn create(
     state: &GitState,
@@ -115,13 +130,7 @@ pub(super) async fn create(
     name: &str,
     hash: HashKind,
 ) -> Result<Repository, GitError> {
-    let new = NewRepository {
-        name,
-        description: "",
-        is_private: state.config.push_to_create_private,
-        default_branch: None,
-        hash,
-    };
+    let new = new_repository(state, name, hash);
     match state.forge.repositories.create(owner.into(), new).await {
         Ok(repository) => Ok(repository),
         Err(CreateRepositoryError::NameTaken(_)) => {

@@ -19,7 +19,7 @@ use crate::smart_http::context::{GitRequestContext, Needs};
 use crate::smart_http::input::decode_body;
 use crate::smart_http::pack_uris::with_pack_uris;
 use crate::smart_http::peek::{drain, peek};
-use crate::smart_http::push_to_create::PushToCreate;
+use crate::smart_http::push_to_create::{CreateRequest, PushToCreate};
 use crate::smart_http::resolve::{Target, resolve};
 use crate::smart_http::response::run_service;
 use crate::smart_http::signing::with_nonces;
@@ -211,19 +211,21 @@ async fn admit_push(
 }
 
 /// Opens the target of a push under the request's authorization.
-pub(crate) fn open_push_target<'a>(
-    state: &'a GitState,
+pub(crate) fn open_push_target(
+    state: &Arc<GitState>,
     context: GitRequestContext,
     target: Target,
-) -> Box<dyn git_serve::Repository + 'a> {
+) -> Box<dyn git_serve::Repository> {
     match target {
         Target::Existing(row) => open_existing_for_push(state, context, &row),
         Target::New { owner, name } => Box::new(PushToCreate {
-            state,
-            viewer: context.viewer,
-            read_at: context.read_at,
-            owner,
-            name,
+            request: CreateRequest {
+                state: Arc::clone(state),
+                viewer: context.viewer,
+                read_at: context.read_at,
+                owner,
+                name,
+            },
             placeholder: EmptyRepository::default(),
         }),
     }

@@ -1,3 +1,5 @@
+use std::sync::Arc;
+
 use domain::Viewer;
 use frontend_core::admission::Tenant;
 use frontend_core::request::Peer;
@@ -18,7 +20,7 @@ use crate::ssh::shell::Caller;
 
 /// An authorized SSH command and its streams.
 pub(super) struct Invocation<'a> {
-    pub(super) state: &'a GitState,
+    pub(super) state: &'a Arc<GitState>,
     pub(super) context: GitRequestContext,
     pub(super) tenant: Tenant,
     pub(super) target: Target,
@@ -30,7 +32,7 @@ pub(super) struct Invocation<'a> {
 }
 
 /// Runs a command. A rejection is reported on the client's standard error.
-pub(super) async fn serve(state: &GitState, call: Call<'_, Caller>) -> Status {
+pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Status {
     let Call {
         caller,
         address,

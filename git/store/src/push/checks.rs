@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use domain::{Repository, Viewer};
@@ -9,6 +10,7 @@ use git_pack::Objects;
 use git_serve::{CommitError, Push, RefCommand, RefOutcome, RefRejection};
 
 use super::session::{PushContext, UploadState};
+use crate::PackCache;
 
 /// A rule for ref updates, such as branch protection, secret scanning or a quota.
 #[async_trait]
@@ -35,17 +37,38 @@ pub enum Verdict {
 pub struct IncomingPush<'a> {
     /// The pusher.
     pub actor: &'a Viewer,
-    /// The repository pushed to.
+    /// The repository pushed to. A push that creates it is checked twice: first against a
+    /// preview that is not stored.
     pub repository: &'a Repository,
     /// The ref updates.
     pub updates: &'a [RefCommand],
     /// The values of `git push --push-option`.
     pub options: &'a [String],
-    target: &'a PushContext,
+    cache: &'a Arc<PackCache>,
+    /// `None` if the repository does not exist yet.
+    target: Option<&'a PushContext>,
     push: &'a Push,
 }
 
-impl IncomingPush<'_> {
+impl<'a> IncomingPush<'a> {
+    /// Describes a push to a repository that does not exist yet.
+    pub(super) fn first(
+        cache: &'a Arc<PackCache>,
+        actor: &'a Viewer,
+        repository: &'a Repository,
+        push: &'a Push,
+    ) -> Self {
+        Self {
+            actor,
+            repository,
+            updates: &push.commands,
+            options: &push.options,
+            cache,
+            target: None,
+            push,
+        }
+    }
+
     /// Returns the size of the pushed pack; 0 if there is none.
     pub fn pack_bytes(&self) -> u64 {
         self.push.pack.as_ref().map_or(0, |pack| pack.bytes)
@@ -53,8 +76,11 @@ impl IncomingPush<'_> {
 
     /// Opens the repository's objects together with the quarantined ones. Reading them blocks.
     pub async fn objects(&self) -> Result<Objects, CheckError> {
-        let PushContext { cache, entry, .. } = self.target;
-        let objects = cache.objects(entry, self.target.seen_version()).await?;
+        let cache = self.cache;
+        let objects = match self.target {
+            Some(target) => cache.objects(&target.entry, target.seen_version()).await?,
+            None => Objects::empty(self.repository.hash),
+        };
         let Some(pack) = self.push.pack.as_ref().map(|pack| pack.pack.clone()) else {
             return Ok(objects);
         };
@@ -70,8 +96,12 @@ impl PushContext {
         mut push: Push,
         upload: UploadState,
     ) -> Result<Vec<RefOutcome>, CommitError> {
-        let rejections = self.run_checks(&push).await;
-        let rejections = rejections.map_err(|source| CommitError::NotStored { source })?;
+        let (actor, repository) = (&self.pusher.authorization.viewer, &self.pusher.repository);
+        let incoming = IncomingPush {
+            target: Some(self),
+            ..IncomingPush::first(&self.cache, actor, repository, &push)
+        };
+        let rejections = run_checks(&self.pusher.checks, &incoming).await?;
         let rejected = rejections.iter().flatten().count();
         let mut committed = if rejected > 0 && (push.atomic || rejected == rejections.len()) {
             Vec::new().into_iter()
@@ -88,31 +118,28 @@ impl PushContext {
         };
         Ok(rejections.into_iter().map(outcome).collect())
     }
+}
 
-    /// Returns the first objection to each update.
-    async fn run_checks(&self, push: &Push) -> Result<Vec<Option<RefRejection>>, CheckError> {
-        let incoming = IncomingPush {
-            actor: &self.pusher.authorization.viewer,
-            repository: &self.pusher.repository,
-            updates: &push.commands,
-            options: &push.options,
-            target: self,
-            push,
-        };
-        let mut rejections = vec![None; push.commands.len()];
-        for check in self.pusher.checks.iter() {
-            let verdicts = check.check(&incoming).await?;
-            if verdicts.len() != rejections.len() {
-                return Err(format!("{check:?} did not return one verdict per ref").into());
-            }
-            for (rejection, verdict) in rejections.iter_mut().zip(verdicts) {
-                if let Verdict::Deny(message) = verdict {
-                    // The protocol's report has one line per ref.
-                    let message = message.replace(char::is_control, " ");
-                    rejection.get_or_insert(RefRejection::Declined { message });
-                }
+/// Returns the first objection to each update.
+pub(super) async fn run_checks(
+    checks: &[Arc<dyn PushCheck>],
+    push: &IncomingPush<'_>,
+) -> Result<Vec<Option<RefRejection>>, CommitError> {
+    let not_stored = |source| CommitError::NotStored { source };
+    let mut rejections = vec![None; push.updates.len()];
+    for check in checks {
+        let verdicts = check.check(push).await.map_err(not_stored)?;
+        if verdicts.len() != rejections.len() {
+            let message = format!("{check:?} did not return one verdict per ref");
+            return Err(not_stored(message.into()));
+        }
+        for (rejection, verdict) in rejections.iter_mut().zip(verdicts) {
+            if let Verdict::Deny(message) = verdict {
+                // The protocol's report has one line per ref.
+                let message = message.replace(char::is_control, " ");
+                rejection.get_or_insert(RefRejection::Declined { message });
             }
         }
-        Ok(rejections)
     }
+    Ok(rejections)
 }

@@ -47,8 +47,7 @@ impl PushContext {
         mut upload: UploadState,
         certificate: &mut CertificateLog,
     ) -> Result<Vec<RefOutcome>, CommitError> {
-        if push.options.iter().map(String::len).sum::<usize>() > PUSH_OPTION_BYTES {
-            let message = format!("push options have at most {PUSH_OPTION_BYTES} bytes");
+        if let Err(message) = check_options(&push) {
             return Ok(decline(&push, &message));
         }
         let proposal = self.proposal(&push).await?;
@@ -236,7 +235,17 @@ fn peel_target(objects: &Objects, id: &ObjectId) -> Result<Option<refs::Target>,
     }))
 }
 
-fn decline(push: &Push, message: &str) -> Vec<RefOutcome> {
+pub(super) fn check_options(push: &Push) -> Result<(), String> {
+    if push.options.iter().map(String::len).sum::<usize>() > PUSH_OPTION_BYTES {
+        return Err(format!(
+            "push options have at most {PUSH_OPTION_BYTES} bytes"
+        ));
+    }
+    Ok(())
+}
+
+/// Rejects every update of a push with this message.
+pub fn decline(push: &Push, message: &str) -> Vec<RefOutcome> {
     let rejection = || {
         Err(RefRejection::Declined {
             message: message.to_owned(),

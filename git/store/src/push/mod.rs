@@ -13,6 +13,7 @@ mod authorization;
 mod checks;
 mod commit;
 mod confirmation;
+mod first;
 mod propose;
 mod recheck;
 mod session;
@@ -20,5 +21,7 @@ mod signed;
 
 pub use authorization::Authorization;
 pub use checks::{CheckError, IncomingPush, PushCheck, Verdict};
+pub use commit::decline;
 pub use confirmation::Confirmation;
+pub use first::FirstPush;
 pub(super) use session::StoragePush;

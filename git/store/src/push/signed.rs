@@ -87,7 +87,9 @@ impl PushContext {
 }
 
 /// Validates a certificate. Returns its text and, for an SSH signature, the key's fingerprint.
-fn validate(signed: &SignedPush) -> Result<(String, Option<String>), InvalidCertificate> {
+pub(super) fn validate(
+    signed: &SignedPush,
+) -> Result<(String, Option<String>), InvalidCertificate> {
     let SignedPush { certificate, nonce } = signed;
     match nonce {
         NonceStatus::Good => {}
