@@ -11,6 +11,7 @@ mod commit_writer;
 mod config;
 mod empty;
 mod error_chain;
+mod head;
 pub mod limits;
 mod maintenance;
 mod metrics;

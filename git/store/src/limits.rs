@@ -8,6 +8,9 @@ pub const OPEN_REPOSITORIES: usize = 256;
 /// The number of entries in the repository name cache.
 pub const CACHED_NAMES: usize = 4096;
 
+/// The number of repositories for which a process remembers that HEAD needs no repair.
+pub const CHECKED_HEADS: usize = 100_000;
+
 /// The number of parts of an oversized Raft command that are committed concurrently.
 pub const CONCURRENT_STAGED_PARTS: usize = 16;
 

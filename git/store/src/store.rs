@@ -1,8 +1,9 @@
-use std::sync::{Arc, OnceLock};
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex, OnceLock};
 
 use domain::{Commits, Forge, Repository};
 use runtime::Runtime;
-use storage_node_api::Storage;
+use storage_node_api::{RepositoryId, Storage};
 
 use crate::storage_repository::Pusher;
 use crate::{
@@ -24,6 +25,8 @@ pub struct GitStore {
     pub(crate) forge: Forge,
     pub(crate) commits: Commits,
     pub(crate) metrics: Metrics,
+    /// Repositories whose HEAD needs no repair.
+    pub(crate) checked_heads: Mutex<HashSet<RepositoryId>>,
     push_checks: OnceLock<Arc<[Arc<dyn PushCheck>]>>,
 }
 
@@ -46,6 +49,7 @@ impl GitStore {
             forge,
             commits,
             metrics,
+            checked_heads: Mutex::default(),
             push_checks: OnceLock::new(),
         })
     }

@@ -218,7 +218,7 @@ pub async fn with_records(
     repositories: Vec<domain::Repository>,
 ) -> Result<Vec<(domain::Repository, StorageRecord)>, ApiError> {
     let mut reads = stream::iter(repositories)
-        .map(|row| async move { (state.forge.repositories.record(&row).await, row) })
+        .map(|row| async move { (state.git.record(&row).await, row) })
         .buffered(RECORDS_READ);
     let mut found = Vec::new();
     while let Some((record, row)) = reads.next().await {

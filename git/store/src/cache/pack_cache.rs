@@ -176,6 +176,18 @@ impl PackCache {
         entry: &Entry,
         point: ReadPoint,
     ) -> Result<Arc<VersionedRefs>, CacheError> {
+        match point {
+            ReadPoint::Linearizable => self.refs_with_head(entry, None).await,
+            _ => self.read_refs(entry, point).await,
+        }
+    }
+
+    /// Reads all refs as they are stored.
+    pub(crate) async fn read_refs(
+        &self,
+        entry: &Entry,
+        point: ReadPoint,
+    ) -> Result<Arc<VersionedRefs>, CacheError> {
         let cached = entry.refs();
         let known = cached.as_ref().map(|refs| refs.version);
         let query = Query::Refs {

@@ -101,10 +101,31 @@ impl PushContext {
         };
         self.update_cache(&push, pack, &proposal.commands, &pushed)
             .await;
+        self.adopt_head(&proposal.commands, &pushed).await;
         let outcomes = proposal.commands.iter().zip(pushed.outcomes);
         Ok(outcomes
             .map(|(command, result)| outcome(command, result))
             .collect())
+    }
+
+    /// Points an unborn HEAD to a branch, if the push updated one.
+    async fn adopt_head(&self, commands: &[RefCommand], pushed: &Pushed) {
+        let mut results = commands.iter().zip(&pushed.outcomes);
+        let branch = results.find(|(command, outcome)| {
+            **outcome == Outcome::Updated
+                && command.new.is_some()
+                && command.name.as_branch().is_some()
+        });
+        let is_born = (self.entry.refs()).is_some_and(|refs| refs.snapshot.head_id().is_some());
+        if let Some((branch, _)) = branch
+            && !is_born
+            && let Err(error) = self
+                .cache
+                .refs_with_head(&self.entry, Some(&branch.name))
+                .await
+        {
+            tracing::debug!(repo.id = %self.entry.id, %error, "cannot check HEAD, leaving it to the next read");
+        }
     }
 
     /// Applies a committed push to this frontend's cache, for the next fetch or push.
