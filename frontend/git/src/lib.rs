@@ -1,5 +1,6 @@
 //! Git's protocols: smart HTTP, SSH and LFS.
 
+mod client;
 mod lfs;
 pub mod limits;
 mod smart_http;

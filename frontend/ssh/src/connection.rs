@@ -40,6 +40,7 @@ impl<S: Shell> Server<S> {
         &self,
         stream: T,
         address: IpAddr,
+        local_address: IpAddr,
         closing: &CancellationToken,
         authenticated: impl FnOnce() + Send,
     ) -> Ended
@@ -51,7 +52,14 @@ impl<S: Shell> Server<S> {
         let (phase, changes) = watch::channel(Phase::default());
         let cut = CancellationToken::new();
         let _ends = cut.clone().drop_guard();
-        let handler = Handler::new(self.0.clone(), address, phase, cut.clone(), closing.clone());
+        let handler = Handler::new(
+            self.0.clone(),
+            address,
+            local_address,
+            phase,
+            cut.clone(),
+            closing.clone(),
+        );
         let stream = Guard::new(stream, &self.0.runtime)
             .until(&cut)
             .writing(STALL);

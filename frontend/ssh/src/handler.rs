@@ -15,13 +15,14 @@ use crate::limits::{KEY_QUESTIONS, REQUESTS, SESSIONS, SESSIONS_IN_ALL};
 use crate::metrics::MeansLabel;
 use crate::phase::{Phase, Place};
 use crate::server::Inner;
-use crate::session::{Caller, serve};
+use crate::session::{Caller, Origin, serve};
 use crate::{Shell, Unavailable};
 
 /// What is answered to the client of one connection.
 pub(crate) struct Handler<S: Shell> {
     pub(crate) server: Arc<Inner<S>>,
     pub(crate) address: IpAddr,
+    local_address: IpAddr,
     pub(crate) phase: watch::Sender<Phase>,
     /// Ends everything of this connection.
     pub(crate) cut: CancellationToken,
@@ -70,6 +71,7 @@ impl<S: Shell> Handler<S> {
     pub(crate) fn new(
         server: Arc<Inner<S>>,
         address: IpAddr,
+        local_address: IpAddr,
         phase: watch::Sender<Phase>,
         cut: CancellationToken,
         closing: CancellationToken,
@@ -77,6 +79,7 @@ impl<S: Shell> Handler<S> {
         Self {
             server,
             address,
+            local_address,
             phase,
             cut,
             closing,
@@ -250,9 +253,13 @@ impl<S: Shell> Protocol for Handler<S> {
         };
         self.sessions.insert(channel.id(), begun);
         let (server, handle) = (Arc::clone(&self.server), session.handle());
-        let address = self.address;
+        let origin = Origin {
+            address: self.address,
+            local_address: self.local_address,
+            client_version: String::from_utf8_lossy(session.remote_sshid()).into_owned(),
+        };
         let task = async move {
-            serve(&server, &handle, channel, caller, address, &cut).await;
+            serve(&server, &handle, channel, caller, origin, &cut).await;
             cut.cancel();
             drop(place);
         };

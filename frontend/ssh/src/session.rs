@@ -23,6 +23,13 @@ pub(crate) struct Caller<C> {
     pub(crate) forced: Option<String>,
 }
 
+/// The connection that a session belongs to.
+pub(crate) struct Origin {
+    pub(crate) address: IpAddr,
+    pub(crate) local_address: IpAddr,
+    pub(crate) client_version: String,
+}
+
 /// What a session is opened for.
 enum Wish {
     Command { line: Vec<u8>, protocol: String },
@@ -35,7 +42,7 @@ pub(crate) async fn serve<S: Shell>(
     handle: &Handle,
     mut channel: Channel<Msg>,
     caller: Caller<S::Caller>,
-    address: IpAddr,
+    origin: Origin,
     cut: &CancellationToken,
 ) {
     let id = channel.id();
@@ -45,7 +52,7 @@ pub(crate) async fn serve<S: Shell>(
         () = cut.cancelled() => None,
     };
     let status = match wish {
-        Some(wish) => fulfil(server, &mut channel, caller, wish, address, cut).await,
+        Some(wish) => fulfil(server, &mut channel, caller, wish, origin, cut).await,
         None => Status::Refused,
     };
     // Whoever reads these is gone if they cannot be sent.
@@ -92,7 +99,7 @@ async fn fulfil<S: Shell>(
     channel: &mut Channel<Msg>,
     caller: Caller<S::Caller>,
     wish: Wish,
-    address: IpAddr,
+    origin: Origin,
     cut: &CancellationToken,
 ) -> Status {
     let runtime = &server.runtime;
@@ -128,7 +135,9 @@ async fn fulfil<S: Shell>(
         .reading(silence);
     let call = Call {
         caller: caller.caller,
-        address,
+        address: origin.address,
+        local_address: origin.local_address,
+        client_version: origin.client_version,
         command,
         protocol,
         input: Box::new(input),

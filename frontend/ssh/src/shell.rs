@@ -49,6 +49,10 @@ pub struct Call<'a, C> {
     pub caller: C,
     /// From where.
     pub address: IpAddr,
+    /// The server's address at which the connection arrived.
+    pub local_address: IpAddr,
+    /// The client's identification string, such as `SSH-2.0-OpenSSH_9.2`.
+    pub client_version: String,
     /// What.
     pub command: Command,
     /// The variable `GIT_PROTOCOL`; empty if it was not sent.

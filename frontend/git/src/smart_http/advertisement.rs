@@ -12,6 +12,7 @@ use http::StatusCode;
 use serde::Deserialize;
 
 use crate::GitState;
+use crate::client::is_user_agent_of_git;
 use crate::smart_http::GitError;
 use crate::smart_http::context::{GitRequestContext, Needs};
 use crate::smart_http::pack_uris::with_pack_uris;
@@ -51,6 +52,9 @@ pub(super) async fn info_refs(
     let mut policy = state.git.config.policy(id.to_string());
     if service == Service::ReceivePack {
         policy = with_nonces(policy, &state, &context.viewer, &target).await?;
+        let agent = headers.get(http::header::USER_AGENT);
+        let agent = agent.and_then(|agent| agent.to_str().ok());
+        policy.receive.offer_all_hashes = agent.is_some_and(is_user_agent_of_git);
     } else if let Target::Existing(existing) = &target {
         let proof = Proof::of(&context.viewer);
         let base = request.extensions().get().map(BaseUrl::as_str);

@@ -1,3 +1,4 @@
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::Viewer;
@@ -25,6 +26,10 @@ pub(super) struct Invocation<'a> {
     pub(super) tenant: Tenant,
     pub(super) target: Target,
     pub(super) version: ProtocolVersion,
+    /// The server's address at which the connection arrived.
+    pub(super) local_address: IpAddr,
+    /// The client's SSH identification string.
+    pub(super) client_version: String,
     /// The request id in this command's log lines.
     pub(super) id: String,
     pub(super) input: Box<dyn AsyncRead + Send + Unpin + 'a>,
@@ -36,6 +41,8 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
     let Call {
         caller,
         address,
+        local_address,
+        client_version,
         command,
         protocol,
         input,
@@ -68,6 +75,8 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
             context,
             target,
             version: ProtocolVersion::from_header(&protocol),
+            local_address,
+            client_version,
             id,
             input,
             output,

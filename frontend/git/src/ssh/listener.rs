@@ -74,6 +74,11 @@ impl SshListener {
         &self.fingerprints
     }
 
+    /// Returns the address that it listens on.
+    pub fn local_addr(&self) -> std::io::Result<SocketAddr> {
+        self.listener.local_addr()
+    }
+
     /// Accepts connections until `closing` is cancelled, then waits for running commands.
     pub(crate) async fn serve(self, state: &Arc<GitState>, closing: &CancellationToken) {
         let abort = CancellationToken::new();
@@ -158,13 +163,17 @@ impl Connections {
     fn spawn(&self, stream: TcpStream, peer: Peer, mut slot: ConnectionSlot) {
         // Packets are written whole, so Nagle's algorithm would only delay them.
         let _ = stream.set_nodelay(true);
+        let Ok(local) = stream.local_addr() else {
+            return;
+        };
+        let local = local.ip().to_canonical();
         let (server, runtime) = (self.server.clone(), self.state.runtime.clone());
         let (failures, closing) = (Arc::clone(&self.failures), self.closing.clone());
         let (abort, token) = (self.abort.clone(), self.tracker.token());
         let task = async move {
             let _token = token;
             let on_authenticated = || slot.is_known();
-            let connection = server.connection(stream, peer.0, &closing, on_authenticated);
+            let connection = server.connection(stream, peer.0, local, &closing, on_authenticated);
             let ended = tokio::select! {
                 ended = connection => ended,
                 () = abort.cancelled() => return,

@@ -2,6 +2,7 @@ use frontend_core::admission::Cost;
 use git_serve::{Mode, Output, ServeError, pour, receive_pack};
 use tokio::io::{AsyncReadExt, sink};
 
+use crate::client::is_ssh_of_git;
 use crate::limits::DRAINED_PACK_BYTES;
 use crate::smart_http::{GitError, note, open_push_target, with_nonces};
 use crate::ssh::call::Invocation;
@@ -18,10 +19,13 @@ pub(super) async fn push(invocation: Invocation<'_>) -> Result<Result<(), ServeE
         id,
         input,
         output,
+        client_version,
+        ..
     } = invocation;
     // The size is not known in advance.
     let permit = state.pushes.enter(tenant, Cost::SSH_PUSH).await?;
-    let policy = state.git.config.policy(id);
+    let mut policy = state.git.config.policy(id);
+    policy.receive.offer_all_hashes = is_ssh_of_git(&client_version);
     let policy = with_nonces(policy, state, &context.viewer, &target).await?;
     let repository = open_push_target(state, context, target);
     let (sender, pieces) = Output::channel();
