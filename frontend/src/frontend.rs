@@ -5,7 +5,8 @@ use axum::Router;
 use domain::Forge;
 use frontend_accounts::{AccountsModule, JobsModule};
 use frontend_code::CodeModule;
-use frontend_core::{AppState, Module};
+use frontend_core::request::Scheme;
+use frontend_core::{AppState, Endpoints, Module};
 use frontend_git::{GitModule, OpenSshError, SshListener};
 use platform_jobs::Worker;
 use prometheus_client::registry::Registry;
@@ -37,6 +38,19 @@ pub struct Listeners {
     pub certificate: Option<ServerCertificate>,
     /// Git over SSH, if it is enabled.
     pub ssh: Option<SshListener>,
+}
+
+impl Listeners {
+    fn endpoints(&self) -> Option<Endpoints> {
+        Some(Endpoints {
+            http: self.http.local_addr().ok()?,
+            scheme: match self.certificate {
+                Some(_) => Scheme::Https,
+                None => Scheme::Http,
+            },
+            ssh: self.ssh.as_ref().and_then(|ssh| ssh.local_addr().ok()),
+        })
+    }
 }
 
 impl From<TcpListener> for Listeners {
@@ -146,11 +160,15 @@ impl Frontend {
         listeners: impl Into<Listeners>,
         shutdown: impl Future<Output = ()> + Send,
     ) {
+        let listeners = listeners.into();
+        if let Some(endpoints) = listeners.endpoints() {
+            self.state.endpoints.get_or_init(|| endpoints);
+        }
         let Listeners {
             http,
             certificate,
             ssh,
-        } = listeners.into();
+        } = listeners;
         let (state, modules) = (Arc::clone(&self.state), Arc::clone(&self.modules));
         let migrator = Arc::clone(&self.migrator);
         let work = Box::pin(async move { background::run(&state, &modules, &migrator).await });

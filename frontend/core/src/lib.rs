@@ -9,6 +9,7 @@ pub mod auth;
 mod commit_writer;
 pub mod config;
 pub mod connections;
+mod endpoints;
 pub mod error;
 pub mod limits;
 pub mod metrics;
@@ -19,5 +20,6 @@ pub mod signed_token;
 mod state;
 pub mod time;
 
+pub use endpoints::Endpoints;
 pub use module::{Module, NavigationArea, NavigationEntry};
 pub use state::{AppState, StaleReads};

@@ -1,4 +1,4 @@
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use domain::Forge;
@@ -8,6 +8,7 @@ use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
+use crate::Endpoints;
 use crate::admission::{Admission, Limits};
 use crate::auth::Throttle;
 use crate::config::CheckedConfig;
@@ -42,6 +43,8 @@ pub struct AppState {
     pub pushes: Admission,
     /// Admission control for all other requests.
     pub requests: Admission,
+    /// The addresses that the frontend listens on, once it serves.
+    pub endpoints: OnceLock<Endpoints>,
     pub(crate) secret: SigningSecret,
 }
 
@@ -101,6 +104,7 @@ impl AppState {
             metrics,
             git: Arc::new(git),
             throttle: Throttle::default(),
+            endpoints: OnceLock::new(),
             secret: SigningSecret::default(),
         }))
     }

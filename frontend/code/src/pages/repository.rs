@@ -51,6 +51,7 @@ pub(super) async fn overview(
     let page = RepoPage {
         visitor: &visitor,
         base: &base,
+        ssh_base: state.ssh_base_url(&base),
         repo: &repo,
         view: &view,
     };
@@ -73,6 +74,7 @@ pub(super) async fn source(
     let page = RepoPage {
         visitor: &visitor,
         base: &base,
+        ssh_base: state.ssh_base_url(&base),
         repo: &repo,
         view: &view,
     };
@@ -83,6 +85,7 @@ pub(super) async fn source(
 struct RepoPage<'a> {
     visitor: &'a Visitor,
     base: &'a BaseUrl,
+    ssh_base: Option<String>,
     repo: &'a Repository,
     view: &'a View,
 }
@@ -165,6 +168,12 @@ impl RepoPage<'_> {
                 div.clone.end {
                     label.faint for="clone" { "Clone" }
                     input #clone type="text" readonly value={ (self.clone_url()) };
+                }
+                @if let Some(ssh) = &self.ssh_base {
+                    div.clone {
+                        label.faint for="clone-ssh" { "SSH" }
+                        input #clone-ssh type="text" readonly value={ (ssh) "/" (self.repo.full_name()) ".git" };
+                    }
                 }
             }
         }

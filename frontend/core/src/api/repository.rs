@@ -63,7 +63,7 @@ pub struct Repository {
     html_url: String,
     url: String,
     link: &'static str,
-    /// Empty if no public SSH address is configured.
+    /// Empty if SSH is disabled.
     ssh_url: String,
     clone_url: String,
     original_url: &'static str,
@@ -192,7 +192,8 @@ pub async fn describe_all(
     let (forks, records) =
         tokio::join!(service.count_forks(viewer, &keys), with_records(state, all));
     let forks = forks?;
-    let ssh = state.config.ssh.public_url.as_deref();
+    let ssh = state.ssh_base_url(base);
+    let ssh = ssh.as_deref();
     let mut models = HashMap::new();
     for (row, record) in records? {
         let mut model = Repository::of(&row, &record, viewer, base, ssh);

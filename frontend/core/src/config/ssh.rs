@@ -14,7 +14,7 @@ pub struct SshConfig {
     /// as principals.
     pub user_authorities: Vec<String>,
     /// The URL shown to users, such as `ssh://git@git.example.org:2222`, without a path. If unset,
-    /// none is shown.
+    /// it is the request's host with the SSH listener's port.
     pub public_url: Option<String>,
 }
 

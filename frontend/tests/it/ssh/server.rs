@@ -57,3 +57,19 @@ async fn a_command_under_way_ends_before_the_frontend_does() {
     assert!(output.status.success(), "{:?}", output.status);
     stopping.await;
 }
+
+#[tokio::test]
+async fn rest_and_pages_show_the_ssh_url_without_a_setting() {
+    for configured in [None, Some("ssh://git@ssh.example")] {
+        let forge =
+            TestForge::start_with(|config| config.ssh.public_url = configured.map(str::to_owned))
+                .await;
+        let alice = forge.user("alice").await;
+        crate::clone_and_push::create(&forge, &alice, "project", false).await;
+        let derived = format!("ssh://git@forge.example:{}", forge.ssh.port());
+        let expected = format!("{}/alice/project.git", configured.unwrap_or(&derived));
+        let repository = forge.get("/api/v1/repos/alice/project").await;
+        assert_eq!(repository.json()["ssh_url"], expected);
+        assert!(forge.get("/alice/project").await.text().contains(&expected));
+    }
+}
