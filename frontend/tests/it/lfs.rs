@@ -309,7 +309,9 @@ async fn a_part_of_an_object_can_be_had() {
     );
     assert_eq!(part.body, content[1_000_000..=1_500_000]);
     let beyond = Request::get(&path).header("Range", "bytes=9999999-");
-    assert_eq!(forge.send(beyond).await.status, 416);
+    let beyond = forge.send(beyond).await;
+    assert_eq!(beyond.status, 416);
+    assert_eq!(beyond.header("content-range"), Some("bytes */2097152"));
     let head = forge.send(Request::new("HEAD", &path)).await;
     assert_eq!(head.header("content-length"), Some("2097152"));
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Path, Request, State};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use domain::Repository;
 use domain::lfs::LfsObject;
 use frontend_core::admission::Cost;
@@ -107,7 +107,11 @@ pub(super) async fn download(
     let mut response = response.await?;
     if response.status() == StatusCode::RANGE_NOT_SATISFIABLE {
         let message = format!("the object has {} bytes", object.size);
-        return Err(LfsError::new(response.status(), message));
+        let mut error = LfsError::new(response.status(), message).into_response();
+        if let Some(range) = response.headers_mut().remove(header::CONTENT_RANGE) {
+            error.headers_mut().insert(header::CONTENT_RANGE, range);
+        }
+        return Ok(error);
     }
     let no_store = HeaderValue::from_static("private, no-store");
     response

@@ -73,6 +73,87 @@ async fn a_file_is_locked_over_ssh() {
     assert_eq!(run(&["lfs", "locks"]).await, "");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn fetching_a_missing_object_fails() {
+    let forge = TestForge::start().await;
+    let (_, key) = KeyFile::of_alice(&forge).await;
+    let (ssh, work) = (key.git(&forge), forge.path("work"));
+    with_large_file(&work, &bytes(12, 1000)).await;
+    let address = url(&forge, "alice/project.git");
+    git(&work, &["remote", "add", "origin", &address]).await;
+    git(
+        &work,
+        &["-c", &ssh, "push", "--no-verify", "origin", "HEAD"],
+    )
+    .await;
+    std::fs::remove_dir_all(work.join(".git/lfs/objects")).unwrap();
+    let fetch = [
+        "-c",
+        &ssh,
+        "-c",
+        "lfs.transfer.maxretries=1",
+        "lfs",
+        "fetch",
+        "--all",
+    ];
+    let stderr = fails(&work, &fetch).await;
+    assert!(
+        stderr.contains("404") && !stderr.contains("panic"),
+        "{stderr}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_foreign_lock_stops_a_push_and_an_administrator_can_break_it() {
+    let forge = TestForge::start().await;
+    let (_, key) = KeyFile::of_alice(&forge).await;
+    let (alice, work) = (key.git(&forge), forge.path("work"));
+    let root = forge.account("root", true).await;
+    let key = KeyFile::new(&forge, "root").await;
+    let root = key.of_account(&forge, &root).await.git(&forge);
+    with_large_file(&work, &bytes(13, 1000)).await;
+    let address = url(&forge, "alice/project.git");
+    git(&work, &["remote", "add", "origin", &address]).await;
+    git(&work, &["-c", &alice, "push", "origin", "HEAD"]).await;
+    git(&work, &["-c", &alice, "lfs", "lock", "large.bin"]).await;
+    crate::git::commit(&work, "large.bin", "changed").await;
+    let push = [
+        "-c",
+        &root,
+        "-c",
+        "lfs.locksverify=true",
+        "push",
+        "origin",
+        "HEAD",
+    ];
+    let output = crate::git::run(&work, &push).await;
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(
+        !output.status.success() && printed.contains("large.bin - alice"),
+        "{printed}"
+    );
+    git(
+        &work,
+        &["-c", &root, "lfs", "unlock", "--force", "large.bin"],
+    )
+    .await;
+    git(&work, &push).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn credentials_name_the_http_listener_without_a_public_url() {
+    let forge = TestForge::start().await;
+    let (_, key) = KeyFile::of_alice(&forge).await;
+    with_object(&forge, "project").await;
+    let command = "git-lfs-authenticate alice/project.git download";
+    let output = key.ssh(&forge, &[], &[command]).await;
+    let response: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(
+        response["href"],
+        forge.anonymous_url("alice/project.git/info/lfs")
+    );
+}
+
 /// A repository of alice's that has one large file, sent by hand.
 async fn with_object(forge: &TestForge, name: &str) {
     let work = forge.path(name);

@@ -70,7 +70,8 @@ impl Session<'_> {
     pub(super) async fn unlock(&mut self, request: &Request) -> Result<(), SessionError> {
         self.require_upload()?;
         let id = parse(request.operands.first().map_or("", String::as_str))?;
-        let force = request.argument("force") == Some("true") && self.is_administrator();
+        // git-lfs does not pass `--force` on over SSH, so it is implied for administrators.
+        let force = request.argument("force") != Some("false") && self.is_administrator();
         let by = self.account()?;
         let lfs = &self.state.forge.lfs;
         let lock = lfs.unlock(self.repository.key, id, by, force).await?;

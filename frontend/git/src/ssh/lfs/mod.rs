@@ -28,6 +28,7 @@ pub(super) async fn authenticate(
         context,
         target,
         mut output,
+        local_address,
         ..
     } = invocation;
     let repository = target.made(state, &context.viewer).await?;
@@ -38,8 +39,8 @@ pub(super) async fn authenticate(
         "header": { "Authorization": authorization },
         "expires_in": LFS_GRANT_LIFE.as_secs(),
     });
-    // Without a known address the client takes the host of SSH.
-    if let Some(url) = &state.config.public_url {
+    // Without `href`, the client uses HTTPS on port 443 of the SSH host.
+    if let Some(url) = state.http_url_for_ssh_client(local_address) {
         let (owner, name) = (&repository.owner.name, &repository.name);
         response["href"] = format!("{url}/{owner}/{name}.git/info/lfs").into();
     }

@@ -50,9 +50,10 @@ impl Session<'_> {
         for LfsObject { id, size } in wanted {
             let has = present.contains(&LfsObject { id, size });
             let action = match (self.operation, has) {
-                (Operation::Download, true) => "download",
+                // git-lfs skips a `noop` silently. A missing object must fail in `get-object`.
+                (Operation::Download, _) => "download",
                 (Operation::Upload, false) => "upload",
-                _ => "noop",
+                (Operation::Upload, true) => "noop",
             };
             response.line(format_args!("{id} {size} {action}"));
         }

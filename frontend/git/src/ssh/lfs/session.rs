@@ -131,7 +131,8 @@ impl Session<'_> {
             "put-object" => self.put_object(request, unread).await,
             "verify-object" => self.verify_object(request).await,
             "lock" => self.lock(request).await,
-            "list-lock" => self.list_locks(request).await,
+            // git-lfs sends the plural when it verifies locks before a push.
+            "list-lock" | "list-locks" => self.list_locks(request).await,
             "unlock" => self.unlock(request).await,
             _ => Err(refused(StatusCode::BAD_REQUEST, "unknown command")),
         }
