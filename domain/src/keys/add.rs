@@ -11,7 +11,7 @@ pub struct NewKey<'a> {
     /// What its owner calls it, unique for the owner; if empty, the key's own
     /// comment.
     pub title: &'a str,
-    /// The line of a `.pub` file.
+    /// The public key, in a form that [`PublicKey::parse`] reads.
     pub text: &'a str,
     /// Whether it may only fetch. An account's key may do what the account may.
     pub read_only: bool,

@@ -11,6 +11,7 @@ mod add;
 mod holder;
 mod host;
 mod key;
+mod key_text;
 mod list;
 mod public_key;
 mod remove;

@@ -4,6 +4,7 @@ use base64::engine::DecodePaddingMode;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STANDARD_NO_PAD};
 use sha2::{Digest, Sha256};
 
+use super::key_text::KeyText;
 use crate::limits::{KEY_TEXT, RSA_BITS_MAX, RSA_BITS_MIN};
 
 /// A checked public key in the form that OpenSSH writes to `id_….pub`.
@@ -28,9 +29,25 @@ pub enum PublicKeyError {
     TooLong,
     /// The half that nobody else may see.
     #[error(
-        "this is a private key: never give it to anyone; make a new one, and add the file that ends in .pub"
+        "this is a private key: never give it to anyone; make a new one, and add the file that ends in .pub (in PuTTYgen: \"Save public key\")"
     )]
     Private,
+    /// A key in PEM form.
+    #[error(
+        "this key is in PEM form: convert it with ssh-keygen -i -m PKCS8 -f FILE (-m PEM for an RSA PUBLIC KEY)"
+    )]
+    Pem,
+    /// More than one key.
+    #[error("this text has several keys: add one at a time")]
+    Several,
+    /// An `authorized_keys` option that would not be enforced.
+    #[error(
+        "the option {name:?} before the key cannot be enforced here: remove it to add the key without that restriction"
+    )]
+    Option {
+        /// The option's name.
+        name: String,
+    },
     /// Of a kind that is not taken.
     #[error(
         "keys of the kind {kind:?} are not taken: use Ed25519, ECDSA, RSA or a security key (-sk)"
@@ -68,38 +85,31 @@ const LENIENT: GeneralPurpose = GeneralPurpose::new(
 );
 
 impl PublicKey {
-    /// Reads a line of a `.pub` file: kind, key in base64, and a comment.
+    /// Reads a line of a `.pub` or `authorized_keys` file, which may be wrapped, or an RFC 4716
+    /// block.
     pub fn parse(text: &str) -> Result<Self, PublicKeyError> {
         if text.len() > KEY_TEXT {
             return Err(PublicKeyError::TooLong);
         }
-        let text = text.trim();
-        if text.contains("PRIVATE KEY") || text.starts_with("PuTTY-User-Key-File") {
-            return Err(PublicKeyError::Private);
+        let KeyText { kind, words } = KeyText::parse(text)?;
+        // The key ends with the word that completes it.
+        let mut encoded = String::new();
+        for (at, word) in words.iter().enumerate() {
+            encoded.push_str(word);
+            match decode(&encoded, kind.as_deref()) {
+                Ok((kind, blob)) => {
+                    let comment = join_comment(&words[at + 1..])?;
+                    return Ok(Self {
+                        kind,
+                        blob,
+                        comment,
+                    });
+                }
+                Err(PublicKeyError::Malformed) => {}
+                Err(error) => return Err(error),
+            }
         }
-        let mut words = text.splitn(3, [' ', '\t']);
-        let (Some(named), Some(encoded)) = (words.next(), words.next()) else {
-            return Err(PublicKeyError::Malformed);
-        };
-        let comment = words.next().unwrap_or_default().trim();
-        if comment.chars().any(char::is_control) {
-            return Err(PublicKeyError::Malformed);
-        }
-        let blob = LENIENT
-            .decode(encoded)
-            .map_err(|_| PublicKeyError::Malformed)?;
-        let (kind, curve, length) = KINDS
-            .iter()
-            .find(|(kind, _, _)| *kind == named)
-            .ok_or_else(|| PublicKeyError::Kind {
-                kind: named.chars().take(64).collect(),
-            })?;
-        check(&blob, kind, curve, *length)?;
-        Ok(Self {
-            kind,
-            blob,
-            comment: comment.to_owned(),
-        })
+        Err(PublicKeyError::Malformed)
     }
 
     /// As OpenSSH shows it: `SHA256:` and the digest in base64.
@@ -123,6 +133,42 @@ impl PublicKey {
         let encoded = base64::engine::general_purpose::STANDARD.encode(&self.blob);
         format!("{} {encoded}", self.kind)
     }
+}
+
+/// Decodes and checks a key. `named` is the kind that precedes it in the text.
+fn decode(encoded: &str, named: Option<&str>) -> Result<(&'static str, Vec<u8>), PublicKeyError> {
+    let blob = LENIENT
+        .decode(encoded)
+        .map_err(|_| PublicKeyError::Malformed)?;
+    let named = match named {
+        Some(named) => named.into(),
+        None => String::from_utf8_lossy(Fields(&blob).next()?),
+    };
+    let (kind, curve, length) = KINDS
+        .iter()
+        .find(|(kind, _, _)| *kind == named)
+        .ok_or_else(|| PublicKeyError::Kind {
+            kind: named.chars().take(64).collect(),
+        })?;
+    check(&blob, kind, curve, *length)?;
+    Ok((kind, blob))
+}
+
+/// Joins the words that follow a key.
+fn join_comment(words: &[String]) -> Result<String, PublicKeyError> {
+    let comment = words.join(" ");
+    if words
+        .iter()
+        .any(|word| KINDS.iter().any(|(kind, _, _)| word == kind))
+        && comment.contains(" AAAA")
+    {
+        return Err(PublicKeyError::Several);
+    }
+    if comment.chars().any(char::is_control) {
+        return Err(PublicKeyError::Malformed);
+    }
+    // The key's padding may have been wrapped onto the next line.
+    Ok(comment.trim_start_matches(['=', ' ']).to_owned())
 }
 
 /// Whether the fields are those of the kind, and nothing else is there.
@@ -258,6 +304,54 @@ mod tests {
             assert_eq!(PublicKey::parse(&longer), Err(PublicKeyError::Malformed));
             assert!(PublicKey::parse(&text[..text.len() - 8]).is_err());
         }
+    }
+
+    #[test]
+    fn pasted_forms_give_the_same_key() {
+        for line in [text("ssh-ed25519", &[&[7; 32]]), rsa(3072)] {
+            let expected = PublicKey::parse(&format!("{line} my laptop")).unwrap();
+            let (kind, encoded) = line.split_once(' ').unwrap();
+            let mut forms = vec![
+                format!("\u{feff}{line} my laptop\r\n"),
+                format!("# a note\n\n{kind}\u{a0} {encoded}\tmy laptop"),
+                format!("restrict,No-Pty,environment=\"A=\\\"b, AAAA\\\"\" {line} my laptop"),
+            ];
+            for width in [5, 64, 70, encoded.len() - 1] {
+                let pieces = encoded.as_bytes().chunks(width);
+                let pieces: Vec<_> = pieces.map(String::from_utf8_lossy).collect();
+                let wrapped = pieces.join("\r\n");
+                forms.push(format!("{kind}\n{wrapped} my\nlaptop"));
+                forms.push(format!(
+                    "\u{feff}---- BEGIN SSH2 PUBLIC KEY ----\r\nSubject: me\r\n\
+                     Comment: \"my lap\\\r\ntop\"\r\n{wrapped}\r\n---- END SSH2 PUBLIC KEY ----\r\n"
+                ));
+            }
+            for form in forms {
+                assert_eq!(PublicKey::parse(&form).as_ref(), Ok(&expected), "{form}");
+            }
+        }
+    }
+
+    #[test]
+    fn restrictions_and_further_keys_are_not_dropped() {
+        let line = text("ssh-ed25519", &[&[7; 32]]);
+        for (options, name) in [
+            ("from=\"192.0.2.0/24,!192.0.2.1\"", "from"),
+            ("no-pty,command=\"echo a b\"", "command"),
+            ("expiry-time=\"20300101\"", "expiry-time"),
+            ("cert-authority", "cert-authority"),
+            ("restrict, verify-required", "verify-required"),
+        ] {
+            let expected = PublicKeyError::Option { name: name.into() };
+            assert_eq!(
+                PublicKey::parse(&format!("{options} {line}")),
+                Err(expected)
+            );
+        }
+        let two = format!("{line} one\n{} two", rsa(2048));
+        assert_eq!(PublicKey::parse(&two), Err(PublicKeyError::Several));
+        let pem = "-----BEGIN PUBLIC KEY-----\nMCow";
+        assert_eq!(PublicKey::parse(pem), Err(PublicKeyError::Pem));
     }
 
     #[test]

@@ -26,7 +26,7 @@ use crate::api::model::PublicKey;
 #[derive(Debug, Deserialize, ToSchema)]
 pub struct CreateKeyOption {
     title: String,
-    /// The public key, in OpenSSH format.
+    /// The public key, in OpenSSH or RFC 4716 format.
     key: String,
     /// Whether the key may only fetch.
     #[serde(default)]

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Redirect, Response};
-use domain::keys::{Key, KeyOwner, NewKey};
+use domain::keys::{AddKeyError, Key, KeyOwner, NewKey, PublicKeyError};
 use domain::{KeyId, Slice, User};
 use frontend_core::AppState;
 use frontend_core::error::{ToFailure, public_message};
@@ -59,7 +59,7 @@ pub(super) async fn add(
     Extension(visitor): Extension<Visitor>,
     request: Request,
 ) -> Result<Response, PageError> {
-    let form: AddForm = read_form(&state, request).await?;
+    let mut form: AddForm = read_form(&state, request).await?;
     let user = form_user(&visitor, &form.token)?;
     let new = NewKey {
         title: &form.title,
@@ -69,6 +69,10 @@ pub(super) async fn add(
     match state.forge.keys.add(KeyOwner::Account(user.id), new).await {
         Ok(_) => Ok(Redirect::to(KEYS_PATH).into_response()),
         Err(error) => {
+            if error == AddKeyError::Text(PublicKeyError::Private) {
+                // Do not send a private key back in the page.
+                form.key.clear();
+            }
             let (status, message) = (error.status(), public_message(&error));
             page(
                 &state,

@@ -177,3 +177,52 @@ async fn a_person_adds_and_removes_keys_on_a_page() {
     assert_eq!(removed.header("location"), Some(PATH));
     assert!(show().await.text().contains("no key yet"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_are_read_as_people_paste_them() {
+    const PAGE: &str = "/user/settings/keys";
+    let forge = TestForge::start().await;
+    let alice = forge.user("alice").await;
+    create(&forge, &alice, "project", true).await;
+    let session = cookie(&sign_in(&forge, "alice", crate::forge::PASSWORD).await);
+    let page = Request::get(PAGE).header("Cookie", &session);
+    let token = hidden(&forge.send(page).await);
+    let add = async |path: &str, key: &str| {
+        if path == PAGE {
+            let key: Vec<_> = key.bytes().map(|byte| format!("%{byte:02X}")).collect();
+            let form = format!("title=page&key={}&token={token}", key.concat());
+            return send_form(&forge, path, &session, form).await;
+        }
+        let request = Request::new("POST", path).by("alice");
+        forge
+            .send(request.json(&json!({"title": "rest", "key": key})))
+            .await
+    };
+    for (name, path, status) in [
+        ("page", PAGE, 303),
+        ("user", "/api/v1/user/keys", 201),
+        ("deploy", "/api/v1/repos/alice/project/keys", 201),
+    ] {
+        let key = KeyFile::new(&forge, name).await;
+        let private = std::fs::read_to_string(&key.0).unwrap();
+        let restricted = format!("from=\"192.0.2.1\" {}", key.public());
+        for (text, reason) in [
+            (&private, "private key"),
+            (&restricted, "cannot be enforced"),
+        ] {
+            let refused = add(path, text).await;
+            assert_eq!(refused.status, 422);
+            assert!(refused.text().contains(reason), "{}", refused.text());
+            assert!(!refused.text().contains("PRIVATE KEY"));
+        }
+        let mut export = std::process::Command::new("ssh-keygen");
+        let export = export.args(["-e", "-f"]).arg(&key.0).output().unwrap();
+        let block = String::from_utf8(export.stdout)
+            .unwrap()
+            .replace('\n', "\r\n");
+        let added = add(path, &format!("\u{feff}{block}")).await;
+        assert_eq!(added.status, status, "{}", added.text());
+        let greeting = crate::ssh::client::stderr(&key.ssh(&forge, &[], &[]).await);
+        assert!(greeting.contains("you are signed in"), "{greeting}");
+    }
+}
