@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use backup::{BackupId, Location};
 use clap::{Args, Subcommand};
 
-use super::Common;
+use super::{Common, UserCommand};
 use crate::config::parse_rate;
 
 #[derive(Debug, Subcommand)]
@@ -23,6 +23,12 @@ pub(crate) enum AdminCommand {
     Recover(RecoverArguments),
     /// List repositories and blobs with lost chunks, and what a recovery discarded
     Lost(LostArguments),
+    /// Create and list accounts, and reset passwords
+    ///
+    /// No account's password is needed. --data is the directory of `devflow serve`, running or
+    /// stopped, or of a node or frontend of a running cluster.
+    #[command(subcommand)]
+    User(UserCommand),
 }
 
 #[derive(Debug, Args)]

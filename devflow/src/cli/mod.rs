@@ -4,6 +4,7 @@ mod admin;
 mod cluster;
 mod order;
 mod slots;
+mod user;
 
 use std::path::PathBuf;
 
@@ -21,6 +22,7 @@ pub(crate) use cluster::{
 };
 pub(crate) use order::OrderCommand;
 pub(crate) use slots::SlotsCommand;
+pub(crate) use user::{CredentialArguments, UserCommand};
 
 use crate::config::Address;
 

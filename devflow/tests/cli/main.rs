@@ -6,6 +6,7 @@ mod cluster;
 mod manuals;
 mod serve;
 mod support;
+mod users;
 
 use std::process::Command;
 

@@ -20,11 +20,14 @@ impl Sandbox {
         self.0.path()
     }
 
-    /// Splits a command line into words, and expands `@` to the directory.
+    /// Splits a command line into words, and expands a leading `@` to the directory.
     fn words(&self, line: &str) -> Vec<String> {
         let root = self.root().to_str().unwrap();
         line.split(' ')
-            .map(|word| word.replace('@', root))
+            .map(|word| {
+                word.strip_prefix('@')
+                    .map_or(word.to_owned(), |path| format!("{root}{path}"))
+            })
             .collect()
     }
 

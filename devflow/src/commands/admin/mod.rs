@@ -1,4 +1,4 @@
-//! `devflow admin …`: backups of a whole cluster, and a cluster that lost its quorum.
+//! `devflow admin …`: accounts, backups, and recovery from a lost quorum.
 
 mod backup;
 mod cold;
@@ -10,6 +10,7 @@ mod recovery;
 mod restore;
 pub(super) mod socket;
 pub(super) mod store;
+mod user;
 mod verify;
 
 use super::block_on;
@@ -27,6 +28,7 @@ pub(crate) fn run(command: &AdminCommand) -> anyhow::Result<()> {
         AdminCommand::Recover(arguments) => block_on(recover::recover(arguments)),
         AdminCommand::Lost(arguments) => block_on(lost::show(arguments)),
         AdminCommand::Restore(arguments) => block_on(restore::restore(arguments)),
+        AdminCommand::User(command) => block_on(user::run(command)),
         AdminCommand::Verify(arguments) => block_on(verify::verify(arguments)),
     }
 }

@@ -1,5 +1,5 @@
-//! How a process that serves on its own is asked for a backup: a socket in its
-//! data directory, which only the directory's owner can open.
+//! The socket through which `devflow serve` takes requests for backups and account changes. It is
+//! in the data directory, and only that directory's owner can open it.
 //!
 //! One line of JSON asks; lines of JSON answer, the last with how it ended.
 
@@ -19,6 +19,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::mpsc;
 
 use super::backup::describe;
+use super::user;
 
 const NAME: &str = "admin.sock";
 
@@ -42,6 +43,15 @@ enum Line {
     Say(String),
     Done(String),
     Failed(String),
+}
+
+impl Line {
+    fn last(outcome: anyhow::Result<String>) -> Self {
+        match outcome {
+            Ok(text) => Self::Done(text),
+            Err(error) => Self::Failed(format!("{error:#}")),
+        }
+    }
 }
 
 /// Makes the socket. The caller has the directory's lock, so that what is left
@@ -83,6 +93,10 @@ async fn serve(
     let mut text = String::new();
     let mut read = BufReader::new(read.take(MAX_ORDER_BYTES));
     read.read_line(&mut text).await?;
+    if let Ok(request) = serde_json::from_str::<user::Request>(&text) {
+        let outcome = request.execute(storage, runtime).await;
+        return send(&mut write, &Line::last(outcome)).await;
+    }
     let order: Order = serde_json::from_str(&text)?;
     let (lines, mut said) = mpsc::channel(LINES);
     let said_to = Said(lines);
@@ -101,11 +115,7 @@ async fn serve(
             read = read.read(&mut rest) => if read? == 0 { bail!("whoever asked is gone") },
         }
     };
-    let last = match outcome {
-        Ok(text) => Line::Done(text),
-        Err(error) => Line::Failed(format!("{error:#}")),
-    };
-    send(&mut write, &last).await
+    send(&mut write, &Line::last(outcome)).await
 }
 
 async fn take(
@@ -153,8 +163,8 @@ pub(super) async fn connect(data: &Path) -> anyhow::Result<Option<UnixStream>> {
     }
 }
 
-/// Asks for a backup and shows what is answered.
-pub(super) async fn ask(stream: UnixStream, order: &Order) -> anyhow::Result<()> {
+/// Sends a request to the serving process and prints its response.
+pub(super) async fn ask(stream: UnixStream, order: &impl Serialize) -> anyhow::Result<()> {
     let (read, mut write) = stream.into_split();
     let mut text = serde_json::to_string(order)?;
     text.push('\n');
@@ -170,5 +180,5 @@ pub(super) async fn ask(stream: UnixStream, order: &Order) -> anyhow::Result<()>
             Line::Failed(text) => bail!(text),
         }
     }
-    bail!("the process that serves ended before the backup was there; run it again")
+    bail!("the server stopped before it finished, or is an older release; restart it and try again")
 }

@@ -1,0 +1,226 @@
+//! `devflow admin user`: manages accounts with access to a data directory instead of a password.
+
+use std::os::unix::fs::MetadataExt;
+use std::sync::Arc;
+
+use anyhow::{Context, ensure};
+use domain::accounts::{AccountEdit, NewUser};
+use domain::{Accounts, Forge, PasswordCost, Slice, User};
+use prometheus_client::registry::Registry;
+use runtime::Runtime;
+use serde::{Deserialize, Serialize};
+use storage_node_api::Storage;
+use storage_node_client::tier::Client;
+use storage_node_server::directory::DataDirectory;
+
+use super::socket;
+use crate::cli::{CredentialArguments, UserCommand};
+use crate::commands::alone::Alone;
+use crate::commands::cluster::links;
+use crate::config::{Config, read_text_or_stdin};
+
+/// Accounts that one query of a listing reads.
+const LIST_PAGE: u32 = 1000;
+
+/// An operation on accounts, in the form that the admin socket carries.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Request {
+    CreateUser {
+        credentials: Credentials,
+        email: String,
+        is_admin: bool,
+    },
+    ListUsers,
+    SetPassword(Credentials),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Credentials {
+    name: String,
+    /// `None` generates a password.
+    password: Option<String>,
+    must_change: bool,
+}
+
+/// Runs a command on the forge that the data directory belongs to.
+pub(super) async fn run(command: &UserCommand) -> anyhow::Result<()> {
+    let (common, request) = match command {
+        UserCommand::Create(arguments) => {
+            let request = Request::CreateUser {
+                credentials: Credentials::read(&arguments.credentials)?,
+                email: arguments.email.clone(),
+                is_admin: arguments.admin,
+            };
+            (&arguments.credentials.common, request)
+        }
+        UserCommand::List(common) => (common, Request::ListUsers),
+        UserCommand::SetPassword(arguments) => (
+            &arguments.common,
+            Request::SetPassword(Credentials::read(arguments)?),
+        ),
+    };
+    let (config, runtime) = (Config::load(common, None)?, Runtime::real());
+    let report = if config.data.join("identity").exists() {
+        let (links, settings) = (links(&config.data, &runtime)?, config.storage.validate()?);
+        let storage = Arc::new(Client::new(links, runtime.clone(), settings));
+        request.execute(storage, runtime).await?
+    } else if let Some(server) = socket::connect(&config.data).await? {
+        return socket::ask(server, &request).await;
+    } else {
+        execute_offline(request, &config, runtime).await?
+    };
+    println!("{report}");
+    Ok(())
+}
+
+/// Starts the storage of a stopped `devflow serve` for the time of one request.
+async fn execute_offline(
+    request: Request,
+    config: &Config,
+    runtime: Runtime,
+) -> anyhow::Result<String> {
+    let path = config.data.display();
+    let state = std::fs::metadata(config.data.join("state"))
+        .with_context(|| format!("find a forge in {path}; name its directory with --data"))?;
+    // Files that root creates there would keep the service from starting.
+    ensure!(
+        state.uid() == rustix::process::geteuid().as_raw(),
+        "{path} belongs to another system user: run this command as that user"
+    );
+    let directory = DataDirectory::open(&config.data)?;
+    let alone = Alone::start(
+        config,
+        &directory,
+        runtime.clone(),
+        &mut Registry::default(),
+    )
+    .await?;
+    let report = request.execute(alone.storage.clone(), runtime).await;
+    alone.node.shutdown().await;
+    report
+}
+
+impl Credentials {
+    fn read(arguments: &CredentialArguments) -> anyhow::Result<Self> {
+        let text = arguments
+            .password_file
+            .as_deref()
+            .map(read_text_or_stdin)
+            .transpose()?;
+        let password = text.map(|text| text.trim_end_matches('\n').to_owned());
+        ensure!(
+            !password
+                .as_ref()
+                .is_some_and(|password| password.contains('\n')),
+            "the password file has more than one line"
+        );
+        Ok(Self {
+            name: arguments.name.clone(),
+            password,
+            must_change: arguments.must_change_password,
+        })
+    }
+
+    /// Returns the password, and the line that shows it if it was generated.
+    fn password(&self, accounts: &Accounts) -> (String, String) {
+        if let Some(password) = &self.password {
+            return (password.clone(), String::new());
+        }
+        let password = accounts.generate_password();
+        let line = format!("\npassword (shown only once): {password}");
+        (password, line)
+    }
+}
+
+impl Request {
+    /// Carries out the request and returns the text to print.
+    pub(super) async fn execute(
+        self,
+        storage: Arc<dyn Storage>,
+        runtime: Runtime,
+    ) -> anyhow::Result<String> {
+        let forge = Forge::new(storage, runtime, PasswordCost::default());
+        forge.migrate().await?;
+        let accounts = &forge.accounts;
+        match self {
+            Self::CreateUser {
+                credentials,
+                email,
+                is_admin,
+            } => {
+                let (password, shown) = credentials.password(accounts);
+                let new = NewUser {
+                    name: &credentials.name,
+                    email: &email,
+                    password: &password,
+                    is_admin,
+                    must_change_password: credentials.must_change,
+                    ..NewUser::default()
+                };
+                let user = accounts.create(new).await?;
+                Ok(format!("created {} {:?}{shown}", role(&user), user.name))
+            }
+            Self::ListUsers => list(accounts).await,
+            Self::SetPassword(credentials) => set_password(accounts, &credentials).await,
+        }
+    }
+}
+
+async fn set_password(accounts: &Accounts, credentials: &Credentials) -> anyhow::Result<String> {
+    let name = &credentials.name;
+    let user = accounts.by_name_even_disabled(name).await?;
+    let user = user
+        .with_context(|| format!("user {name:?} does not exist; see `devflow admin user list`"))?;
+    let (password, shown) = credentials.password(accounts);
+    let edit = AccountEdit {
+        password: Some(&password),
+        must_change_password: Some(credentials.must_change),
+        ..AccountEdit::default()
+    };
+    accounts.edit(&user, edit).await?;
+    let note = if user.is_active {
+        ""
+    } else {
+        "; the account is still disabled"
+    };
+    Ok(format!(
+        "set the password of {:?} and ended its sessions{note}{shown}",
+        user.name
+    ))
+}
+
+async fn list(accounts: &Accounts) -> anyhow::Result<String> {
+    let mut users = Vec::new();
+    loop {
+        let slice = Slice {
+            limit: LIST_PAGE,
+            offset: users.len() as u64,
+        };
+        let page = accounts.list_all(slice).await?;
+        if page.items.is_empty() {
+            break;
+        }
+        users.extend(page.items);
+    }
+    let width = users
+        .iter()
+        .map(|user| user.name.len())
+        .fold("NAME".len(), usize::max);
+    let row = |[name, role, status, email]: [&str; 4]| {
+        format!("{name:width$}  {role:13}  {status:8}  {email}")
+    };
+    let mut lines = vec![row(["NAME", "ROLE", "STATUS", "EMAIL"])];
+    for user in &users {
+        let status = if user.is_active { "active" } else { "disabled" };
+        lines.push(row([&user.name, role(user), status, &user.email]));
+    }
+    Ok(lines.join("\n"))
+}
+
+fn role(user: &User) -> &'static str {
+    if user.is_admin {
+        "administrator"
+    } else {
+        "user"
+    }
+}
