@@ -7,14 +7,19 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use backup::Progress;
 use runtime::Runtime;
+use serde::{Deserialize, Serialize};
 use storage_node_api::collect::{Amount, CollectOrder, CollectReport, Cycle, Phase};
 use storage_node_api::map::{CLUSTER_GROUP, COLLECTION_VERSION, ClusterMap};
 use storage_node_api::order::{Answer, Command, Query, Refusal, Reply, Request};
 use storage_node_api::{Generation, NodeId, ReadPoint, RequestId};
 use storage_node_client::tier::Links;
 
+use super::admin::socket;
+use super::admin::store::Printed;
 use super::cluster::links;
+use super::identity;
 use super::policy::propose;
 use super::status::newest_map;
 
@@ -27,43 +32,62 @@ const BARRIER_PATIENCE: Duration = Duration::from_secs(60);
 /// How long nodes that have just started are waited for.
 const START_PATIENCE: Duration = Duration::from_secs(10);
 
-/// What is to be done.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The operation of the command, in the form that the admin socket carries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Order {
-    /// A cycle, if asked without pauses.
+    /// Runs a collection, without pauses if `fast`.
     Cycle { fast: bool },
-    /// Only to count what a cycle would find.
+    /// Counts what a collection would remove.
     DryRun,
-    /// Only to show how the last one is.
+    /// Shows the state of the last collection.
     Status,
 }
 
 type Reports = BTreeMap<NodeId, CollectReport>;
 
-/// Does it, and shows how it goes.
+/// Receives the command's output, line by line.
+pub(super) type Output<'a> = &'a dyn Progress;
+
+/// Runs the command against a cluster, or passes it to the `devflow serve` of the data directory.
 pub(super) async fn run(data: PathBuf, order: Order) -> anyhow::Result<()> {
+    if let Some(server) = socket::connect(&data).await? {
+        return socket::ask(server, &order).await;
+    }
+    ensure!(
+        identity::directory(&data).exists() || !data.join("node").exists(),
+        "no server is running on {}: start `devflow serve` first",
+        data.display()
+    );
     let runtime = Runtime::real();
-    let links = links(&data, &runtime)?;
-    let map = newest_map(&*links).await?;
+    execute(&*links(&data, &runtime)?, order, &runtime, &Printed).await
+}
+
+pub(super) async fn execute(
+    links: &dyn Links,
+    order: Order,
+    runtime: &Runtime,
+    out: Output<'_>,
+) -> anyhow::Result<()> {
+    let map = newest_map(links).await?;
     ensure!(
         map.machine_version >= COLLECTION_VERSION,
         "the collector takes machine version {COLLECTION_VERSION}, the cluster is at {}: upgrade all nodes first",
         map.machine_version
     );
     match order {
-        Order::Status => status(&*links, &map).await,
-        Order::DryRun => dry_run(&*links, &map, &runtime).await,
-        Order::Cycle { fast } => cycle(&*links, &map, &runtime, fast).await,
+        Order::Status => status(links, &map, out).await,
+        Order::DryRun => dry_run(links, &map, runtime, out).await,
+        Order::Cycle { fast } => cycle(links, &map, runtime, fast, out).await,
     }
 }
 
-async fn status(links: &dyn Links, map: &ClusterMap) -> anyhow::Result<()> {
+async fn status(links: &dyn Links, map: &ClusterMap, out: Output<'_>) -> anyhow::Result<()> {
     let (generation, cycle) = ask_cycle(links, map).await?;
-    println!("{}", groups(map, generation, &cycle));
+    out.say(&groups(map, generation, &cycle));
     for node in &map.nodes {
         match links.node(node).collect(CollectOrder::Look).await {
-            Ok(report) => println!("node {}: {}", node.id, line(&report)),
-            Err(error) => println!("node {}: {error}", node.id),
+            Ok(report) => out.say(&format!("node {}: {}", node.id, line(&report))),
+            Err(error) => out.say(&format!("node {}: {error}", node.id)),
         }
     }
     Ok(())
@@ -112,7 +136,12 @@ fn amount(amount: Amount) -> String {
     )
 }
 
-async fn dry_run(links: &dyn Links, map: &ClusterMap, runtime: &Runtime) -> anyhow::Result<()> {
+async fn dry_run(
+    links: &dyn Links,
+    map: &ClusterMap,
+    runtime: &Runtime,
+    out: Output<'_>,
+) -> anyhow::Result<()> {
     let mut before = Reports::new();
     for node in &map.nodes {
         let counting = || format!("have node {} count", node.id);
@@ -124,20 +153,20 @@ async fn dry_run(links: &dyn Links, map: &ClusterMap, runtime: &Runtime) -> anyh
             .get(&node)
             .is_none_or(|known| report.counts > known.counts)
     };
-    let reports = follow(links, map, runtime, done).await?;
+    let reports = follow(links, map, runtime, out, done).await?;
     let mut all = Amount::default();
     for (node, report) in &reports {
-        println!(
+        out.say(&format!(
             "node {node}: a cycle could drop {}",
             amount(report.droppable)
-        );
+        ));
         all.chunks += report.droppable.chunks;
         all.bytes += report.droppable.bytes;
     }
-    println!(
+    out.say(&format!(
         "all nodes: {}; uploads under way are counted, and stay",
         amount(all)
-    );
+    ));
     ensure!(
         reports.len() == map.nodes.len(),
         "not every node has counted"
@@ -150,10 +179,11 @@ async fn cycle(
     map: &ClusterMap,
     runtime: &Runtime,
     fast: bool,
+    out: Output<'_>,
 ) -> anyhow::Result<()> {
     wait_for_starts(links, map, runtime).await;
     let generation = advance(links, map, runtime).await?;
-    println!("generation {} has begun", generation.0);
+    out.say(&format!("generation {} has begun", generation.0));
     if fast {
         for node in &map.nodes {
             // One that does not answer is told of below.
@@ -163,20 +193,22 @@ async fn cycle(
     let is_done = |_: NodeId, report: &CollectReport| {
         report.swept >= Some(generation) || report.started_in >= Some(generation)
     };
-    let reports = follow(links, map, runtime, is_done).await?;
+    let reports = follow(links, map, runtime, out, is_done).await?;
     let mut all = Amount::default();
     let mut swept = 0;
     for (node, report) in &reports {
         if report.swept < Some(generation) {
-            println!("node {node}: has started meanwhile, and sweeps in the next cycle");
+            out.say(&format!(
+                "node {node}: has started meanwhile, and sweeps in the next cycle"
+            ));
             continue;
         }
         swept += 1;
         all.chunks += report.dropped.chunks;
         all.bytes += report.dropped.bytes;
-        println!("node {node}: {}", line(report));
+        out.say(&format!("node {node}: {}", line(report)));
     }
-    println!("all nodes: {} dropped", amount(all));
+    out.say(&format!("all nodes: {} dropped", amount(all)));
     ensure!(
         swept == map.nodes.len(),
         "{swept} of {} nodes have swept; the others do in later cycles",
@@ -251,6 +283,7 @@ async fn follow(
     links: &dyn Links,
     map: &ClusterMap,
     runtime: &Runtime,
+    out: Output<'_>,
     is_done: impl Fn(NodeId, &CollectReport) -> bool,
 ) -> anyhow::Result<Reports> {
     let mut reports = Reports::new();
@@ -274,7 +307,7 @@ async fn follow(
                     let silent = silences.entry(node.id).or_default();
                     *silent += 1;
                     if *silent == SILENCES {
-                        println!("node {}: {error}", node.id);
+                        out.say(&format!("node {}: {error}", node.id));
                     }
                     waits |= *silent < SILENCES;
                 }

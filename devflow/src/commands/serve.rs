@@ -26,7 +26,12 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     let mut registry = Registry::default();
     let alone = Alone::start(&config, &directory, runtime.clone(), &mut registry).await?;
     let orders = socket::listen(directory.path())?;
-    let answering = socket::answer(orders, alone.storage.clone(), runtime.clone());
+    let tier = socket::Tier {
+        storage: alone.storage.clone(),
+        links: alone.links.clone(),
+        runtime: runtime.clone(),
+    };
+    let answering = socket::answer(orders, tier);
     let cache = directory.below("cache")?;
     let served = tokio::select! {
         served = frontend::serve(

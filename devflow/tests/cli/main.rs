@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
 mod cluster;
+mod collect;
 mod manuals;
 mod serve;
 mod support;

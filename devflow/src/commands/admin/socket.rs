@@ -1,5 +1,5 @@
-//! The socket through which `devflow serve` takes requests for backups and account changes. It is
-//! in the data directory, and only that directory's owner can open it.
+//! The socket through which `devflow serve` takes requests for backups, account changes and
+//! collections. It is in the data directory, and only that directory's owner can open it.
 //!
 //! One line of JSON asks; lines of JSON answer, the last with how it ended.
 
@@ -14,12 +14,14 @@ use backup::{Location, Progress, Rate};
 use runtime::Runtime;
 use serde::{Deserialize, Serialize};
 use storage_node_api::Storage;
+use storage_node_client::tier::Links;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::mpsc;
 
 use super::backup::describe;
 use super::user;
+use crate::commands::collect;
 
 const NAME: &str = "admin.sock";
 
@@ -67,54 +69,72 @@ pub(crate) fn listen(data: &Path) -> anyhow::Result<UnixListener> {
     Ok(listener)
 }
 
-/// Answers one order after the other, for ever.
-pub(crate) async fn answer(
-    listener: UnixListener,
-    storage: Arc<dyn Storage>,
-    runtime: Runtime,
-) -> Infallible {
-    loop {
-        let Ok((stream, _)) = listener.accept().await else {
-            runtime.clock.sleep(std::time::Duration::from_secs(1)).await;
-            continue;
-        };
-        if let Err(error) = serve(stream, Arc::clone(&storage), runtime.clone()).await {
-            tracing::info!(error = %error, "an order was not answered to its end");
+/// The storage tier of the serving process.
+pub(crate) struct Tier {
+    pub(crate) storage: Arc<dyn Storage>,
+    pub(crate) links: Arc<dyn Links>,
+    pub(crate) runtime: Runtime,
+}
+
+/// The requests, which differ in their fields. A backup request has had no tag since the first release.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Request {
+    Backup(Order),
+    User(user::Request),
+    Collect(collect::Order),
+}
+
+impl Request {
+    async fn execute(self, tier: &Tier, progress: Said) -> anyhow::Result<String> {
+        let (storage, runtime) = (Arc::clone(&tier.storage), tier.runtime.clone());
+        match self {
+            Self::Backup(order) => take(order, storage, runtime, &progress).await,
+            Self::User(request) => request.execute(storage, runtime).await,
+            Self::Collect(order) => {
+                collect::execute(&*tier.links, order, &runtime, &progress).await?;
+                Ok(String::new())
+            }
         }
     }
 }
 
-async fn serve(
-    stream: UnixStream,
-    storage: Arc<dyn Storage>,
-    runtime: Runtime,
-) -> anyhow::Result<()> {
+/// Handles one request at a time, until the future is dropped.
+pub(crate) async fn answer(listener: UnixListener, tier: Tier) -> Infallible {
+    loop {
+        let Ok((stream, _)) = listener.accept().await else {
+            tier.runtime
+                .clock
+                .sleep(std::time::Duration::from_secs(1))
+                .await;
+            continue;
+        };
+        if let Err(error) = serve(stream, &tier).await {
+            tracing::info!(error = %error, "a request on the admin socket was not completed");
+        }
+    }
+}
+
+async fn serve(stream: UnixStream, tier: &Tier) -> anyhow::Result<()> {
     let (read, mut write) = stream.into_split();
     let mut text = String::new();
     let mut read = BufReader::new(read.take(MAX_ORDER_BYTES));
     read.read_line(&mut text).await?;
-    if let Ok(request) = serde_json::from_str::<user::Request>(&text) {
-        let outcome = request.execute(storage, runtime).await;
-        return send(&mut write, &Line::last(outcome)).await;
-    }
-    let order: Order = serde_json::from_str(&text)?;
-    let (lines, mut said) = mpsc::channel(LINES);
-    let said_to = Said(lines);
-    let take = async {
-        let outcome = take(order, storage, runtime, &said_to).await;
-        drop(said_to);
-        outcome
-    };
-    tokio::pin!(take);
+    let request: Request = serde_json::from_str(&text)?;
+    let (sender, mut lines) = mpsc::channel(LINES);
+    let mut work = Box::pin(request.execute(tier, Said(sender)));
     let mut rest = [0; 1];
     let outcome = loop {
         tokio::select! {
-            outcome = &mut take => break outcome,
-            Some(line) = said.recv() => send(&mut write, &Line::Say(line)).await?,
-            // Whoever asked is gone: so is the wish.
-            read = read.read(&mut rest) => if read? == 0 { bail!("whoever asked is gone") },
+            outcome = &mut work => break outcome,
+            Some(line) = lines.recv() => send(&mut write, &Line::Say(line)).await?,
+            // A client that disconnects cancels its request.
+            read = read.read(&mut rest) => if read? == 0 { bail!("the client disconnected") },
         }
     };
+    while let Ok(line) = lines.try_recv() {
+        send(&mut write, &Line::Say(line)).await?;
+    }
     send(&mut write, &Line::last(outcome)).await
 }
 
@@ -148,7 +168,7 @@ impl Progress for Said {
 }
 
 /// The process that serves this data directory, if there is one.
-pub(super) async fn connect(data: &Path) -> anyhow::Result<Option<UnixStream>> {
+pub(crate) async fn connect(data: &Path) -> anyhow::Result<Option<UnixStream>> {
     match UnixStream::connect(data.join(NAME)).await {
         Ok(stream) => Ok(Some(stream)),
         Err(error)
@@ -164,7 +184,7 @@ pub(super) async fn connect(data: &Path) -> anyhow::Result<Option<UnixStream>> {
 }
 
 /// Sends a request to the serving process and prints its response.
-pub(super) async fn ask(stream: UnixStream, order: &impl Serialize) -> anyhow::Result<()> {
+pub(crate) async fn ask(stream: UnixStream, order: &impl Serialize) -> anyhow::Result<()> {
     let (read, mut write) = stream.into_split();
     let mut text = serde_json::to_string(order)?;
     text.push('\n');
@@ -173,6 +193,7 @@ pub(super) async fn ask(stream: UnixStream, order: &impl Serialize) -> anyhow::R
     while let Some(line) = lines.next_line().await? {
         match serde_json::from_str(&line)? {
             Line::Say(text) => println!("{text}"),
+            Line::Done(text) if text.is_empty() => return Ok(()),
             Line::Done(text) => {
                 println!("{text}");
                 return Ok(());

@@ -32,7 +32,7 @@ pub(super) fn rate(arguments: &StoreArguments, runtime: &Runtime) -> Arc<Rate> {
 }
 
 /// Prints lines.
-pub(super) struct Printed;
+pub(crate) struct Printed;
 
 impl Progress for Printed {
     fn say(&self, line: &str) {
