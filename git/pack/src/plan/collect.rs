@@ -305,6 +305,8 @@ impl Walk<'_> {
             self.start_wanted(want)?;
         }
         for parent in unshallowed {
+            // Git adds these to the wants, so no filter removes them.
+            self.wanted_commits.insert(parent);
             self.painter.start(&mut self.graph, parent, Paint::WANTED)?;
         }
         let commits = self.painter.run(&mut self.graph, self.cancel)?;
