@@ -252,15 +252,11 @@ CREATE TABLE lfs_parts (
 CREATE INDEX lfs_parts_updated ON lfs_parts (updated, owner)
 ";
 
-/// `is_active` alone decides whether an account may sign in, because the previous release reads
-/// nothing else; `is_deactivated` and `is_login_prohibited` record why it is 0. A deleted account
-/// keeps an anonymous row, to which other tables may still refer.
+/// A deleted account keeps an anonymous row, to which other tables may still refer.
 const ACCOUNT_SETTINGS: &str = "
 ALTER TABLE users ADD COLUMN visibility TEXT NOT NULL DEFAULT 'public';
 ALTER TABLE users ADD COLUMN is_restricted BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE users ADD COLUMN must_change_password BIGINT NOT NULL DEFAULT 0;
-ALTER TABLE users ADD COLUMN is_deactivated BIGINT NOT NULL DEFAULT 0;
-ALTER TABLE users ADD COLUMN is_login_prohibited BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE users ADD COLUMN is_deleted BIGINT NOT NULL DEFAULT 0;
 CREATE INDEX lfs_locks_owner ON lfs_locks (owner_id, id)
 ";

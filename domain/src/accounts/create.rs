@@ -97,8 +97,6 @@ impl Accounts {
             full_name: new.full_name.to_owned(),
             is_admin: new.is_admin,
             is_active: true,
-            is_deactivated: false,
-            is_login_prohibited: false,
             visibility: new.visibility,
             is_restricted: new.is_restricted,
             must_change_password: new.must_change_password,

@@ -14,10 +14,8 @@ pub struct AccountEdit<'a> {
     pub email: Option<&'a str>,
     /// The person's name.
     pub full_name: Option<&'a str>,
-    /// False deactivates the account. It may sign in while it is active and not prohibited.
+    /// False disables the account: it cannot sign in, and it is hidden with all that it owns.
     pub is_active: Option<bool>,
-    /// Whether sign-in is prohibited.
-    pub is_login_prohibited: Option<bool>,
     /// Whether it is a site administrator.
     pub is_admin: Option<bool>,
     /// Its audience.
@@ -30,18 +28,10 @@ pub struct AccountEdit<'a> {
 
 impl AccountEdit<'_> {
     fn apply(&self, user: &User) -> User {
-        let is_deactivated = self.is_active.map_or(user.is_deactivated, |active| !active);
-        let is_login_prohibited = self.is_login_prohibited.unwrap_or(user.is_login_prohibited);
         User {
             email: self.email.unwrap_or(&user.email).to_owned(),
             full_name: self.full_name.unwrap_or(&user.full_name).to_owned(),
-            // The previous release disabled accounts without recording a reason.
-            is_active: match self.is_active.or(self.is_login_prohibited) {
-                Some(_) => !is_deactivated && !is_login_prohibited,
-                None => user.is_active,
-            },
-            is_deactivated,
-            is_login_prohibited,
+            is_active: self.is_active.unwrap_or(user.is_active),
             is_admin: self.is_admin.unwrap_or(user.is_admin),
             visibility: self.visibility.unwrap_or(user.visibility),
             is_restricted: self.is_restricted.unwrap_or(user.is_restricted),
@@ -140,16 +130,14 @@ pub(super) fn an_administrator_remains() -> Statement {
 fn update(user: &User, edited: &User, password: Option<String>) -> Statement {
     let update = sql!(
         "UPDATE users SET password = COALESCE($1, password), email = $2, email_key = $3, \
-         full_name = $4, is_active = $5, is_deactivated = $6, is_login_prohibited = $7, \
-         is_admin = $8, visibility = $9, is_restricted = $10, must_change_password = $11, \
-         updated = $12 WHERE id = $13 AND updated = $14 AND is_deleted = 0",
+         full_name = $4, is_active = $5, \
+         is_admin = $6, visibility = $7, is_restricted = $8, must_change_password = $9, \
+         updated = $10 WHERE id = $11 AND updated = $12 AND is_deleted = 0",
         password,
         edited.email,
         edited.email.to_lowercase(),
         edited.full_name,
         edited.is_active,
-        edited.is_deactivated,
-        edited.is_login_prohibited,
         edited.is_admin,
         edited.visibility,
         edited.is_restricted,
@@ -176,7 +164,6 @@ mod tests {
         email: None,
         full_name: None,
         is_active: None,
-        is_login_prohibited: None,
         is_admin: None,
         visibility: None,
         is_restricted: None,
@@ -252,35 +239,6 @@ mod tests {
         assert!(forge.accounts.sign_in("alice", PASSWORD).await.is_ok());
         assert!(forge.tokens.authenticate(&token).await.is_ok());
         assert!(forge.tokens.resume_session(&session).await.is_err());
-    }
-
-    #[tokio::test]
-    async fn an_account_disabled_by_the_previous_release_is_hidden_until_either_flag_enables_it() {
-        let forge = forge().await;
-        let allow = AccountEdit {
-            is_login_prohibited: Some(false),
-            ..NOTHING
-        };
-        let activate = AccountEdit {
-            is_active: Some(true),
-            ..NOTHING
-        };
-        for (name, enable) in [("alice", allow), ("bob", activate)] {
-            let id = user(&forge, name).await.id;
-            let disable = platform_db::sql!("UPDATE users SET is_active = 0 WHERE id = $1", id);
-            forge.db.execute(disable).await.unwrap();
-            let disabled = forge.accounts.by_name_even_disabled(name).await.unwrap();
-            let disabled = forge.accounts.edit(&disabled.unwrap(), NEW).await.unwrap();
-            assert!(!disabled.is_active && !disabled.is_listed());
-            assert!(
-                forge
-                    .accounts
-                    .edit(&disabled, enable)
-                    .await
-                    .unwrap()
-                    .is_active
-            );
-        }
     }
 
     #[tokio::test]

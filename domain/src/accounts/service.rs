@@ -37,7 +37,7 @@ impl Accounts {
         let user = self.by_name_even_disabled(name).await?;
         let is_admin = viewer.user().is_some_and(|current| current.is_admin);
         Ok(user
-            .filter(|user| (user.is_listed() || is_admin) && may_see_account(viewer, &user.into())))
+            .filter(|user| (user.is_active || is_admin) && may_see_account(viewer, &user.into())))
     }
 
     /// The account of that name, in any case, for who administers accounts.

@@ -41,10 +41,6 @@ pub struct User {
     pub is_admin: bool,
     /// Whether it may sign in.
     pub is_active: bool,
-    /// Whether it was deactivated, which blocks sign-in and hides it with all that it owns.
-    pub is_deactivated: bool,
-    /// Whether sign-in was prohibited, which hides nothing.
-    pub is_login_prohibited: bool,
     /// Its audience.
     pub visibility: Visibility,
     /// Whether it sees only its own repositories.
@@ -55,13 +51,6 @@ pub struct User {
     pub created: Timestamp,
     /// When it last changed. A change ends requests that were authenticated by password.
     pub updated: Timestamp,
-}
-
-impl User {
-    /// Returns whether the account and what it owns are shown, as [`USER_IS_LISTED`] does in SQL.
-    pub fn is_listed(&self) -> bool {
-        self.is_active || (self.is_login_prohibited && !self.is_deactivated)
-    }
 }
 
 /// The public part of a listed account.
@@ -98,14 +87,11 @@ impl From<&User> for Owner {
 }
 
 /// The SQL condition that an account `u` and what it owns are shown.
-pub const USER_IS_LISTED: &str =
-    "(u.is_active = 1 OR (u.is_login_prohibited = 1 AND u.is_deactivated = 0))";
+pub const USER_IS_LISTED: &str = "u.is_active = 1";
 
-/// The columns of table `users` (as `u`) that [`read_user`] reads. The reasons why an account is
-/// disabled are void once it is enabled, since the previous release does not clear them.
+/// The columns of table `users` (as `u`) that [`read_user`] reads.
 pub(crate) const USER_COLUMNS: &str = "u.id, u.name, u.email, u.full_name, u.is_admin, \
-     u.is_active, u.is_deactivated * (1 - u.is_active), u.is_login_prohibited * (1 - u.is_active), \
-     u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated";
+     u.is_active, u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated";
 
 pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
     Ok(User {
@@ -115,8 +101,6 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         full_name: row.text()?,
         is_admin: row.boolean()?,
         is_active: row.boolean()?,
-        is_deactivated: row.boolean()?,
-        is_login_prohibited: row.boolean()?,
         visibility: row.parsed(Visibility::parse)?,
         is_restricted: row.boolean()?,
         must_change_password: row.boolean()?,

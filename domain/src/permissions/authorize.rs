@@ -216,8 +216,6 @@ mod tests {
             full_name: String::new(),
             is_admin,
             is_active: true,
-            is_deactivated: false,
-            is_login_prohibited: false,
             visibility: Default::default(),
             is_restricted: false,
             must_change_password: false,

@@ -67,7 +67,7 @@ impl Repositories {
             // A whole network of forks lives in one slot.
             storage: RepositoryId::in_slot(from.slot(), random),
             hash: from.hash,
-            is_private: from.is_private || from.owner.visibility == Visibility::Private,
+            is_private: from.is_private || from.owner.visibility != Visibility::Public,
             description: from.description.clone(),
             website: String::new(),
             archived: None,

@@ -130,7 +130,7 @@ async fn a_disabled_account_is_let_in_by_nothing() {
         (200, &json!(false))
     );
     assert_eq!(gets_in().await, [false; 4]);
-    let enabled = edit(&forge, "boss", "Alice", json!({"active": true})).await;
+    let enabled = edit(&forge, "boss", "Alice", json!({"prohibit_login": false})).await;
     assert_eq!(enabled.json()["active"], json!(true));
     assert_eq!(gets_in().await, [true, true, true, false]);
 }

@@ -173,3 +173,13 @@ async fn go_learns_the_root_but_not_whether_it_exists() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn public_downloads_ignore_the_credentials_of_a_proxy() {
+    let (forge, _) = forge_with_sample(false).await;
+    let request = Request::get("/alice/project/raw/branch/main/README.md");
+    assert_eq!(
+        forge.send(request.basic("proxy", "other")).await.status,
+        200
+    );
+}

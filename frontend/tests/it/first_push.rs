@@ -150,3 +150,22 @@ async fn libraries_get_the_standard_advertisement_of_an_empty_repository() {
     assert!(text.contains(&no_refs), "{text}");
     assert_eq!(text.matches("object-format=").count(), 1, "{text}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn verifying_lfs_locks_creates_no_repository() {
+    let forge = TestForge::start().await;
+    let (_, key) = KeyFile::of_alice(&forge).await;
+    let (ssh, work) = (key.git(&forge), forge.path("work"));
+    sample(&work).await;
+    let path = "alice/mistyped.git";
+    for (remote, address) in [
+        ("http", forge.url("alice", path)),
+        ("ssh", url(&forge, path)),
+    ] {
+        git(&work, &["remote", "add", remote, &address]).await;
+        let verify = ["-c", &ssh, "lfs", "locks", "--verify", "--remote", remote];
+        assert_eq!(git(&work, &verify).await, "");
+        let found = forge.forge.repositories.find("alice", "mistyped").await;
+        assert_eq!(found, Ok(None), "{remote}");
+    }
+}

@@ -180,7 +180,12 @@ async fn sudo_runs_a_request_as_the_named_user() {
     let boss = forge.account("boss", true).await;
     forge.user("alice").await;
     create(&forge, &boss, "own", false).await;
-    let token = forge.token(&boss, &["write:repository"]).await;
+    let narrow = forge.token(&boss, &["write:user"]).await;
+    let refused = request("", "GET /user?sudo=alice").token(&narrow);
+    assert!(forge.send(refused).await.message().contains("write:admin"));
+    let token = forge
+        .token(&boss, &["write:repository", "write:admin"])
+        .await;
     let as_alice = |line| request("", line).token(&token).header("Sudo", "alice");
     let new = json!({"name": "hers", "auto_init": true});
     let created = forge.send(as_alice("POST /user/repos").json(&new)).await;

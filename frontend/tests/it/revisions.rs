@@ -271,3 +271,23 @@ async fn tags_are_listed_newest_first() {
     let position = |name: &String| page.find(&format!(">{name}<")).unwrap();
     assert!(expected.iter().map(position).is_sorted());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_merge_takes_the_branch_when_a_tag_has_its_name() {
+    let (forge, work) = forge_with_sample(false).await;
+    git(&work, &["checkout", "-q", "-b", "twice", "main"]).await;
+    git(&work, &["tag", "twice"]).await;
+    std::fs::write(work.join("merged.txt"), "merged").unwrap();
+    git(&work, &["add", "merged.txt"]).await;
+    git(&work, &["commit", "-q", "-m", "ahead of the tag"]).await;
+    mirror(&forge, &work).await;
+    let merge = Request::new("POST", &format!("{API}/merges")).by("alice");
+    let merged = forge
+        .send(merge.json(&json!({"base": "main", "head": "twice"})))
+        .await;
+    assert_eq!(merged.status, 201, "{}", merged.text());
+    assert_eq!(
+        forge.get(&format!("{API}/raw/merged.txt")).await.text(),
+        "merged"
+    );
+}

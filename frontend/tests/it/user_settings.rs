@@ -145,25 +145,21 @@ async fn visibility_and_restriction_hold_on_every_route() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn active_and_prohibit_login_are_independent() {
+async fn active_and_prohibit_login_are_one_switch() {
     let forge = start().await;
-    for (change, is_active, is_prohibited) in [
-        (json!({"prohibit_login": true}), true, true),
-        (json!({"active": true}), true, true),
-        (json!({"active": false}), false, true),
-        (json!({"prohibit_login": false}), false, false),
-        (json!({"active": true}), true, false),
+    for (change, is_active) in [
+        (json!({"prohibit_login": true}), false),
+        (json!({"active": true}), true),
+        (json!({"active": false}), false),
+        (json!({"prohibit_login": false}), true),
+        (json!({"active": true, "prohibit_login": true}), false),
     ] {
         let alice = edit(&forge, "alice", change).await;
         assert_eq!(
             (&alice["active"], &alice["prohibit_login"]),
-            (&json!(is_active), &json!(is_prohibited))
+            (&json!(is_active), &json!(!is_active))
         );
-        let status = if is_active && !is_prohibited {
-            200
-        } else {
-            401
-        };
+        let status = if is_active { 200 } else { 401 };
         call(&forge, "alice", "GET /user", status).await;
         assert_eq!(sees(&forge, "").await, (is_active, is_active));
         assert_eq!(

@@ -128,7 +128,7 @@ pub(super) struct EditUserOption {
     full_name: Option<String>,
     /// False blocks sign-in and hides the account with its repositories and packages.
     active: Option<bool>,
-    /// True blocks sign-in and hides nothing.
+    /// The opposite of `active`. If both are given, either one can disable the account.
     prohibit_login: Option<bool>,
     admin: Option<bool>,
     /// `public`, `limited` or `private`.
@@ -157,8 +157,10 @@ impl EditUserOption {
             password: Some(self.password.as_str()).filter(|text| !text.is_empty()),
             email: self.email.as_deref(),
             full_name: self.full_name.as_deref(),
-            is_active: self.active,
-            is_login_prohibited: self.prohibit_login,
+            is_active: match (self.active, self.prohibit_login.map(|prohibit| !prohibit)) {
+                (Some(active), Some(allowed)) => Some(active && allowed),
+                (active, allowed) => active.or(allowed),
+            },
             is_admin: self.admin,
             visibility: parse_visibility(&self.visibility)?,
             is_restricted: self.restricted,

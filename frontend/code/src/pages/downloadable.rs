@@ -21,6 +21,10 @@ impl FromRequestParts<Arc<AppState>> for DownloadableRepo {
         state: &Arc<AppState>,
     ) -> Result<Self, ApiError> {
         if let None | Some(Viewer::Anonymous) = parts.extensions.get() {
+            // Credentials on a public download may be meant for a proxy in front of this server.
+            if let Ok(repo) = Repo::from_request_parts(parts, state).await {
+                return Ok(Self(repo));
+            }
             let peer = Peer::of(&parts.extensions);
             let viewer = caller::viewer(state, &parts.uri, &parts.headers, peer).await?;
             parts.extensions.insert(viewer);

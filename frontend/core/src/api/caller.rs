@@ -1,6 +1,8 @@
 //! The viewer of a REST request: its credentials, and the account that it acts as.
 
 use domain::Viewer;
+use domain::permissions::authorize_administration;
+use domain::tokens::Level;
 use http::{HeaderMap, StatusCode, Uri, header};
 use serde::Deserialize;
 
@@ -44,6 +46,8 @@ async fn sudo(state: &AppState, viewer: &Viewer, name: &str) -> Result<Viewer, A
         .user()
         .filter(|user| user.is_admin)
         .ok_or_else(forbidden)?;
+    // Otherwise a narrow token of an administrator would reach every account.
+    ApiError::require(authorize_administration(viewer, Level::Write))?;
     let Some(user) = state.forge.accounts.by_name(name).await? else {
         let message = "the user named by sudo does not exist or is disabled";
         return Err(ApiError::new(StatusCode::NOT_FOUND, message));

@@ -52,8 +52,8 @@ impl User {
     /// Builds the model of an account, with its private fields if the viewer may see them.
     pub fn of(user: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
         let mut model = Self::owner(&user.into(), base);
-        model.active = user.is_listed();
-        model.prohibit_login = user.is_login_prohibited || !(user.is_active || user.is_deactivated);
+        model.active = user.is_active;
+        model.prohibit_login = !user.is_active;
         if sees_all(viewer, user) {
             model.email.clone_from(&user.email);
             model.is_admin = user.is_admin;

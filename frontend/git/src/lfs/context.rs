@@ -30,6 +30,26 @@ impl LfsContext {
         path: (&str, &str),
         operation: Operation,
     ) -> Result<Self, LfsError> {
+        Self::open(state, head, path, operation, true).await
+    }
+
+    /// Authorizes like an upload, but creates no repository. git-lfs verifies locks before every
+    /// push, even one without large files that is then refused.
+    pub(super) async fn authorize_verification(
+        state: &GitState,
+        head: &Parts,
+        path: (&str, &str),
+    ) -> Result<Self, LfsError> {
+        Self::open(state, head, path, Operation::Upload, false).await
+    }
+
+    async fn open(
+        state: &GitState,
+        head: &Parts,
+        path: (&str, &str),
+        operation: Operation,
+        may_create: bool,
+    ) -> Result<Self, LfsError> {
         let peer = Peer::of(&head.extensions);
         let service = match operation {
             Operation::Download => Service::UploadPack,
@@ -43,7 +63,10 @@ impl LfsContext {
             }
         };
         let target = resolve(state, &request.viewer, service, path, request.found)?;
-        let repository = target.made(state, &request.viewer).await?;
+        let repository = match may_create {
+            true => target.made(state, &request.viewer).await?,
+            false => target.preview(state).await?,
+        };
         Ok(Self {
             tenant: Tenant::of(&request.viewer, peer).named(&head.headers),
             viewer: request.viewer,

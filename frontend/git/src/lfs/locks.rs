@@ -89,8 +89,10 @@ pub(super) async fn verify(
     Path((owner, name)): Path<(String, String)>,
     request: Request,
 ) -> Result<Response, LfsError> {
-    let (context, _permit, verify) =
-        read_request::<VerifyLocks>(&state, (&owner, &name), request, Operation::Upload).await?;
+    let (parts, body) = request.into_parts();
+    let verify: VerifyLocks = read_json(&state, &parts, body, lfs::read).await?;
+    let context = LfsContext::authorize_verification(&state, &parts, (&owner, &name)).await?;
+    let _permit = state.requests.enter(context.tenant, Cost::ONE).await?;
     let filter = LockFilter {
         after: cursor(verify.cursor.as_deref())?,
         ..LockFilter::default()

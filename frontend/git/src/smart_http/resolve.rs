@@ -38,6 +38,18 @@ impl Target {
         }
     }
 
+    /// Returns the repository, or for a new one an unsaved stand-in, which has no locks or objects.
+    pub(crate) async fn preview(&self, state: &GitState) -> Result<Box<Repository>, GitError> {
+        match self {
+            Self::Existing(repository) => Ok(repository.clone()),
+            Self::New { owner, name } => {
+                let new = new_repository(state, name, HashKind::default());
+                let preview = state.forge.repositories.preview((&**owner).into(), new);
+                Ok(Box::new(preview.await?))
+            }
+        }
+    }
+
     /// Returns a hint if the request used a former name of the repository.
     pub(crate) fn rename_notice(&self, requested: &str) -> Option<String> {
         match self {

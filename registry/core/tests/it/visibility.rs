@@ -235,7 +235,7 @@ async fn a_package_is_no_more_visible_than_its_owner() {
         ("bob", Viewer::with_password(bob)),
     ];
     for (change, counts) in [
-        (json!({"prohibit_login": true}), [1, 1, 2]),
+        (json!({"visibility": "public"}), [1, 1, 2]),
         (json!({"visibility": "limited"}), [0, 0, 2]),
         (json!({"visibility": "private"}), [0, 0, 0]),
         (json!({"visibility": "public", "active": false}), [0, 0, 0]),

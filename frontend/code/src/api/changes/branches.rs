@@ -54,7 +54,9 @@ pub(crate) async fn create(
         ("", None) => &body.old_branch_name,
         (name, _) => name,
     };
-    let start = Revision::resolve(&view, from, Expected::Commit).await?.tip;
+    let start = Revision::resolve_branch_first(&view, from, Expected::Commit)
+        .await?
+        .tip;
     let new_name = body.new_branch_name.clone();
     let write = writer.write(move |context| {
         let name = branch_name(&new_name)?;

@@ -85,7 +85,7 @@ pub(crate) async fn merge(
         return Err(ApiError::invalid("head must not be empty"));
     }
     let view = View::open(&state.git, &writer.repository).await?;
-    let tip = Revision::resolve(&view, &body.head, Expected::Commit)
+    let tip = Revision::resolve_branch_first(&view, &body.head, Expected::Commit)
         .await?
         .tip;
     let write = writer.write(move |context| {

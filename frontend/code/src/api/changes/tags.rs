@@ -49,7 +49,7 @@ pub(crate) async fn create(
     let writer = caller.writer(&state, repo);
     let tagger = signature(require_user(&caller.viewer)?, now(&state));
     let view = View::open(&state.git, &writer.repository).await?;
-    let target = Revision::resolve(&view, &body.target, Expected::Any)
+    let target = Revision::resolve_branch_first(&view, &body.target, Expected::Any)
         .await?
         .tip;
     let tag = body.tag_name.clone();

@@ -90,6 +90,18 @@ impl Revision {
         evaluate(view, Spec::parse(view.refs(), text), text, expected).await
     }
 
+    /// Like [`Self::resolve`], but a branch wins over a tag of its name. Fields of write requests
+    /// are documented as branches.
+    pub(crate) async fn resolve_branch_first(
+        view: &View,
+        text: &str,
+        expected: Expected,
+    ) -> Result<Self, RevisionError> {
+        let branch = format!("refs/heads/{text}");
+        let exists = RefName::new(&branch).is_ok_and(|name| view.refs().get(&name).is_some());
+        Self::resolve(view, if exists { &branch } else { text }, expected).await
+    }
+
     /// Resolves the commit at the start of `revision/path/to/file`, and returns it with the path.
     /// The longest name that fits is taken.
     pub(crate) async fn split<'a>(

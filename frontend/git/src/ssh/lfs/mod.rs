@@ -14,7 +14,7 @@ use tokio::io::AsyncWriteExt;
 
 use crate::lfs::Grant;
 use crate::limits::LFS_GRANT_LIFE;
-use crate::smart_http::{GitError, note};
+use crate::smart_http::{GitError, Target, note};
 use crate::ssh::call::Invocation;
 use session::Session;
 
@@ -62,9 +62,10 @@ pub(super) async fn transfer(
         output,
         ..
     } = invocation;
-    let repository = target.made(state, &context.viewer).await?;
+    let repository = target.preview(state).await?;
     let session = Session {
         state,
+        to_create: matches!(target, Target::New { .. }).then_some(target),
         viewer: context.viewer,
         tenant,
         repository,

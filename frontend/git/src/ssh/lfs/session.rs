@@ -12,6 +12,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use super::request::Request;
 use crate::GitState;
 use crate::lfs::LfsError;
+use crate::smart_http::Target;
 use frontend_core::admission::Tenant;
 
 /// One connection, bound to a repository and an operation.
@@ -20,6 +21,8 @@ pub(super) struct Session<'a> {
     pub(super) viewer: Viewer,
     pub(super) tenant: Tenant,
     pub(super) repository: Box<Repository>,
+    /// Set while `repository` is a stand-in for one that the first upload or lock creates.
+    pub(super) to_create: Option<Target>,
     pub(super) operation: Operation,
     pub(super) packets: Packets<Box<dyn AsyncRead + Send + Unpin + 'a>>,
     pub(super) output: Box<dyn AsyncWrite + Send + Unpin + 'a>,
@@ -116,7 +119,12 @@ impl Session<'_> {
 
     /// Handles one request. `unread` tracks whether some of its body is still to be read.
     async fn handle(&mut self, request: &Request, unread: &mut bool) -> Result<(), SessionError> {
-        if !matches!(request.command.as_str(), "version" | "quit") {
+        let command = request.command.as_str();
+        let is_empty_listing = self.to_create.is_some() && command.starts_with("list-lock");
+        if !matches!(command, "version" | "quit") && !is_empty_listing {
+            if let Some(target) = self.to_create.take() {
+                self.repository = target.made(self.state, &self.viewer).await?;
+            }
             self.check_access().await?;
         }
         match request.command.as_str() {
