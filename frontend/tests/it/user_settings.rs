@@ -297,3 +297,14 @@ async fn a_deleted_user_leaves_nothing_to_a_successor() {
     assert_eq!(rows, ["kept"]);
     call(&forge, "", "GET /repos/boss/kept/raw/README.md", 200).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fork_does_not_publish_the_repository_of_a_limited_account() {
+    let forge = start().await;
+    forge.user("bob").await;
+    edit(&forge, "alice", json!({"visibility": "limited"})).await;
+    let fork = request("bob", "POST /repos/alice/open/forks").json(&json!({}));
+    let fork = forge.send(fork).await;
+    assert_eq!(fork.json()["private"], true, "{}", fork.text());
+    call(&forge, "", "GET /repos/bob/open", 404).await;
+}
