@@ -39,12 +39,15 @@ fn build() -> Result<PathBuf, String> {
     println!("dev: building a release with the bundled RocksDB");
     execute(
         Command::new("cargo")
-            .args(["build", "--frozen", "--release", "--package=devflow"])
+            .args(["rustc", "--frozen", "--release", "--package=devflow"])
+            .arg("--bin=devflow")
             .arg("--target-dir")
             .arg(&target)
+            // The empty CXXSTDLIB leaves out the shared libstdc++. The static one needs the libraries after it.
+            .args(["--", "-Clink-args=-l:libstdc++.a -lm -lgcc_s -lc"])
             .env("ROCKSDB_COMPILE", "1")
             .env("SNAPPY_COMPILE", "1")
-            .env("CXXSTDLIB", "static:-bundle=stdc++")
+            .env("CXXSTDLIB", "")
             .env("CARGO_PROFILE_RELEASE_DEBUG", "false"),
     )?;
     Ok(target.join("release/devflow"))
