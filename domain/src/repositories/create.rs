@@ -123,8 +123,8 @@ impl Repositories {
         })
     }
 
-    /// Makes an empty repository. A crash leaves nothing that anyone sees, and
-    /// what it leaves [`reconcile`](Self::reconcile) or a second try finishes.
+    /// Creates an empty repository. A crash leaves nothing visible, and a retry or
+    /// [`reconcile`](Self::reconcile) completes the interrupted work.
     pub async fn create(
         &self,
         owner: Owner,

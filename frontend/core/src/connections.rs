@@ -20,7 +20,7 @@ pub struct ConnectionLimits {
     /// Per address or IPv6 network.
     pub of_address: usize,
     /// Not yet authenticated.
-    pub strangers: usize,
+    pub unauthenticated: usize,
 }
 
 /// One address may use at most 1/SHARES of the unauthenticated slots, so it cannot keep other users
@@ -30,14 +30,14 @@ const SHARES: usize = 2;
 #[derive(Debug, Default)]
 struct Counts {
     all: usize,
-    strangers: usize,
+    unauthenticated: usize,
     of_address: BTreeMap<Tenant, OfAddress>,
 }
 
 #[derive(Debug, Default)]
 struct OfAddress {
     all: usize,
-    strangers: usize,
+    unauthenticated: usize,
 }
 
 /// A connection's slot, released on drop.
@@ -63,20 +63,20 @@ impl ConnectionLimiter {
         if counts.all >= self.limits.all {
             return Err("connections");
         }
-        if counts.strangers >= self.limits.strangers {
+        if counts.unauthenticated >= self.limits.unauthenticated {
             return Err("strangers");
         }
         let of_address = counts.of_address.entry(address).or_default();
         if of_address.all >= self.limits.of_address {
             return Err("connections_of_address");
         }
-        if of_address.strangers >= self.limits.strangers.div_ceil(SHARES) {
+        if of_address.unauthenticated >= self.limits.unauthenticated.div_ceil(SHARES) {
             return Err("strangers_of_address");
         }
         of_address.all += 1;
-        of_address.strangers += 1;
+        of_address.unauthenticated += 1;
         counts.all += 1;
-        counts.strangers += 1;
+        counts.unauthenticated += 1;
         Ok(ConnectionSlot {
             limiter: self.clone(),
             address,
@@ -94,9 +94,9 @@ impl ConnectionSlot {
     pub fn is_known(&mut self) {
         if std::mem::take(&mut self.is_unauthenticated) {
             let mut counts = self.limiter.lock();
-            counts.strangers -= 1;
+            counts.unauthenticated -= 1;
             if let Some(of_address) = counts.of_address.get_mut(&self.address) {
-                of_address.strangers -= 1;
+                of_address.unauthenticated -= 1;
             }
         }
     }
@@ -126,7 +126,7 @@ mod tests {
         let limiter = ConnectionLimiter::new(ConnectionLimits {
             all: 10,
             of_address: 4,
-            strangers: 6,
+            unauthenticated: 6,
         });
         let take = |number| limiter.take(Tenant::numbered(number));
         let mut of_first: Vec<_> = (0..3).map(|_| take(1).unwrap()).collect();
@@ -136,7 +136,7 @@ mod tests {
         of_first[0].is_known();
         of_first.push(take(1).unwrap());
         assert_eq!(take(1).unwrap_err(), "connections_of_address");
-        let strangers: Vec<_> = (2..7).map(|number| take(number).unwrap()).collect();
+        let unauthenticated: Vec<_> = (2..7).map(|number| take(number).unwrap()).collect();
         assert_eq!(take(7).unwrap_err(), "strangers");
         of_first[3].is_known();
         of_first.push(take(7).unwrap());
@@ -144,7 +144,7 @@ mod tests {
         drop(of_first);
         let _last = take(1).unwrap();
         assert_eq!(limiter.lock().of_address.len(), 6);
-        drop(strangers);
-        assert_eq!(limiter.lock().strangers, 1);
+        drop(unauthenticated);
+        assert_eq!(limiter.lock().unauthenticated, 1);
     }
 }

@@ -103,7 +103,7 @@ impl Connections {
             by_address: ConnectionLimiter::new(ConnectionLimits {
                 all: usize::MAX,
                 of_address: config.max_connections_of_address,
-                strangers: usize::MAX,
+                unauthenticated: usize::MAX,
             }),
             refused: Arc::new(Semaphore::new(REFUSALS)),
             crowded: Mutex::default(),

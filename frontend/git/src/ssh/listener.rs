@@ -89,7 +89,7 @@ impl SshListener {
             limiter: ConnectionLimiter::new(ConnectionLimits {
                 all: config.max_connections,
                 of_address: config.max_connections_of_address,
-                strangers: config.max_strangers,
+                unauthenticated: config.max_strangers,
             }),
             failures: Arc::default(),
             closing: closing.clone(),
