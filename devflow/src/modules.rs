@@ -3,6 +3,11 @@
 use std::sync::Arc;
 
 use frontend::{AppState, Module};
+use frontend_admin::AdminModule;
+use frontend_home::HomeModule;
+use frontend_orgs::OrgsModule;
+use frontend_releases::ReleasesModule;
+use frontend_wiki::WikiModule;
 use registry_core::{Registry, RegistryModule};
 use registry_oci::OciModule;
 
@@ -16,6 +21,11 @@ pub(crate) fn features(
     config.registry.validate()?;
     let registry = Registry::new(state, config.registry.clone());
     Ok(vec![
+        Box::new(HomeModule::new(state)),
+        Box::new(OrgsModule::new(state)),
+        Box::new(ReleasesModule::new(state)),
+        Box::new(WikiModule::new(state)),
+        Box::new(AdminModule::new(state)),
         Box::new(RegistryModule::new(&registry)),
         Box::new(OciModule::new(state, &registry)),
     ])

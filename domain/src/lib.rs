@@ -14,6 +14,7 @@
 //! is done.
 
 pub mod accounts;
+pub mod audit;
 mod forge;
 mod id;
 mod jobs;

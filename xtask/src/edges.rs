@@ -25,6 +25,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "platform-blobs",
             "platform-db",
             "platform-jobs",
+            "platform-secrets",
             "runtime",
             "storage-node-api",
         ],
@@ -43,33 +44,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "platform-db",
             "platform-jobs",
             "runtime",
-            "storage-node-api",
-        ],
-    ),
-    (
-        "frontend-accounts",
-        &[
-            "domain",
-            "frontend-core",
-            "frontend-ui",
-            "platform-db",
-            "platform-jobs",
-            "storage-node-api",
-        ],
-    ),
-    (
-        "frontend-code",
-        &[
-            "domain",
-            "frontend-accounts",
-            "frontend-core",
-            "frontend-ssh",
-            "frontend-ui",
-            "git-id",
-            "git-pack",
-            "git-serve",
-            "git-services",
-            "git-store",
             "storage-node-api",
         ],
     ),
@@ -107,6 +81,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "storage-node-api",
         ],
     ),
+    ("frontend-markup", &[]),
     ("frontend-ssh", &["runtime"]),
     ("frontend-ui", &["domain", "frontend-core"]),
     ("git-id", &[]),
@@ -149,34 +124,12 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "platform-jobs",
         &["platform-db", "runtime", "storage-node-api"],
     ),
+    ("platform-openpgp", &[]),
+    ("platform-outbound", &["runtime"]),
+    ("platform-postgres", &["runtime", "storage-node-api"]),
+    ("platform-secrets", &["runtime"]),
     ("platform-testkit", &["*"]),
     ("raft", &["kv", "rpc", "runtime"]),
-    (
-        "registry-core",
-        &[
-            "chunking",
-            "domain",
-            "frontend-core",
-            "frontend-ui",
-            "platform-blobs",
-            "platform-db",
-            "platform-jobs",
-            "runtime",
-            "storage-node-api",
-        ],
-    ),
-    (
-        "registry-oci",
-        &[
-            "chunking",
-            "domain",
-            "frontend-core",
-            "frontend-ui",
-            "platform-blobs",
-            "platform-db",
-            "registry-core",
-        ],
-    ),
     ("rpc", &["runtime"]),
     ("runtime", &[]),
     ("storage-node-api", &["chunking", "git-id", "runtime"]),
@@ -217,6 +170,44 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("xtask", &[]),
 ];
 
+/// The crates that every feature may use.
+const FEATURE_BASE: &[&str] = &[
+    "chunking",
+    "domain",
+    "frontend-core",
+    "frontend-markup",
+    "frontend-ui",
+    "git-id",
+    "git-pack",
+    "git-serve",
+    "git-services",
+    "git-store",
+    "platform-blobs",
+    "platform-db",
+    "platform-jobs",
+    "platform-openpgp",
+    "platform-outbound",
+    "platform-secrets",
+    "runtime",
+    "storage-node-api",
+];
+
+/// Feature crates, and what each may use besides [`FEATURE_BASE`].
+const FEATURES: &[(&str, &[&str])] = &[
+    ("frontend-accounts", &[]),
+    ("frontend-admin", &[]),
+    ("frontend-code", &["frontend-accounts", "frontend-ssh"]),
+    ("frontend-home", &[]),
+    ("frontend-orgs", &[]),
+    ("frontend-releases", &[]),
+    ("frontend-wiki", &[]),
+    ("registry-core", &[]),
+    ("registry-oci", &["registry-core"]),
+];
+
+/// Stands for all of [`FEATURES`] in [`WALLS`].
+const ANY_FEATURE: &str = "any feature";
+
 /// Outside crates that stay behind one wall (a prefix, and who may use them).
 const WALLS: &[(&str, &[&str])] = &[
     ("gix", &["git-pack"]),
@@ -238,20 +229,18 @@ const WALLS: &[(&str, &[&str])] = &[
     ("fastcdc", &["chunking"]),
     ("imara-diff", &["git-services"]),
     ("russh", &["frontend-ssh"]),
+    ("sqlx", &["platform-postgres"]),
+    ("lettre", &["platform-outbound"]),
+    ("pgp", &["platform-openpgp"]),
     (
         "axum",
         &[
             "devflow",
             "frontend",
-            "frontend-accounts",
-            "frontend-code",
             "frontend-core",
             "frontend-git",
             "frontend-ui",
-            "registry-core",
-            "registry-oci",
-            "registry-core",
-            "registry-oci",
+            ANY_FEATURE,
         ],
     ),
 ];
@@ -260,7 +249,9 @@ const WALLS: &[(&str, &[&str])] = &[
 /// Dependencies of tests are free, but for the walls.
 pub(crate) fn check(members: &[Member], faults: &mut Vec<String>) {
     for member in members {
-        let Some((_, allowed)) = ALLOWED.iter().find(|(name, _)| *name == member.name) else {
+        let is_member = |(name, _): &&(&str, &[&str])| *name == member.name;
+        let feature = FEATURES.iter().find(is_member);
+        let Some((_, allowed)) = feature.or(ALLOWED.iter().find(is_member)) else {
             faults.push(format!(
                 "{}: not in the table of edges (xtask/src/edges.rs)",
                 member.name
@@ -270,14 +261,16 @@ pub(crate) fn check(members: &[Member], faults: &mut Vec<String>) {
         let manifest = fs::read_to_string(member.path.join("Cargo.toml")).unwrap_or_default();
         for (dependency, normal) in dependencies(&manifest) {
             let internal = members.iter().any(|other| other.name == dependency);
-            if internal && normal && *allowed != ["*"] && !allowed.contains(&dependency) {
+            let is_allowed = *allowed == ["*"]
+                || allowed.contains(&dependency)
+                || feature.is_some() && FEATURE_BASE.contains(&dependency);
+            if internal && normal && !is_allowed {
                 faults.push(format!("{} must not depend on {dependency}", member.name));
             }
             for (wall, inside) in WALLS {
-                if !internal
-                    && dependency.starts_with(wall)
-                    && !inside.contains(&member.name.as_str())
-                {
+                let is_inside = inside.contains(&member.name.as_str())
+                    || feature.is_some() && inside.contains(&ANY_FEATURE);
+                if !internal && dependency.starts_with(wall) && !is_inside {
                     faults.push(format!(
                         "{} must not depend on {dependency}: {wall} stays inside {inside:?}",
                         member.name

@@ -6,6 +6,7 @@ use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
+use domain::audit::Actor;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
 use frontend_core::auth::{PASSWORD_PATH, Session};
@@ -76,7 +77,9 @@ async fn visit(
     {
         return Redirect::to(PASSWORD_PATH).into_response();
     }
-    let tenant = Tenant::of(&session.viewer, Peer::of(request.extensions()));
+    let peer = Peer::of(request.extensions());
+    let actor = Actor::new(&session.viewer, Some(peer.0));
+    let tenant = Tenant::of(&session.viewer, peer);
     let form_token = session.form_token();
     let visitor = Visitor {
         viewer: session.viewer,
@@ -91,7 +94,7 @@ async fn visit(
     };
     request.extensions_mut().insert(visitor.viewer.clone());
     request.extensions_mut().insert(visitor.clone());
-    let mut response = next.run(request).await;
+    let mut response = actor.scope(next.run(request)).await;
     let extensions = response.extensions_mut();
     let rejection = extensions.remove::<ApiError>().map(PageError::from_api);
     match extensions.remove::<PageError>().or(rejection) {

@@ -5,6 +5,7 @@ use axum::body::{Body, HttpBody as _};
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
+use domain::audit::Actor;
 use domain::{Access, Viewer};
 use futures_util::{StreamExt, stream};
 use http::{HeaderValue, StatusCode, header};
@@ -57,8 +58,9 @@ async fn identify(
             let tenant = Tenant::of(&viewer, peer).named(request.headers());
             match state.requests.enter(tenant, cost).await {
                 Ok(permit) => {
+                    let actor = Actor::new(&viewer, Some(peer.0));
                     request.extensions_mut().insert(viewer);
-                    permit.hold_until_sent(run_and_drain(&state, request, next).await)
+                    permit.hold_until_sent(actor.scope(run_and_drain(&state, request, next)).await)
                 }
                 Err(error) => {
                     let (parts, body) = request.into_parts();

@@ -21,6 +21,7 @@ const STEPS: &[(&str, &str)] = &[
     ("lfs_parts", LFS_PARTS),
     ("account_settings", ACCOUNT_SETTINGS),
     ("repository_settings", REPOSITORY_SETTINGS),
+    ("audit", include_str!("audit.sql")),
 ];
 
 /// All migrations, in order.

@@ -1,0 +1,99 @@
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use platform_db::{Db, DbError, Statement, sql};
+
+use crate::audit::Actor;
+use crate::{AccountId, Repository, RepositoryKey, User};
+
+/// The most characters kept of a target or a detail.
+const TEXT_CHARS: usize = 512;
+
+/// An audit event that is about to be recorded.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Event {
+    action: &'static str,
+    actor: Actor,
+    owner: Option<AccountId>,
+    repository: Option<RepositoryKey>,
+    target: String,
+    details: BTreeMap<&'static str, String>,
+}
+
+impl Event {
+    /// Creates an event of the current [`Actor`]. `action` is `noun.verb`, such as `token.create`;
+    /// `target` names the affected object.
+    pub fn new(action: &'static str, target: impl Display) -> Self {
+        Self {
+            action,
+            actor: Actor::current(),
+            owner: None,
+            repository: None,
+            target: shorten(target),
+            details: BTreeMap::new(),
+        }
+    }
+
+    /// Creates an event about a repository, which also appears in its owner's log.
+    pub fn for_repository(action: &'static str, repository: &Repository) -> Self {
+        Self {
+            repository: Some(repository.key),
+            ..Self::new(action, repository.full_name()).owner(repository.owner.id)
+        }
+    }
+
+    /// Puts the event into the log of a user or an organisation.
+    pub fn owner(mut self, owner: AccountId) -> Self {
+        self.owner = Some(owner);
+        self
+    }
+
+    /// Attributes the event to a user who has no session yet, as at sign-in.
+    pub fn by(mut self, user: &User) -> Self {
+        self.actor.account = Some(user.id);
+        self.actor.name.clone_from(&user.name);
+        self
+    }
+
+    /// Adds a detail. It must not be a secret.
+    pub fn detail(mut self, name: &'static str, value: impl Display) -> Self {
+        self.details.insert(name, shorten(value));
+        self
+    }
+
+    /// Returns the statement that records the event, for the batch that makes the change.
+    pub fn statement(self, db: &Db) -> Statement {
+        let address = self
+            .actor
+            .address
+            .map(|address| address.to_canonical().to_string());
+        sql!(
+            "INSERT INTO audit_events (id, created, action, actor_id, actor_name, sudo_by, \
+             address, owner_id, repository_id, target, details) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
+            db.new_id(),
+            db.now(),
+            self.action,
+            self.actor.account,
+            self.actor.name,
+            self.actor.sudo_by,
+            address.unwrap_or_default(),
+            self.owner,
+            self.repository,
+            self.target,
+            serde_json::json!(self.details).to_string(),
+        )
+    }
+
+    /// Records an event that belongs to no other change.
+    pub async fn record(self, db: &Db) -> Result<(), DbError> {
+        db.execute(self.statement(db)).await.map(drop)
+    }
+}
+
+/// Truncates text, and replaces NUL, which the databases refuse.
+fn shorten(text: impl Display) -> String {
+    let text: String = text.to_string().chars().take(TEXT_CHARS).collect();
+    text.replace('\0', "\u{fffd}")
+}

@@ -1,0 +1,1 @@
+//! Rendering of file content: Markdown, syntax highlighting and text decoding.

@@ -1,0 +1,1 @@
+//! OpenPGP public keys and signature verification.

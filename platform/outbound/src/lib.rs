@@ -1,0 +1,1 @@
+//! Outbound calls: mail over SMTP.

@@ -1,0 +1,1 @@
+//! The metadata interface on PostgreSQL.
