@@ -49,6 +49,7 @@ fn main() -> ExitCode {
         Command::Bench(command) => commands::bench::run(&command),
         Command::Completions { shell } => commands::manuals::print_completions(shell),
         Command::Manpages { directory } => commands::manuals::write_man_pages(&directory),
+        Command::SyntaxLicenses => commands::manuals::print_syntax_licenses(),
         Command::Git(command) => return commands::git::run(command),
     };
     match outcome {

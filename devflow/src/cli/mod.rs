@@ -71,6 +71,9 @@ pub(crate) enum Command {
         #[arg(value_name = "DIR")]
         directory: PathBuf,
     },
+    /// Print the licences of the embedded syntax definitions
+    #[command(hide = true)]
+    SyntaxLicenses,
 }
 
 /// Options of every command that uses a data directory.

@@ -1,5 +1,6 @@
-//! `devflow completions` and `devflow manpages`.
+//! `devflow completions`, `devflow manpages` and `devflow syntax-licenses`.
 
+use std::io::Write as _;
 use std::path::Path;
 
 use anyhow::Context;
@@ -22,4 +23,10 @@ pub(crate) fn write_man_pages(directory: &Path) -> anyhow::Result<()> {
     std::fs::create_dir_all(directory)
         .and_then(|()| clap_mangen::generate_to(Cli::command(), directory))
         .with_context(|| format!("write the man pages to {}", directory.display()))
+}
+
+/// Prints the licences of the syntax definitions, which are compressed inside a dependency.
+pub(crate) fn print_syntax_licenses() -> anyhow::Result<()> {
+    let notices = frontend_markup::highlight::acknowledgements();
+    Ok(std::io::stdout().write_all(notices.as_bytes())?)
 }

@@ -47,7 +47,7 @@ pub(super) fn install(source: &Path, binary: &Path, prefix: &Path) -> Result<(),
             .args(pages.map(|name| source.join(name)))
             .arg(&doc),
     )?;
-    let notices = notices::collect(source)?;
+    let notices = notices::collect(source, binary)?;
     write(&doc.join("THIRD-PARTY-LICENSES"), notices.as_bytes(), 0o644)?;
     reset_modes(prefix)
 }

@@ -7,11 +7,12 @@ use std::process::Command;
 
 use super::execute;
 
-/// Where a crate keeps licence files: at its top, or in the C++ sources that it bundles.
-const DIRECTORIES: [&str; 3] = [".", "rocksdb", "snappy"];
+/// Where a crate keeps licence files: at its top, or in the C and C++ sources that it bundles.
+const DIRECTORIES: [&str; 4] = [".", "oniguruma", "rocksdb", "snappy"];
 
-/// Returns a list of the crates with their licences, then each distinct licence text with the crates that carry it.
-pub(super) fn collect(source: &Path) -> Result<String, String> {
+/// Returns a list of the crates with their licences, then each distinct licence text with the crates that carry it,
+/// then the licences of the syntax definitions that `binary` embeds.
+pub(super) fn collect(source: &Path, binary: &Path) -> Result<String, String> {
     let cargo = |arguments: &str| {
         execute(
             Command::new("cargo")
@@ -51,7 +52,8 @@ pub(super) fn collect(source: &Path) -> Result<String, String> {
         let crates = Vec::from_iter(crates).join(", ");
         notices += &format!("\n{}\n{crates}\n\n{text}\n", "=".repeat(80));
     }
-    Ok(notices)
+    let syntaxes = execute(Command::new(binary).arg("syntax-licenses"))?;
+    Ok(format!("{notices}\n{syntaxes}\n"))
 }
 
 fn licence_texts(directory: &Path) -> Vec<String> {

@@ -1,0 +1,28 @@
+//! Fixed limits on input and work.
+
+/// The largest Markdown document that is rendered, in bytes.
+pub const MAX_MARKDOWN_BYTES: usize = 1 << 20;
+
+/// The most HTML that a document may expand to before it is sanitised, in bytes.
+pub const MAX_HTML_BYTES: usize = 8 << 20;
+
+/// The deepest nesting of elements in a document. Deeper tags are dropped and their text is kept.
+pub const MAX_HTML_DEPTH: usize = 100;
+
+/// The most attributes that are read from one tag.
+pub const MAX_ATTRIBUTES: usize = 16;
+
+/// The work that one highlighter does, in bytes of ordinary lines. Further text stays plain.
+pub const MAX_HIGHLIGHT_WORK: usize = 768 << 10;
+
+/// The longest line that is highlighted, in bytes.
+pub const MAX_HIGHLIGHTED_LINE_BYTES: usize = 2_000;
+
+/// The most words in a line for which changed words are marked.
+pub const MAX_MARKED_WORDS: usize = 300;
+
+/// The number of hidden lines of a diff that one request reveals.
+pub const CONTEXT_STEP: usize = 40;
+
+/// The most cells of a CSV or TSV file that is shown as a table.
+pub const MAX_TABLE_CELLS: usize = 100_000;
