@@ -9,8 +9,8 @@ use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
 use crate::lfs::PurgeLfs;
 use crate::{
-    Accounts, Commits, Keys, Leases, Lfs, PasswordCost, PushCertificates, Repositories, Tokens,
-    migrations,
+    Accounts, Commits, Keys, Leases, Lfs, Organizations, PasswordCost, PushCertificates,
+    Repositories, Tokens, migrations,
 };
 
 /// All use cases over one storage. Cheap to clone.
@@ -22,7 +22,9 @@ pub struct Forge {
     pub blobs: Blobs,
     /// People.
     pub accounts: Accounts,
-    /// Their tokens and sessions.
+    /// Organisations and their teams.
+    pub organizations: Organizations,
+    /// Access tokens and sessions.
     pub tokens: Tokens,
     /// Their keys, those of repositories, and the forge's own.
     pub keys: Keys,
@@ -46,8 +48,10 @@ impl Forge {
         let blobs = Blobs::new(db.clone(), Default::default(), Default::default());
         let repositories = Repositories::new(db.clone(), commits, Arc::clone(&storage));
         repositories.add_purge_step(Arc::new(PurgeLfs(db.clone())));
+        let accounts = Accounts::new(db.clone(), cost);
         Self {
-            accounts: Accounts::new(db.clone(), cost),
+            organizations: Organizations::new(db.clone(), accounts.clone()),
+            accounts,
             tokens: Tokens::new(db.clone()),
             keys: Keys::new(db.clone()),
             lfs: Lfs::new(db.clone(), blobs.clone()),

@@ -22,6 +22,10 @@ id! {
     AccountId
 }
 id! {
+    /// One team of an organisation.
+    TeamId
+}
+id! {
     /// One access token or session.
     TokenId
 }

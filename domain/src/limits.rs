@@ -23,6 +23,24 @@ pub const DESCRIPTION: usize = 2048;
 /// The longest website address of a repository, in bytes.
 pub const WEBSITE: usize = 1024;
 
+/// The longest description or location of an organisation or a team, in characters.
+pub const ORGANIZATION_TEXT: usize = 255;
+
+/// The longest name of a team, in characters.
+pub const TEAM_NAME: usize = 255;
+
+/// The most teams of one organisation.
+pub const TEAMS_PER_ORGANIZATION: u32 = 1000;
+
+/// The most levels of a tree of teams.
+pub const TEAM_DEPTH: u32 = 8;
+
+/// The most teams that get a repository with its transfer.
+pub const TRANSFER_TEAMS: usize = 50;
+
+/// The most namespaces that are offered as the owner of a new repository.
+pub const CREATABLE_NAMESPACES: u32 = 1000;
+
 /// The most email addresses that one query looks up.
 pub const EMAILS_PER_QUERY: usize = 500;
 

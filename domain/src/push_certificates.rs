@@ -185,7 +185,8 @@ mod tests {
         let new = NewRepository {
             name: "project",
             description: "",
-            is_private: true,
+            visibility: Default::default(),
+            is_template: false,
             default_branch: None,
             hash: HashKind::Sha1,
         };

@@ -16,8 +16,9 @@ use utoipa::{PartialSchema, ToSchema};
 /// The path below which modules' REST routes are mounted.
 pub(crate) const API_PREFIX: &str = "/api/v1";
 
-/// The path parameters that the `Repo` extractor reads, which handlers need not declare.
-const REPO_PARAMETERS: [(&str, &str); 2] = [
+/// The path parameters that the `Repo` and `Org` extractors read, which handlers need not declare.
+const REPO_PARAMETERS: [(&str, &str); 3] = [
+    ("org", "The name of the organization"),
     ("owner", "The name of the owner"),
     ("repo", "The name of the repository"),
 ];

@@ -91,17 +91,13 @@ impl Accounts {
         let password = self.passwords.hash(new.password).await?;
         let now = self.db.now();
         let user = User {
-            id: AccountId::random(&*self.db.runtime().random),
-            name: name.to_string(),
             email: new.email.to_owned(),
             full_name: new.full_name.to_owned(),
             is_admin: new.is_admin,
-            is_active: true,
             visibility: new.visibility,
             is_restricted: new.is_restricted,
             must_change_password: new.must_change_password,
-            created: now,
-            updated: now,
+            ..User::new(AccountId(self.db.new_id()), name.to_string(), now)
         };
         let name_key = Value::from(user.name.to_ascii_lowercase());
         let email_key = Value::from(user.email.to_lowercase());
@@ -173,7 +169,7 @@ pub(super) fn check_full_name(full_name: &str) -> Result<(), CreateUserError> {
 }
 
 /// Refuses what is certainly no address; only a mail that arrives proves one.
-pub(super) fn check_email(email: &str) -> Result<(), CreateUserError> {
+pub(crate) fn check_email(email: &str) -> Result<(), CreateUserError> {
     let well_formed = email.len() <= EMAIL
         && !email
             .chars()

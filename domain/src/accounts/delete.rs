@@ -10,6 +10,8 @@ use platform_db::{Batch, DbError, Guard, sql};
 use crate::Failure;
 use crate::accounts::edit::{an_administrator_remains, is_administrator};
 use crate::accounts::{Accounts, User};
+use crate::audit::Event;
+use crate::organizations::{forget_account, owns_none_alone};
 
 /// A kind of data that accounts own. In its statements `$1` is the account's id.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +51,9 @@ pub enum DeleteUserError {
     /// No administrator would remain.
     #[error("the last active administrator cannot be deleted")]
     LastAdministrator,
+    /// An organisation would have no owner.
+    #[error("the user is the only owner of an organisation: add another owner or delete it first")]
+    LastOwner,
     /// The account changed after it was read.
     #[error("the user was changed at the same time; try again")]
     Changed,
@@ -61,7 +66,7 @@ impl DeleteUserError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::Owns(_) | Self::LastAdministrator => Failure::Invalid,
+            Self::Owns(_) | Self::LastAdministrator | Self::LastOwner => Failure::Invalid,
             Self::Changed => Failure::Conflict,
             Self::Db(error) => error.failure(),
         }
@@ -104,6 +109,15 @@ impl Accounts {
                 batch.push(an_administrator_remains()),
                 DeleteUserError::LastAdministrator,
             ));
+        }
+        guards.push((
+            batch.push(owns_none_alone(user.id)),
+            DeleteUserError::LastOwner,
+        ));
+        batch.extend(forget_account(user.id));
+        if user.is_organization {
+            let event = Event::new("organization.delete", &user.name).owner(user.id);
+            batch.push(event.statement(&self.db));
         }
         for kind in kinds {
             if !purge {

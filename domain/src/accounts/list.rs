@@ -109,7 +109,9 @@ impl Accounts {
 }
 
 fn select(columns: &str, condition: Statement) -> SqlBuilder {
-    let select = format!("SELECT {columns} FROM users u WHERE u.is_deleted = 0 AND");
+    let select = format!(
+        "SELECT {columns} FROM users u WHERE u.is_deleted = 0 AND u.is_organization + 0 = 0 AND"
+    );
     let mut query = SqlBuilder::new(sql!(select));
     query.push(condition);
     query

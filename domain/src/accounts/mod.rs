@@ -26,7 +26,8 @@ pub use name::{UserName, UserNameError};
 pub use password::{PasswordCost, PasswordError};
 pub use service::Accounts;
 pub use sign_in::SignInError;
-pub use user::{Owner, USER_IS_LISTED, User, Visibility};
+pub use user::{OWNER_COLUMNS, Owner, USER_IS_LISTED, User, Visibility, read_owner};
 
+pub(crate) use create::check_email;
 pub(crate) use name::is_plain;
 pub(crate) use user::{USER_COLUMNS, read_user};

@@ -45,7 +45,9 @@ impl Accounts {
         if !is_plain(name) {
             return Ok(None);
         }
-        let sql = format!("SELECT {USER_COLUMNS} FROM users u WHERE u.name_key = $1");
+        let sql = format!(
+            "SELECT {USER_COLUMNS} FROM users u WHERE u.name_key = $1 AND u.is_organization = 0"
+        );
         let rows = self
             .db
             .query(&sql, [name.to_ascii_lowercase().into()])

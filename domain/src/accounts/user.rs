@@ -12,7 +12,7 @@ text_enum! {
         Public = "public",
         /// Signed-in accounts that are not restricted.
         Limited = "limited",
-        /// The account itself and administrators.
+        /// The account itself, an organisation's members, and administrators.
         Private = "private",
     }
 }
@@ -43,7 +43,7 @@ pub struct User {
     pub is_active: bool,
     /// Its audience.
     pub visibility: Visibility,
-    /// Whether it sees only its own repositories.
+    /// Whether it sees only the repositories that it owns or was granted.
     pub is_restricted: bool,
     /// Whether its password and tokens are refused until the password is changed.
     pub must_change_password: bool,
@@ -51,6 +51,40 @@ pub struct User {
     pub created: Timestamp,
     /// When it last changed. A change ends requests that were authenticated by password.
     pub updated: Timestamp,
+    /// Whether it is an organisation, which can never sign in: `is_active` is false.
+    pub is_organization: bool,
+    /// The content hash of its uploaded avatar.
+    pub avatar: Option<String>,
+    /// A short text about it; may be empty.
+    pub description: String,
+    /// The address of its website; may be empty.
+    pub website: String,
+    /// Its location; may be empty.
+    pub location: String,
+}
+
+impl User {
+    /// Returns an ordinary active user with an empty profile. It stores nothing.
+    pub fn new(id: AccountId, name: String, created: Timestamp) -> Self {
+        Self {
+            id,
+            name,
+            email: String::new(),
+            full_name: String::new(),
+            is_admin: false,
+            is_active: true,
+            visibility: Visibility::Public,
+            is_restricted: false,
+            must_change_password: false,
+            created,
+            updated: created,
+            is_organization: false,
+            avatar: None,
+            description: String::new(),
+            website: String::new(),
+            location: String::new(),
+        }
+    }
 }
 
 /// The public part of a listed account.
@@ -66,10 +100,27 @@ pub struct Owner {
     pub created: Timestamp,
     /// Its audience.
     pub visibility: Visibility,
-    /// Whether it sees only its own repositories.
+    /// Whether it sees only the repositories that it owns or was granted.
     pub is_restricted: bool,
     /// Whether it may sign in.
     pub is_active: bool,
+    /// Whether it is an organisation, which can never sign in: `is_active` is false.
+    pub is_organization: bool,
+    /// The content hash of its uploaded avatar.
+    pub avatar: Option<String>,
+    /// A short text about it; may be empty.
+    pub description: String,
+    /// The address of its website; may be empty.
+    pub website: String,
+    /// Its location; may be empty.
+    pub location: String,
+}
+
+impl Owner {
+    /// Returns whether it is a user who was disabled or deleted.
+    pub fn is_disabled(&self) -> bool {
+        !self.is_active && !self.is_organization
+    }
 }
 
 impl From<&User> for Owner {
@@ -82,16 +133,44 @@ impl From<&User> for Owner {
             visibility: user.visibility,
             is_restricted: user.is_restricted,
             is_active: user.is_active,
+            is_organization: user.is_organization,
+            avatar: user.avatar.clone(),
+            description: user.description.clone(),
+            website: user.website.clone(),
+            location: user.location.clone(),
         }
     }
 }
 
 /// The SQL condition that an account `u` and what it owns are shown.
-pub const USER_IS_LISTED: &str = "u.is_active = 1";
+pub const USER_IS_LISTED: &str = "(u.is_active = 1 OR u.is_organization = 1)";
+
+/// The columns of table `users` (as `u`) that [`read_owner`] reads.
+pub const OWNER_COLUMNS: &str = "u.id, u.name, u.full_name, u.created, u.visibility, \
+     u.is_restricted, u.is_active, u.is_organization, u.avatar, u.description, u.website, u.location";
+
+/// Reads the columns of [`OWNER_COLUMNS`].
+pub fn read_owner(row: &mut Columns) -> Result<Owner, DbError> {
+    Ok(Owner {
+        id: AccountId(row.integer()?),
+        name: row.text()?,
+        full_name: row.text()?,
+        created: row.time()?,
+        visibility: row.parsed(Visibility::parse)?,
+        is_restricted: row.boolean()?,
+        is_active: row.boolean()?,
+        is_organization: row.boolean()?,
+        avatar: row.optional_text()?,
+        description: row.text()?,
+        website: row.text()?,
+        location: row.text()?,
+    })
+}
 
 /// The columns of table `users` (as `u`) that [`read_user`] reads.
 pub(crate) const USER_COLUMNS: &str = "u.id, u.name, u.email, u.full_name, u.is_admin, \
-     u.is_active, u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated";
+     u.is_active, u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated, \
+     u.is_organization, u.avatar, u.description, u.website, u.location";
 
 pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
     Ok(User {
@@ -106,5 +185,10 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         must_change_password: row.boolean()?,
         created: row.time()?,
         updated: row.time()?,
+        is_organization: row.boolean()?,
+        avatar: row.optional_text()?,
+        description: row.text()?,
+        website: row.text()?,
+        location: row.text()?,
     })
 }

@@ -36,7 +36,8 @@ async fn private_repository(forge: &Forge, owner: &User, name: &str) -> Reposito
     let new = NewRepository {
         name,
         description: "",
-        is_private: true,
+        visibility: Default::default(),
+        is_template: false,
         default_branch: None,
         hash: git_id::HashKind::Sha1,
     };

@@ -144,7 +144,8 @@ pub(super) async fn create(forge: &Forge, owner: &User, name: &str) -> Repositor
     let new = NewRepository {
         name,
         description: "",
-        is_private: true,
+        visibility: Default::default(),
+        is_template: false,
         default_branch: None,
         hash: HashKind::Sha1,
     };

@@ -1,40 +1,62 @@
-use platform_db::{SqlBuilder, Statement, sql};
+//! Decisions about repositories and about the viewer's own account.
 
 use crate::accounts::{Owner, Visibility};
 use crate::keys::DeployKey;
-use crate::permissions::{SignedIn, Viewer};
+use crate::permissions::{AccessLevel, Rights, SignedIn, Unit, Viewer};
+use crate::repositories::RepositoryVisibility;
 use crate::tokens::{Category, Level};
-use crate::{AccountId, Repository, User};
+use crate::{Repository, User};
 
-/// What someone wants to do with a repository.
+/// An action on a repository.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// See it, clone it.
+    /// View or clone it.
     Read,
-    /// Push to it.
+    /// Push to it, or change a unit's content.
     Write,
-    /// Change its settings, delete it.
+    /// Change its settings and collaborators.
     Administer,
+    /// Delete or transfer it.
+    Own,
 }
 
-/// Whether it may be done.
+impl Action {
+    fn level(self) -> AccessLevel {
+        match self {
+            Self::Read => AccessLevel::Read,
+            Self::Write => AccessLevel::Write,
+            Self::Administer => AccessLevel::Admin,
+            Self::Own => AccessLevel::Owner,
+        }
+    }
+
+    /// Returns the level of the token scope that the action needs.
+    pub fn scope_level(self) -> Level {
+        match self {
+            Self::Read => Level::Read,
+            _ => Level::Write,
+        }
+    }
+}
+
+/// An access decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum Access {
-    /// It may.
+    /// The action is allowed.
     Granted,
-    /// As far as the viewer may know, there is no such thing.
+    /// The resource does not exist as far as the viewer may know.
     Hidden,
-    /// Only someone with an account may.
+    /// The action needs an account.
     SignIn,
-    /// The viewer may know of the thing, but not do this.
+    /// The viewer may see the resource but not perform the action.
     Forbidden(Reason),
 }
 
-/// Why someone known may not.
+/// The reason for [`Access::Forbidden`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Reason {
-    /// The account has no right to it.
+    /// The account lacks the permission.
     #[error("you have no right to do this")]
     NotPermitted,
     /// The repository is read-only.
@@ -43,26 +65,59 @@ pub enum Reason {
     /// The key may only fetch.
     #[error("this deploy key may only fetch")]
     ReadOnlyKey,
-    /// The account may, its token may not.
+    /// The token is limited to public resources.
+    #[error("the access token is public-only, and this is not public")]
+    PublicOnly,
+    /// The account has the permission, but its token lacks the scope.
     #[error("the access token lacks the scope {level}:{category}", category = category.name())]
     Scope {
-        /// How much it would need.
+        /// The required level.
         level: Level,
-        /// Of what.
+        /// The required category.
         category: Category,
     },
 }
 
-/// Decides whether a viewer may do something with a repository. `None` stands
-/// for a repository that does not exist, and is answered exactly as a private
-/// one is answered to a stranger.
+/// Decides whether a viewer may perform an action on a repository's code. `None` stands for a
+/// repository that does not exist, and gets the same decision as a hidden one.
 pub fn authorize(viewer: &Viewer, action: Action, repository: Option<&Repository>) -> Access {
+    authorize_unit(viewer, action, Some(Unit::Code), repository)
+}
+
+/// Decides whether a viewer may perform an action on a unit of a repository, or with `None` on any
+/// unit. A unit that is disabled, or that the viewer may not read, is hidden.
+///
+/// Teams and collaborators count only if the repository was loaded for this viewer.
+pub fn authorize_unit(
+    viewer: &Viewer,
+    action: Action,
+    unit: Option<Unit>,
+    repository: Option<&Repository>,
+) -> Access {
     let Some(repository) = repository else {
         return Access::Hidden;
     };
+    let rights = match viewer {
+        Viewer::Anonymous => Rights::READ.only_if(repository.is_public()),
+        Viewer::DeployKey(key) => deploy_key_rights(key, repository),
+        Viewer::SignedIn(someone) => (repository.rights_of(&someone.user))
+            .only_if(repository.is_public() || !someone.scopes.public_only()),
+    };
+    let level = match unit {
+        Some(unit) if !repository.has_unit(unit) => AccessLevel::None,
+        Some(unit) => rights.level_on(unit),
+        None => rights.level(),
+    };
     let access = match viewer {
-        Viewer::DeployKey(key) => authorize_deploy_key(key, action, repository),
-        _ => authorize_user(viewer, action, repository),
+        _ if level == AccessLevel::None => Access::Hidden,
+        Viewer::SignedIn(someone) if level >= action.level() => {
+            let category = unit.map_or(Category::Repository, Unit::category);
+            require(someone, action.scope_level(), category)
+        }
+        _ if level >= action.level() => Access::Granted,
+        Viewer::Anonymous => Access::SignIn,
+        Viewer::DeployKey(_) if action == Action::Write => Access::Forbidden(Reason::ReadOnlyKey),
+        _ => Access::Forbidden(Reason::NotPermitted),
     };
     if access == Access::Granted && action == Action::Write && repository.archived.is_some() {
         return Access::Forbidden(Reason::Archived);
@@ -70,50 +125,41 @@ pub fn authorize(viewer: &Viewer, action: Action, repository: Option<&Repository
     access
 }
 
-fn authorize_user(viewer: &Viewer, action: Action, repository: &Repository) -> Access {
-    let signed_in = viewer.signed_in();
-    let is_trusted = signed_in
-        .is_some_and(|someone| someone.user.is_admin || someone.user.id == repository.owner.id);
-    let is_visible = match repository.is_private {
-        true => is_trusted && signed_in.is_some_and(|someone| !someone.scopes.public_only()),
-        false => is_trusted || signed_in.is_none_or(|someone| !someone.user.is_restricted),
-    };
-    if !is_visible || !may_see_account(viewer, &repository.owner) {
-        return Access::Hidden;
+impl Repository {
+    /// Returns whether [`authorize_unit`] grants the action, for example to show or hide a button.
+    pub fn allows(&self, viewer: &Viewer, action: Action, unit: Unit) -> bool {
+        authorize_unit(viewer, action, Some(unit), Some(self)) == Access::Granted
     }
-    let level = if action == Action::Read {
-        Level::Read
-    } else {
-        Level::Write
-    };
-    let Some(someone) = signed_in else {
-        return if action == Action::Read {
-            Access::Granted
-        } else {
-            Access::SignIn
-        };
-    };
-    if action != Action::Read && !is_trusted {
-        return Access::Forbidden(Reason::NotPermitted);
-    }
-    require(someone, level, Category::Repository)
-}
 
-/// A deploy key knows of its own repository and of no other.
-fn authorize_deploy_key(key: &DeployKey, action: Action, repository: &Repository) -> Access {
-    if repository.key != key.repository {
-        return Access::Hidden;
+    /// Returns whether the viewer may know of the repository.
+    pub fn is_visible_to(&self, viewer: &Viewer) -> bool {
+        authorize_unit(viewer, Action::Read, None, Some(self)) != Access::Hidden
     }
-    match action {
-        Action::Read => Access::Granted,
-        Action::Write if key.read_only => Access::Forbidden(Reason::ReadOnlyKey),
-        Action::Write => Access::Granted,
-        Action::Administer => Access::Forbidden(Reason::NotPermitted),
+
+    /// Returns a user's rights, whatever the scopes of the credentials.
+    pub fn rights_of(&self, user: &User) -> Rights {
+        if user.is_admin || user.id == self.owner.id {
+            return Rights::ALL;
+        }
+        let granted = self.grant.rights_of(user.id);
+        let is_open = self.visibility != RepositoryVisibility::Private
+            && !user.is_restricted
+            && (self.owner.visibility != Visibility::Private || granted.contains(Rights::MEMBER));
+        granted | Rights::READ.only_if(is_open)
     }
 }
 
-/// Decides whether a viewer may use its own account for something that is not
-/// about one repository.
+/// A deploy key reaches the code and the wiki of its own repository, and nothing else.
+fn deploy_key_rights(key: &DeployKey, repository: &Repository) -> Rights {
+    let level = match key.read_only {
+        true => AccessLevel::Read,
+        false => AccessLevel::Write,
+    };
+    (Rights::of_unit(Unit::Code, level) | Rights::of_unit(Unit::Wiki, level))
+        .only_if(repository.key == key.repository)
+}
+
+/// Decides whether a viewer may use its own account for something that is not about one repository.
 pub fn authorize_account(viewer: &Viewer, level: Level, category: Category) -> Access {
     match viewer.signed_in() {
         None => Access::SignIn,
@@ -121,29 +167,24 @@ pub fn authorize_account(viewer: &Viewer, level: Level, category: Category) -> A
     }
 }
 
-/// Decides whether a viewer may make repositories that belong to this account.
-pub fn authorize_namespace(viewer: &Viewer, owner: AccountId) -> Access {
-    let Some(someone) = viewer.signed_in() else {
-        return Access::SignIn;
-    };
-    if someone.user.id != owner && !someone.user.is_admin {
-        return Access::Forbidden(Reason::NotPermitted);
-    }
-    require(someone, Level::Write, Category::Repository)
+/// Decides whether a viewer may read a category of what anonymous clients may read too: a token
+/// still needs the scope.
+pub fn authorize_browsing(viewer: &Viewer, category: Category) -> Access {
+    let someone = viewer.signed_in();
+    someone.map_or(Access::Granted, |it| require(it, Level::Read, category))
 }
 
 /// Decides whether a viewer may read or change what only site administrators may.
 pub fn authorize_administration(viewer: &Viewer, level: Level) -> Access {
-    let Some(someone) = viewer.signed_in() else {
-        return Access::SignIn;
-    };
-    if !someone.user.is_admin {
-        return Access::Forbidden(Reason::NotPermitted);
+    match viewer.signed_in() {
+        None => Access::SignIn,
+        Some(someone) if !someone.user.is_admin => Access::Forbidden(Reason::NotPermitted),
+        Some(someone) if someone.scopes.public_only() => Access::Forbidden(Reason::PublicOnly),
+        Some(someone) => require(someone, level, Category::Admin),
     }
-    require(someone, level, Category::Admin)
 }
 
-fn require(someone: &SignedIn, level: Level, category: Category) -> Access {
+pub(super) fn require(someone: &SignedIn, level: Level, category: Category) -> Access {
     if someone.scopes.allow(level, category) {
         Access::Granted
     } else {
@@ -151,7 +192,8 @@ fn require(someone: &SignedIn, level: Level, category: Category) -> Access {
     }
 }
 
-/// Returns whether an account's visibility lets the viewer see it.
+/// Returns whether an account's visibility lets the viewer see it. The members of a private
+/// organisation see it too: use [`Namespace::is_visible_to`](crate::Namespace::is_visible_to).
 pub fn may_see_account(viewer: &Viewer, account: &Owner) -> bool {
     let Some(user) = privileged_user(viewer) else {
         return account.visibility == Visibility::Public;
@@ -165,80 +207,56 @@ pub fn may_see_account(viewer: &Viewer, account: &Owner) -> bool {
 }
 
 /// Returns the viewer's account, unless its token is limited to public resources.
-fn privileged_user(viewer: &Viewer) -> Option<&User> {
+pub fn privileged_user(viewer: &Viewer) -> Option<&User> {
     let someone = viewer.signed_in()?;
     (!someone.scopes.public_only()).then_some(&someone.user)
 }
 
-/// Returns the SQL condition on accounts `u` that matches [`may_see_account`].
-pub(crate) fn visible_accounts(viewer: &Viewer) -> Statement {
-    match privileged_user(viewer) {
-        None => sql!("u.visibility = 'public'"),
-        Some(user) if user.is_admin => sql!("1 = 1"),
-        Some(user) if user.is_restricted => sql!("(u.visibility = 'public' OR u.id = $1)", user.id),
-        Some(user) => sql!("(u.visibility <> 'private' OR u.id = $1)", user.id),
-    }
-}
-
-/// Returns the SQL condition on repositories `r` and their owners `u` that [`authorize`] does not
-/// hide.
-pub(crate) fn visible_repositories(viewer: &Viewer) -> Statement {
-    let mut condition = SqlBuilder::new(visible_accounts(viewer));
-    match privileged_user(viewer) {
-        None => condition.push(sql!("AND r.is_private = 0")),
-        Some(user) if user.is_admin => return condition.build(),
-        Some(user) => condition.push(sql!("AND (r.is_private = 0 OR r.owner_id = $1)", user.id)),
-    };
-    if let Some(user) = viewer
-        .user()
-        .filter(|user| user.is_restricted && !user.is_admin)
-    {
-        condition.push(sql!("AND r.owner_id = $1", user.id));
-    }
-    condition.build()
-}
-
 #[cfg(test)]
 mod tests {
-    use git_id::HashKind;
-    use storage_node_api::{RepositoryId, Timestamp};
+    use storage_node_api::RepositoryId;
 
-    use super::{Access, Action, Reason, authorize, authorize_administration, authorize_namespace};
-    use crate::permissions::{Means, SignedIn, Viewer};
+    use super::{Access, Action, Reason, authorize, authorize_administration, authorize_unit};
+    use crate::permissions::{
+        AccessLevel, Grant, Means, Rights, SignedIn, Unit, Viewer, authorize_namespace,
+    };
+    use crate::repositories::RepositoryVisibility;
     use crate::tokens::{Category, Level, Scopes};
     use crate::{AccountId, Repository, RepositoryKey, TokenId, User};
 
     fn user(id: i64, is_admin: bool) -> User {
         User {
-            id: AccountId(id),
-            name: format!("user{id}"),
-            email: String::new(),
-            full_name: String::new(),
             is_admin,
-            is_active: true,
-            visibility: Default::default(),
-            is_restricted: false,
-            must_change_password: false,
-            created: Timestamp(0),
-            updated: Timestamp(0),
+            ..User::new(AccountId(id), format!("user{id}"), Default::default())
         }
     }
 
     fn repository(is_private: bool) -> Repository {
+        let owner = (&user(1, false)).into();
+        let (key, storage) = (RepositoryKey(1), RepositoryId([0; 16]));
         Repository {
-            key: RepositoryKey(1),
-            owner: (&user(1, false)).into(),
-            name: "r".to_owned(),
-            storage: RepositoryId([0; 16]),
-            hash: HashKind::Sha1,
-            is_private,
-            description: String::new(),
-            website: String::new(),
-            archived: None,
-            fork_of: None,
-            created: Timestamp(0),
-            updated: Timestamp(0),
+            visibility: RepositoryVisibility::private_if(is_private),
+            ..Repository::new(key, owner, "r".to_owned(), storage, Default::default())
         }
+    }
+
+    #[test]
+    fn a_grant_counts_for_its_own_account_and_its_own_units() {
+        let wiki = Rights::of_unit(Unit::Wiki, AccessLevel::Write);
+        let mut repository = repository(true);
+        repository.grant = Grant::new(AccountId(2), wiki);
+        let [granted, other] = [2, 3].map(|id| Viewer::with_password(user(id, false)));
+        assert!(repository.allows(&granted, Action::Write, Unit::Wiki));
+        assert!(repository.is_visible_to(&granted) && !repository.is_visible_to(&other));
+        let code = authorize(&granted, Action::Read, Some(&repository));
+        assert_eq!(code, Access::Hidden);
+        repository.grant = Grant::new(AccountId(2), Rights::of(AccessLevel::Admin));
+        assert!(repository.allows(&granted, Action::Administer, Unit::Code));
+        let own = authorize(&granted, Action::Own, Some(&repository));
+        assert_eq!(own, Access::Forbidden(Reason::NotPermitted));
+        repository.disabled_units.insert(Unit::Wiki);
+        let wiki = authorize_unit(&granted, Action::Read, Some(Unit::Wiki), Some(&repository));
+        assert_eq!(wiki, Access::Hidden);
     }
 
     fn with_scopes(user: User, scopes: &[&str]) -> Viewer {
@@ -316,11 +334,20 @@ mod tests {
         let refused = Access::Forbidden(Reason::NotPermitted);
         let owner = Viewer::with_password(user(1, false));
         let admin = Viewer::with_password(user(3, true));
-        assert_eq!(authorize_namespace(&owner, AccountId(1)), Access::Granted);
-        assert_eq!(authorize_namespace(&owner, AccountId(2)), refused);
-        assert_eq!(authorize_namespace(&admin, AccountId(2)), Access::Granted);
         assert_eq!(
-            authorize_namespace(&Viewer::Anonymous, AccountId(1)),
+            authorize_namespace(&owner, &(&user(1, false)).into()),
+            Access::Granted
+        );
+        assert_eq!(
+            authorize_namespace(&owner, &(&user(2, false)).into()),
+            refused
+        );
+        assert_eq!(
+            authorize_namespace(&admin, &(&user(2, false)).into()),
+            Access::Granted
+        );
+        assert_eq!(
+            authorize_namespace(&Viewer::Anonymous, &(&user(1, false)).into()),
             Access::SignIn
         );
         assert_eq!(

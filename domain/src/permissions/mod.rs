@@ -1,21 +1,34 @@
-//! Who may do what.
+//! Permissions: who may do what.
 //!
-//! One function decides about repositories, [`authorize`], and every protocol
-//! calls it; its answer [`Access::Hidden`] is the same for what does not exist
-//! and for what the viewer may not know of. [`authorize_account`] and
-//! [`authorize_namespace`] decide about accounts.
+//! [`authorize_unit`] decides about repositories, and every protocol calls it. It is pure: the
+//! viewer's rows of the `access` table are loaded with the repository, as its [`Grant`].
+//! [`Access::Hidden`] is the decision both for what does not exist and for what the viewer may not
+//! see. Listings use the SQL conditions, which read the same table.
 //!
-//! Not here: how a viewer proved who it is (`tokens`, `accounts`), and how a
-//! protocol words a refusal.
+//! Not here: authentication (`tokens`, `accounts`), and how a protocol words a refusal.
 
 mod authorize;
+mod conditions;
+mod grant;
+#[cfg(test)]
+mod model_tests;
+mod namespace;
 mod refresh;
+mod rights;
+pub(crate) mod table;
+mod unit;
 mod viewer;
 
 pub use authorize::{
     Access, Action, Reason, authorize, authorize_account, authorize_administration,
-    authorize_namespace, may_see_account,
+    authorize_browsing, authorize_unit, may_see_account, privileged_user,
 };
+pub use conditions::{
+    granted_owners, granted_repositories, readable_repositories, visible_accounts,
+    visible_repositories,
+};
+pub use grant::{Grant, Subject};
+pub use namespace::{Audience, Namespace, authorize_namespace, authorize_organization};
+pub use rights::{AccessLevel, Rights};
+pub use unit::{Unit, Units};
 pub use viewer::{Means, SignedIn, Viewer};
-
-pub(crate) use authorize::{visible_accounts, visible_repositories};

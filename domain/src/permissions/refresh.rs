@@ -17,7 +17,9 @@ impl Forge {
         repository: RepositoryKey,
         point: ReadPoint,
     ) -> Result<(Viewer, Option<Repository>), DbError> {
-        let repository = self.repositories.by_key_at(repository, point);
+        let repository = self
+            .repositories
+            .by_key_at(viewer.into(), repository, point);
         tokio::try_join!(self.present(viewer, point), repository)
     }
 

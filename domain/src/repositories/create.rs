@@ -1,29 +1,33 @@
 use git_id::{HashKind, RefName, RefNameError};
-use platform_db::{DbError, time};
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
+use platform_db::{DbError, sql};
+use storage_node_api::metadata::{ExecuteError, Guard};
 use storage_node_api::order::{Command, ReadError};
 use storage_node_api::{DedupDomain, RepositoryId};
 
-use crate::CommitError;
 use crate::accounts::Owner;
 use crate::limits::DESCRIPTION;
+use crate::permissions::table;
 use crate::repositories::repository::{Row, State};
-use crate::repositories::service::insert;
-use crate::repositories::{Repositories, Repository, RepositoryName, RepositoryNameError};
-use crate::{Failure, RepositoryKey};
+use crate::repositories::service::{MAY_CREATE, creator_in, insert};
+use crate::repositories::{
+    Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
+};
+use crate::{AccountId, CommitError, Failure, Namespace, RepositoryKey};
 
 /// The branch that HEAD of a new repository names unless told otherwise.
 pub(crate) const DEFAULT_BRANCH: &str = "main";
 
 /// What a new repository is to be.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct NewRepository<'a> {
     /// Its name.
     pub name: &'a str,
     /// What it is about; may be empty.
     pub description: &'a str,
-    /// Hidden from strangers.
-    pub is_private: bool,
+    /// Its audience; private by default.
+    pub visibility: RepositoryVisibility,
+    /// Whether it is a template.
+    pub is_template: bool,
     /// The branch that HEAD names; `main` if `None`.
     pub default_branch: Option<&'a str>,
     /// The hash that names its objects.
@@ -52,6 +56,9 @@ pub enum CreateRepositoryError {
     /// The owner has one of that name, in whatever case.
     #[error("repository \"{0}\" already exists")]
     NameTaken(String),
+    /// The owner was deleted, or the caller lost the permission meanwhile.
+    #[error("you may no longer create repositories for this owner")]
+    NotPermitted,
     /// Its group could not be written. A try again finishes what was begun.
     #[error(transparent)]
     Commit(#[from] CommitError),
@@ -69,6 +76,7 @@ impl CreateRepositoryError {
         match self {
             Self::Name(_) | Self::Description | Self::Branch { .. } => Failure::Invalid,
             Self::NameTaken(_) => Failure::Conflict,
+            Self::NotPermitted => Failure::Forbidden,
             Self::Commit(error) => error.failure(),
             Self::Map(_) => Failure::Unavailable,
             Self::Db(error) => error.failure(),
@@ -80,15 +88,15 @@ impl Repositories {
     /// Returns the repository that [`Self::create`] would create, with other ids. Stores nothing.
     pub async fn preview(
         &self,
-        owner: Owner,
+        namespace: Namespace,
         new: NewRepository<'_>,
     ) -> Result<Repository, CreateRepositoryError> {
-        Ok(self.new_row(owner, new).await?.repository)
+        Ok(self.new_row(namespace, new).await?.repository)
     }
 
     async fn new_row(
         &self,
-        owner: Owner,
+        namespace: Namespace,
         new: NewRepository<'_>,
     ) -> Result<Row, CreateRepositoryError> {
         let name = RepositoryName::new(new.name)?;
@@ -99,22 +107,28 @@ impl Repositories {
                 name: branch.to_owned(),
                 source,
             })?;
-        let slot = self.commits.slot_for(self.domain_of(&owner)).await?;
+        let slot = self
+            .commits
+            .slot_for(self.domain_of(&namespace.owner))
+            .await?;
         let random = &*self.db.runtime().random;
-        let now = self.db.now();
+        let (key, storage) = (
+            RepositoryKey::random(random),
+            RepositoryId::in_slot(slot, random),
+        );
         let repository = Repository {
-            key: RepositoryKey::random(random),
-            owner,
-            name: name.to_string(),
-            storage: RepositoryId::in_slot(slot, random),
             hash: new.hash,
-            is_private: new.is_private,
+            visibility: new.visibility,
+            is_template: new.is_template,
             description: new.description.to_owned(),
-            website: String::new(),
-            archived: None,
-            fork_of: None,
-            created: now,
-            updated: now,
+            grant: creator_in(&namespace).1,
+            ..Repository::new(
+                key,
+                namespace.owner,
+                name.to_string(),
+                storage,
+                self.db.now(),
+            )
         };
         Ok(Row {
             repository,
@@ -125,16 +139,25 @@ impl Repositories {
 
     /// Creates an empty repository. A crash leaves nothing visible, and a retry or
     /// [`reconcile`](Self::reconcile) completes the interrupted work.
+    ///
+    /// A member who creates one in an organisation without owning it becomes its administrator.
     pub async fn create(
         &self,
-        owner: Owner,
+        namespace: Namespace,
         new: NewRepository<'_>,
     ) -> Result<Repository, CreateRepositoryError> {
-        let row = self.new_row(owner, new).await?;
-        let row = match self.db.execute_raw(insert(&row)).await {
+        let (creator, _) = creator_in(&namespace);
+        let row = self.new_row(namespace, new).await?;
+        let row = match self.db.execute_raw(insert(&self.db, &row, creator)).await {
             Ok(_) => row,
+            Err(ExecuteError::Guard {
+                statement: MAY_CREATE,
+                ..
+            }) => {
+                return Err(CreateRepositoryError::NotPermitted);
+            }
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
-                self.take_up(row).await?
+                self.take_up(row, creator).await?
             }
             Err(error) => return Err(DbError::from(error).into()),
         };
@@ -150,15 +173,16 @@ impl Repositories {
         &self,
         asked: &Repository,
     ) -> Result<(), CreateRepositoryError> {
-        let sql = "UPDATE repositories SET state = 'active', updated = $1 \
-                   WHERE id = $2 AND state <> 'deleting' AND is_private = $3 AND description = $4";
-        let params = [
-            time(self.db.now()),
-            asked.key.into(),
-            asked.is_private.into(),
-            asked.description.clone().into(),
-        ];
-        let update = Statement::new(sql, params).guarded(Guard::Rows(1));
+        let update = sql!(
+            "UPDATE repositories SET state = 'active', updated = $1 WHERE id = $2 \
+             AND state <> 'deleting' AND is_private = $3 AND is_internal = $4 AND description = $5",
+            self.db.now(),
+            asked.key,
+            asked.visibility.is_private(),
+            asked.visibility.is_internal(),
+            asked.description,
+        )
+        .guarded(Guard::Rows(1));
         match self.db.execute_raw(vec![update]).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => {
@@ -170,9 +194,13 @@ impl Repositories {
 
     /// The row that an earlier try of the same owner left unfinished, with the
     /// settings of this one.
-    async fn take_up(&self, new: Row) -> Result<Row, CreateRepositoryError> {
+    async fn take_up(
+        &self,
+        new: Row,
+        creator: Option<AccountId>,
+    ) -> Result<Row, CreateRepositoryError> {
         let found = self
-            .row(&new.repository.owner.name, &new.repository.name)
+            .row(new.repository.owner.id, &new.repository.name)
             .await?;
         let unfinished = found.filter(|row| {
             row.state == State::Creating
@@ -182,20 +210,30 @@ impl Repositories {
         let Some(mut row) = unfinished else {
             return Err(CreateRepositoryError::NameTaken(new.repository.name));
         };
-        row.repository.is_private = new.repository.is_private;
+        let key = row.repository.key;
+        row.repository.visibility = new.repository.visibility;
+        row.repository.is_template = new.repository.is_template;
         row.repository.description = new.repository.description;
-        let update = Statement::new(
-            "UPDATE repositories SET is_private = $1, description = $2, updated = $3 \
-             WHERE id = $4 AND state = 'creating'",
-            [
-                row.repository.is_private.into(),
-                row.repository.description.clone().into(),
-                time(self.db.now()),
-                row.repository.key.into(),
-            ],
-        )
-        .guarded(Guard::Rows(1));
-        match self.db.execute_raw(vec![update]).await {
+        row.repository.grant = new.repository.grant;
+        let update = sql!(
+            "UPDATE repositories SET is_private = $1, is_internal = $2, is_template = $3, \
+             description = $4, updated = $5 WHERE id = $6 AND state = 'creating'",
+            row.repository.visibility.is_private(),
+            row.repository.visibility.is_internal(),
+            row.repository.is_template,
+            row.repository.description,
+            self.db.now(),
+            key,
+        );
+        let mut statements = vec![update.guarded(Guard::Rows(1))];
+        // Two people who ask for one name must not end up sharing the repository.
+        let began_it =
+            "SELECT level FROM collaborators WHERE repository_id = $1 AND account_id = $2";
+        match creator {
+            Some(creator) => statements.push(sql!(began_it, key, creator).guarded(Guard::Rows(1))),
+            None => statements.extend(table::remove_collaborators(key, None)),
+        }
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(row),
             // Whose it is has finished it meanwhile.
             Err(ExecuteError::Guard { .. }) => {

@@ -2,6 +2,7 @@ use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::Failure;
+use crate::audit::Event;
 use crate::repositories::{Repositories, Repository};
 
 /// Why a repository was not deleted.
@@ -33,7 +34,8 @@ impl Repositories {
                    WHERE id = $2 AND state = 'active'";
         let params = [time(self.db.now()), repository.key.into()];
         let mark = Statement::new(sql, params).guarded(Guard::Rows(1));
-        match self.db.execute_raw(vec![mark]).await {
+        let event = Event::for_repository("repository.delete", repository).statement(&self.db);
+        match self.db.execute_raw(vec![mark, event]).await {
             Ok(_) => {}
             Err(ExecuteError::Guard { .. }) => return Err(DeleteRepositoryError::NotFound),
             Err(error) => return Err(DbError::from(error).into()),

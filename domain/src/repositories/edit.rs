@@ -4,11 +4,16 @@ use storage_node_api::order::Command;
 
 use crate::CommitError;
 use crate::Failure;
+use crate::audit::Event;
 use crate::limits::{DESCRIPTION, WEBSITE};
+use crate::permissions::{Unit, Units};
 use crate::repositories::content::ContentError;
 use crate::repositories::create::check_description;
 use crate::repositories::redirect::{forget_name, remember_name};
-use crate::repositories::{Repositories, Repository, RepositoryName, RepositoryNameError};
+use crate::repositories::visibility::{narrower_origin, rank_of};
+use crate::repositories::{
+    Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
+};
 
 /// Which settings are to change; `None` leaves one as it is.
 #[derive(Clone, Debug, Default)]
@@ -17,14 +22,54 @@ pub struct Edit<'a> {
     pub name: Option<&'a str>,
     /// What it is about.
     pub description: Option<&'a str>,
-    /// Hidden from strangers.
-    pub is_private: Option<bool>,
+    /// Its audience. A fork cannot be given a wider one than its origin has.
+    pub visibility: Option<RepositoryVisibility>,
     /// The branch that HEAD names.
     pub default_branch: Option<&'a str>,
     /// The address of its website, or empty for none.
     pub website: Option<&'a str>,
     /// Whether it is read-only.
     pub is_archived: Option<bool>,
+    /// Whether it is a template.
+    pub is_template: Option<bool>,
+    /// The units to turn on.
+    pub enable: Units,
+    /// The units to turn off.
+    pub disable: Units,
+}
+
+impl Edit<'_> {
+    /// Returns an audit event for each kind of change to the repository.
+    fn events(&self, repository: &Repository) -> Vec<Event> {
+        let event = |action| Event::for_repository(action, repository);
+        let mut events = Vec::new();
+        if let Some(name) = self.name.filter(|name| *name != repository.name) {
+            events.push(event("repository.rename").detail("name", name));
+        }
+        if let Some(to) = self.visibility.filter(|to| *to != repository.visibility) {
+            let changed = event("repository.change_visibility");
+            let changed = changed.detail("from", repository.visibility.as_str());
+            events.push(changed.detail("to", to.as_str()));
+        }
+        match (repository.archived, self.is_archived) {
+            (None, Some(true)) => events.push(event("repository.archive")),
+            (Some(_), Some(false)) => events.push(event("repository.unarchive")),
+            _ => {}
+        }
+        let units = (repository.disabled_units.0 & !self.enable.0) | self.disable.0;
+        if self
+            .description
+            .is_some_and(|text| text != repository.description)
+            || self.website.is_some_and(|text| text != repository.website)
+            || self
+                .is_template
+                .is_some_and(|is| is != repository.is_template)
+            || units != repository.disabled_units.0
+        {
+            events.push(event("repository.edit"));
+        }
+        events
+    }
 }
 
 /// Why settings were not changed.
@@ -52,6 +97,12 @@ pub enum EditRepositoryError {
     /// The repository has branches, but not this one.
     #[error("branch \"{0}\" does not exist")]
     NoBranch(String),
+    /// The code unit was to be turned off.
+    #[error("the code of a repository cannot be turned off")]
+    CodeRequired,
+    /// A fork was to get a wider audience than its origin has.
+    #[error("a fork cannot be more visible than the repository that it was forked from")]
+    WiderThanOrigin,
     /// The owner has another one of that name.
     #[error("repository \"{0}\" already exists")]
     NameTaken(String),
@@ -76,6 +127,7 @@ impl EditRepositoryError {
         match self {
             Self::Name(_) | Self::Description | Self::Branch { .. } => Failure::Invalid,
             Self::Website | Self::NoBranch(_) | Self::NameTaken(_) => Failure::Invalid,
+            Self::CodeRequired | Self::WiderThanOrigin => Failure::Invalid,
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
@@ -100,16 +152,24 @@ impl Repositories {
         if edit.website.is_some_and(|website| !is_website(website)) {
             return Err(EditRepositoryError::Website);
         }
+        if edit.disable.contains(Unit::Code) {
+            return Err(EditRepositoryError::CodeRequired);
+        }
         if let Some(branch) = edit.default_branch {
             self.set_head(repository, branch).await?;
         }
         let has_text = edit.name.or(edit.description).or(edit.website).is_some();
-        if has_text || edit.is_private.or(edit.is_archived).is_some() {
+        let has_flags = edit.is_archived.or(edit.is_template).is_some();
+        let has_units = edit.enable.0 | edit.disable.0 != 0;
+        if has_text || has_flags || has_units || edit.visibility.is_some() {
             let name = name.map(|name| name.to_string());
             self.write_settings(repository, name, &edit).await?;
         }
         let edited = self.by_key(repository.key).await?;
-        edited.ok_or(EditRepositoryError::NotFound)
+        Ok(Repository {
+            grant: repository.grant,
+            ..edited.ok_or(EditRepositoryError::NotFound)?
+        })
     }
 
     async fn set_head(
@@ -137,6 +197,11 @@ impl Repositories {
             head,
         };
         self.commits.commit(repository.slot(), command).await?;
+        let event = Event::for_repository("repository.edit", repository);
+        event
+            .detail("default_branch", branch)
+            .record(&self.db)
+            .await?;
         Ok(())
     }
 
@@ -147,6 +212,18 @@ impl Repositories {
         edit: &Edit<'_>,
     ) -> Result<(), EditRepositoryError> {
         let mut batch = Batch::new();
+        let origin_allows = edit.visibility.map(|visibility| {
+            let widened = format!(
+                "(SELECT f.fork_of FROM repositories f WHERE f.id = $1 AND $2 < {})",
+                rank_of("f")
+            );
+            let origin = sql!(
+                narrower_origin(&widened, "$2"),
+                repository.key,
+                visibility.rank()
+            );
+            batch.push(origin.guarded(Guard::Rows(0)))
+        });
         if let Some(name) = &name {
             batch.push(remember_name(repository.key));
             batch.push(forget_name(repository.owner.id, name));
@@ -156,19 +233,29 @@ impl Repositories {
              name_key = COALESCE($2, name_key), description = COALESCE($3, description), \
              is_private = COALESCE($4, is_private), website = COALESCE($5, website), \
              archived = CASE $6 WHEN 1 THEN COALESCE(archived, $7) WHEN 0 THEN NULL ELSE archived END, \
-             updated = $7 WHERE id = $8 AND state = 'active'",
+             is_internal = COALESCE($9, is_internal), is_template = COALESCE($10, is_template), \
+             disabled_units = (disabled_units & $11) | $12, updated = $7 WHERE id = $8 AND state = 'active'",
             name,
             name.as_ref().map(|name| name.to_ascii_lowercase()),
             edit.description,
-            edit.is_private,
+            edit.visibility.map(RepositoryVisibility::is_private),
             edit.website,
             edit.is_archived,
             self.db.now(),
             repository.key,
+            edit.visibility.map(RepositoryVisibility::is_internal),
+            edit.is_template,
+            !edit.enable.0,
+            edit.disable,
         );
         batch.push(update.guarded(Guard::Rows(1)));
+        let events = edit.events(repository).into_iter();
+        batch.extend(events.map(|event| event.statement(&self.db)));
         match self.db.execute(batch).await {
             Ok(_) => Ok(()),
+            Err(error) if origin_allows.is_some() && error.failed_guard() == origin_allows => {
+                Err(EditRepositoryError::WiderThanOrigin)
+            }
             Err(error) if error.failed_guard().is_some() => Err(EditRepositoryError::NotFound),
             Err(error) if error.failed_constraint().is_some() => {
                 Err(EditRepositoryError::NameTaken(name.unwrap_or_default()))
@@ -179,7 +266,7 @@ impl Repositories {
 }
 
 /// Returns whether text is empty or safe to link to.
-fn is_website(text: &str) -> bool {
+pub(crate) fn is_website(text: &str) -> bool {
     let is_address = text.split_once("://").is_some_and(|(scheme, rest)| {
         matches!(scheme.to_ascii_lowercase().as_str(), "http" | "https") && !rest.is_empty()
     });

@@ -14,8 +14,9 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::order::{Command, Refusal};
 
 use crate::limits::DELETE_BATCH;
-use crate::repositories::removed::{KIND, REMOVED};
-use crate::repositories::repository::{ROW, read_row};
+use crate::permissions::Subject;
+use crate::repositories::removed::{KIND, select_removed};
+use crate::repositories::repository::select_rows;
 use crate::repositories::{Repositories, Repository};
 use crate::{CommitError, RepositoryKey, keys};
 
@@ -102,15 +103,13 @@ impl Repositories {
 
     /// Returns the repository if it is past the point of no return and still has its row.
     async fn being_erased(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
-        for sql in [
-            format!("{ROW} WHERE r.id = $1 AND r.state = 'deleting'"),
-            format!("{REMOVED} AND m.thing = $1 AND m.state = 'purging'"),
-        ] {
-            if let Some(mut row) = self.db.query(&sql, [key.into()]).await?.pop() {
-                return Ok(Some(read_row(&mut row)?.repository));
-            }
-        }
-        Ok(None)
+        let deleting = sql!("WHERE r.id = $1 AND r.state = 'deleting'", key);
+        let purging = sql!("AND m.thing = $1 AND m.state = 'purging'", key);
+        self.first_row([
+            (select_rows(Subject::Nobody), deleting),
+            (select_removed(Subject::Nobody), purging),
+        ])
+        .await
     }
 
     /// Deletes the record in the storage tier, then a bounded amount of each module's data, and the
@@ -135,6 +134,15 @@ impl Repositories {
                 key
             ),
             sql!("DELETE FROM removed_repositories WHERE id = $1", key),
+            sql!("DELETE FROM collaborators WHERE repository_id = $1", key),
+            sql!(
+                "DELETE FROM team_repositories WHERE repository_id = $1",
+                key
+            ),
+            sql!(
+                "DELETE FROM repository_transfers WHERE repository_id = $1",
+                key
+            ),
             sql!(
                 "DELETE FROM repository_redirects WHERE repository_id = $1",
                 key
@@ -149,7 +157,7 @@ impl Repositories {
         Ok(Progress::Done)
     }
 
-    /// Detaches forks and deletes push certificates, at most [`DELETE_BATCH`] of each.
+    /// Detaches forks and deletes push certificates and grants, about [`DELETE_BATCH`] of each.
     async fn erase_dependents(&self, key: RepositoryKey) -> Result<Progress, DbError> {
         let statements = [
             // A fork that is being created keeps its origin, by which its creation is known to have failed.
@@ -159,10 +167,12 @@ impl Repositories {
              (SELECT id FROM removed_repositories WHERE fork_of = $1 ORDER BY id LIMIT $2)",
             "DELETE FROM push_certificates WHERE request IN (SELECT request FROM push_certificates \
              WHERE repository_id = $1 ORDER BY created, request LIMIT $2)",
+            "DELETE FROM access WHERE repository_id = $1 AND account_id IN \
+             (SELECT account_id FROM access WHERE repository_id = $1 LIMIT $2)",
         ];
         let batch = statements.map(|text| sql!(text, key, DELETE_BATCH));
         let results = self.db.execute_raw(Vec::from(batch)).await?;
-        let has_more = results.iter().any(|rows| rows.changed == DELETE_BATCH);
+        let has_more = results.iter().any(|rows| rows.changed >= DELETE_BATCH);
         Ok(Progress::more_if(has_more))
     }
 

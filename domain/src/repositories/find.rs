@@ -1,85 +1,134 @@
-use platform_db::DbError;
-use storage_node_api::metadata::Value;
+//! Looking up one repository. Reveal nothing of it before [`authorize`](crate::authorize) has granted
+//! access.
+
+use platform_db::{DbError, SqlBuilder, Statement, sql};
 use storage_node_api::{ReadPoint, RepositoryId};
 
-use crate::RepositoryKey;
 use crate::accounts::{USER_IS_LISTED, is_plain};
-use crate::repositories::redirect::NAMED;
-use crate::repositories::removed::{REMOVED, read_removed};
-use crate::repositories::repository::{ROW, Row, State, read_row};
+use crate::permissions::{Rights, Subject};
+use crate::repositories::redirect::{NAMED, NAMED_OWNER};
+use crate::repositories::removed::select_removed;
+use crate::repositories::repository::{Row, State, read_row, select_rows};
 use crate::repositories::{Repositories, Repository};
+use crate::{AccountId, RepositoryKey, Viewer};
 
 impl Repositories {
-    /// Finds a repository by its present or a former name, in any case. Reveal nothing of it before
-    /// [`authorize`](crate::authorize) has granted access.
-    pub async fn find(&self, owner: &str, name: &str) -> Result<Option<Repository>, DbError> {
-        let row = self
-            .row_where(&format!("r.id = {NAMED}"), owner, name)
-            .await?;
-        Ok(row
-            .filter(|row| row.state == State::Active)
-            .map(|row| row.repository))
-    }
-
-    /// The repository of that id.
-    pub async fn by_key(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
-        self.by_key_at(key, ReadPoint::Linearizable).await
-    }
-
-    /// The repository of that id, as new as that.
-    pub(crate) async fn by_key_at(
+    /// Finds a repository by its present or a former address, in any case, with the grant of a
+    /// viewer (or another [`Subject`]).
+    pub async fn find_as<'a>(
         &self,
-        key: RepositoryKey,
-        point: ReadPoint,
-    ) -> Result<Option<Repository>, DbError> {
-        let sql = format!("{ROW} WHERE r.id = $1");
-        let rows = self.db.query_at(point, &sql, [key.into()]).await?;
-        let row = rows.into_iter().next();
-        let row = row.map(|mut row| read_row(&mut row)).transpose()?;
-        Ok(row
-            .filter(|row| row.state == State::Active)
-            .map(|row| row.repository))
-    }
-
-    /// The repository whose content is in its group under that id, whatever its state, removed ones
-    /// too.
-    pub async fn by_storage(&self, id: RepositoryId) -> Result<Option<Repository>, DbError> {
-        let id = Value::from(id.to_string());
-        let rows = self
-            .db
-            .query(&format!("{ROW} WHERE r.storage = $1"), [id.clone()])
-            .await?;
-        if let Some(mut row) = rows.into_iter().next() {
-            return Ok(Some(read_row(&mut row)?.repository));
-        }
-        let rows = self
-            .db
-            .query(&format!("{REMOVED} AND r.storage = $1"), [id])
-            .await?;
-        let mut row = rows.into_iter().next();
-        let removed = row.as_mut().map(read_removed).transpose()?;
-        Ok(removed.map(|removed| removed.repository))
-    }
-
-    pub(crate) async fn row(&self, owner: &str, name: &str) -> Result<Option<Row>, DbError> {
-        self.row_where("r.name_key = $2", owner, name).await
-    }
-
-    async fn row_where(
-        &self,
-        has_name: &str,
+        subject: impl Into<Subject<'a>>,
         owner: &str,
         name: &str,
-    ) -> Result<Option<Row>, DbError> {
+    ) -> Result<Option<Repository>, DbError> {
         if !is_plain(owner) || !is_plain(name) {
             return Ok(None);
         }
-        let sql = format!("{ROW} WHERE u.name_key = $1 AND {has_name} AND {USER_IS_LISTED}");
-        let keys = [owner, name].map(|name| name.to_ascii_lowercase().into());
-        let rows = self.db.query(&sql, keys).await?;
-        rows.into_iter()
-            .next()
-            .map(|mut row| read_row(&mut row))
-            .transpose()
+        let condition = format!(
+            "WHERE r.id = (SELECT {NAMED} FROM users o WHERE o.id = {NAMED_OWNER}) \
+             AND {USER_IS_LISTED}"
+        );
+        let [owner, name] = [owner, name].map(str::to_ascii_lowercase);
+        let query = select_rows(subject.into())
+            .push(sql!(condition, owner, name))
+            .build();
+        Ok(active(self.rows(query).await?))
     }
+
+    /// Like [`find_as`](Self::find_as) without a grant: teams and collaborators get no access to
+    /// the result. Requests use `find_as`.
+    pub async fn find(&self, owner: &str, name: &str) -> Result<Option<Repository>, DbError> {
+        self.find_as(Subject::Nobody, owner, name).await
+    }
+
+    /// Finds a repository by id, with the grant of a viewer (or another [`Subject`]).
+    pub async fn by_key_as<'a>(
+        &self,
+        subject: impl Into<Subject<'a>>,
+        key: RepositoryKey,
+    ) -> Result<Option<Repository>, DbError> {
+        self.by_key_at(subject.into(), key, ReadPoint::Linearizable)
+            .await
+    }
+
+    /// Like [`by_key_as`](Self::by_key_as) without a grant, for jobs.
+    pub async fn by_key(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
+        self.by_key_as(Subject::Nobody, key).await
+    }
+
+    pub(crate) async fn by_key_at(
+        &self,
+        subject: Subject<'_>,
+        key: RepositoryKey,
+        point: ReadPoint,
+    ) -> Result<Option<Repository>, DbError> {
+        let Statement { sql, params, .. } = select_rows(subject)
+            .push(sql!("WHERE r.id = $1", key))
+            .build();
+        let mut rows = self.db.query_at(point, &sql, params).await?;
+        let rows: Result<_, _> = rows.iter_mut().map(read_row).collect();
+        Ok(active(rows?))
+    }
+
+    /// Returns a repository that was looked up before its viewer was known, with that viewer's
+    /// grant. It reads again only if the viewer has an account whose grant is missing and matters.
+    pub async fn with_grant(
+        &self,
+        viewer: &Viewer,
+        found: Option<Repository>,
+    ) -> Result<Option<Repository>, DbError> {
+        match (viewer.user(), &found) {
+            (Some(user), Some(row))
+                if !row.grant.is_of(user.id) && row.rights_of(user) != Rights::ALL =>
+            {
+                self.by_key_as(viewer, row.key).await
+            }
+            _ => Ok(found),
+        }
+    }
+
+    /// Finds the repository with this id in the storage tier, in any state, also if it was removed.
+    pub async fn by_storage(&self, id: RepositoryId) -> Result<Option<Repository>, DbError> {
+        let (live, removed) = ("WHERE r.storage = $1", "AND r.storage = $1");
+        self.first_row([
+            (select_rows(Subject::Nobody), sql!(live, id.to_string())),
+            (
+                select_removed(Subject::Nobody),
+                sql!(removed, id.to_string()),
+            ),
+        ])
+        .await
+    }
+
+    /// Runs queries, each completed by its condition, until one finds a repository.
+    pub(super) async fn first_row(
+        &self,
+        queries: [(SqlBuilder, Statement); 2],
+    ) -> Result<Option<Repository>, DbError> {
+        for (mut query, condition) in queries {
+            if let Some(row) = self.rows(query.push(condition).build()).await?.pop() {
+                return Ok(Some(row.repository));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Finds the row that has a name now, in any state.
+    pub(super) async fn row(&self, owner: AccountId, name: &str) -> Result<Option<Row>, DbError> {
+        let condition = "WHERE r.owner_id = $1 AND r.name_key = $2";
+        let query = select_rows(Subject::Nobody)
+            .push(sql!(condition, owner, name.to_ascii_lowercase()))
+            .build();
+        Ok(self.rows(query).await?.pop())
+    }
+
+    pub(super) async fn rows(&self, query: Statement) -> Result<Vec<Row>, DbError> {
+        let mut rows = self.db.query(&query.sql, query.params).await?;
+        rows.iter_mut().map(read_row).collect()
+    }
+}
+
+fn active(mut rows: Vec<Row>) -> Option<Repository> {
+    let row = rows.pop().filter(|row| row.state == State::Active);
+    row.map(|row| row.repository)
 }

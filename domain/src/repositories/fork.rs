@@ -1,15 +1,18 @@
-use platform_db::DbError;
+use platform_db::{DbError, sql};
 use storage_node_api::RepositoryId;
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
+use storage_node_api::metadata::{ExecuteError, Guard};
 use storage_node_api::order::{Command, Refusal};
 
 use crate::CommitError;
-use crate::accounts::{Owner, Visibility};
+use crate::accounts::Visibility;
 use crate::repositories::content::ContentError;
 use crate::repositories::repository::{Row, State};
-use crate::repositories::service::{NAME_IS_FREE, insert};
-use crate::repositories::{Repositories, Repository, RepositoryName, RepositoryNameError};
-use crate::{Failure, RepositoryKey};
+use crate::repositories::service::{MAY_CREATE, NAME_IS_FREE, creator_in, insert};
+use crate::repositories::visibility::narrower_origin;
+use crate::repositories::{
+    Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
+};
+use crate::{Failure, Namespace, RepositoryKey};
 
 /// Why a repository was not forked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -20,6 +23,9 @@ pub enum ForkRepositoryError {
     /// The owner has one of that name, in whatever case.
     #[error("repository \"{0}\" already exists")]
     NameTaken(String),
+    /// The owner was deleted, or the caller lost the permission meanwhile.
+    #[error("you may no longer create repositories for this owner")]
+    NotPermitted,
     /// The original is gone.
     #[error("the repository to fork does not exist")]
     NotFound,
@@ -40,6 +46,7 @@ impl ForkRepositoryError {
         match self {
             Self::Name(_) => Failure::Invalid,
             Self::NameTaken(_) => Failure::Conflict,
+            Self::NotPermitted => Failure::Forbidden,
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
@@ -50,30 +57,37 @@ impl ForkRepositoryError {
 
 impl Repositories {
     /// Makes a repository of another's refs and packs, in constant time: all
-    /// bytes are shared. A fork of a private repository, or of a private account's, is private.
+    /// bytes are shared. The fork has its origin's visibility, or is private if the origin's owner
+    /// is not public.
     pub async fn fork(
         &self,
         from: &Repository,
-        owner: Owner,
+        namespace: Namespace,
         name: Option<&str>,
     ) -> Result<Repository, ForkRepositoryError> {
         let name = RepositoryName::new(name.unwrap_or(&from.name))?;
         let random = &*self.db.runtime().random;
-        let now = self.db.now();
+        let key = RepositoryKey::random(random);
+        // A whole network of forks lives in one slot.
+        let storage = RepositoryId::in_slot(from.slot(), random);
+        let (creator, grant) = creator_in(&namespace);
+        let visibility = match from.owner.visibility {
+            Visibility::Public => from.visibility,
+            _ => RepositoryVisibility::Private,
+        };
         let fork = Repository {
-            key: RepositoryKey::random(random),
-            owner,
-            name: name.to_string(),
-            // A whole network of forks lives in one slot.
-            storage: RepositoryId::in_slot(from.slot(), random),
             hash: from.hash,
-            is_private: from.is_private || from.owner.visibility != Visibility::Public,
+            visibility,
             description: from.description.clone(),
-            website: String::new(),
-            archived: None,
             fork_of: Some(from.key),
-            created: now,
-            updated: now,
+            grant,
+            ..Repository::new(
+                key,
+                namespace.owner,
+                name.to_string(),
+                storage,
+                self.db.now(),
+            )
         };
         let record = self.record(from).await?;
         let row = Row {
@@ -81,16 +95,20 @@ impl Repositories {
             state: State::Creating,
             initial_head: record.head,
         };
-        let mut statements = insert(&row);
-        statements.push(
-            Statement::new(
-                "SELECT id FROM repositories WHERE id = $1 AND state = 'active' AND is_private = $2",
-                [from.key.into(), from.is_private.into()],
-            )
-            .guarded(Guard::Rows(1)),
-        );
+        let exists = "SELECT id FROM repositories WHERE id = $1 AND state = 'active'";
+        let mut statements = insert(&self.db, &row, creator);
+        statements.extend([
+            sql!(exists, from.key).guarded(Guard::Rows(1)),
+            sql!(narrower_origin("$1", "$2"), from.key, visibility.rank()).guarded(Guard::Rows(0)),
+        ]);
         match self.db.execute_raw(statements).await {
             Ok(_) => {}
+            Err(ExecuteError::Guard {
+                statement: MAY_CREATE,
+                ..
+            }) => {
+                return Err(ForkRepositoryError::NotPermitted);
+            }
             Err(ExecuteError::Guard { statement, .. }) if statement != NAME_IS_FREE => {
                 return Err(ForkRepositoryError::NotFound);
             }

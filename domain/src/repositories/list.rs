@@ -6,11 +6,11 @@ use platform_db::{DbError, SqlBuilder, Statement, sql};
 
 use crate::accounts::USER_IS_LISTED;
 use crate::limits::SEARCH_ALTERNATIVES;
-use crate::permissions::visible_repositories;
-use crate::repositories::repository::{ROW, read_row};
+use crate::permissions::{Rights, granted_repositories, visible_repositories};
+use crate::repositories::repository::select_rows;
 use crate::repositories::{Repositories, Repository};
 use crate::search::contains;
-use crate::{Access, AccountId, Action, Page, RepositoryKey, Slice, Viewer, authorize};
+use crate::{AccountId, Page, RepositoryKey, Slice, TeamId, Viewer};
 
 const FROM: &str = "FROM repositories r JOIN users u ON u.id = r.owner_id";
 
@@ -19,6 +19,10 @@ const FROM: &str = "FROM repositories r JOIN users u ON u.id = r.owner_id";
 pub struct Filter<'a> {
     /// Only this account's.
     pub owner: Option<AccountId>,
+    /// Only those that this account owns, or reaches as a member or a collaborator.
+    pub granted_to: Option<AccountId>,
+    /// Only those of this team, without the ones that it inherits.
+    pub team: Option<TeamId>,
     /// Text in the name, in any case, or `owner/name`. Commas separate alternatives.
     pub text: Option<&'a str>,
     /// Whether the text may also be in the description.
@@ -70,10 +74,15 @@ impl Repositories {
         filter: &Filter<'_>,
         slice: Slice,
     ) -> Result<Page<Repository>, DbError> {
-        let count = select(&format!("SELECT count(*) {FROM}"), viewer, filter).build();
+        let count = select(
+            SqlBuilder::new(sql!(format!("SELECT count(*) {FROM}"))),
+            viewer,
+            filter,
+        )
+        .build();
         let direction = if filter.descending { "DESC" } else { "ASC" };
         let order = format!("ORDER BY {} {direction}, r.id", filter.sort.column());
-        let query = select(ROW, viewer, filter)
+        let query = select(select_rows(viewer.into()), viewer, filter)
             .push(sql!(order))
             .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
             .build();
@@ -90,7 +99,7 @@ impl Repositories {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
-        let query = select(ROW, viewer, &Filter::default())
+        let query = select(select_rows(viewer.into()), viewer, &Filter::default())
             .push_in("AND r.id", keys)
             .build();
         self.fetch(viewer, query).await
@@ -103,7 +112,7 @@ impl Repositories {
         keys: &[RepositoryKey],
     ) -> Result<HashMap<RepositoryKey, u64>, DbError> {
         let columns = format!("SELECT r.fork_of, count(*) AS forks {FROM}");
-        let query = select(&columns, viewer, &Filter::default())
+        let query = select(SqlBuilder::new(sql!(columns)), viewer, &Filter::default())
             .push_in("AND r.fork_of", keys)
             .push(sql!("GROUP BY r.fork_of"))
             .build();
@@ -112,25 +121,36 @@ impl Repositories {
     }
 
     async fn fetch(&self, viewer: &Viewer, query: Statement) -> Result<Vec<Repository>, DbError> {
-        let mut items = Vec::new();
-        for mut row in self.db.query(&query.sql, query.params).await? {
-            let repository = read_row(&mut row)?.repository;
-            // The query's condition should agree; if it ever does not, this decides.
-            if authorize(viewer, Action::Read, Some(&repository)) != Access::Hidden {
-                items.push(repository);
-            }
-        }
-        Ok(items)
+        let rows = self
+            .rows(query)
+            .await?
+            .into_iter()
+            .map(|row| row.repository);
+        // The query's condition should agree; if it ever does not, this decides.
+        Ok(rows.filter(|row| row.is_visible_to(viewer)).collect())
     }
 }
 
-fn select(select: &str, viewer: &Viewer, filter: &Filter<'_>) -> SqlBuilder {
+fn select(mut query: SqlBuilder, viewer: &Viewer, filter: &Filter<'_>) -> SqlBuilder {
     // Nearly all rows are active. The concatenation keeps the planner off that column's index.
-    let start = format!("{select} WHERE r.state || '' = 'active' AND {USER_IS_LISTED} AND");
-    let mut query = SqlBuilder::new(sql!(start));
+    query.push(sql!(format!(
+        "WHERE r.state || '' = 'active' AND {USER_IS_LISTED} AND"
+    )));
     query.push(visible_repositories(viewer));
     if let Some(owner) = filter.owner {
         query.push(sql!("AND r.owner_id = $1", owner));
+    }
+    if let Some(account) = filter.granted_to {
+        query
+            .push(sql!("AND"))
+            .push(granted_repositories(account, Rights::READ));
+    }
+    if let Some(team) = filter.team {
+        query.push(sql!(
+            "AND (r.id IN (SELECT repository_id FROM team_repositories WHERE team_id = $1) \
+             OR r.owner_id = (SELECT organization_id FROM teams WHERE id = $1 AND all_repositories = 1))",
+            team
+        ));
     }
     if let Some(fork_of) = filter.fork_of {
         query.push(sql!("AND r.fork_of = $1", fork_of));

@@ -17,6 +17,7 @@
 //!
 //! Not here: objects and pushes, which are git's.
 
+mod collaborators;
 mod content;
 mod create;
 mod delete;
@@ -38,13 +39,17 @@ mod restore;
 mod service;
 #[cfg(test)]
 mod tests;
+mod transfer;
 #[cfg(test)]
 mod undelete_tests;
 mod unnamed;
+mod visibility;
 
+pub use collaborators::Collaborator;
 pub use content::ContentError;
 pub use create::{CreateRepositoryError, NewRepository};
 pub use delete::DeleteRepositoryError;
+pub(crate) use edit::is_website;
 pub use edit::{Edit, EditRepositoryError};
 pub(crate) use erase::PurgeRepository;
 pub use erase::PurgeStep;
@@ -53,8 +58,12 @@ pub use list::{Filter, Sort};
 pub use name::{RepositoryName, RepositoryNameError};
 pub use purge::PurgeError;
 pub use reconcile::Reconciled;
+pub(crate) use redirect::NAMED_OWNER;
 pub use removed::RemovedRepository;
 pub use repository::Repository;
 pub use restore::RestoreError;
 pub use service::Repositories;
+pub(crate) use service::is_unmoved;
+pub use transfer::{PendingTransfer, TransferError};
 pub use unnamed::RemoveUnnamedError;
+pub use visibility::RepositoryVisibility;

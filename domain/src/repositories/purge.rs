@@ -1,9 +1,11 @@
-use platform_db::{DbError, time};
-use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
+use platform_db::{DbError, sql};
+use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::Failure;
+use crate::audit::Event;
 use crate::limits::RECONCILED;
-use crate::repositories::removed::{KIND, REMOVED, read_removed};
+use crate::permissions::Subject;
+use crate::repositories::removed::KIND;
 use crate::repositories::{Reconciled, RemovedRepository, Repositories};
 
 /// Why a removed repository was not purged.
@@ -44,11 +46,9 @@ impl Repositories {
              WHERE kind = $1 AND thing = $2 AND state = 'removed'",
             [KIND.into(), removed.repository.key.into()],
         );
-        match self
-            .db
-            .execute_raw(vec![mark.guarded(Guard::Rows(1))])
-            .await
-        {
+        let event = Event::for_repository("repository.purge", &removed.repository);
+        let statements = vec![mark.guarded(Guard::Rows(1)), event.statement(&self.db)];
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => Err(PurgeError::NotFound),
             Err(error) => Err(DbError::from(error).into()),
@@ -58,22 +58,17 @@ impl Repositories {
     /// Purges those whose window is over, and finishes what was begun; at most
     /// [`RECONCILED`] of each in one run.
     pub(super) async fn purge_due(&self, reconciled: &mut Reconciled) -> Result<(), DbError> {
-        let now = time(self.db.now());
-        let sql = format!(
-            "{REMOVED} AND m.state = 'removed' AND m.until <= $1 ORDER BY m.until, r.id LIMIT $2"
-        );
-        let due = self.db.query(&sql, [now, RECONCILED.into()]).await?;
-        for mut row in due {
-            let removed = read_removed(&mut row)?;
+        let due = "AND m.state = 'removed' AND m.until <= $1 ORDER BY m.until, r.id LIMIT $2";
+        let due = sql!(due, self.db.now(), RECONCILED);
+        for removed in self.fetch_removed(Subject::Nobody, due).await? {
             // If someone restored or purged it meanwhile, it is no longer due.
             if let Err(PurgeError::Db(error)) = self.begin_purge(&removed).await {
                 return Err(error);
             }
         }
-        let sql = format!("{REMOVED} AND m.state = 'purging' ORDER BY m.until, r.id LIMIT $1");
-        let begun = self.db.query(&sql, [Value::from(RECONCILED)]).await?;
-        for mut row in begun {
-            let removed = read_removed(&mut row)?;
+        let begun = "AND m.state = 'purging' ORDER BY m.until, r.id LIMIT $1";
+        let begun = sql!(begun, RECONCILED);
+        for removed in self.fetch_removed(Subject::Nobody, begun).await? {
             reconciled.count(self.erase_or_defer(&removed.repository).await);
         }
         Ok(())

@@ -9,7 +9,7 @@ use git_id::HashKind;
 use platform_db::sql;
 use platform_jobs::{Config, JobError, Progress, Registry, Worker};
 
-use super::{NewRepository, PurgeStep, Repository};
+use super::{NewRepository, PurgeStep, Repository, RepositoryVisibility};
 use crate::Forge;
 use crate::accounts::User;
 use crate::limits::{DELETE_BATCH, RECONCILE_INTERVAL, SESSION_SWEEP_INTERVAL};
@@ -57,7 +57,8 @@ async fn create(forge: &Forge, owner: &User, name: &str) -> Repository {
     let new = NewRepository {
         name,
         description: "",
-        is_private: false,
+        visibility: RepositoryVisibility::Public,
+        is_template: false,
         default_branch: None,
         hash: HashKind::Sha1,
     };

@@ -1,13 +1,14 @@
-use platform_db::{DbError, time};
+use platform_db::{DbError, sql};
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{ReadPoint, Timestamp};
 
 use crate::CommitError;
 use crate::limits::{RECONCILE_AFTER, RECONCILED};
+use crate::permissions::Subject;
 use crate::repositories::Repositories;
 use crate::repositories::content::ContentError;
 use crate::repositories::erase::Erased;
-use crate::repositories::repository::{ROW, Row, read_row};
+use crate::repositories::repository::{Row, select_rows};
 use crate::repositories::unnamed::RemoveUnnamedError;
 
 /// What one run of the reconciler did.
@@ -83,10 +84,11 @@ impl Repositories {
     async fn unfinished(&self, state: &str) -> Result<Vec<Row>, DbError> {
         let delay = u64::try_from(RECONCILE_AFTER.as_millis()).unwrap_or(u64::MAX);
         let before = Timestamp(self.db.now().millis().saturating_sub(delay));
-        let sql = format!("{ROW} WHERE r.state = $1 AND r.updated <= $2 ORDER BY r.id LIMIT $3");
-        let params = [state.into(), time(before), RECONCILED.into()];
-        let mut rows = self.db.query(&sql, params).await?;
-        rows.iter_mut().map(read_row).collect()
+        let condition = "WHERE r.state = $1 AND r.updated <= $2 ORDER BY r.id LIMIT $3";
+        let query = select_rows(Subject::Nobody)
+            .push(sql!(condition, state, before, RECONCILED))
+            .build();
+        self.rows(query).await
     }
 
     async fn reconcile_creation(&self, row: &Row) -> Result<bool, ReconcileError> {

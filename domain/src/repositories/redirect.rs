@@ -5,10 +5,13 @@ use platform_db::{Statement, sql};
 
 use crate::{AccountId, RepositoryKey};
 
-/// The id of the repository of owner `u` that has, or else last had, the lower-case name `$2`.
+/// The id of the account with the lower-case name `$1`.
+pub(crate) const NAMED_OWNER: &str = "(SELECT id FROM users WHERE name_key = $1)";
+
+/// The id of the repository of owner `o` that has, or else last had, the lower-case name `$2`.
 pub(super) const NAMED: &str = "COALESCE(\
-     (SELECT id FROM repositories WHERE owner_id = u.id AND name_key = $2), \
-     (SELECT repository_id FROM repository_redirects WHERE owner_id = u.id AND name_key = $2))";
+     (SELECT id FROM repositories WHERE owner_id = o.id AND name_key = $2), \
+     (SELECT repository_id FROM repository_redirects WHERE owner_id = o.id AND name_key = $2))";
 
 /// Returns a statement that makes a repository's present name a redirect to it.
 pub(super) fn remember_name(repository: RepositoryKey) -> Statement {

@@ -4,15 +4,10 @@ use platform_db::{DbError, time};
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
+use crate::audit::Event;
 use crate::repositories::removed::KIND;
+use crate::repositories::repository::MOVED_COLUMNS;
 use crate::repositories::{DeleteRepositoryError, Repositories, Repository};
-
-/// The row as it is now moves, not as whoever removes it has seen it.
-const MOVE: &str = "INSERT INTO removed_repositories (id, owner_id, name, storage, object_format, \
-     initial_head, is_private, description, fork_of, created, updated, website, archived) \
-     SELECT id, owner_id, name, storage, object_format, initial_head, is_private, description, \
-     fork_of, created, updated, website, archived FROM repositories \
-     WHERE id = $1 AND state = 'active'";
 
 impl Repositories {
     /// Removes a repository so that it can be had back for this long: nobody
@@ -30,8 +25,14 @@ impl Repositories {
         let window = u64::try_from(window.as_millis()).unwrap_or(u64::MAX);
         let until = Timestamp(now.millis().saturating_add(window));
         let key = repository.key;
+        let copy = format!(
+            "INSERT INTO removed_repositories ({MOVED_COLUMNS}, name, updated) \
+             SELECT {MOVED_COLUMNS}, name, updated FROM repositories \
+             WHERE id = $1 AND state = 'active'"
+        );
+        let cancel_transfer = "DELETE FROM repository_transfers WHERE repository_id = $1";
         let statements = vec![
-            Statement::new(MOVE, [key.into()]).guarded(Guard::Rows(1)),
+            Statement::new(copy, [key.into()]).guarded(Guard::Rows(1)),
             Statement::new(
                 "DELETE FROM repositories WHERE id = $1 AND state = 'active'",
                 [key.into()],
@@ -42,6 +43,8 @@ impl Repositories {
                  VALUES ($1, $2, 'removed', $3, $4)",
                 [KIND.into(), key.into(), time(now), time(until)],
             ),
+            Statement::new(cancel_transfer, [key.into()]),
+            Event::for_repository("repository.delete", repository).statement(&self.db),
         ];
         match self.db.execute_raw(statements).await {
             Ok(_) => Ok(()),

@@ -1,8 +1,8 @@
-use platform_db::{Columns, DbError};
-use storage_node_api::metadata::Value;
+use platform_db::{DbError, SqlBuilder, Statement, sql};
 use storage_node_api::{RepositoryId, Timestamp};
 
-use crate::repositories::repository::read_row;
+use crate::permissions::{Rights, Subject, granted_owners};
+use crate::repositories::repository::{read_row, select_columns};
 use crate::repositories::{Repositories, Repository};
 use crate::{Access, AccountId, Action, Page, RepositoryKey, Slice, Viewer, authorize};
 
@@ -20,86 +20,94 @@ pub struct RemovedRepository {
     pub until: Timestamp,
 }
 
-/// What [`read_removed`] reads.
-pub(super) const REMOVED: &str = "SELECT r.id, u.id, u.name, u.full_name, u.created, \
-     u.visibility, u.is_restricted, u.is_active, r.name, r.storage, r.object_format, r.is_private, \
-     r.description, r.website, r.archived, r.fork_of, r.created, r.updated, \
-     'active', r.initial_head, m.removed, m.until FROM removals m \
-     JOIN removed_repositories r ON r.id = m.thing JOIN users u ON u.id = r.owner_id \
-     WHERE m.kind = 'repository'";
+impl RemovedRepository {
+    /// Decides whether the viewer may restore or purge it. It is hidden from all but its owners.
+    pub fn authorize(&self, viewer: &Viewer) -> Access {
+        let rights = viewer.user().map(|user| self.repository.rights_of(user));
+        match rights.is_some_and(|rights| rights.contains(Rights::OWN)) {
+            true => authorize(viewer, Action::Own, Some(&self.repository)),
+            false => Access::Hidden,
+        }
+    }
+}
 
-pub(super) fn read_removed(row: &mut Columns) -> Result<RemovedRepository, DbError> {
-    Ok(RemovedRepository {
-        repository: read_row(row)?.repository,
-        removed: row.time()?,
-        until: row.time()?,
-    })
+const FROM: &str = "FROM removals m JOIN removed_repositories r ON r.id = m.thing \
+     JOIN users u ON u.id = r.owner_id WHERE m.kind = 'repository'";
+
+/// Returns a query for removed repositories `r` and their removals `m`, up to an `AND`.
+pub(super) fn select_removed(subject: Subject<'_>) -> SqlBuilder {
+    let mut query = select_columns("'active'", subject);
+    query.push(sql!(format!(", m.removed, m.until {FROM}")));
+    query
 }
 
 impl Repositories {
-    /// The removed repository of that id, unless it is being purged. Whether
-    /// the asker may know of it is for [`authorize`] to say.
-    pub async fn removed(&self, key: RepositoryKey) -> Result<Option<RemovedRepository>, DbError> {
-        let sql = format!("{REMOVED} AND m.thing = $1 AND m.state = 'removed'");
-        let rows = self.db.query(&sql, [key.into()]).await?;
-        let mut row = rows.into_iter().next();
-        row.as_mut().map(read_removed).transpose()
+    /// Finds a removed repository that is not being purged, with the viewer's grant for
+    /// [`RemovedRepository::authorize`].
+    pub async fn removed_as<'a>(
+        &self,
+        subject: impl Into<Subject<'a>>,
+        key: RepositoryKey,
+    ) -> Result<Option<RemovedRepository>, DbError> {
+        let condition = sql!("AND m.thing = $1 AND m.state = 'removed'", key);
+        Ok(self.fetch_removed(subject.into(), condition).await?.pop())
     }
 
-    /// Those that the viewer may administer, of one owner or of all, the last
-    /// removed first.
+    /// Like [`removed_as`](Self::removed_as) without a grant.
+    pub async fn removed(&self, key: RepositoryKey) -> Result<Option<RemovedRepository>, DbError> {
+        self.removed_as(Subject::Nobody, key).await
+    }
+
+    /// Lists the removed repositories that the viewer owns, of one owner or of all, the most
+    /// recently removed first.
     pub async fn list_removed(
         &self,
         viewer: &Viewer,
         owner: Option<AccountId>,
         slice: Slice,
     ) -> Result<Page<RemovedRepository>, DbError> {
-        let nobody = Page {
-            items: Vec::new(),
-            total: 0,
-        };
         let Some(someone) = viewer.signed_in() else {
-            return Ok(nobody);
+            return Ok(Page {
+                items: Vec::new(),
+                total: 0,
+            });
         };
-        let owner = match (someone.user.is_admin, owner) {
-            (true, owner) => owner,
-            (false, Some(owner)) if owner != someone.user.id => return Ok(nobody),
-            (false, _) => Some(someone.user.id),
-        };
-        let mut params: Vec<Value> = Vec::new();
-        let mut condition = "m.state = 'removed'".to_owned();
+        let mut condition = SqlBuilder::new(sql!("AND m.state = 'removed'"));
+        if !someone.user.is_admin {
+            let owned = granted_owners(someone.user.id, "r.owner_id", Rights::OWN);
+            condition.push(sql!("AND")).push(owned);
+        }
         if let Some(owner) = owner {
-            params.push(owner.into());
-            condition.push_str(" AND r.owner_id = $1");
+            condition.push(sql!("AND r.owner_id = $1", owner));
         }
         if someone.scopes.public_only() {
-            condition.push_str(" AND r.is_private = 0");
+            condition.push(sql!("AND r.is_private = 0 AND u.visibility = 'public'"));
         }
-        let count = format!(
-            "SELECT COUNT(*) FROM removals m JOIN removed_repositories r ON r.id = m.thing \
-             WHERE m.kind = 'repository' AND {condition}"
-        );
-        let rows = self.db.query(&count, params.clone()).await?;
-        let mut first = rows.into_iter().next();
-        let total = first.as_mut().map_or(Ok(0), Columns::integer)?;
-        let sql = format!(
-            "{REMOVED} AND {condition} ORDER BY m.removed DESC, r.id LIMIT ${} OFFSET ${}",
-            params.len() + 1,
-            params.len() + 2,
-        );
-        params.extend(slice.params());
-        let mut items = Vec::new();
-        for mut row in self.db.query(&sql, params).await? {
-            let removed = read_removed(&mut row)?;
-            // The condition should say the same; if ever it does not, this decides.
-            if authorize(viewer, Action::Read, Some(&removed.repository)) == Access::Granted {
-                items.push(removed);
-            }
-        }
-        Ok(Page {
-            items,
-            total: total.unsigned_abs(),
-        })
+        let count = SqlBuilder::new(sql!(format!("SELECT count(*) {FROM}")))
+            .push(condition.build())
+            .build();
+        let order = "ORDER BY m.removed DESC, r.id LIMIT $1 OFFSET $2";
+        condition.push(sql!(order, slice.limit, slice.offset));
+        let items = self.fetch_removed(viewer.into(), condition.build());
+        let (total, items) = tokio::try_join!(self.db.fetch_one(count), items)?;
+        Ok(Page { items, total })
+    }
+
+    pub(super) async fn fetch_removed(
+        &self,
+        subject: Subject<'_>,
+        condition: Statement,
+    ) -> Result<Vec<RemovedRepository>, DbError> {
+        let query = select_removed(subject).push(condition).build();
+        let rows = self.db.query(&query.sql, query.params).await?;
+        let read = |mut row: platform_db::Columns| {
+            Ok(RemovedRepository {
+                repository: read_row(&mut row)?.repository,
+                removed: row.time()?,
+                until: row.time()?,
+            })
+        };
+        rows.into_iter().map(read).collect()
     }
 
     /// The id in its group of a repository, removed or not. One query, so that

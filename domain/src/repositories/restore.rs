@@ -2,8 +2,10 @@ use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
 use crate::Failure;
+use crate::audit::Event;
 use crate::repositories::redirect::forget_name;
 use crate::repositories::removed::KIND;
+use crate::repositories::repository::MOVED_COLUMNS;
 use crate::repositories::{
     RemovedRepository, Repositories, Repository, RepositoryName, RepositoryNameError,
 };
@@ -37,12 +39,6 @@ impl RestoreError {
     }
 }
 
-const MOVE_BACK: &str = "INSERT INTO repositories (id, owner_id, name, name_key, storage, \
-     object_format, initial_head, is_private, description, state, fork_of, created, updated, \
-     website, archived) \
-     SELECT id, owner_id, $2, $3, storage, object_format, initial_head, is_private, description, \
-     'active', fork_of, created, $4, website, archived FROM removed_repositories WHERE id = $1";
-
 impl Repositories {
     /// Makes a removed repository visible again, under its old name or a new
     /// one. One batch: of a restore and a purge at one time one wins.
@@ -58,6 +54,10 @@ impl Repositories {
         restored.updated = self.db.now();
         let key = Value::from(restored.key);
         let name_key = Value::from(restored.name.to_ascii_lowercase());
+        let move_back = format!(
+            "INSERT INTO repositories ({MOVED_COLUMNS}, name, name_key, state, updated) \
+             SELECT {MOVED_COLUMNS}, $2, $3, 'active', $4 FROM removed_repositories WHERE id = $1"
+        );
         let statements = vec![
             Statement::new(
                 "DELETE FROM removals WHERE kind = $1 AND thing = $2 AND state = 'removed'",
@@ -70,7 +70,7 @@ impl Repositories {
             )
             .guarded(Guard::Rows(0)),
             Statement::new(
-                MOVE_BACK,
+                move_back,
                 [
                     key.clone(),
                     restored.name.clone().into(),
@@ -81,6 +81,7 @@ impl Repositories {
             .guarded(Guard::Rows(1)),
             Statement::new("DELETE FROM removed_repositories WHERE id = $1", [key]),
             forget_name(restored.owner.id, &restored.name),
+            Event::for_repository("repository.restore", &restored).statement(&self.db),
         ];
         match self.db.execute_raw(statements).await {
             Ok(_) => Ok(restored),

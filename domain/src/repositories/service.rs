@@ -1,16 +1,18 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
 
-use platform_db::{Db, DbError, time};
+use platform_db::{Db, DbError, SqlBuilder, sql, time};
 use storage_node_api::metadata::{Guard, Statement};
 use storage_node_api::{DedupDomain, Storage};
 
-use crate::Commits;
-use crate::RepositoryKey;
+use crate::audit::Event;
 use crate::lfs::copy_to_fork;
-use crate::repositories::PurgeStep;
+use crate::permissions::{AccessLevel, Grant, Rights, granted_owners, table};
 use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
+use crate::repositories::visibility::{narrower_origin, rank_of};
+use crate::repositories::{PurgeStep, Repository};
+use crate::{AccountId, Commits, Namespace, RepositoryKey};
 
 /// The repositories. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -35,12 +37,14 @@ impl Repositories {
     }
 
     /// Makes a row visible whose group has the record, with its origin's large files if it is a
-    /// fork; no effect if it is. Says whether it is visible now: a public fork whose origin has become
-    /// private is deleted instead, since it may have what nobody was to see.
+    /// fork; no effect if it is. Returns whether it is visible now: a fork whose origin has meanwhile
+    /// got a narrower audience is deleted instead, since it may contain what was to be hidden.
     pub(crate) async fn activate(&self, key: RepositoryKey) -> Result<bool, DbError> {
-        let hidden = "UPDATE repositories SET state = 'deleting' \
-                      WHERE id = $1 AND state = 'creating' AND is_private = 0 AND EXISTS \
-                      (SELECT 1 FROM repositories o WHERE o.id = repositories.fork_of AND o.is_private = 1)";
+        let hidden = format!(
+            "UPDATE repositories SET state = 'deleting' \
+             WHERE id = $1 AND state = 'creating' AND EXISTS ({})",
+            narrower_origin("repositories.fork_of", &rank_of("repositories"))
+        );
         let sql = "UPDATE repositories SET state = 'active', updated = $1 \
                    WHERE id = $2 AND state = 'creating'";
         let now = time(self.db.now());
@@ -59,47 +63,100 @@ impl Repositories {
 
     /// Forgets a row whose group has no record and can get none.
     pub(crate) async fn undo_create(&self, key: RepositoryKey) -> Result<(), DbError> {
-        let sql = "DELETE FROM repositories WHERE id = $1 AND state = 'creating'";
-        self.db
-            .execute_raw(vec![Statement::new(sql, [key.into()])])
-            .await?;
+        let delete = "DELETE FROM repositories WHERE id = $1 AND state = 'creating'";
+        let mut statements = vec![sql!(delete, key).guarded(Guard::Rows(1))];
+        statements.extend(table::remove_collaborators(key, None));
+        if let Err(error) = self.db.execute(statements).await
+            && error.failed_guard().is_none()
+        {
+            return Err(error);
+        }
         Ok(())
     }
 }
 
-/// The statements that write a row in state `creating`, if the name is free
-/// for its owner.
-pub(crate) fn insert(row: &Row) -> Vec<Statement> {
+/// Returns the statements that write a row in state `creating`. `creator` is the member who creates
+/// it in an organisation without owning that, and becomes its administrator.
+pub(super) fn insert(db: &Db, row: &Row, creator: Option<AccountId>) -> Vec<Statement> {
     let repository = &row.repository;
     let name_key = repository.name.to_ascii_lowercase();
-    vec![
-        Statement::new(
-            "SELECT id FROM repositories WHERE owner_id = $1 AND name_key = $2",
-            [repository.owner.id.into(), name_key.clone().into()],
-        )
-        .guarded(Guard::Rows(0)),
-        Statement::new(
+    let action = match repository.fork_of {
+        Some(_) => "repository.fork",
+        None => "repository.create",
+    };
+    let event = Event::for_repository(action, repository);
+    let mut statements = vec![
+        name_is_free(repository.owner.id, &repository.name),
+        may_create(repository.owner.id, creator),
+        sql!(
             "INSERT INTO repositories (id, owner_id, name, name_key, storage, object_format, \
-             initial_head, is_private, description, state, fork_of, created, updated) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, 'creating', $10, $11, $12)",
-            [
-                repository.key.into(),
-                repository.owner.id.into(),
-                repository.name.clone().into(),
-                name_key.into(),
-                repository.storage.to_string().into(),
-                repository.hash.name().into(),
-                row.initial_head.as_str().into(),
-                repository.is_private.into(),
-                repository.description.clone().into(),
-                repository.fork_of.into(),
-                time(repository.created),
-                time(repository.updated),
-            ],
+             initial_head, is_private, is_internal, is_template, description, state, fork_of, \
+             created, updated) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 'creating', $12, $13, $13)",
+            repository.key,
+            repository.owner.id,
+            repository.name,
+            name_key,
+            repository.storage.to_string(),
+            repository.hash.name(),
+            row.initial_head.as_str(),
+            repository.visibility.is_private(),
+            repository.visibility.is_internal(),
+            repository.is_template,
+            repository.description,
+            repository.fork_of,
+            repository.created,
         ),
         forget_name(repository.owner.id, &repository.name),
-    ]
+        (event.detail("visibility", repository.visibility.as_str())).statement(db),
+    ];
+    if let Some(creator) = creator {
+        statements.extend(table::put_collaborator(
+            repository.key,
+            creator,
+            AccessLevel::Admin,
+        ));
+    }
+    statements
 }
 
 /// The index of the statement of [`insert`] that fails if the name is taken.
-pub(crate) const NAME_IS_FREE: usize = 0;
+pub(super) const NAME_IS_FREE: usize = 0;
+/// The index of the statement of [`insert`] that fails if the owner or the permission is gone.
+pub(super) const MAY_CREATE: usize = 1;
+
+/// Returns a guard that the owner has no repository of this name.
+pub(super) fn name_is_free(owner: AccountId, name: &str) -> Statement {
+    let query = "SELECT id FROM repositories WHERE owner_id = $1 AND name_key = $2";
+    sql!(query, owner, name.to_ascii_lowercase()).guarded(Guard::Rows(0))
+}
+
+/// Returns a guard that the owner still exists, and that `creator` may still create repositories in it.
+pub(super) fn may_create(owner: AccountId, creator: Option<AccountId>) -> Statement {
+    let exists = "SELECT u.id FROM users u WHERE u.id = $1 AND u.is_deleted = 0";
+    let mut query = SqlBuilder::new(sql!(exists, owner));
+    if let Some(creator) = creator {
+        let granted = granted_owners(creator, "u.id", Rights::CREATE_REPOSITORIES);
+        query.push(sql!("AND")).push(granted);
+    }
+    query.build().guarded(Guard::Rows(1))
+}
+
+/// Returns the member who creates a repository in an organisation without owning it, and the grant
+/// that the namespace's viewer has on the new repository.
+pub(super) fn creator_in(namespace: &Namespace) -> (Option<AccountId>, Grant) {
+    let creator = namespace.grant.delegate(Rights::CREATE_REPOSITORIES);
+    let grant = creator.map_or(namespace.grant, |id| {
+        Grant::new(
+            id,
+            namespace.grant.rights_of(id) | Rights::of(AccessLevel::Admin),
+        )
+    });
+    (creator, grant)
+}
+
+/// Returns a query for the repository, if it is active and still has the owner that it was read with.
+pub(crate) fn is_unmoved(repository: &Repository) -> Statement {
+    let query = "SELECT id FROM repositories WHERE id = $1 AND owner_id = $2 AND state = 'active'";
+    sql!(query, repository.key, repository.owner.id)
+}

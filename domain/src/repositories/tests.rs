@@ -4,7 +4,8 @@ use git_id::HashKind;
 
 use super::{
     CreateRepositoryError, DeleteRepositoryError, Edit, EditRepositoryError, Filter,
-    ForkRepositoryError, NewRepository, Reconciled, Repository, RepositoryNameError, Sort,
+    ForkRepositoryError, NewRepository, Reconciled, Repository, RepositoryNameError,
+    RepositoryVisibility, Sort,
 };
 use crate::accounts::User;
 use crate::testing::{faulty_forge, forge, user};
@@ -19,7 +20,8 @@ fn new(name: &str, is_private: bool) -> NewRepository<'_> {
     NewRepository {
         name,
         description: "",
-        is_private,
+        visibility: RepositoryVisibility::private_if(is_private),
+        is_template: false,
         default_branch: None,
         hash: HashKind::Sha1,
     }
@@ -103,7 +105,7 @@ async fn settings_change() {
     let edit = Edit {
         name: Some("new"),
         description: Some("what it is"),
-        is_private: Some(true),
+        visibility: Some(RepositoryVisibility::Private),
         default_branch: Some("trunk"),
         ..Edit::default()
     };
@@ -115,7 +117,7 @@ async fn settings_change() {
         .unwrap()
         .unwrap();
     assert_eq!(
-        (found.is_private, found.description.as_str()),
+        (found.is_private(), found.description.as_str()),
         (true, "what it is")
     );
     let record = forge.repositories.record(&found).await.unwrap();
@@ -148,7 +150,7 @@ async fn a_setting_that_is_not_named_stays_as_another_request_has_made_it() {
     let alice = user(&forge, "alice").await;
     let seen = create(&forge, &alice, "project", false).await;
     let hide = Edit {
-        is_private: Some(true),
+        visibility: Some(RepositoryVisibility::Private),
         ..Edit::default()
     };
     forge.repositories.edit(&seen, hide).await.unwrap();
@@ -157,7 +159,7 @@ async fn a_setting_that_is_not_named_stays_as_another_request_has_made_it() {
         ..Edit::default()
     };
     let edited = forge.repositories.edit(&seen, describe).await.unwrap();
-    assert!(edited.is_private);
+    assert!(edited.is_private());
     assert_eq!(edited.description, "what it is");
 }
 
@@ -172,7 +174,7 @@ async fn a_fork_that_was_begun_before_its_origin_was_hidden_is_undone() {
         assert!(failed.is_err());
         faulty.allow_writes(i64::MAX);
         let hide = Edit {
-            is_private: Some(true),
+            visibility: Some(RepositoryVisibility::Private),
             ..Edit::default()
         };
         forge.repositories.edit(&made, hide).await.unwrap();
@@ -199,7 +201,7 @@ async fn a_fork_shares_its_originals_slot_and_privacy() {
         .await
         .unwrap();
     assert_eq!(fork.slot(), made.slot());
-    assert_eq!((fork.is_private, fork.fork_of), (true, Some(made.key)));
+    assert_eq!((fork.is_private(), fork.fork_of), (true, Some(made.key)));
     let again = forge.repositories.fork(&made, (&bob).into(), None).await;
     assert_eq!(
         again,
@@ -326,7 +328,7 @@ async fn a_second_try_finishes_a_failed_creation() {
             .await
             .unwrap()
             .unwrap();
-        assert!(!found.is_private);
+        assert!(!found.is_private());
         assert!(forge.repositories.record(&found).await.is_ok());
     }
 }
@@ -346,7 +348,7 @@ async fn of_two_creations_of_one_name_at_one_time_one_wins() {
     faulty.allow_writes(i64::MAX);
     let second = create(&forge, &alice, "project", false).await;
     let mut first = second.clone();
-    first.is_private = true;
+    first.visibility = RepositoryVisibility::Private;
     let late = forge.repositories.activate_as(&first).await;
     assert_eq!(late.unwrap_err().failure(), Failure::Conflict);
     // A retry of the second whose answer was lost is no conflict.

@@ -18,7 +18,8 @@ async fn create(forge: &Forge, owner: &User, name: &str) -> Repository {
     let new = NewRepository {
         name,
         description: "kept",
-        is_private: true,
+        visibility: Default::default(),
+        is_template: false,
         default_branch: None,
         hash: HashKind::Sha1,
     };

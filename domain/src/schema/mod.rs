@@ -22,6 +22,7 @@ const STEPS: &[(&str, &str)] = &[
     ("account_settings", ACCOUNT_SETTINGS),
     ("repository_settings", REPOSITORY_SETTINGS),
     ("audit", include_str!("audit.sql")),
+    ("access", include_str!("access.sql")),
 ];
 
 /// All migrations, in order.

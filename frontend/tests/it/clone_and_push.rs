@@ -30,7 +30,8 @@ pub(crate) async fn create(forge: &TestForge, owner: &domain::User, name: &str, 
     let new = domain::repositories::NewRepository {
         name,
         description: "",
-        is_private,
+        visibility: domain::repositories::RepositoryVisibility::private_if(is_private),
+        is_template: false,
         default_branch: None,
         hash: git_id::HashKind::Sha1,
     };
@@ -281,7 +282,7 @@ async fn a_push_to_ones_own_namespace_makes_a_private_repository() {
         .unwrap()
         .unwrap();
     assert_eq!(
-        (made.name.as_str(), made.is_private, made.owner.id),
+        (made.name.as_str(), made.is_private(), made.owner.id),
         ("Fresh", true, alice.id)
     );
     let elsewhere = fails(
@@ -362,7 +363,8 @@ async fn a_sha256_repository_is_pushed_and_cloned() {
     let new = domain::repositories::NewRepository {
         name: "wide",
         description: "",
-        is_private: false,
+        visibility: domain::repositories::RepositoryVisibility::Public,
+        is_template: false,
         default_branch: None,
         hash: git_id::HashKind::Sha256,
     };

@@ -258,7 +258,7 @@ async fn an_address_is_good_for_one_pack_and_no_longer_than_its_holder_s_right()
         .unwrap()
         .unwrap();
     let private = Edit {
-        is_private: Some(true),
+        visibility: Some(domain::repositories::RepositoryVisibility::Private),
         ..Edit::default()
     };
     forge.forge.repositories.edit(&row, private).await.unwrap();

@@ -81,6 +81,15 @@ impl Columns {
         }
     }
 
+    /// Reads the next column as text or `NULL`.
+    pub fn optional_text(&mut self) -> Result<Option<String>, DbError> {
+        match self.value() {
+            Value::Null => Ok(None),
+            Value::Text(text) => Ok(Some(text)),
+            _ => Err(self.bad()),
+        }
+    }
+
     /// Reads the next column as text and converts it with `parse`.
     pub fn parsed<T>(&mut self, parse: impl FnOnce(&str) -> Option<T>) -> Result<T, DbError> {
         let text = self.text()?;

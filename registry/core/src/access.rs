@@ -3,29 +3,14 @@
 use std::marker::PhantomData;
 
 use domain::accounts::Owner;
-use domain::tokens::Level;
-use domain::{AccountId, Action, Viewer};
+use domain::permissions::{AccessLevel, Grant};
+use domain::{Access, AccountId, Action, RepositoryKey, Viewer};
 use frontend_core::permission::Permission;
 use platform_db::{SqlBuilder, sql};
 
 use crate::package::select_packages;
-use crate::permission::{authorize_administration, clearance};
-use crate::{Package, PackageKey, Registry, RegistryError, Visibility, authorize};
-
-fn level<P: Permission>() -> Level {
-    match P::ACTION {
-        Action::Read => Level::Read,
-        Action::Write | Action::Administer => Level::Write,
-    }
-}
-
-/// Checks the scope that `P` needs beyond its level.
-fn require_extra_scope<P: Permission>(viewer: &Viewer) -> Result<(), RegistryError> {
-    match P::ACTION {
-        Action::Read | Action::Write => Ok(()),
-        Action::Administer => RegistryError::require(authorize_administration(viewer)),
-    }
-}
+use crate::permission::{Protection, authorize};
+use crate::{Package, PackageKey, Registry, RegistryError, Visibility};
 
 /// A package name on which the viewer has permission `P`. The package need not exist.
 #[derive(Debug)]
@@ -34,6 +19,7 @@ pub struct Authorized<P> {
     pub(crate) key: PackageKey,
     pub(crate) owner: Owner,
     pub(crate) package: Option<Package>,
+    protection: Protection,
     permission: PhantomData<P>,
 }
 
@@ -50,15 +36,18 @@ impl<P> Authorized<P> {
 
     /// Whether the viewer may also write.
     pub fn may_write(&self) -> bool {
-        self.require(Level::Write).is_ok()
+        authorize(&self.viewer, Action::Write, &self.protection) == Access::Granted
     }
 
-    fn require(&self, level: Level) -> Result<(), RegistryError> {
-        let visibility = self
-            .package
-            .as_ref()
-            .map_or(Visibility::Private, |p| p.visibility);
-        RegistryError::require(authorize(&self.viewer, level, self.owner.id, visibility))
+    /// Whether the viewer may also change the package's settings.
+    pub fn may_administer(&self) -> bool {
+        authorize(&self.viewer, Action::Administer, &self.protection) == Access::Granted
+    }
+
+    /// Whether the viewer's account administers the package, whatever its token's scopes.
+    pub(crate) fn is_administrator(&self) -> bool {
+        let user = self.viewer.user();
+        user.is_some_and(|user| self.protection.level_of(user) >= AccessLevel::Admin)
     }
 }
 
@@ -67,8 +56,9 @@ impl<P> Authorized<P> {
 #[derive(Debug)]
 pub struct OwnerAccess<P> {
     pub(crate) owner: Owner,
-    /// The most restricted visibility that the viewer can see.
-    pub(crate) clearance: Visibility,
+    pub(crate) viewer: Viewer,
+    /// Whether the viewer may write all of the owner's packages.
+    pub(crate) may_write: bool,
     permission: PhantomData<P>,
 }
 
@@ -76,20 +66,65 @@ pub struct OwnerAccess<P> {
 /// query while the credentials are checked.
 #[derive(Debug)]
 pub struct Guarded<T> {
-    pub(crate) owner: AccountId,
-    pub(crate) visibility: Visibility,
-    pub(crate) value: T,
+    protection: Protection,
+    value: T,
 }
 
 impl<T> Guarded<T> {
-    /// Returns the value if the viewer may read the package.
-    pub fn read(self, viewer: &Viewer) -> Result<T, RegistryError> {
-        RegistryError::require(authorize(viewer, Level::Read, self.owner, self.visibility))?;
-        Ok(self.value)
+    pub(crate) fn new(
+        value: T,
+        owner: i64,
+        visibility: Visibility,
+        repository: Option<RepositoryKey>,
+    ) -> Self {
+        let protection = Protection {
+            repository,
+            ..Protection::unlinked(AccountId(owner), visibility, Grant::default())
+        };
+        Self { protection, value }
     }
 }
 
 impl Registry {
+    /// Returns the value if the viewer may read the package.
+    pub async fn read<T>(&self, viewer: &Viewer, guarded: Guarded<T>) -> Result<T, RegistryError> {
+        self.unguard(viewer, Action::Read, guarded).await
+    }
+
+    pub(crate) async fn unguard<T>(
+        &self,
+        viewer: &Viewer,
+        action: Action,
+        Guarded {
+            mut protection,
+            value,
+        }: Guarded<T>,
+    ) -> Result<T, RegistryError> {
+        // Only access through a role, a team or a collaboration needs another query.
+        if authorize(viewer, action, &protection) != Access::Granted {
+            self.load_grant(viewer, &mut protection).await?;
+        }
+        RegistryError::require(authorize(viewer, action, &protection))?;
+        Ok(value)
+    }
+
+    async fn load_grant(
+        &self,
+        viewer: &Viewer,
+        package: &mut Protection,
+    ) -> Result<(), RegistryError> {
+        if viewer
+            .user()
+            .is_some_and(|user| package.level_of(user) < AccessLevel::Admin)
+        {
+            let organizations = &self.state.forge.organizations;
+            package.grant = organizations
+                .grant(viewer, package.owner, package.repository)
+                .await?;
+        }
+        Ok(())
+    }
+
     /// Looks up a package name and checks that the viewer has permission `P` on it.
     pub async fn open<P: Permission>(
         &self,
@@ -105,20 +140,32 @@ impl Registry {
                 key.name_key(),
             ))
             .build();
-        let (owner, package) = tokio::join!(
-            self.find_owner(viewer, &key.owner),
+        // The package's visibility covers its owner's, and a collaborator of the linked repository
+        // need not see the owner.
+        let organizations = &self.state.forge.organizations;
+        let (namespace, package): (_, Option<Package>) = tokio::try_join!(
+            organizations.namespace_even_hidden(viewer, &key.owner),
             self.db.fetch_optional(query)
-        );
-        let authorized = Authorized {
+        )?;
+        let namespace = namespace.ok_or(RegistryError::PackageNotFound)?;
+        let mut protection =
+            Protection::unlinked(namespace.owner.id, Visibility::Private, namespace.grant);
+        if let Some(package) = &package {
+            protection.visibility = package.visibility;
+            protection.repository = package.granting_repository;
+        }
+        if protection.repository.is_some() {
+            self.load_grant(viewer, &mut protection).await?;
+        }
+        RegistryError::require(authorize(viewer, P::ACTION, &protection))?;
+        Ok(Authorized {
             viewer: viewer.clone(),
-            owner: owner?,
-            package: package?,
+            owner: namespace.owner,
+            package,
             key,
+            protection,
             permission: PhantomData,
-        };
-        authorized.require(level::<P>())?;
-        require_extra_scope::<P>(viewer)?;
-        Ok(authorized)
+        })
     }
 
     /// Looks up an owner and checks that the viewer has permission `P` on the owner's packages.
@@ -127,26 +174,28 @@ impl Registry {
         viewer: &Viewer,
         name: &str,
     ) -> Result<OwnerAccess<P>, RegistryError> {
-        let owner = self.find_owner(viewer, name).await?;
-        // Deleted packages count as private.
-        let visibility = match level::<P>() {
-            Level::Read => Visibility::Public,
-            Level::Write => Visibility::Private,
+        let namespace = self
+            .state
+            .forge
+            .organizations
+            .namespace(viewer, name)
+            .await?;
+        let namespace = namespace.ok_or(RegistryError::PackageNotFound)?;
+        let decide = |action| {
+            // Deleted packages count as private.
+            let visibility = match action {
+                Action::Read => Visibility::Public,
+                _ => Visibility::Private,
+            };
+            let protection = Protection::unlinked(namespace.owner.id, visibility, namespace.grant);
+            authorize(viewer, action, &protection)
         };
-        RegistryError::require(authorize(viewer, level::<P>(), owner.id, visibility))?;
-        require_extra_scope::<P>(viewer)?;
+        RegistryError::require(decide(P::ACTION))?;
         Ok(OwnerAccess {
-            clearance: clearance(viewer, owner.id),
-            owner,
+            may_write: decide(Action::Write) == Access::Granted,
+            viewer: viewer.clone(),
+            owner: namespace.owner,
             permission: PhantomData,
         })
-    }
-
-    /// Finds an owner. Only administrators see a disabled account.
-    async fn find_owner(&self, viewer: &Viewer, name: &str) -> Result<Owner, RegistryError> {
-        let user = self.state.forge.accounts.find_visible(viewer, name).await?;
-        user.as_ref()
-            .map(Owner::from)
-            .ok_or(RegistryError::PackageNotFound)
     }
 }

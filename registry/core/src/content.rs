@@ -3,9 +3,8 @@
 //! Blobs are found by digest only within one package name, so knowing a digest grants nothing.
 
 use chunking::{BlobId, Hashes};
-use domain::AccountId;
 use domain::accounts::USER_IS_LISTED;
-use domain::tokens::Level;
+use domain::{Action, RepositoryKey};
 use frontend_core::permission::Write;
 use platform_blobs::{Blob, Reference, StagedBlob, WriteOptions};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
@@ -13,8 +12,8 @@ use runtime::Timestamp;
 use serde::Deserialize;
 use storage_node_api::DedupDomain;
 
-use crate::package::{JOIN_REPOSITORY, VISIBILITY};
-use crate::{Authorized, Guarded, PackageKey, Registry, RegistryError, Visibility, authorize};
+use crate::package::{GRANTING_REPOSITORY, JOIN_REPOSITORY, VISIBILITY};
+use crate::{Authorized, Guarded, PackageKey, Registry, RegistryError, Visibility};
 
 /// The kind of the blob references that `registry_blobs` rows hold.
 pub(crate) const REFERENCE_KIND: &str = "package";
@@ -44,6 +43,7 @@ pub struct PackageBlob {
     owner_id: i64,
     name_key: String,
     visibility: Visibility,
+    granting_repository: Option<RepositoryKey>,
     domain: DedupDomain,
     size: u64,
     #[serde(deserialize_with = "parse_blob_id")]
@@ -87,11 +87,9 @@ impl PackageBlob {
     }
 
     fn guarded(self) -> Guarded<Self> {
-        Guarded {
-            owner: AccountId(self.owner_id),
-            visibility: self.visibility,
-            value: self,
-        }
+        let (owner, visibility, repository) =
+            (self.owner_id, self.visibility, self.granting_repository);
+        Guarded::new(self, owner, visibility, repository)
     }
 }
 
@@ -101,7 +99,7 @@ fn select_blobs(key: &PackageKey) -> SqlBuilder {
     SqlBuilder::new(sql!(
         format!(
             "SELECT b.id, b.owner_id, b.name_key, {VISIBILITY} AS visibility, b.domain, b.size, \
-             b.sha256, b.sha512, b.expires, \
+             b.sha256, b.sha512, b.expires, {GRANTING_REPOSITORY} AS granting_repository, \
              (SELECT v.version FROM registry_files f JOIN registry_versions v ON v.id = f.version_id \
               WHERE f.blob_id = b.id AND v.package_id + 0 = p.id AND v.deletion IS NULL \
               ORDER BY f.version_id LIMIT 1) AS used_by \
@@ -148,10 +146,15 @@ impl Registry {
         let filter = format!("AND b.{column} = $1 ORDER BY b.name_key LIMIT {MOUNT_CANDIDATES}");
         let query = select_blobs(&target.key).push(sql!(filter, value)).build();
         let found: Vec<PackageBlob> = self.db.fetch_all(query).await?;
-        let mut readable = found
-            .into_iter()
-            .filter(|blob| blob.is_readable(self.db.now()));
-        Ok(readable.find_map(|blob| blob.guarded().read(&target.viewer).ok()))
+        let now = self.db.now();
+        for blob in found {
+            if blob.is_readable(now)
+                && let Ok(blob) = self.read(&target.viewer, blob.guarded()).await
+            {
+                return Ok(Some(blob));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the blobs with these digests that a new version can claim. They include blobs of
@@ -273,14 +276,13 @@ impl Registry {
         blob: &PackageBlob,
     ) -> Result<(), RegistryError> {
         let (now, period) = (self.db.now(), self.config.unclaimed_blob_expiry);
-        let access = authorize(
-            viewer,
-            Level::Write,
-            AccountId(blob.owner_id),
-            blob.visibility,
-        );
         let expires_soon = blob.used_by.is_none() && blob.expires < Some(now.plus(period / 2));
-        if expires_soon && access == domain::Access::Granted {
+        if expires_soon
+            && (self
+                .unguard(viewer, Action::Write, blob.clone().guarded())
+                .await)
+                .is_ok()
+        {
             let renew = "UPDATE registry_blobs SET expires = $1 WHERE id = $2";
             self.db
                 .execute(sql!(renew, now.plus(period), blob.id))

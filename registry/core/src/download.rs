@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use chunking::BlobId;
-use domain::AccountId;
+use domain::RepositoryKey;
 use domain::accounts::USER_IS_LISTED;
 use platform_blobs::Blob;
 use platform_db::{Batch, Failure, sql};
@@ -14,7 +14,7 @@ use storage_node_api::DedupDomain;
 
 use crate::content::parse_blob_id;
 use crate::limits::{FLUSH_VERSIONS, MAX_PENDING_COUNTS};
-use crate::package::{JOIN_REPOSITORY, VISIBILITY};
+use crate::package::{GRANTING_REPOSITORY, JOIN_REPOSITORY, VISIBILITY};
 use crate::registry::search_text;
 use crate::{
     Authorized, Guarded, PackageId, PackageKey, Registry, RegistryError, VersionId, VersionState,
@@ -26,6 +26,7 @@ use crate::{
 pub struct Download {
     owner_id: i64,
     visibility: Visibility,
+    granting_repository: Option<RepositoryKey>,
     package_id: PackageId,
     version_id: VersionId,
     /// The version's name. For a tag, the name of its target.
@@ -80,7 +81,7 @@ impl Registry {
             "SELECT p.owner_id, {VISIBILITY} AS visibility, p.id AS package_id, t.id AS version_id, t.version, \
              CASE v.state WHEN 'active' THEN t.state ELSE v.state END AS state, \
              CASE v.state WHEN 'active' THEN t.reason ELSE v.reason END AS reason, \
-             t.metadata, b.domain, b.sha256, b.size \
+             t.metadata, b.domain, b.sha256, b.size, {GRANTING_REPOSITORY} AS granting_repository \
              FROM users u JOIN registry_packages p ON p.owner_id = u.id {JOIN_REPOSITORY} \
              JOIN registry_versions v ON v.package_id = p.id \
              JOIN registry_versions t ON t.id = v.target_id \
@@ -97,10 +98,10 @@ impl Registry {
             search_text(file)
         );
         let found: Option<Download> = self.db.fetch_optional(query).await?;
-        Ok(found.map(|download| Guarded {
-            owner: AccountId(download.owner_id),
-            visibility: download.visibility,
-            value: download,
+        Ok(found.map(|download| {
+            let (owner, visibility) = (download.owner_id, download.visibility);
+            let repository = download.granting_repository;
+            Guarded::new(download, owner, visibility, repository)
         }))
     }
 
@@ -115,7 +116,7 @@ impl Registry {
         let Some(found) = self.find_download(&access.key, version, file).await? else {
             return Ok(None);
         };
-        let download = found.read(&access.viewer)?;
+        let download = self.read(&access.viewer, found).await?;
         let content = self.blobs.read_to_bytes(&download.blob(), limit).await?;
         Ok(Some((download, content)))
     }

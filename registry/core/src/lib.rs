@@ -35,7 +35,6 @@ pub use error::RegistryError;
 pub use list::{Listing, PackageFilter};
 pub use module::RegistryModule;
 pub use package::{Package, PackageId, PackageKey, Visibility, VisibilitySetting};
-pub use permission::authorize;
 pub use publish::{FileContent, NewTag, NewVersion};
 pub use registry::Registry;
 pub use schema::SCHEMA;

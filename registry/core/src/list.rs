@@ -1,18 +1,18 @@
 //! Lookups and listings of packages, versions and files.
 
 use domain::accounts::USER_IS_LISTED;
-use domain::tokens::Level;
-use domain::{Access, AccountId, Action, Repository, RepositoryKey, Viewer};
+use domain::permissions::{authorize_browsing, authorize_unit};
+use domain::tokens::Category;
+use domain::{Access, Action, Repository, RepositoryKey, Viewer};
 use frontend_core::permission::{Read, Write};
 use platform_db::{Page, Slice, SqlBuilder, Statement, sql};
 
-use crate::package::{JOIN_REPOSITORY, select_packages, visible_at};
-use crate::permission::clearance;
+use crate::package::{JOIN_REPOSITORY, select_packages};
+use crate::permission::visible_packages;
 use crate::registry::search_text;
 use crate::version::{PackageFile, select_versions};
 use crate::{
     Authorized, Dependency, OwnerAccess, Package, PackageId, Registry, RegistryError, Version,
-    Visibility, authorize,
 };
 
 /// The condition that `v` is listed on its own: it is live, and no live tag or index contains it.
@@ -45,9 +45,9 @@ pub enum Listing {
 
 impl PackageFilter {
     fn condition(&self, access: &OwnerAccess<Read>) -> Statement {
-        let visible = visible_at(access.clearance);
-        let base = format!("p.owner_id = $1 AND p.tombstone = 0 AND {visible}");
+        let base = "p.owner_id = $1 AND p.tombstone = 0 AND";
         let mut condition = SqlBuilder::new(sql!(base, access.owner.id.0));
+        condition.push(visible_packages(&access.viewer));
         if !self.package_type.is_empty() {
             condition.push(sql!("AND p.type = $1", search_text(&self.package_type)));
         }
@@ -121,11 +121,7 @@ impl Registry {
         last: &str,
         limit: u32,
     ) -> Result<Vec<String>, RegistryError> {
-        // No account has the id 0, so it stands for any other owner.
-        let other = AccountId(0);
-        let own = viewer.account().unwrap_or(other);
-        RegistryError::require(authorize(viewer, Level::Read, other, Visibility::Public))?;
-        let [of_others, of_own] = [other, own].map(|owner| visible_at(clearance(viewer, owner)));
+        RegistryError::require(authorize_browsing(viewer, Category::Package))?;
         let last = search_text(last);
         let (last_owner, last_name) = last.split_once('/').unwrap_or((&last, ""));
         // CROSS JOIN fixes the join order, so that both indexes yield rows in the requested order.
@@ -134,11 +130,13 @@ impl Registry {
              CROSS JOIN registry_packages p {JOIN_REPOSITORY} \
              WHERE p.owner_id = u.id AND {USER_IS_LISTED} AND p.type = $1 AND p.tombstone + 0 = 0 \
              AND u.name_key >= $2 AND (u.name_key > $2 OR p.name_key > $3) \
-             AND ({of_others} OR (u.id = $4 AND {of_own})) \
              AND EXISTS (SELECT 1 FROM registry_versions v WHERE v.package_id = p.id AND v.deletion IS NULL) \
-             ORDER BY u.name_key, p.name_key LIMIT $5"
+             AND"
         );
-        let query = sql!(query, package_type, last_owner, last_name, own.0, limit);
+        let query = SqlBuilder::new(sql!(query, package_type, last_owner, last_name))
+            .push(visible_packages(viewer))
+            .push(sql!("ORDER BY u.name_key, p.name_key LIMIT $1", limit))
+            .build();
         Ok(self.db.fetch_all(query).await?)
     }
 
@@ -155,10 +153,10 @@ impl Registry {
             .state
             .forge
             .repositories
-            .by_key(RepositoryKey(id))
+            .by_key_as(viewer, RepositoryKey(id))
             .await?;
         Ok(found.filter(|repository| {
-            match domain::authorize(viewer, Action::Read, Some(repository)) {
+            match authorize_unit(viewer, Action::Read, None, Some(repository)) {
                 Access::Granted => true,
                 // A token for packages needs no further scope to name a public repository.
                 Access::Forbidden(_) => repository.is_public(),

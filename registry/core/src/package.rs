@@ -1,5 +1,6 @@
 //! Packages and their visibility.
 
+use domain::RepositoryKey;
 use platform_db::{Statement, id_type, sql, text_enum};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -21,7 +22,7 @@ text_enum! {
         Public = "public",
         /// Every signed-in account that is not restricted.
         Internal = "internal",
-        /// The owner and site administrators.
+        /// The owner, accounts that were granted access, and site administrators.
         Private = "private",
     }
 }
@@ -31,7 +32,7 @@ text_enum! {
     #[derive(utoipa::ToSchema)]
     #[schema(as = PackageVisibilitySetting)]
     pub enum VisibilitySetting {
-        /// Public while linked to a public repository, otherwise private.
+        /// That of the linked repository, otherwise private.
         Inherit = "inherit",
         /// Always public.
         Public = "public",
@@ -71,6 +72,8 @@ pub struct Package {
     pub setting: VisibilitySetting,
     /// The linked repository, unless that is deleted.
     pub(crate) repository_id: Option<i64>,
+    /// The linked repository, if its writers may publish.
+    pub(crate) granting_repository: Option<RepositoryKey>,
     /// Whether a publish may still link it to its source repository.
     pub auto_link: bool,
     /// The tags that cannot be moved or deleted.
@@ -85,33 +88,30 @@ pub struct Package {
     pub purge_after: Option<Timestamp>,
 }
 
-/// Joins a package `p` to its repository `r` and its owner `o`.
+/// Joins a package `p` to its repository `r` and its owner `o`. A link ends when the repository moves
+/// to another owner.
 pub(crate) const JOIN_REPOSITORY: &str = "LEFT JOIN repositories r ON r.id = p.repository_id \
-     AND r.state = 'active' LEFT JOIN users o ON o.id = p.owner_id";
+     AND r.state = 'active' AND r.owner_id + 0 = p.owner_id LEFT JOIN users o ON o.id = p.owner_id";
+
+/// The id of the repository `r`, or `NULL` if its packages unit is turned off.
+pub(crate) const GRANTING_REPOSITORY: &str = "CASE WHEN (r.disabled_units & 16) = 0 THEN r.id END";
 
 /// The visibility in effect for `p`, which is never wider than its owner's. Missing rows give
 /// `private`, so deleting a repository never reveals a package.
 pub(crate) const VISIBILITY: &str = "CASE WHEN o.visibility = 'private' THEN 'private' \
      WHEN p.visibility = 'public' OR (p.visibility = 'inherit' AND r.is_private = 0) \
      THEN CASE o.visibility WHEN 'public' THEN 'public' ELSE 'internal' END \
-     WHEN p.visibility = 'internal' THEN 'internal' ELSE 'private' END";
+     WHEN p.visibility = 'internal' OR (p.visibility = 'inherit' AND r.is_internal = 1) \
+     THEN 'internal' ELSE 'private' END";
 
 /// Selects [`Package`] rows as `p`.
 pub(crate) fn select_packages() -> Statement {
     sql!(format!(
         "SELECT p.id, p.type, p.name, {VISIBILITY} AS visibility, p.visibility AS setting, \
-         r.id AS repository_id, p.auto_link, p.immutable_tags, p.downloads, p.updated, p.deleted, \
+         r.id AS repository_id, {GRANTING_REPOSITORY} AS granting_repository, \
+         p.auto_link, p.immutable_tags, p.downloads, p.updated, p.deleted, \
          p.purge_after FROM registry_packages p {JOIN_REPOSITORY}"
     ))
-}
-
-/// The condition that `p` is no more restricted than `clearance`.
-pub(crate) fn visible_at(clearance: Visibility) -> String {
-    match clearance {
-        Visibility::Public => format!("{VISIBILITY} = 'public'"),
-        Visibility::Internal => format!("{VISIBILITY} <> 'private'"),
-        Visibility::Private => "1 = 1".to_owned(),
-    }
 }
 
 impl PackageKey {

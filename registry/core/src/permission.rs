@@ -1,76 +1,127 @@
-//! The one function that decides who may do what with a package.
+//! The one function that decides who may do what with a package, and its SQL counterpart.
 
-use domain::permissions::{Reason, SignedIn};
+use domain::permissions::{
+    AccessLevel, Grant, Reason, Rights, granted_owners, granted_repositories, privileged_user,
+};
 use domain::tokens::{Category, Level};
-use domain::{Access, AccountId, Viewer};
+use domain::{Access, AccountId, Action, RepositoryKey, Unit, User, Viewer};
+use platform_db::{SqlBuilder, Statement, sql};
 
 use crate::Visibility;
+use crate::package::{GRANTING_REPOSITORY, VISIBILITY};
 
-/// Decides whether `viewer` may read or write a package of `owner`.
-///
-/// A package that does not exist yet is checked as a private one, so a caller cannot tell the two
-/// apart. Writing covers publishing, deleting and restoring.
-pub fn authorize(
-    viewer: &Viewer,
-    level: Level,
-    owner: AccountId,
-    visibility: Visibility,
-) -> Access {
-    if visibility > clearance(viewer, owner) {
-        return Access::Hidden;
+/// The properties of a package on which access to it depends.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Protection {
+    pub(crate) owner: AccountId,
+    /// The visibility in effect. A package that does not exist yet counts as private, so a caller
+    /// cannot tell the two apart.
+    pub(crate) visibility: Visibility,
+    /// The linked repository, unless its packages unit is turned off.
+    pub(crate) repository: Option<RepositoryKey>,
+    /// The viewer's grant on the owner and on that repository.
+    pub(crate) grant: Grant,
+}
+
+impl Protection {
+    /// Describes a package that is linked to no repository.
+    pub(crate) fn unlinked(owner: AccountId, visibility: Visibility, grant: Grant) -> Self {
+        Self {
+            owner,
+            visibility,
+            repository: None,
+            grant,
+        }
     }
-    let Some(account) = viewer.signed_in() else {
-        return match level {
-            Level::Read => Access::Granted,
-            Level::Write => Access::SignIn,
-        };
+
+    /// Returns the level that a user was granted, without regard to the visibility.
+    pub(crate) fn level_of(&self, user: &User) -> AccessLevel {
+        let rights = self.grant.rights_of(user.id);
+        let is_linked = self.repository.is_some();
+        let on_repository = |unit, level| is_linked && rights.level_on(unit) >= level;
+        if user.is_admin || user.id == self.owner || rights.level() >= AccessLevel::Admin {
+            AccessLevel::Admin
+        } else if rights.contains(Rights::WRITE_PACKAGES)
+            || on_repository(Unit::Code, AccessLevel::Write)
+            || on_repository(Unit::Packages, AccessLevel::Write)
+        {
+            AccessLevel::Write
+        } else if rights.contains(Rights::READ_PACKAGES)
+            || on_repository(Unit::Packages, AccessLevel::Read)
+        {
+            AccessLevel::Read
+        } else {
+            AccessLevel::None
+        }
+    }
+}
+
+/// Decides whether `viewer` may perform an action on a package.
+///
+/// Writing covers publishing, deleting and restoring. Administering covers settings and purging, and
+/// also needs the scope `write:user`: if a token that only publishes leaks, it cannot lift
+/// immutability or reveal a package.
+pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -> Access {
+    let is_visible = package.visibility == Visibility::Public
+        || privileged_user(viewer).is_some_and(|user| {
+            (package.visibility == Visibility::Internal && !user.is_restricted)
+                || package.level_of(user) >= AccessLevel::Read
+        });
+    let account = match viewer.signed_in() {
+        _ if !is_visible => return Access::Hidden,
+        None if action == Action::Read => return Access::Granted,
+        None => return Access::SignIn,
+        Some(account) => account,
     };
-    if level == Level::Write && !manages(account, owner) {
+    let needed = match action {
+        Action::Read => AccessLevel::None,
+        Action::Write => AccessLevel::Write,
+        Action::Administer | Action::Own => AccessLevel::Admin,
+    };
+    if package.level_of(&account.user) < needed {
         return Access::Forbidden(Reason::NotPermitted);
     }
-    let category = Category::Package;
-    if !account.scopes.allow(level, category) {
-        return Access::Forbidden(Reason::Scope { level, category });
-    }
-    Access::Granted
-}
-
-/// Decides whether a viewer who may write may also change settings and purge. A token that only
-/// publishes may not: if it leaks, it cannot lift immutability or reveal a package.
-pub(crate) fn authorize_administration(viewer: &Viewer) -> Access {
-    let (level, category) = (Level::Write, Category::User);
-    match viewer.signed_in() {
-        Some(account) if account.scopes.allow(level, category) => Access::Granted,
-        Some(_) => Access::Forbidden(Reason::Scope { level, category }),
-        None => Access::SignIn,
+    let extra = (needed == AccessLevel::Admin).then_some((Level::Write, Category::User));
+    let mut scopes = [(action.scope_level(), Category::Package)]
+        .into_iter()
+        .chain(extra);
+    match scopes.find(|(level, category)| !account.scopes.allow(*level, *category)) {
+        Some((level, category)) => Access::Forbidden(Reason::Scope { level, category }),
+        None => Access::Granted,
     }
 }
 
-/// The most restricted visibility among `owner`'s packages that `viewer` can see.
-/// Listings filter by it, so they agree with [`authorize`].
-pub(crate) fn clearance(viewer: &Viewer, owner: AccountId) -> Visibility {
-    match viewer.signed_in() {
-        None => Visibility::Public,
-        Some(account) if account.scopes.public_only() => Visibility::Public,
-        Some(account) if manages(account, owner) => Visibility::Private,
-        Some(account) if account.user.is_restricted => Visibility::Public,
-        Some(_) => Visibility::Internal,
+/// Returns the condition that [`authorize`] does not hide the package `p`.
+pub(crate) fn visible_packages(viewer: &Viewer) -> Statement {
+    let Some(user) = privileged_user(viewer) else {
+        return sql!(format!("{VISIBILITY} = 'public'"));
+    };
+    if user.is_admin {
+        return sql!("1 = 1");
     }
-}
-
-fn manages(account: &SignedIn, owner: AccountId) -> bool {
-    account.user.is_admin || account.user.id == owner
+    let is_open = if user.is_restricted {
+        "= 'public'"
+    } else {
+        "<> 'private'"
+    };
+    let by_link = Rights::of_unit(Unit::Packages, AccessLevel::Read) | Rights::to_write(Unit::Code);
+    SqlBuilder::new(sql!(format!("({VISIBILITY} {is_open} OR")))
+        .push(granted_owners(user.id, "p.owner_id", Rights::READ_PACKAGES))
+        .push(sql!(format!("OR ({GRANTING_REPOSITORY} IS NOT NULL AND")))
+        .push(granted_repositories(user.id, by_link))
+        .push(sql!("))"))
+        .build()
 }
 
 #[cfg(test)]
 mod tests {
     use domain::permissions::{Means, Reason, SignedIn};
-    use domain::tokens::Level;
-    use domain::{Access, AccountId, Scopes, User, Viewer};
+    use domain::{Access, AccountId, Action, Scopes, Unit, User, Viewer};
     use storage_node_api::Timestamp;
 
-    use super::authorize;
+    use super::{Protection, authorize};
     use crate::Visibility;
+    use crate::package::GRANTING_REPOSITORY;
 
     const OWNER: i64 = 1;
     const OTHER: i64 = 2;
@@ -78,17 +129,8 @@ mod tests {
 
     fn viewer(id: i64, scopes: &str) -> Viewer {
         let user = User {
-            id: AccountId(id),
-            name: String::new(),
-            email: String::new(),
-            full_name: String::new(),
             is_admin: id == ADMIN,
-            is_active: true,
-            visibility: Default::default(),
-            is_restricted: false,
-            must_change_password: false,
-            created: Timestamp(0),
-            updated: Timestamp(0),
+            ..User::new(AccountId(id), String::new(), Timestamp(0))
         };
         Viewer::SignedIn(Box::new(SignedIn {
             user,
@@ -96,6 +138,11 @@ mod tests {
             means: Means::Password,
             sudo_by: None,
         }))
+    }
+
+    #[test]
+    fn the_query_tests_the_bit_of_the_packages_unit() {
+        assert!(GRANTING_REPOSITORY.contains(&format!("& {})", Unit::Packages.bit())));
     }
 
     #[test]
@@ -116,21 +163,26 @@ mod tests {
             (viewer(ADMIN, "read:package,public-only"), "ys -- --"),
         ];
         for (viewer, expected) in table {
-            let cell =
-                |level, visibility| match authorize(&viewer, level, AccountId(OWNER), visibility) {
-                    Access::Granted => 'y',
-                    Access::Hidden => '-',
-                    Access::SignIn => 'i',
-                    Access::Forbidden(Reason::Scope { .. }) => 's',
-                    Access::Forbidden(_) => 'n',
-                };
+            let cell = |action, visibility| match authorize(
+                &viewer,
+                action,
+                &Protection::unlinked(AccountId(OWNER), visibility, Default::default()),
+            ) {
+                Access::Granted => 'y',
+                Access::Hidden => '-',
+                Access::SignIn => 'i',
+                Access::Forbidden(Reason::Scope { .. }) => 's',
+                Access::Forbidden(_) => 'n',
+            };
             let row = [
                 Visibility::Public,
                 Visibility::Internal,
                 Visibility::Private,
             ]
             .map(|visibility| {
-                String::from_iter([Level::Read, Level::Write].map(|level| cell(level, visibility)))
+                String::from_iter(
+                    [Action::Read, Action::Write].map(|action| cell(action, visibility)),
+                )
             });
             assert_eq!(row.join(" "), expected, "{viewer:?}");
         }

@@ -1,14 +1,13 @@
 //! Changes to a package as a whole: visibility, link, tag rules, version states, deletion.
 
-use domain::permissions::SignedIn;
-use domain::{Access, Action, Repository, Scopes, Viewer};
+use domain::Repository;
+use domain::permissions::{AccessLevel, Reason};
 use frontend_core::permission::{Administer, Write};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::Job;
 
 use crate::limits::MAX_REASON_BYTES;
 use crate::package::select_packages;
-use crate::permission::authorize_administration;
 use crate::purge::Purge;
 use crate::registry::search_text;
 use crate::{
@@ -39,8 +38,11 @@ impl Registry {
         changed.ok_or(RegistryError::PackageNotFound)
     }
 
-    /// Finds a repository of the package's owner that the viewer's account may write. The token
+    /// Finds a repository of the package's owner that the viewer's account administers. The token
     /// needs no repository scope, because nothing in the repository is read or changed.
+    ///
+    /// A link gives the repository's administrators control of the package, so only an administrator
+    /// of an existing package finds any.
     pub async fn linkable_repository(
         &self,
         target: &Authorized<Write>,
@@ -49,18 +51,14 @@ impl Registry {
         let Some(account) = target.viewer.signed_in() else {
             return Ok(None);
         };
-        let unscoped = Viewer::SignedIn(Box::new(SignedIn {
-            scopes: Scopes::all(),
-            ..account.clone()
-        }));
-        let found = self
-            .state
-            .forge
-            .repositories
-            .find(&target.owner.name, name)
-            .await?;
-        Ok(found.filter(|repository| {
-            domain::authorize(&unscoped, Action::Administer, Some(repository)) == Access::Granted
+        if target.package.is_some() && !target.is_administrator() {
+            return Ok(None);
+        }
+        let repositories = &self.state.forge.repositories;
+        let found = repositories.find_as(&target.viewer, &target.owner.name, name);
+        Ok(found.await?.filter(|repository| {
+            repository.owner.id == target.owner.id
+                && repository.rights_of(&account.user).level() >= AccessLevel::Admin
                 && (repository.is_public() || !account.scopes.public_only())
         }))
     }
@@ -72,6 +70,9 @@ impl Registry {
         target: &Authorized<Write>,
         repository: Option<&str>,
     ) -> Result<(), RegistryError> {
+        if !target.is_administrator() {
+            return Err(RegistryError::Forbidden(Reason::NotPermitted));
+        }
         let id = match repository {
             Some(name) => {
                 let found = self.linkable_repository(target, name).await?;
@@ -80,9 +81,8 @@ impl Registry {
             None => None,
         };
         let package = target.package()?;
-        let stays_private = id.is_some()
-            && package.visibility == Visibility::Private
-            && authorize_administration(&target.viewer) != Access::Granted;
+        let stays_private =
+            id.is_some() && package.visibility == Visibility::Private && !target.may_administer();
         let link = "UPDATE registry_packages SET repository_id = $1, auto_link = 0, \
              visibility = CASE WHEN $3 = 1 THEN 'private' ELSE visibility END \
              WHERE id = $2 AND tombstone = 0";

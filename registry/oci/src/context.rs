@@ -155,7 +155,7 @@ impl Context {
         caller.require_scope(Action::Push, image)?;
         match self.registry.open(&caller.viewer, image.key()).await {
             Err(RegistryError::PackageNotFound) if caller.viewer != Viewer::Anonymous => Err(Code::Denied.error(
-                format!("you may not push to {image}: the name must begin with your account name, and the token must not be public-only"),
+                format!("you may not push to {image}: the name must begin with your account name or that of an organisation in which you may publish, and the token must not be public-only"),
             )),
             opened => opened.map_err(|error| refusal(caller, error)),
         }
@@ -173,8 +173,9 @@ impl Context {
         caller.require_scope(Action::Pull, image)?;
         let value = match found? {
             Some(found) => Some(
-                found
-                    .read(&caller.viewer)
+                self.registry
+                    .read(&caller.viewer, found)
+                    .await
                     .map_err(|error| refusal(&caller, error))?,
             ),
             None => self.open_for_pull(&caller, image).await.map(|_| None)?,

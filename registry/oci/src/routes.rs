@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
+use domain::audit::Actor;
 use http::{HeaderValue, Method, StatusCode, header};
 use percent_encoding::percent_decode_str;
 
@@ -122,6 +123,7 @@ async fn write(
     let target = context.open_for_push(&caller, image).await?;
     let method = context.parts.method.as_str();
     let permit = uploads::admit(context, &caller).await?;
+    let actor = Actor::new(&caller.viewer, Some(context.peer().0));
     let push = push::Push {
         context,
         caller,
@@ -142,7 +144,7 @@ async fn write(
         }
     };
     permit
-        .during(work, || context.is_waiting_for_client())
+        .during(actor.scope(work), || context.is_waiting_for_client())
         .await
 }
 

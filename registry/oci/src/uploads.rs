@@ -94,10 +94,11 @@ impl Push<'_> {
         let Ok(source) = from.parse::<ImageName>() else {
             return Ok(None);
         };
-        let found = registry.find_blob(&source.key(), &digest).await?;
-        Ok(found
-            .and_then(|blob| blob.read(&self.caller.viewer).ok())
-            .map(|blob| (source, blob)))
+        let Some(found) = registry.find_blob(&source.key(), &digest).await? else {
+            return Ok(None);
+        };
+        let blob = registry.read(&self.caller.viewer, found).await;
+        Ok(blob.ok().map(|blob| (source, blob)))
     }
 
     /// `GET /v2/{name}/blobs/uploads/{id}`.

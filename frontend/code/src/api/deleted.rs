@@ -8,7 +8,7 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use domain::repositories::RemovedRepository;
 use domain::tokens::{Category, Level};
-use domain::{AccountId, Action, RepositoryKey, Viewer, authorize};
+use domain::{AccountId, RepositoryKey, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
@@ -42,7 +42,7 @@ impl DeletedRepository {
             owner: repository.owner.name.clone(),
             name: repository.name.clone(),
             full_name: repository.full_name(),
-            private: repository.is_private,
+            private: repository.is_private(),
             deleted_at: rfc3339(removed.removed),
             purged_after: rfc3339(removed.until),
         }
@@ -148,23 +148,13 @@ pub(super) async fn purge(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Finds a deleted repository that the viewer may administer. Once deleted, a public repository is
-/// hidden from other users like a private one.
+/// Finds a deleted repository that the viewer owns.
 async fn find(state: &AppState, viewer: &Viewer, id: i64) -> Result<RemovedRepository, ApiError> {
-    let removed = state.forge.repositories.removed(RepositoryKey(id)).await?;
-    let removed = removed.ok_or_else(ApiError::not_found)?;
-    let mut hidden = removed.repository.clone();
-    hidden.is_private = true;
-    let effective = if is_owner_or_admin(viewer, &removed) {
-        &removed.repository
-    } else {
-        &hidden
-    };
-    ApiError::require(authorize(viewer, Action::Administer, Some(effective)))?;
+    let removed = state
+        .forge
+        .repositories
+        .removed_as(viewer, RepositoryKey(id));
+    let removed = removed.await?.ok_or_else(ApiError::not_found)?;
+    ApiError::require(removed.authorize(viewer))?;
     Ok(removed)
-}
-
-fn is_owner_or_admin(viewer: &Viewer, removed: &RemovedRepository) -> bool {
-    let user = viewer.user();
-    user.is_some_and(|user| user.is_admin || user.id == removed.repository.owner.id)
 }

@@ -47,7 +47,7 @@ pub(super) async fn create(
     Body(body): Body<CreateForkOption>,
 ) -> Result<(StatusCode, Json<Repository>), ApiError> {
     let user = signed_in(&viewer, Level::Write, Category::Repository)?;
-    ApiError::require(authorize_namespace(&viewer, user.id))?;
+    ApiError::require(authorize_namespace(&viewer, &user.into()))?;
     if body
         .organization
         .is_some_and(|name| !name.is_empty() && !name.eq_ignore_ascii_case(&user.name))

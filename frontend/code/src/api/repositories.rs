@@ -3,16 +3,16 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::permissions::{authorize_account, authorize_namespace};
+use domain::permissions::{authorize_account, authorize_namespace, authorize_unit};
 use domain::repositories::Filter;
 use domain::tokens::{Category, Level};
-use domain::{Action, RepositoryKey, Viewer, authorize};
+use domain::{Action, RepositoryKey, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, lookup};
-use frontend_core::permission::{Administer, Read, Repo};
+use frontend_core::permission::{Administer, AnyUnit, Own, Read, Repo};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
 
@@ -20,7 +20,7 @@ use crate::api::changes::{Caller, initial_commit};
 use crate::api::model::{Repository, describe, describe_all};
 use crate::api::repository_options::{CreateRepoOption, EditRepoOption};
 
-/// Lists the signed-in user's repositories.
+/// Lists the repositories that the signed-in user owns or was granted.
 #[utoipa::path(
     get,
     path = "/user/repos",
@@ -37,7 +37,7 @@ pub(super) async fn list_own(
 ) -> Result<Response, ApiError> {
     let user = signed_in(&viewer, Level::Read, Category::Repository)?;
     let filter = Filter {
-        owner: Some(user.id),
+        granted_to: Some(user.id),
         ..Filter::default()
     };
     list(&state, &viewer, &base, &filter, &paging).await
@@ -59,9 +59,9 @@ pub(super) async fn list_of_user(
     Path(name): Path<String>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let user = lookup::user(&state, &viewer, &name).await?;
+    let namespace = lookup::namespace(&state, &viewer, &name).await?;
     let filter = Filter {
-        owner: Some(user.id),
+        owner: Some(namespace.owner.id),
         ..Filter::default()
     };
     list(&state, &viewer, &base, &filter, &paging).await
@@ -110,7 +110,7 @@ pub(super) async fn create(
     Body(body): Body<CreateRepoOption>,
 ) -> Result<(StatusCode, Json<Repository>), ApiError> {
     let user = signed_in(&viewer, Level::Write, Category::Repository)?;
-    ApiError::require(authorize_namespace(&viewer, user.id))?;
+    ApiError::require(authorize_namespace(&viewer, &user.into()))?;
     let (new, files) = (body.to_new()?, body.initial_files()?);
     let repo = state.forge.repositories.create(user.into(), new).await?;
     if !files.is_empty() {
@@ -134,7 +134,7 @@ pub(super) async fn get(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
-    repo: Repo<Read>,
+    repo: Repo<Read, AnyUnit>,
 ) -> Result<Json<Repository>, ApiError> {
     Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
@@ -157,7 +157,7 @@ pub(super) async fn get_by_id(
     let keys = [RepositoryKey(id)];
     let found = state.forge.repositories.visible(&viewer, &keys).await?;
     let repo = found.first().ok_or_else(ApiError::not_found)?;
-    ApiError::require(authorize(&viewer, Action::Read, Some(repo)))?;
+    ApiError::require(authorize_unit(&viewer, Action::Read, None, Some(repo)))?;
     Ok(Json(describe(&state, repo, &viewer, &base).await?))
 }
 
@@ -193,7 +193,7 @@ pub(super) async fn edit(
 )]
 pub(super) async fn delete(
     State(state): State<Arc<AppState>>,
-    repo: Repo<Administer>,
+    repo: Repo<Own>,
 ) -> Result<StatusCode, ApiError> {
     let window = state.config.undelete_window();
     state.forge.repositories.remove(&repo, window).await?;

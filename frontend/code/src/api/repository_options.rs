@@ -1,6 +1,7 @@
 //! The request bodies that create and change a repository.
 
-use domain::repositories::{Edit, NewRepository};
+use domain::Unit;
+use domain::repositories::{Edit, NewRepository, RepositoryVisibility};
 use frontend_core::api::{ApiError, Unsupported, require_one_of};
 use git_id::HashKind;
 use serde::Deserialize;
@@ -53,7 +54,8 @@ impl CreateRepoOption {
         Ok(NewRepository {
             name: &self.name,
             description: &self.description,
-            is_private: self.private,
+            visibility: RepositoryVisibility::private_if(self.private),
+            is_template: false,
             default_branch: Some(self.default_branch.as_str()).filter(|name| !name.is_empty()),
             hash,
         })
@@ -97,13 +99,13 @@ pub(super) struct EditRepoOption {
     has_issues: Unsupported,
     internal_tracker: Unsupported,
     external_tracker: Unsupported,
-    has_wiki: Unsupported,
+    has_wiki: Option<bool>,
     external_wiki: Unsupported,
     has_pull_requests: Unsupported,
     has_projects: Unsupported,
     projects_mode: Unsupported,
-    has_releases: Unsupported,
-    has_packages: Unsupported,
+    has_releases: Option<bool>,
+    has_packages: Option<bool>,
     has_actions: Unsupported,
     ignore_whitespace_conflicts: Unsupported,
     allow_merge_commits: Unsupported,
@@ -123,13 +125,25 @@ pub(super) struct EditRepoOption {
 
 impl EditRepoOption {
     pub(super) fn to_edit(&self) -> Edit<'_> {
+        let units = |is_on| {
+            let flags = [
+                (Unit::Wiki, self.has_wiki),
+                (Unit::Releases, self.has_releases),
+                (Unit::Packages, self.has_packages),
+            ];
+            let matching = flags.into_iter().filter(|(_, flag)| *flag == Some(is_on));
+            matching.map(|(unit, _)| unit).collect()
+        };
         Edit {
+            enable: units(true),
+            disable: units(false),
             name: self.name.as_deref(),
             description: self.description.as_deref(),
-            is_private: self.private,
+            visibility: self.private.map(RepositoryVisibility::private_if),
             default_branch: self.default_branch.as_deref(),
             website: self.website.as_deref(),
             is_archived: self.archived,
+            ..Edit::default()
         }
     }
 }

@@ -112,7 +112,6 @@ impl SearchQuery {
             owner: self.uid.filter(|id| *id > 0).map(AccountId),
             text: self.q.as_deref().map(str::trim),
             in_description: self.include_desc,
-            fork_of: None,
             is_private,
             is_fork,
             is_archived: self.archived,
@@ -123,6 +122,7 @@ impl SearchQuery {
                 SortKey::Id => Sort::Id,
             },
             descending: self.order == Order::Desc,
+            ..Filter::default()
         })
     }
 }

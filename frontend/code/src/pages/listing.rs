@@ -47,7 +47,7 @@ fn item(repo: &Repository) -> Markup {
     html! {
         li {
             a.name href={ "/" (repo.full_name()) } { (repo.full_name()) }
-            @if repo.is_private { " " span.badge.private { "private" } }
+            @if repo.is_private() { " " span.badge.private { "private" } }
             @if repo.fork_of.is_some() { " " span.badge { "fork" } }
             @if repo.archived.is_some() { " " span.badge { "archived" } }
             @if !repo.description.is_empty() { p { (repo.description) } }

@@ -23,10 +23,10 @@ pub(super) async fn owner(
 ) -> Result<Response, PageError> {
     let user = state
         .forge
-        .accounts
-        .find_visible(&visitor.viewer, &name)
+        .organizations
+        .namespace(&visitor.viewer, &name)
         .await?;
-    let user = user.ok_or_else(PageError::not_found)?;
+    let user = user.ok_or_else(PageError::not_found)?.owner;
     let filter = Filter {
         owner: Some(user.id),
         ..Filter::default()

@@ -227,7 +227,7 @@ pub(super) fn heading(repo: &Repository) -> Markup {
         h1 {
             a href={ "/" (repo.owner.name) } { (repo.owner.name) } " / "
             a href={ "/" (repo.full_name()) } { strong { (repo.name) } }
-            @if repo.is_private { " " span.badge.private { "private" } }
+            @if repo.is_private() { " " span.badge.private { "private" } }
             @if repo.fork_of.is_some() { " " span.badge { "fork" } }
             @if repo.archived.is_some() { " " span.badge { "archived" } }
         }

@@ -3,12 +3,22 @@
 
 use domain::permissions::authorize_account;
 use domain::tokens::{Category, Level};
-use domain::{User, Viewer};
+use domain::{Namespace, User, Viewer};
 
 use crate::AppState;
 use crate::api::ApiError;
 
-/// Finds an account that the viewer may see, or fails with 404.
+/// Finds a user or an organisation that the viewer may see, or fails with 404.
+pub async fn namespace(
+    state: &AppState,
+    viewer: &Viewer,
+    name: &str,
+) -> Result<Namespace, ApiError> {
+    let found = state.forge.organizations.namespace(viewer, name).await?;
+    found.ok_or_else(ApiError::not_found)
+}
+
+/// Finds a user, never an organisation, that the viewer may see, or fails with 404.
 pub async fn user(state: &AppState, viewer: &Viewer, name: &str) -> Result<User, ApiError> {
     state
         .forge

@@ -2,9 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use domain::permissions::Access;
+use domain::permissions::{Access, authorize_unit};
 use domain::repositories::ContentError;
-use domain::{Action, Viewer, authorize};
+use domain::{Action, Unit, Viewer};
 use futures_util::stream::{self, StreamExt};
 use serde::Serialize;
 use storage_node_api::Timestamp;
@@ -29,7 +29,7 @@ pub struct Permission {
 impl Permission {
     /// Computes the viewer's permissions on a repository.
     pub fn of(viewer: &Viewer, repository: &domain::Repository) -> Self {
-        let may = |action| authorize(viewer, action, Some(repository)) == Access::Granted;
+        let may = |action| repository.allows(viewer, action, Unit::Code);
         Self {
             admin: may(Action::Administer),
             push: may(Action::Write),
@@ -52,6 +52,7 @@ pub struct Repository {
     full_name: String,
     description: String,
     empty: bool,
+    /// Whether it is private or internal.
     private: bool,
     fork: bool,
     template: bool,
@@ -90,11 +91,16 @@ pub struct Repository {
     has_releases: bool,
     has_packages: bool,
     has_actions: bool,
+    /// Whether its audience is all signed-in accounts, by its own or by its owner's visibility.
     internal: bool,
+    /// `public`, `internal` or `private`. Gitea has no such field.
+    visibility: &'static str,
+    /// The time of the last push. Gitea has no such field.
+    pushed_at: Option<String>,
     object_format_name: &'static str,
     topics: Vec<String>,
     licenses: Vec<String>,
-    avatar_url: &'static str,
+    avatar_url: String,
     /// The repository that this one was forked from, if the viewer may read it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(no_recursion, nullable = false)]
@@ -121,9 +127,9 @@ impl Repository {
             full_name,
             description: repository.description.clone(),
             empty: record.packs == 0,
-            private: repository.is_private,
+            private: repository.is_private(),
             fork: repository.fork_of.is_some(),
-            template: false,
+            template: repository.is_template,
             mirror: false,
             size: record.bytes.div_ceil(1024),
             language: "",
@@ -134,12 +140,12 @@ impl Repository {
             link: "",
             original_url: "",
             website: repository.website.clone(),
-            stars_count: 0,
+            stars_count: repository.star_count,
             forks_count: 0,
-            watchers_count: 0,
+            watchers_count: repository.watcher_count,
             open_issues_count: 0,
             open_pr_counter: 0,
-            release_counter: 0,
+            release_counter: repository.release_count,
             default_branch: record.head.as_branch().unwrap_or_default().to_owned(),
             archived: repository.archived.is_some(),
             archived_at: rfc3339(repository.archived.unwrap_or(Timestamp(0))),
@@ -148,17 +154,21 @@ impl Repository {
             permissions: Permission::of(viewer, repository),
             has_code: true,
             has_issues: false,
-            has_wiki: false,
+            has_wiki: repository.has_unit(Unit::Wiki),
             has_pull_requests: false,
             has_projects: false,
-            has_releases: false,
-            has_packages: false,
+            has_releases: repository.has_unit(Unit::Releases),
+            has_packages: repository.has_unit(Unit::Packages),
             has_actions: false,
-            internal: false,
+            internal: repository.audience().is_internal(),
+            visibility: repository.visibility.as_str(),
+            pushed_at: repository.pushed.map(rfc3339),
             object_format_name: repository.hash.name(),
             topics: Vec::new(),
             licenses: Vec::new(),
-            avatar_url: "",
+            avatar_url: (repository.avatar.as_ref())
+                .map(|hash| format!("{url}/repo-avatars/{}?v={hash}", repository.full_name()))
+                .unwrap_or_default(),
             parent: None,
         }
     }
@@ -185,7 +195,9 @@ pub async fn describe_all(
     let service = &state.forge.repositories;
     let parents: Vec<_> = repositories.iter().filter_map(|row| row.fork_of).collect();
     let mut all = service.visible(viewer, &parents).await?;
-    all.retain(|parent| authorize(viewer, Action::Read, Some(parent)) == Access::Granted);
+    all.retain(|parent| {
+        authorize_unit(viewer, Action::Read, None, Some(parent)) == Access::Granted
+    });
     let parents: HashSet<_> = all.iter().map(|parent| parent.key).collect();
     all.extend_from_slice(repositories);
     let keys: Vec<_> = all.iter().map(|row| row.key).collect();

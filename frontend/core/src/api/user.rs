@@ -29,13 +29,26 @@ pub struct User {
     restricted: bool,
     active: bool,
     prohibit_login: bool,
-    location: &'static str,
-    website: &'static str,
-    description: &'static str,
+    location: String,
+    website: String,
+    description: String,
     visibility: &'static str,
     followers_count: u64,
     following_count: u64,
     starred_repos_count: u64,
+    /// Whether the account is an organization. Gitea has no such field.
+    is_organization: bool,
+}
+
+/// Returns the address of an account's avatar, which changes with the image.
+pub fn avatar_url(owner: &Owner, base: &BaseUrl) -> String {
+    let version = owner.avatar.as_ref().map(|hash| format!("?v={hash}"));
+    format!(
+        "{}/avatars/{}{}",
+        base.as_str(),
+        owner.name,
+        version.unwrap_or_default()
+    )
 }
 
 /// Returns whether the viewer may see an account's private fields. Only the account itself and
@@ -52,8 +65,7 @@ impl User {
     /// Builds the model of an account, with its private fields if the viewer may see them.
     pub fn of(user: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
         let mut model = Self::owner(&user.into(), base);
-        model.active = user.is_active;
-        model.prohibit_login = !user.is_active;
+        model.active = !model.prohibit_login;
         if sees_all(viewer, user) {
             model.email.clone_from(&user.email);
             model.is_admin = user.is_admin;
@@ -71,21 +83,22 @@ impl User {
             source_id: 0,
             full_name: owner.full_name.clone(),
             email: format!("{}{NO_REPLY_SUFFIX}", owner.name.to_lowercase()),
-            avatar_url: String::new(),
+            avatar_url: avatar_url(owner, base),
             html_url: format!("{}/{}", base.as_str(), owner.name),
             language: "",
             is_admin: false,
             created: rfc3339(owner.created),
             restricted: owner.is_restricted,
             active: true,
-            prohibit_login: !owner.is_active,
-            location: "",
-            website: "",
-            description: "",
+            prohibit_login: owner.is_disabled(),
+            location: owner.location.clone(),
+            website: owner.website.clone(),
+            description: owner.description.clone(),
             visibility: owner.visibility.as_str(),
             followers_count: 0,
             following_count: 0,
             starred_repos_count: 0,
+            is_organization: owner.is_organization,
         }
     }
 }

@@ -1,5 +1,5 @@
 use domain::accounts::SignInError;
-use domain::tokens::AuthenticateError;
+use domain::tokens::{AuthenticateError, TokenSecret};
 use domain::{Forge, Viewer};
 use http::HeaderMap;
 
@@ -44,6 +44,14 @@ pub async fn holder(forge: &Forge, headers: &HeaderMap) -> Option<Viewer> {
     };
     let found = forge.tokens.authenticate(&secret).await;
     require_usable(Viewer::with_token(found.ok()?)).ok()
+}
+
+/// Returns the access token of a request without verifying it.
+pub fn presented_token(headers: &HeaderMap) -> Option<TokenSecret> {
+    match Credentials::of(headers) {
+        Ok(Some(Credentials::Token(secret))) => Some(secret),
+        _ => None,
+    }
 }
 
 /// Signs in to the web pages with a user name and password, even one that must be changed.

@@ -11,7 +11,7 @@ mod proof;
 mod session;
 mod throttle;
 
-pub use authenticate::{authenticate, authenticate_token, holder, sign_in};
+pub use authenticate::{authenticate, authenticate_token, holder, presented_token, sign_in};
 pub use error::AuthError;
 pub use proof::Proof;
 pub use session::{

@@ -1,4 +1,4 @@
-use domain::permissions::Means;
+use domain::permissions::{Means, Subject};
 use domain::{AccountId, DbError, KeyId, TokenId, Viewer};
 use serde::{Deserialize, Serialize};
 use storage_node_api::{ReadPoint, Timestamp};
@@ -61,6 +61,18 @@ impl Proof {
                 account,
                 until: until.map(Timestamp::millis),
             },
+        }
+    }
+
+    /// Returns the account that the record names, so that its grant can be loaded while the record
+    /// is checked.
+    pub fn subject(self) -> Subject<'static> {
+        match self {
+            Self::None | Self::Key(_) => Subject::Nobody,
+            Self::Password { account, .. }
+            | Self::Token { account, .. }
+            | Self::Session { account, .. }
+            | Self::Certificate { account, .. } => Subject::Account(AccountId(account)),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Authentication and authorization of LFS requests.
 
+use domain::audit::Actor;
 use domain::lfs::{LfsObject, ResumableTransfer, UploadKey};
 use domain::{Access, Action, Repository, Viewer, authorize};
 use frontend_ssh::Operation;
@@ -62,9 +63,12 @@ impl LfsContext {
                 GitRequestContext::read(state, &head.headers, peer, path, wanted).await?
             }
         };
-        let target = resolve(state, &request.viewer, service, path, request.found)?;
+        let target = resolve(state, &request.viewer, service, path, request.found).await?;
         let repository = match may_create {
-            true => target.made(state, &request.viewer).await?,
+            true => {
+                let actor = Actor::new(&request.viewer, Some(peer.0));
+                actor.scope(target.made(state, &request.viewer)).await?
+            }
             false => target.preview(state).await?,
         };
         Ok(Self {
@@ -105,7 +109,8 @@ async fn authenticate_grant(
         return Err(GitError::sign_in().into());
     };
     let viewer = async { Ok(grant.viewer(state).await?) };
-    let mut request = GitRequestContext::with(state, viewer, path, Needs::Nothing).await?;
+    let mut request =
+        GitRequestContext::with(state, viewer, grant.subject(), path, Needs::Nothing).await?;
     let is_covered = |found: &Repository| grant.covers(found.key, operation);
     if !request.found.as_ref().is_some_and(is_covered) {
         request.viewer = Viewer::Anonymous;

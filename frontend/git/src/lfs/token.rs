@@ -1,6 +1,6 @@
 //! Short-lived HTTP credentials for clients that authenticated over SSH.
 
-use domain::permissions::Means;
+use domain::permissions::{Means, Subject};
 use domain::{DbError, RepositoryKey, Viewer};
 use frontend_ssh::Operation;
 use http::{HeaderMap, header};
@@ -63,6 +63,11 @@ impl Grant {
     /// Returns whether the grant is for this repository and operation.
     pub(super) fn covers(&self, repository: RepositoryKey, operation: Operation) -> bool {
         self.repository == repository.0 && (self.upload || operation == Operation::Download)
+    }
+
+    /// Returns the account that the grant names, if it names one.
+    pub(super) fn subject(&self) -> Subject<'static> {
+        self.proof.subject()
     }
 
     /// Returns the grant's holder, with current permissions.

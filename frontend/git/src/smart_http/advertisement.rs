@@ -48,7 +48,7 @@ pub(super) async fn info_refs(
     let mut context =
         GitRequestContext::read(&state, headers, peer, path, (service, needs)).await?;
     let tenant = Tenant::of(&context.viewer, peer).named(headers);
-    let target = resolve(&state, &context.viewer, service, path, context.found.take())?;
+    let target = resolve(&state, &context.viewer, service, path, context.found.take()).await?;
     let mut policy = state.git.config.policy(id.to_string());
     if service == Service::ReceivePack {
         policy = with_nonces(policy, &state, &context.viewer, &target).await?;

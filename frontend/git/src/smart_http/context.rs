@@ -1,8 +1,9 @@
 use std::time::Duration;
 
+use domain::permissions::Subject;
 use domain::{Access, Action, Forge, Repository, Viewer, authorize};
 use frontend_core::StaleReads;
-use frontend_core::auth::{authenticate, holder};
+use frontend_core::auth::{authenticate, holder, presented_token};
 use frontend_core::request::Peer;
 use git_serve::{ProtocolVersion, Service};
 use git_store::{CachedName, Confirmation, RefsPrefetch};
@@ -67,13 +68,17 @@ impl GitRequestContext {
             return Ok(context);
         }
         let viewer = async { Ok(authenticate(state, headers, peer).await?) };
-        Self::with(state, viewer, path, needs).await
+        let token = presented_token(headers);
+        let subject = token.as_ref().map_or(Subject::Nobody, Subject::Token);
+        Self::with(state, viewer, subject, path, needs).await
     }
 
-    /// Looks up the repository while `viewer` authenticates the client.
+    /// Looks up the repository while `viewer` authenticates the client. `subject` is the account that
+    /// the client claims to have. If it is unknown or wrong, the grant needs a second query.
     pub(crate) async fn with(
         state: &GitState,
         viewer: impl Future<Output = Result<Viewer, GitError>>,
+        subject: Subject<'_>,
         (owner, name): (&str, &str),
         needs: Needs,
     ) -> Result<Self, GitError> {
@@ -83,8 +88,10 @@ impl GitRequestContext {
         let cached = cached.filter(|_| needs == Needs::Refs);
         let point = ReadPoint::Linearizable;
         let refs = cached.map(|cached| RefsPrefetch::begin(&state.git.cache, cached, point));
-        let found = async { Ok(state.forge.repositories.find(owner, name).await?) };
+        let repositories = &state.forge.repositories;
+        let found = async { Ok(repositories.find_as(subject, owner, name).await?) };
         let (viewer, found) = tokio::try_join!(viewer, found)?;
+        let found = repositories.with_grant(&viewer, found).await?;
         state.git.names.update(owner, name, found.as_ref());
         Ok(Self {
             viewer,
@@ -168,7 +175,15 @@ async fn try_authorize(
             false => Some(Viewer::Anonymous),
         }
     };
-    let found = async { forge.repositories.find(owner, name).await.ok()? };
+    let token = presented_token(headers);
+    let subject = token.as_ref().map_or(Subject::Nobody, Subject::Token);
+    let found = async {
+        forge
+            .repositories
+            .find_as(subject, owner, name)
+            .await
+            .ok()?
+    };
     let (viewer, found) = tokio::join!(viewer, found);
     let (viewer, found) = (viewer?, found?);
     let access = authorize(&viewer, action, Some(&found));

@@ -44,7 +44,14 @@ pub(super) async fn get_pack(
     let token = token.filter(|token| token.file_name() == file);
     let token = token.ok_or_else(invalid_token)?;
     let viewer = async { Ok(token.proof.viewer(&state).await?) };
-    let context = GitRequestContext::with(&state, viewer, (&owner, &name), Needs::Nothing).await?;
+    let context = GitRequestContext::with(
+        &state,
+        viewer,
+        token.proof.subject(),
+        (&owner, &name),
+        Needs::Nothing,
+    )
+    .await?;
     let repository = context
         .found
         .filter(|repository| repository.key.0 == token.repository);

@@ -3,7 +3,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use domain::{User, Viewer};
+use domain::{Namespace, Viewer};
 use git_id::HashKind;
 use git_pack::Objects;
 use git_serve::{
@@ -32,7 +32,7 @@ pub(crate) struct CreateRequest {
     pub(crate) viewer: Viewer,
     /// The monotonic time at which the viewer's permission was read.
     pub(crate) read_at: Duration,
-    pub(crate) owner: Box<User>,
+    pub(crate) owner: Box<Namespace>,
     pub(crate) name: String,
 }
 
@@ -94,7 +94,7 @@ impl PushSession for CreatingSession {
         let preview = match state
             .forge
             .repositories
-            .preview((&**owner).into(), new)
+            .preview((**owner).clone(), new)
             .await
         {
             Ok(preview) => preview,

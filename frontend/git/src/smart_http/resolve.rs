@@ -1,6 +1,8 @@
-use domain::permissions::authorize_namespace;
-use domain::repositories::{CreateRepositoryError, NewRepository};
-use domain::{Access, Action, Repository, User, Viewer, authorize};
+use domain::permissions::{Reason, authorize_namespace};
+use domain::repositories::{
+    CreateRepositoryError, NewRepository, RepositoryName, RepositoryVisibility,
+};
+use domain::{Access, Action, Namespace, Repository, Viewer, authorize};
 use git_id::HashKind;
 use git_serve::Service;
 
@@ -15,7 +17,7 @@ pub(crate) enum Target {
     /// A repository that the viewer's push would create.
     New {
         /// Its future owner.
-        owner: Box<User>,
+        owner: Box<Namespace>,
         /// Its name.
         name: String,
     },
@@ -44,16 +46,16 @@ impl Target {
             Self::Existing(repository) => Ok(repository.clone()),
             Self::New { owner, name } => {
                 let new = new_repository(state, name, HashKind::default());
-                let preview = state.forge.repositories.preview((&**owner).into(), new);
+                let preview = state.forge.repositories.preview((**owner).clone(), new);
                 Ok(Box::new(preview.await?))
             }
         }
     }
 
     /// Returns a hint if the request used a former name of the repository.
-    pub(crate) fn rename_notice(&self, requested: &str) -> Option<String> {
+    pub(crate) fn rename_notice(&self, owner: &str, name: &str) -> Option<String> {
         match self {
-            Self::Existing(repository) => repository.rename_notice(requested),
+            Self::Existing(repository) => repository.rename_notice(owner, name),
             Self::New { .. } => None,
         }
     }
@@ -62,7 +64,7 @@ impl Target {
     pub(crate) fn full_name(&self) -> String {
         match self {
             Self::Existing(repository) => repository.full_name(),
-            Self::New { owner, name } => format!("{}/{name}", owner.name),
+            Self::New { owner, name } => format!("{}/{name}", owner.owner.name),
         }
     }
 }
@@ -76,7 +78,7 @@ pub(super) fn action(service: Service) -> Action {
 }
 
 /// Authorizes the viewer to use the service on the repository at a path, with or without `.git`.
-pub(crate) fn resolve(
+pub(crate) async fn resolve(
     state: &GitState,
     viewer: &Viewer,
     service: Service,
@@ -91,30 +93,48 @@ pub(crate) fn resolve(
         (Access::Granted, Some(repository)) => Ok(Target::Existing(Box::new(repository))),
         (Access::SignIn, _) => Err(GitError::sign_in()),
         (Access::Forbidden(reason), _) => Err(GitError::forbidden(reason)),
+        _ if viewer.user().is_none() => Err(GitError::sign_in()),
         (Access::Hidden | Access::Granted, found) => {
-            let Some(user) = viewer.user() else {
-                return Err(GitError::sign_in());
-            };
-            let is_push = service == Service::ReceivePack && state.config.push_to_create;
-            if is_push && found.is_none() && user.name.eq_ignore_ascii_case(owner) {
-                return authorize_create(viewer, user, name);
+            // A former address of a repository that the viewer cannot see counts as free.
+            let is_free = found.is_none_or(|found| !found.is_at(owner, name));
+            if is_free && service == Service::ReceivePack && state.config.push_to_create {
+                return authorize_create(state, viewer, owner, name).await;
             }
             Err(GitError::not_found())
         }
     }
 }
 
-/// Checks as much as possible about a push-to-create before any data is received.
-fn authorize_create(viewer: &Viewer, user: &User, name: &str) -> Result<Target, GitError> {
-    match authorize_namespace(viewer, user.id) {
+/// Checks as much as possible about a push-to-create before any data is received. It works in the
+/// viewer's own namespace and in organisations.
+async fn authorize_create(
+    state: &GitState,
+    viewer: &Viewer,
+    owner: &str,
+    name: &str,
+) -> Result<Target, GitError> {
+    let namespace = match viewer.user() {
+        Some(user) if user.name.eq_ignore_ascii_case(owner) => Some(user.into()),
+        _ => (state.forge.organizations.namespace(viewer, owner).await?)
+            .filter(|namespace| namespace.owner.is_organization),
+    };
+    let namespace = namespace.ok_or_else(GitError::not_found)?;
+    match authorize_namespace(viewer, &namespace) {
         Access::Granted => {}
+        // Any other response would reveal that no hidden repository has this name.
+        Access::Hidden | Access::Forbidden(Reason::NotPermitted) => {
+            return Err(GitError::not_found());
+        }
         Access::Forbidden(reason) => return Err(GitError::forbidden(reason)),
         Access::SignIn => return Err(GitError::sign_in()),
-        Access::Hidden => return Err(GitError::not_found()),
     }
-    domain::repositories::RepositoryName::new(name).map_err(CreateRepositoryError::from)?;
+    let is_public_only = viewer.signed_in().is_some_and(|it| it.scopes.public_only());
+    if is_public_only && state.config.push_to_create_private {
+        return Err(GitError::forbidden(Reason::PublicOnly));
+    }
+    RepositoryName::new(name).map_err(CreateRepositoryError::from)?;
     Ok(Target::New {
-        owner: Box::new(user.clone()),
+        owner: Box::new(namespace),
         name: name.to_owned(),
     })
 }
@@ -127,10 +147,9 @@ pub(super) fn new_repository<'a>(
 ) -> NewRepository<'a> {
     NewRepository {
         name,
-        description: "",
-        is_private: state.config.push_to_create_private,
-        default_branch: None,
+        visibility: RepositoryVisibility::private_if(state.config.push_to_create_private),
         hash,
+        ..NewRepository::default()
     }
 }
 
@@ -138,17 +157,26 @@ pub(super) fn new_repository<'a>(
 pub(super) async fn create(
     state: &GitState,
     viewer: &Viewer,
-    owner: &User,
+    namespace: &Namespace,
     name: &str,
     hash: HashKind,
 ) -> Result<Repository, GitError> {
     let new = new_repository(state, name, hash);
-    match state.forge.repositories.create(owner.into(), new).await {
+    match state
+        .forge
+        .repositories
+        .create(namespace.clone(), new)
+        .await
+    {
         Ok(repository) => Ok(repository),
         Err(CreateRepositoryError::NameTaken(_)) => {
-            let path = (owner.name.as_str(), name);
-            let found = state.forge.repositories.find(path.0, path.1).await?;
-            match resolve(state, viewer, Service::ReceivePack, path, found)? {
+            let path = (namespace.owner.name.as_str(), name);
+            let found = state
+                .forge
+                .repositories
+                .find_as(viewer, path.0, path.1)
+                .await?;
+            match resolve(state, viewer, Service::ReceivePack, path, found).await? {
                 Target::Existing(repository) => Ok(*repository),
                 Target::New { .. } => Err(GitError::not_found()),
             }

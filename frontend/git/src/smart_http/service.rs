@@ -3,6 +3,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
+use domain::audit::Actor;
 use domain::{Action, Repository};
 use frontend_core::admission::{AdmissionError, Cost, FetchKind, Permit, Tenant};
 use frontend_core::auth::Proof;
@@ -65,7 +66,7 @@ pub(super) async fn fetch(
         }
     };
     let mut policy = state.git.config.policy(id.to_string());
-    policy.upload.notice = row.rename_notice(&name);
+    policy.upload.notice = row.rename_notice(&owner, &name);
     let version = version(&parts.headers);
     let base = BaseUrl::from_parts(&parts);
     let policy = with_pack_uris(policy, &state, proof, &row, version, Some(base.as_str()));
@@ -113,11 +114,12 @@ pub(super) async fn push(
     let (input, fault) = decode_body(&state, service, &parts.headers, body)?;
     let body_state = fault.clone();
     let mut policy = state.git.config.policy(id.to_string());
-    policy.receive.notice = target.rename_notice(&name);
+    policy.receive.notice = target.rename_notice(&owner, &name);
     let policy = with_nonces(policy, &state, &context.viewer, &target).await?;
     let version = version(&parts.headers);
     let content_type = service.result_content_type();
     let task_state = Arc::clone(&state);
+    let actor = Actor::new(&context.viewer, Some(Peer::of(&parts.extensions).0));
     let response = run_service(
         &state,
         "receive-pack",
@@ -134,9 +136,8 @@ pub(super) async fn push(
                     input,
                     output,
                 );
-                permit
-                    .during(serving, move || body_state.is_awaited())
-                    .await
+                let serving = permit.during(serving, move || body_state.is_awaited());
+                actor.scope(serving).await
             })
         },
     );
@@ -153,7 +154,7 @@ async fn authorize_fetch(
     let operation = (service, Needs::Refs);
     let context = GitRequestContext::read(state, &parts.headers, peer, path, operation).await?;
     check_content_type(&parts.headers, service)?;
-    match resolve(state, &context.viewer, service, path, context.found)? {
+    match resolve(state, &context.viewer, service, path, context.found).await? {
         Target::Existing(row) => {
             let tenant = Tenant::of(&context.viewer, peer).named(&parts.headers);
             let repository = StorageRepository::new(state.git.cache.clone(), &row);
@@ -198,7 +199,7 @@ async fn admit_push(
         }
     };
     check_content_type(&parts.headers, service)?;
-    let target = resolve(state, &context.viewer, service, path, context.found.take())?;
+    let target = resolve(state, &context.viewer, service, path, context.found.take()).await?;
     let announced = announced_length(&parts.headers);
     check_push_size(state, announced)?;
     let tenant = Tenant::of(&context.viewer, peer).named(&parts.headers);

@@ -2,6 +2,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::Viewer;
+use domain::audit::Actor;
 use frontend_core::admission::Tenant;
 use frontend_core::request::Peer;
 use frontend_ssh::{Call, Command, Operation, Status, Verb};
@@ -63,7 +64,7 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
     let running = async {
         let service = service(&command);
         let (context, target) = authorize(state, &caller.viewer, service, &command).await?;
-        if let Some(notice) = target.rename_notice(&command.name) {
+        if let Some(notice) = target.rename_notice(&command.owner, &command.name) {
             // The command itself notices a client that has gone.
             let _ = stderr
                 .write_all(format!("devflow: {notice}\n").as_bytes())
@@ -89,7 +90,8 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
             Verb::UploadArchive => archive(invocation).await,
         }
     };
-    match running.instrument(span.clone()).await {
+    let actor = Actor::new(&caller.viewer, Some(address));
+    match actor.scope(running).instrument(span.clone()).await {
         Ok(Ok(())) => Status::Success,
         // The service has already reported the error to the client.
         Ok(Err(ServeError::Refused(_) | ServeError::Receive(_))) => Status::Refused,
@@ -131,13 +133,14 @@ async fn authorize(
 ) -> Result<(GitRequestContext, Target), GitError> {
     let path = (command.owner.as_str(), command.name.as_str());
     let current = async { Ok(state.forge.present(viewer, ReadPoint::Linearizable).await?) };
-    let mut context = GitRequestContext::with(state, current, path, Needs::Refs).await?;
+    let mut context =
+        GitRequestContext::with(state, current, viewer.into(), path, Needs::Refs).await?;
     if context.viewer == Viewer::Anonymous {
         return Err(GitError::new(
             StatusCode::FORBIDDEN,
             "what you signed in with is no longer valid",
         ));
     }
-    let target = resolve(state, &context.viewer, service, path, context.found.take())?;
+    let target = resolve(state, &context.viewer, service, path, context.found.take()).await?;
     Ok((context, target))
 }

@@ -85,7 +85,7 @@ async fn a_push_to_what_is_not_there_makes_it_and_looking_does_not() {
     let find = async || forge.forge.repositories.find("alice", "new").await.unwrap();
     assert!(find().await.is_none(), "looking made it");
     git(&source, &["-c", &ssh, "push", "-q", &address, "main"]).await;
-    assert!(find().await.unwrap().is_private);
+    assert!(find().await.unwrap().is_private());
     let foreign = url(&forge, "bob/new.git");
     let said = fails(&source, &["-c", &ssh, "push", "-q", &foreign, "main"]).await;
     assert!(said.contains("devflow: repository not found"), "{said}");

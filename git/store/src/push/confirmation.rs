@@ -24,7 +24,7 @@ impl Confirmation {
         let (owner, name) = (owner.to_owned(), name.to_owned());
         let read = async move {
             let current = forge.present(&viewer, ReadPoint::Linearizable);
-            let found = forge.repositories.find(&owner, &name);
+            let found = forge.repositories.find_as(&viewer, &owner, &name);
             let read = tokio::try_join!(current, found).map(|(viewer, found)| {
                 let found = found.filter(|found| found.key == key);
                 authorize(&viewer, Action::Write, found.as_ref()) == Access::Granted

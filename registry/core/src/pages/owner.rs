@@ -14,7 +14,7 @@ use maud::html;
 use crate::pages::components::{activity, badges, escape};
 use crate::pages::forms::deleted_packages;
 use crate::pages::{PageNumber, TAB_LABEL, package_path};
-use crate::{PackageFilter, Registry, Visibility};
+use crate::{PackageFilter, Registry};
 
 pub(super) async fn show(
     Extension(registry): Extension<Arc<Registry>>,
@@ -29,7 +29,7 @@ pub(super) async fn show(
         registry.packages(&access, &filter, number.slice()).await?,
     );
     let mut deleted = html! {};
-    if access.clearance == Visibility::Private {
+    if access.may_write {
         let access = registry.open_owner::<Write>(&visitor.viewer, &name).await?;
         deleted = deleted_packages(&registry, &visitor, &access, number).await?;
     }

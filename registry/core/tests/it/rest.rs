@@ -206,7 +206,7 @@ async fn downloads_are_written_only_by_a_flush() {
         .find_download(&key("lib"), "1", "data.txt")
         .await
         .unwrap();
-    let download = found.unwrap().read(&h.alice).unwrap();
+    let download = h.registry.read(&h.alice, found.unwrap()).await.unwrap();
     for flushed in [0, 2] {
         h.registry.count_download(&download);
         h.registry.count_download(&download);

@@ -255,7 +255,10 @@ async fn a_package_is_no_more_visible_than_its_owner() {
                 .await
                 .unwrap();
             assert_eq!(
-                download.is_some_and(|found| found.read(viewer).is_ok()),
+                match download {
+                    Some(found) => h.registry.read(viewer, found).await.is_ok(),
+                    None => false,
+                },
                 count > 0
             );
         }

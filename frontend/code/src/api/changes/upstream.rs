@@ -72,7 +72,13 @@ pub(crate) async fn merge_upstream(
 ) -> Result<Json<MergeUpstreamResponse>, ApiError> {
     let writer = caller.writer(&state, repo);
     let parent = match writer.repository.fork_of {
-        Some(key) => state.forge.repositories.by_key(key).await?,
+        Some(key) => {
+            state
+                .forge
+                .repositories
+                .by_key_as(&caller.viewer, key)
+                .await?
+        }
         None => return Err(ApiError::invalid("the repository is no fork")),
     };
     ApiError::require(authorize(&caller.viewer, Action::Read, parent.as_ref()))?;

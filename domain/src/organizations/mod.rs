@@ -1,0 +1,51 @@
+//! Organisations, their members and their teams.
+//!
+//! An organisation is a row of `users` that is never active, so no release lets it sign in. Every
+//! change is one batch whose guards hold the invariants, also against concurrent changes:
+//!
+//! * An organisation has an owner.
+//! * The members of the team "Owners" are the members with the owner role.
+//! * Every member of a team is an owner or a member of its organisation.
+//! * Teams form trees of bounded depth; `team_ancestors` holds each team and its ancestors.
+//! * The `access` table agrees with roles, teams and collaborators.
+//!
+//! Not here: permission checks. Callers decide with [`permissions`](crate::permissions) first.
+
+mod change;
+mod error;
+mod members;
+mod namespaces;
+mod organization;
+mod settings;
+mod team;
+mod team_grants;
+mod team_tree;
+#[cfg(test)]
+mod tests;
+
+use platform_db::Db;
+
+pub(crate) use change::Change;
+pub use error::OrganizationError;
+pub use members::{Member, Role};
+pub(crate) use members::{add_member, forget_account, is_user, owns_none_alone};
+pub(crate) use organization::page_of_accounts;
+pub use organization::{Organization, OrganizationFilter};
+pub use settings::{NewOrganization, OrganizationEdit};
+pub use team::{Team, TeamFilter, TeamSettings};
+pub(crate) use team_grants::{grant_repository, is_team};
+
+use crate::Accounts;
+
+/// The organisations. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Organizations {
+    pub(crate) db: Db,
+    accounts: Accounts,
+}
+
+impl Organizations {
+    pub(crate) fn new(db: Db, accounts: Accounts) -> Self {
+        Self { db, accounts }
+    }
+}

@@ -1,0 +1,203 @@
+//! Reading and listing teams.
+
+use platform_db::{DbError, SqlBuilder, Statement, sql};
+use serde::Deserialize;
+
+use crate::accounts::{USER_COLUMNS, is_plain, read_user};
+use crate::organizations::Organizations;
+use crate::organizations::organization::page_of_accounts;
+use crate::permissions::Rights;
+use crate::search::contains;
+use crate::{AccountId, Page, RepositoryKey, Slice, TeamId, User};
+
+/// A team of an organisation.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(from = "TeamRow")]
+pub struct Team {
+    /// Its id.
+    pub id: TeamId,
+    /// Its organisation.
+    pub organization: AccountId,
+    /// Whether it is the team "Owners", whose members are those with the owner role.
+    pub is_owners: bool,
+    /// Its settings.
+    pub settings: TeamSettings,
+    /// The number of its own members.
+    pub member_count: u64,
+    /// The number of its chosen repositories.
+    pub repository_count: u64,
+}
+
+/// The settings of a team.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TeamSettings {
+    /// Its name: letters, digits, `-`, `_` and `.`.
+    pub name: String,
+    /// Its description; may be empty.
+    pub description: String,
+    /// The team whose access its members inherit.
+    pub parent: Option<TeamId>,
+    /// Its rights on its repositories. The packages unit also applies to all packages of the
+    /// organisation.
+    pub rights: Rights,
+    /// Whether it has every repository of the organisation, present and future.
+    pub all_repositories: bool,
+    /// Whether its members may create repositories.
+    pub can_create_repositories: bool,
+}
+
+impl TeamSettings {
+    /// Returns the rights of its members throughout the organisation.
+    pub(super) fn organization_rights(&self) -> Rights {
+        self.rights.only_if(self.all_repositories)
+            | self.rights.on_packages()
+            | Rights::CREATE_REPOSITORIES.only_if(self.can_create_repositories)
+    }
+}
+
+#[derive(Deserialize)]
+struct TeamRow {
+    id: TeamId,
+    organization_id: AccountId,
+    parent_id: Option<TeamId>,
+    name: String,
+    description: String,
+    is_owners: bool,
+    all_repositories: bool,
+    repository_rights: Rights,
+    organization_rights: Rights,
+    member_count: u64,
+    repository_count: u64,
+}
+
+impl From<TeamRow> for Team {
+    fn from(row: TeamRow) -> Self {
+        Self {
+            id: row.id,
+            organization: row.organization_id,
+            is_owners: row.is_owners,
+            settings: TeamSettings {
+                name: row.name,
+                description: row.description,
+                parent: row.parent_id,
+                rights: row.repository_rights,
+                all_repositories: row.all_repositories,
+                can_create_repositories: (row.organization_rights)
+                    .contains(Rights::CREATE_REPOSITORIES),
+            },
+            member_count: row.member_count,
+            repository_count: row.repository_count,
+        }
+    }
+}
+
+/// A filter on teams.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TeamFilter<'a> {
+    /// Only those of this organisation.
+    pub organization: Option<AccountId>,
+    /// Only those to which this user belongs directly.
+    pub member: Option<AccountId>,
+    /// Only those that have this repository or all repositories. Combine it with `organization`.
+    pub repository: Option<RepositoryKey>,
+    /// Text in the name.
+    pub text: &'a str,
+    /// Whether the text may also be in the description.
+    pub in_description: bool,
+}
+
+const SELECT: &str = "SELECT t.id, t.organization_id, t.parent_id, t.name, t.description, \
+     t.is_owners, t.all_repositories, t.repository_rights, t.organization_rights, \
+     (SELECT count(*) FROM team_members m WHERE m.team_id = t.id) AS member_count, \
+     (SELECT count(*) FROM team_repositories g JOIN repositories r ON r.id = g.repository_id \
+     WHERE g.team_id = t.id AND r.state || '' = 'active') AS repository_count FROM teams t WHERE";
+
+fn select(condition: Statement) -> SqlBuilder {
+    let mut query = SqlBuilder::new(sql!(SELECT));
+    query.push(condition);
+    query
+}
+
+impl Organizations {
+    /// Finds a team by id.
+    pub async fn team(&self, id: TeamId) -> Result<Option<Team>, DbError> {
+        let query = select(sql!("t.id = $1", id)).build();
+        self.db.fetch_optional(query).await
+    }
+
+    /// Finds a team by name, in any case.
+    pub async fn team_by_name(
+        &self,
+        organization: AccountId,
+        name: &str,
+    ) -> Result<Option<Team>, DbError> {
+        if !is_plain(name) {
+            return Ok(None);
+        }
+        let condition = "t.organization_id = $1 AND t.name_key = $2";
+        let query = select(sql!(condition, organization, name.to_ascii_lowercase()));
+        self.db.fetch_optional(query.build()).await
+    }
+
+    /// Lists the matching teams by name, "Owners" first.
+    pub async fn teams(
+        &self,
+        filter: &TeamFilter<'_>,
+        slice: Slice,
+    ) -> Result<Page<Team>, DbError> {
+        let mut query = select(sql!("1 = 1"));
+        if let Some(organization) = filter.organization {
+            query.push(sql!("AND t.organization_id = $1", organization));
+        }
+        if let Some(member) = filter.member {
+            let teams = "AND t.id IN (SELECT team_id FROM team_members WHERE account_id = $1)";
+            query.push(sql!(teams, member));
+        }
+        if let Some(repository) = filter.repository {
+            let teams = "AND (t.all_repositories = 1 \
+                 OR t.id IN (SELECT team_id FROM team_repositories WHERE repository_id = $1))";
+            query.push(sql!(teams, repository));
+        }
+        if !filter.text.is_empty() {
+            query
+                .push(sql!("AND ("))
+                .push(contains("t.name_key", filter.text));
+            if filter.in_description {
+                query
+                    .push(sql!("OR"))
+                    .push(contains("t.description", filter.text));
+            }
+            query.push(sql!(")"));
+        }
+        query.push(sql!("ORDER BY t.is_owners DESC, t.name_key, t.id"));
+        self.db.fetch_page(query.build(), slice).await
+    }
+
+    /// Lists a team's own members by name.
+    pub async fn team_members(&self, team: TeamId, slice: Slice) -> Result<Page<User>, DbError> {
+        let from = "FROM team_members m JOIN users u ON u.id = m.account_id WHERE m.team_id = $1";
+        page_of_accounts(&self.db, USER_COLUMNS, sql!(from, team), slice, read_user).await
+    }
+
+    /// Returns whether a user belongs to the team directly.
+    pub async fn team_has_member(&self, team: TeamId, account: AccountId) -> Result<bool, DbError> {
+        let query = "SELECT team_id FROM team_members WHERE team_id = $1 AND account_id = $2";
+        let found: Option<TeamId> = self.db.fetch_optional(sql!(query, team, account)).await?;
+        Ok(found.is_some())
+    }
+
+    /// Returns whether a team has a repository of its organisation, without regard to its ancestors.
+    pub async fn team_has_repository(
+        &self,
+        team: &Team,
+        repository: RepositoryKey,
+    ) -> Result<bool, DbError> {
+        let query =
+            "SELECT team_id FROM team_repositories WHERE team_id = $1 AND repository_id = $2";
+        let found: Option<TeamId> = self
+            .db
+            .fetch_optional(sql!(query, team.id, repository))
+            .await?;
+        Ok(team.settings.all_repositories || found.is_some())
+    }
+}

@@ -1,0 +1,282 @@
+//! Creating, changing, moving and deleting teams.
+
+use platform_db::{Db, Statement, sql};
+
+use crate::accounts::Owner;
+use crate::audit::Event;
+use crate::limits::{ORGANIZATION_TEXT, TEAM_DEPTH, TEAM_NAME, TEAMS_PER_ORGANIZATION};
+use crate::organizations::error::{check, is_line};
+use crate::organizations::{Change, OrganizationError, Organizations, Team, TeamSettings};
+use crate::permissions::table::{TeamRows, sync_teams};
+use crate::permissions::{AccessLevel, Rights, Unit};
+use crate::{AccountId, TeamId};
+
+/// Names that are addresses of pages or routes beside those of teams.
+const RESERVED_NAMES: [&str; 2] = ["new", "search"];
+
+const OWNERS_ARE_FIXED: OrganizationError = OrganizationError::Refused(
+    "the team Owners stands for the owner role: it cannot be deleted, and only its description \
+     can change",
+);
+
+impl TeamSettings {
+    fn validate(&self) -> Result<(), OrganizationError> {
+        let name = &self.name;
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+        let is_name = name.len() <= TEAM_NAME
+            && name.bytes().all(is_allowed)
+            && name.bytes().any(|byte| byte.is_ascii_alphanumeric());
+        let rule = "a team name has 1 to 255 of the letters a-z and A-Z, digits, '-', '_' and '.'";
+        check(is_name, "name", rule)?;
+        let is_reserved = RESERVED_NAMES.contains(&name.to_ascii_lowercase().as_str());
+        check(
+            !is_reserved,
+            "name",
+            "this team name is reserved; choose another",
+        )?;
+        let rule = "a description is one line of at most 255 characters";
+        check(
+            is_line(&self.description, ORGANIZATION_TEXT),
+            "description",
+            rule,
+        )
+    }
+
+    fn validate_rights(&self) -> Result<(), OrganizationError> {
+        let is_level = Rights::of(AccessLevel::Admin).contains(self.rights);
+        check(
+            is_level,
+            "permission",
+            "a team's permission is read, write or admin",
+        )
+    }
+
+    fn event(&self, action: &'static str, organization: &Owner) -> Event {
+        let level =
+            |unit: Unit| format!("{}:{}", unit.as_str(), self.rights.level_on(unit).as_str());
+        team_event(action, organization, &self.name)
+            .detail("units", Unit::ALL.map(level).join(" "))
+            .detail("all_repositories", self.all_repositories)
+            .detail("can_create_repositories", self.can_create_repositories)
+            .detail("parent", self.parent.map_or(0, |parent| parent.0))
+    }
+}
+
+pub(super) fn team_event(action: &'static str, organization: &Owner, team: &str) -> Event {
+    Event::new(action, format!("{}/{team}", organization.name)).owner(organization.id)
+}
+
+impl Organizations {
+    /// Creates a team without members or chosen repositories.
+    pub async fn create_team(
+        &self,
+        organization: &Owner,
+        settings: TeamSettings,
+    ) -> Result<Team, OrganizationError> {
+        settings.validate()?;
+        settings.validate_rights()?;
+        let id = TeamId(self.db.new_id());
+        let mut change = Change::in_organization(organization.id);
+        let surplus = "SELECT id FROM teams WHERE organization_id = $1 LIMIT 1 OFFSET $2";
+        let surplus = sql!(surplus, organization.id, TEAMS_PER_ORGANIZATION - 1);
+        change.forbid(surplus, OrganizationError::TooManyTeams);
+        let [team, ancestor] = insert(id, organization.id, &settings);
+        change.guard(
+            team,
+            OrganizationError::TeamNameTaken(settings.name.clone()),
+        );
+        change.batch.push(ancestor);
+        change.set_parent(organization.id, id, settings.parent);
+        let event = settings.event("team.create", organization);
+        change.commit(&self.db, event).await?;
+        Ok(Team {
+            id,
+            organization: organization.id,
+            is_owners: false,
+            settings,
+            member_count: 0,
+            repository_count: 0,
+        })
+    }
+
+    /// Replaces a team's settings, unless its rights have changed since it was read. A team that gets
+    /// all repositories loses its list of chosen ones.
+    pub async fn edit_team(
+        &self,
+        organization: &Owner,
+        team: &Team,
+        settings: TeamSettings,
+    ) -> Result<Team, OrganizationError> {
+        settings.validate()?;
+        let (id, old) = (team.id, &team.settings);
+        let description = settings.description.clone();
+        if !team.is_owners {
+            settings.validate_rights()?;
+        } else if settings
+            != (TeamSettings {
+                description,
+                ..old.clone()
+            })
+        {
+            return Err(OWNERS_ARE_FIXED);
+        }
+        let mut change = Change::new();
+        let is_unchanged = sql!(
+            "SELECT id FROM teams WHERE id = $1 AND organization_id = $2 AND all_repositories = $3 \
+             AND repository_rights = $4 AND organization_rights = $5",
+            id,
+            organization.id,
+            old.all_repositories,
+            old.rights,
+            old.organization_rights(),
+        );
+        change.require(is_unchanged, OrganizationError::Changed);
+        let update = sql!(
+            "UPDATE teams SET name = $2, name_key = $3, description = $4, all_repositories = $5, \
+             repository_rights = $6, organization_rights = $7 WHERE id = $1",
+            id,
+            settings.name,
+            settings.name.to_ascii_lowercase(),
+            settings.description,
+            settings.all_repositories,
+            settings.rights,
+            settings.organization_rights(),
+        );
+        change.guard(
+            update,
+            OrganizationError::TeamNameTaken(settings.name.clone()),
+        );
+        if settings.all_repositories {
+            let chosen = sql!("DELETE FROM team_repositories WHERE team_id = $1", id);
+            change.batch.push(chosen);
+        }
+        let grants =
+            |it: &TeamSettings| (it.rights, it.all_repositories, it.can_create_repositories);
+        if settings.parent != old.parent {
+            change.set_parent(organization.id, id, settings.parent);
+            change
+                .batch
+                .extend(sync_teams(organization.id, TeamRows::OfMembers(id)));
+        } else if grants(&settings) != grants(old) {
+            change
+                .batch
+                .extend(sync_teams(organization.id, TeamRows::OfTeam(id)));
+        }
+        let event = settings.event("team.edit", organization);
+        change.commit(&self.db, event).await?;
+        self.team(id)
+            .await?
+            .ok_or(OrganizationError::NotFound("team"))
+    }
+
+    /// Deletes a team that has no child teams. Its members stay in the organisation.
+    pub async fn delete_team(
+        &self,
+        organization: &Owner,
+        team: &Team,
+    ) -> Result<(), OrganizationError> {
+        if team.is_owners {
+            return Err(OWNERS_ARE_FIXED);
+        }
+        let mut change = Change::new();
+        let delete = "DELETE FROM teams WHERE id = $1 AND organization_id = $2";
+        let delete = sql!(delete, team.id, organization.id);
+        change.require(delete, OrganizationError::NotFound("team"));
+        let children = sql!("SELECT id FROM teams WHERE parent_id = $1 LIMIT 1", team.id);
+        let refusal = "this team has child teams: move or delete them first";
+        change.forbid(children, OrganizationError::Refused(refusal));
+        let of_team = |text: &str| sql!(text, team.id);
+        let batch = &mut change.batch;
+        batch.push(of_team(
+            "DELETE FROM team_ancestors WHERE team_id = $1 AND distance > 0",
+        ));
+        batch.extend(sync_teams(organization.id, TeamRows::OfMembers(team.id)));
+        batch.extend(
+            [
+                "DELETE FROM team_ancestors WHERE team_id = $1",
+                "DELETE FROM team_members WHERE team_id = $1",
+                "DELETE FROM team_repositories WHERE team_id = $1",
+            ]
+            .map(of_team),
+        );
+        let event = team_event("team.delete", organization, &team.settings.name);
+        change.commit(&self.db, event).await
+    }
+}
+
+impl Change {
+    /// Moves a team with its descendants below another team, or to the top. The guards run in the
+    /// batch, so two concurrent moves cannot form a cycle either.
+    fn set_parent(&mut self, organization: AccountId, team: TeamId, parent: Option<TeamId>) {
+        const SUBTREE: &str = "(SELECT s.team_id FROM team_ancestors s WHERE s.ancestor_id = $1)";
+        let update = sql!(
+            "UPDATE teams SET parent_id = $2 WHERE id = $1",
+            team,
+            parent
+        );
+        let detach = format!(
+            "DELETE FROM team_ancestors WHERE team_id IN {SUBTREE} AND ancestor_id NOT IN {SUBTREE}"
+        );
+        self.batch.extend([update, sql!(detach, team)]);
+        let Some(parent) = parent else {
+            return;
+        };
+        let exists =
+            "SELECT id FROM teams WHERE id = $1 AND organization_id = $2 AND is_owners = 0";
+        let unknown = OrganizationError::Invalid {
+            field: "parent",
+            rule: "the parent must be a team of the same organisation, and not Owners",
+        };
+        self.require(sql!(exists, parent, organization), unknown);
+        let is_below = "SELECT team_id FROM team_ancestors WHERE team_id = $1 AND ancestor_id = $2";
+        self.forbid(sql!(is_below, parent, team), OrganizationError::Cycle);
+        self.batch.push(sql!(
+            "INSERT INTO team_ancestors (team_id, ancestor_id, distance) \
+             SELECT s.team_id, p.ancestor_id, s.distance + p.distance + 1 \
+             FROM team_ancestors s CROSS JOIN team_ancestors p \
+             WHERE s.ancestor_id = $1 AND p.team_id = $2",
+            team,
+            parent
+        ));
+        let too_deep = format!(
+            "SELECT team_id FROM team_ancestors WHERE team_id IN {SUBTREE} AND distance >= $2 LIMIT 1"
+        );
+        self.forbid(sql!(too_deep, team, TEAM_DEPTH), OrganizationError::TooDeep);
+    }
+}
+
+/// Returns the statements that create the team "Owners" of a new organisation.
+pub(super) fn insert_owners_team(db: &Db, organization: AccountId) -> [Statement; 2] {
+    let settings = TeamSettings {
+        name: "Owners".to_owned(),
+        rights: Rights::ALL,
+        all_repositories: true,
+        can_create_repositories: true,
+        ..TeamSettings::default()
+    };
+    insert(TeamId(db.new_id()), organization, &settings)
+}
+
+/// Returns the statements that create a team without a parent.
+fn insert(id: TeamId, organization: AccountId, settings: &TeamSettings) -> [Statement; 2] {
+    [
+        sql!(
+            "INSERT INTO teams (id, organization_id, name, name_key, description, is_owners, \
+             all_repositories, repository_rights, organization_rights) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
+            id,
+            organization,
+            settings.name,
+            settings.name.to_ascii_lowercase(),
+            settings.description,
+            settings.rights.contains(Rights::OWN),
+            settings.all_repositories,
+            settings.rights,
+            settings.organization_rights(),
+        ),
+        sql!(
+            "INSERT INTO team_ancestors (team_id, ancestor_id, distance) VALUES ($1, $1, 0)",
+            id
+        ),
+    ]
+}

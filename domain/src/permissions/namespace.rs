@@ -1,0 +1,108 @@
+//! Decisions about a user or an organisation as the owner of repositories and packages.
+
+use crate::accounts::Owner;
+use crate::permissions::authorize::{privileged_user, require};
+use crate::permissions::{Access, Grant, Reason, Rights, may_see_account};
+use crate::tokens::{Category, Level};
+use crate::{User, Viewer};
+
+/// A user or an organisation, with the grant of the viewer for whom it was loaded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Namespace {
+    /// The user or organisation.
+    pub owner: Owner,
+    /// The viewer's grant on it.
+    pub grant: Grant,
+}
+
+impl From<Owner> for Namespace {
+    fn from(owner: Owner) -> Self {
+        Self {
+            owner,
+            grant: Grant::default(),
+        }
+    }
+}
+
+impl From<&User> for Namespace {
+    fn from(user: &User) -> Self {
+        Owner::from(user).into()
+    }
+}
+
+/// The people who may use a part of an organisation. Site administrators count as owners.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Audience {
+    /// Everyone who may see it.
+    Anyone,
+    /// Its owners and members.
+    Members,
+    /// Its owners and the billing role.
+    Billing,
+    /// Its owners.
+    Owners,
+}
+
+impl Namespace {
+    /// Returns a user's rights throughout the namespace, whatever the scopes of the credentials.
+    pub fn rights_of(&self, user: &User) -> Rights {
+        match user.is_admin || user.id == self.owner.id {
+            true => Rights::ALL,
+            false => self.grant.rights_of(user.id),
+        }
+    }
+
+    /// Returns whether the viewer may know of the namespace.
+    pub fn is_visible_to(&self, viewer: &Viewer) -> bool {
+        may_see_account(viewer, &self.owner)
+            || self.includes(viewer, Audience::Members)
+            || self.includes(viewer, Audience::Billing)
+    }
+
+    /// Returns whether the viewer is in an audience, for example to show or hide a link. A
+    /// `public-only` token is in none but [`Audience::Anyone`].
+    pub fn includes(&self, viewer: &Viewer, audience: Audience) -> bool {
+        let right = match audience {
+            Audience::Anyone => return self.is_visible_to(viewer),
+            Audience::Members => Rights::MEMBER,
+            Audience::Billing => Rights::BILLING,
+            Audience::Owners => Rights::OWN,
+        };
+        privileged_user(viewer).is_some_and(|user| self.rights_of(user).contains(right))
+    }
+}
+
+/// Decides whether a viewer may read or change a part of an organisation.
+pub fn authorize_organization(
+    viewer: &Viewer,
+    audience: Audience,
+    level: Level,
+    organization: &Namespace,
+) -> Access {
+    if !organization.is_visible_to(viewer) {
+        return Access::Hidden;
+    }
+    let is_included = organization.includes(viewer, audience);
+    match viewer.signed_in() {
+        None if is_included && level == Level::Read => Access::Granted,
+        None => Access::SignIn,
+        Some(someone) if is_included => require(someone, level, Category::Organization),
+        Some(someone) if someone.scopes.public_only() => Access::Forbidden(Reason::PublicOnly),
+        Some(_) => Access::Forbidden(Reason::NotPermitted),
+    }
+}
+
+/// Decides whether a viewer may create repositories in a namespace.
+pub fn authorize_namespace(viewer: &Viewer, namespace: &Namespace) -> Access {
+    let Some(someone) = viewer.signed_in() else {
+        return Access::SignIn;
+    };
+    let rights = namespace.rights_of(&someone.user);
+    if !rights.contains(Rights::CREATE_REPOSITORIES) {
+        return Access::Forbidden(Reason::NotPermitted);
+    }
+    if !namespace.is_visible_to(viewer) {
+        return Access::Forbidden(Reason::PublicOnly);
+    }
+    require(someone, Level::Write, Category::Repository)
+}

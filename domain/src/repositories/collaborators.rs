@@ -1,0 +1,133 @@
+//! Collaborators: users who have a level on one repository.
+
+use platform_db::{Columns, DbError, sql};
+
+use crate::accounts::{USER_COLUMNS, read_user};
+use crate::audit::Event;
+use crate::organizations::{Change, OrganizationError, is_user, page_of_accounts};
+use crate::permissions::{AccessLevel, Rights, table};
+use crate::repositories::service::is_unmoved;
+use crate::repositories::{Repositories, Repository};
+use crate::{AccountId, Page, RepositoryKey, Slice, User};
+
+/// A collaborator of a repository.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Collaborator {
+    /// The user.
+    pub user: User,
+    /// The level on every unit: read, write or admin.
+    pub level: AccessLevel,
+}
+
+fn read_collaborator(row: &mut Columns) -> Result<Collaborator, DbError> {
+    Ok(Collaborator {
+        user: read_user(row)?,
+        level: row.parsed(AccessLevel::parse)?,
+    })
+}
+
+impl Repositories {
+    /// Adds a collaborator, or changes the level.
+    pub async fn put_collaborator(
+        &self,
+        repository: &Repository,
+        user: &User,
+        level: AccessLevel,
+    ) -> Result<(), OrganizationError> {
+        if matches!(level, AccessLevel::None | AccessLevel::Owner) {
+            let (field, rule) = (
+                "permission",
+                "a collaborator's permission is read, write or admin",
+            );
+            return Err(OrganizationError::Invalid { field, rule });
+        }
+        if user.id == repository.owner.id {
+            return Err(OrganizationError::Refused(
+                "the owner cannot be a collaborator",
+            ));
+        }
+        let key = repository.key;
+        let mut change = Change::new();
+        change.require(is_user(user.id), OrganizationError::NotFound("user"));
+        change.require(
+            is_unmoved(repository),
+            OrganizationError::NotFound("repository"),
+        );
+        change
+            .batch
+            .extend(table::put_collaborator(key, user.id, level));
+        let event =
+            Event::for_repository("collaborator.set", repository).detail("user", &user.name);
+        change
+            .commit(&self.db, event.detail("level", level.as_str()))
+            .await
+    }
+
+    /// Removes a collaborator. No effect if the user is none.
+    pub async fn remove_collaborator(
+        &self,
+        repository: &Repository,
+        user: &User,
+    ) -> Result<(), OrganizationError> {
+        if self
+            .collaborator_level(repository.key, user.id)
+            .await?
+            .is_none()
+        {
+            return Ok(());
+        }
+        let mut change = Change::new();
+        change
+            .batch
+            .extend(table::remove_collaborators(repository.key, Some(user.id)));
+        let event = Event::for_repository("collaborator.remove", repository);
+        change
+            .commit(&self.db, event.detail("user", &user.name))
+            .await
+    }
+
+    /// Lists a repository's collaborators by name.
+    pub async fn collaborators(
+        &self,
+        repository: RepositoryKey,
+        slice: Slice,
+    ) -> Result<Page<Collaborator>, DbError> {
+        let from =
+            "FROM collaborators c JOIN users u ON u.id = c.account_id WHERE c.repository_id = $1";
+        let columns = format!("{USER_COLUMNS}, c.level");
+        page_of_accounts(
+            &self.db,
+            &columns,
+            sql!(from, repository),
+            slice,
+            read_collaborator,
+        )
+        .await
+    }
+
+    /// Returns a collaborator's level.
+    pub async fn collaborator_level(
+        &self,
+        repository: RepositoryKey,
+        account: AccountId,
+    ) -> Result<Option<AccessLevel>, DbError> {
+        let query = "SELECT level FROM collaborators WHERE repository_id = $1 AND account_id = $2";
+        self.db
+            .fetch_optional(sql!(query, repository, account))
+            .await
+    }
+
+    /// Lists by name the active users who own a repository or were granted any of `rights` on it.
+    pub async fn granted_users(
+        &self,
+        repository: &Repository,
+        rights: Rights,
+        slice: Slice,
+    ) -> Result<Page<User>, DbError> {
+        let from = "FROM users u WHERE u.is_active = 1 AND (u.id = $1 OR u.id IN \
+             (SELECT a.account_id FROM access a WHERE a.repository_id IN (0, $2) \
+             AND a.owner_id = $1 AND (a.rights & $3) <> 0))";
+        let from = sql!(from, repository.owner.id, repository.key, rights);
+        page_of_accounts(&self.db, USER_COLUMNS, from, slice, read_user).await
+    }
+}

@@ -1,0 +1,270 @@
+//! Moving a repository to another owner.
+//!
+//! Only its row changes. Packs and LFS objects stay in the deduplication domain in which the
+//! repository was created, and the former address redirects.
+
+use platform_db::{DbError, SqlBuilder, sql};
+use serde::Deserialize;
+use storage_node_api::Timestamp;
+
+use crate::accounts::{Owner, Visibility};
+use crate::audit::Event;
+use crate::limits::TRANSFER_TEAMS;
+use crate::organizations::{Change, grant_repository, is_team};
+use crate::permissions::table::{self, COLLABORATION};
+use crate::permissions::{AccessLevel, Rights, granted_owners};
+use crate::repositories::redirect::{forget_name, remember_name};
+use crate::repositories::service::{creator_in, is_unmoved, may_create, name_is_free};
+use crate::repositories::{Repositories, Repository};
+use crate::{AccountId, Failure, Namespace, Page, RepositoryKey, Slice, TeamId};
+
+/// A transfer that waits for its recipient.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct PendingTransfer {
+    /// The repository.
+    pub repository_id: RepositoryKey,
+    /// Its present `owner/name`.
+    pub full_name: String,
+    /// The user who offered it.
+    pub sender_id: AccountId,
+    /// The user or organisation to which it is offered.
+    pub recipient_id: AccountId,
+    /// The recipient's name.
+    pub recipient: String,
+    /// When it was offered.
+    pub created: Timestamp,
+}
+
+/// An error from transferring a repository.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TransferError {
+    /// The new owner is the present one.
+    #[error("the repository already belongs to this owner")]
+    SameOwner,
+    /// The new owner has a repository of this name.
+    #[error("the new owner already has a repository named \"{0}\": rename one of them first")]
+    NameTaken(String),
+    /// A team is not one of the new owner's, or there are too many.
+    #[error("name at most {TRANSFER_TEAMS} teams, all of the new owner")]
+    Teams,
+    /// Another transfer is pending.
+    #[error("a transfer of this repository is pending: cancel it first")]
+    Pending,
+    /// The repository, the new owner or the pending transfer does not exist any more.
+    #[error("the {0} does not exist")]
+    NotFound(&'static str),
+    /// The database failed.
+    #[error(transparent)]
+    Db(#[from] DbError),
+}
+
+impl TransferError {
+    /// Classifies the error.
+    pub fn failure(&self) -> Failure {
+        match self {
+            Self::SameOwner | Self::NameTaken(_) | Self::Teams => Failure::Invalid,
+            Self::Pending => Failure::Conflict,
+            Self::NotFound(_) => Failure::NotFound,
+            Self::Db(error) => error.failure(),
+        }
+    }
+}
+
+const SELECT_PENDING: &str = "SELECT t.repository_id, u.name || '/' || r.name AS full_name, \
+     t.sender_id, t.recipient_id, n.name AS recipient, t.created FROM repository_transfers t \
+     JOIN repositories r ON r.id = t.repository_id JOIN users u ON u.id = r.owner_id \
+     JOIN users n ON n.id = t.recipient_id WHERE r.state || '' = 'active' AND";
+
+impl Repositories {
+    /// Moves a repository to a namespace in which the caller may create repositories, and gives it to
+    /// some teams there.
+    ///
+    /// It loses its teams and keeps its collaborators. Its audience does not widen: if only the former
+    /// owner's visibility limited it, it becomes internal or private.
+    pub async fn transfer(
+        &self,
+        repository: &Repository,
+        to: &Namespace,
+        teams: &[TeamId],
+    ) -> Result<Repository, TransferError> {
+        let mut change = begin(repository, &to.owner)?;
+        if teams.len() > TRANSFER_TEAMS {
+            return Err(TransferError::Teams);
+        }
+        let (key, owner) = (repository.key, to.owner.id);
+        let pending = sql!(
+            "SELECT sender_id FROM repository_transfers WHERE repository_id = $1",
+            key
+        );
+        change.forbid(pending, TransferError::Pending);
+        push_move(&mut change, repository, to);
+        for team in teams {
+            change.require(is_team(owner, *team), TransferError::Teams);
+            change.batch.extend(grant_repository(owner, *team, key));
+        }
+        self.finish_move(change, repository, to).await
+    }
+
+    /// Offers a repository to an owner, who accepts or rejects it.
+    pub async fn offer_transfer(
+        &self,
+        repository: &Repository,
+        sender: AccountId,
+        to: &Owner,
+    ) -> Result<(), TransferError> {
+        let mut change = begin(repository, to)?;
+        change.guard(
+            may_create(to.id, None),
+            TransferError::NotFound("new owner"),
+        );
+        let insert = "INSERT INTO repository_transfers (repository_id, sender_id, recipient_id, created) \
+             VALUES ($1, $2, $3, $4)";
+        let insert = sql!(insert, repository.key, sender, to.id, self.db.now());
+        change.guard(insert, TransferError::Pending);
+        let event = Event::for_repository("repository.offer_transfer", repository);
+        change
+            .execute(&self.db, [event.detail("to", &to.name)])
+            .await
+    }
+
+    /// Completes the pending transfer to `to` like [`transfer`](Self::transfer).
+    pub async fn accept_transfer(
+        &self,
+        repository: &Repository,
+        to: &Namespace,
+    ) -> Result<Repository, TransferError> {
+        let mut change = begin(repository, &to.owner)?;
+        end_pending(&mut change, repository.key, to.owner.id);
+        push_move(&mut change, repository, to);
+        self.finish_move(change, repository, to).await
+    }
+
+    /// Ends a pending transfer without moving the repository: its recipient rejects it, or its owner
+    /// withdraws it.
+    pub async fn cancel_transfer(
+        &self,
+        repository: &Repository,
+        pending: &PendingTransfer,
+    ) -> Result<(), TransferError> {
+        let mut change = Change::new();
+        end_pending(&mut change, repository.key, pending.recipient_id);
+        let event = Event::for_repository("repository.cancel_transfer", repository);
+        change
+            .execute(&self.db, [event.detail("to", &pending.recipient)])
+            .await
+    }
+
+    /// Returns a repository's pending transfer.
+    pub async fn pending_transfer(
+        &self,
+        key: RepositoryKey,
+    ) -> Result<Option<PendingTransfer>, DbError> {
+        let query = format!("{SELECT_PENDING} t.repository_id = $1");
+        self.db.fetch_optional(sql!(query, key)).await
+    }
+
+    /// Lists the pending transfers that a user may accept, the newest first.
+    pub async fn incoming_transfers(
+        &self,
+        account: AccountId,
+        slice: Slice,
+    ) -> Result<Page<PendingTransfer>, DbError> {
+        let query = SqlBuilder::new(sql!(SELECT_PENDING))
+            .push(granted_owners(
+                account,
+                "t.recipient_id",
+                Rights::CREATE_REPOSITORIES,
+            ))
+            .push(sql!("ORDER BY t.created DESC, t.repository_id"))
+            .build();
+        self.db.fetch_page(query, slice).await
+    }
+
+    async fn finish_move(
+        &self,
+        change: Change<TransferError>,
+        repository: &Repository,
+        to: &Namespace,
+    ) -> Result<Repository, TransferError> {
+        let sent =
+            Event::for_repository("repository.transfer", repository).detail("to", &to.owner.name);
+        let received = sent.clone().owner(to.owner.id);
+        change.execute(&self.db, [sent, received]).await?;
+        let moved = self.by_key(repository.key).await?;
+        Ok(Repository {
+            grant: creator_in(to).1,
+            ..moved.ok_or(TransferError::NotFound("repository"))?
+        })
+    }
+}
+
+/// Starts a change with the guards that every transfer needs.
+fn begin(repository: &Repository, to: &Owner) -> Result<Change<TransferError>, TransferError> {
+    if to.id == repository.owner.id {
+        return Err(TransferError::SameOwner);
+    }
+    let mut change = Change::new();
+    change.require(
+        is_unmoved(repository),
+        TransferError::NotFound("repository"),
+    );
+    let taken = TransferError::NameTaken(repository.name.clone());
+    change.guard(name_is_free(to.id, &repository.name), taken);
+    Ok(change)
+}
+
+fn end_pending(change: &mut Change<TransferError>, key: RepositoryKey, recipient: AccountId) {
+    let delete = "DELETE FROM repository_transfers WHERE repository_id = $1 AND recipient_id = $2";
+    change.require(
+        sql!(delete, key, recipient),
+        TransferError::NotFound("transfer"),
+    );
+}
+
+fn push_move(change: &mut Change<TransferError>, repository: &Repository, to: &Namespace) {
+    let (key, owner, (creator, _)) = (repository.key, to.owner.id, creator_in(to));
+    change.guard(
+        may_create(owner, creator),
+        TransferError::NotFound("new owner"),
+    );
+    change
+        .batch
+        .extend([remember_name(key), forget_name(owner, &repository.name)]);
+    let update = sql!(
+        "UPDATE repositories SET owner_id = $2 WHERE id = $1",
+        key,
+        owner
+    );
+    change.guard(update, TransferError::NameTaken(repository.name.clone()));
+    let narrow = match (repository.owner.visibility, to.owner.visibility) {
+        (Visibility::Private, _) => Some("is_internal = 0 WHERE"),
+        (Visibility::Limited, Visibility::Public) => {
+            Some("is_internal = 1 WHERE is_private = 0 AND")
+        }
+        _ => None,
+    };
+    let narrow =
+        narrow.map(|rest| format!("UPDATE repositories SET is_private = 1, {rest} id = $1"));
+    change.batch.extend(narrow.map(|update| sql!(update, key)));
+    let from_teams = "DELETE FROM access WHERE repository_id = $1 AND source_id <> $2";
+    change.batch.extend([
+        sql!(
+            "DELETE FROM team_repositories WHERE repository_id = $1",
+            key
+        ),
+        sql!(from_teams, key, COLLABORATION),
+        sql!(
+            "UPDATE access SET owner_id = $2 WHERE repository_id = $1",
+            key,
+            owner
+        ),
+    ]);
+    change
+        .batch
+        .extend(table::remove_collaborators(key, Some(owner)));
+    if let Some(creator) = creator {
+        change
+            .batch
+            .extend(table::put_collaborator(key, creator, AccessLevel::Admin));
+    }
+}
