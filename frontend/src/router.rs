@@ -37,8 +37,9 @@ pub(crate) fn build(
         protocols = protocols.merge(routes.2);
     }
     let navigation = modules.iter().flat_map(|module| module.navigation());
+    let assets = modules.iter().flat_map(|module| module.assets());
     let (api, description) = api.split_for_parts();
-    frontend_ui::with_middleware(pages, state, navigation.collect())
+    frontend_ui::with_middleware(pages, state, navigation.collect(), assets.collect())
         .merge(protocols)
         .nest(
             openapi::API_PREFIX,
@@ -46,7 +47,6 @@ pub(crate) fn build(
         )
         .merge(openapi::routes(description))
         .merge(health::routes(metrics))
-        .fallback(frontend_ui::fallback)
         .layer(from_fn(frontend_code::go_import))
         .with_state(Arc::clone(state))
 }

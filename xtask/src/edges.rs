@@ -83,7 +83,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("frontend-markup", &[]),
     ("frontend-ssh", &["runtime"]),
-    ("frontend-ui", &["domain", "frontend-core"]),
+    ("frontend-ui", &["domain", "frontend-core", "runtime"]),
     ("git-id", &[]),
     ("git-pack", &["git-id"]),
     ("git-serve", &["git-id", "git-pack", "git-wire"]),

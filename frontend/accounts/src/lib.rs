@@ -40,11 +40,7 @@ impl Module for AccountsModule {
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        let entry = |label, path| NavigationEntry {
-            area: NavigationArea::Account,
-            label,
-            path,
-        };
+        let entry = |label, path| NavigationEntry::new(NavigationArea::UserSettings, label, path);
         vec![
             entry("Keys", pages::keys::KEYS_PATH),
             entry("Password", PASSWORD_PATH),

@@ -27,10 +27,10 @@ impl Module for CodeModule {
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        vec![NavigationEntry {
-            area: NavigationArea::Owner,
-            label: "Repositories",
-            path: "",
-        }]
+        vec![NavigationEntry::new(
+            NavigationArea::Owner,
+            "Repositories",
+            "",
+        )]
     }
 }

@@ -14,6 +14,7 @@ pub mod error;
 pub mod limits;
 pub mod metrics;
 mod module;
+mod navigation;
 pub mod permission;
 pub mod request;
 pub mod signed_token;
@@ -21,5 +22,6 @@ mod state;
 pub mod time;
 
 pub use endpoints::Endpoints;
-pub use module::{Module, NavigationArea, NavigationEntry};
+pub use module::{Asset, Module};
+pub use navigation::{NavigationArea, NavigationContext, NavigationEntry};
 pub use state::{AppState, StaleReads};

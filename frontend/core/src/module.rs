@@ -1,3 +1,4 @@
+use std::borrow::Cow;
 use std::fmt::Debug;
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use platform_db::Schema;
 use prometheus_client::registry::Registry;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::AppState;
+use crate::{AppState, NavigationEntry};
 
 /// A feature that plugs into a frontend. Every method has a default that adds nothing.
 ///
@@ -65,6 +66,11 @@ pub trait Module: Debug + Send + Sync {
         Vec::new()
     }
 
+    /// Returns the module's style sheets and scripts. Every page loads them.
+    fn assets(&self) -> Vec<Asset> {
+        Vec::new()
+    }
+
     /// Registers the module's metrics.
     fn register_metrics(&self, _registry: &mut Registry) {}
 
@@ -73,22 +79,28 @@ pub trait Module: Debug + Send + Sync {
     async fn flush(&self) {}
 }
 
-/// A link that a module adds to the pages of other modules.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NavigationEntry {
-    /// The menu that shows the link.
-    pub area: NavigationArea,
-    /// The link's text.
-    pub label: &'static str,
-    /// The link's path, relative to the area's base.
-    pub path: &'static str,
+/// A file that a module adds to every page.
+#[derive(Clone, Debug)]
+pub enum Asset {
+    /// CSS, appended to the site's style sheet. Its class names must be unique to the module.
+    Style(Cow<'static, str>),
+    /// An ES module. It must do nothing on pages that lack its elements.
+    Script {
+        /// A unique file name, such as `code.js`.
+        name: &'static str,
+        /// The source text.
+        source: &'static str,
+    },
 }
 
-/// A menu to which modules add links.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NavigationArea {
-    /// The signed-in user's links in the top bar. Paths are absolute.
-    Account,
-    /// The tabs of an owner's pages. Paths are appended to `/{owner}`.
-    Owner,
+impl Asset {
+    /// Creates a style sheet.
+    pub fn style(css: impl Into<Cow<'static, str>>) -> Self {
+        Self::Style(css.into())
+    }
+
+    /// Creates a script.
+    pub fn script(name: &'static str, source: &'static str) -> Self {
+        Self::Script { name, source }
+    }
 }

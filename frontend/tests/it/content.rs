@@ -317,7 +317,7 @@ async fn a_commit_says_what_it_changed() {
         .await
         .text();
     assert!(page.contains("+# Sample"), "{page}");
-    assert!(page.contains("&lt;script&gt;") && !page.contains("<script"));
+    assert!(page.contains("&lt;script&gt;") && !page.contains("<script>"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

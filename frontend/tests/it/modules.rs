@@ -55,11 +55,11 @@ impl Module for Notes {
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        vec![NavigationEntry {
-            area: NavigationArea::Owner,
-            label: "Notes",
-            path: "/-/notes",
-        }]
+        vec![NavigationEntry::new(
+            NavigationArea::Owner,
+            "Notes",
+            "/-/notes",
+        )]
     }
 
     fn register_metrics(&self, registry: &mut Registry) {

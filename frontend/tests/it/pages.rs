@@ -69,7 +69,7 @@ async fn a_repository_shows_its_files_and_its_readme() {
     ] {
         assert!(text.contains(expected), "no {expected} in {text}");
     }
-    assert!(!text.contains("<script"));
+    assert!(!text.contains("<script>"));
     let policy = page.header("content-security-policy").unwrap();
     assert!(policy.starts_with("default-src 'none'"), "{policy}");
 }

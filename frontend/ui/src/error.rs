@@ -5,6 +5,8 @@ use frontend_core::api::ApiError;
 use http::StatusCode;
 use maud::html;
 
+use crate::components::Button;
+use crate::icons;
 use crate::layout::Page;
 use crate::visitor::Visitor;
 use frontend_core::error::{ToFailure, public_message, set_retry_after};
@@ -37,14 +39,25 @@ impl PageError {
     pub fn page(&self, visitor: &Visitor) -> Response {
         let title = match self.status {
             StatusCode::NOT_FOUND => "Not found",
+            StatusCode::FORBIDDEN => "Not allowed",
             StatusCode::INTERNAL_SERVER_ERROR => "The server failed",
             StatusCode::SERVICE_UNAVAILABLE => "Not available at the moment",
             _ => "This did not work",
         };
+        let may_need_account = self.status == StatusCode::NOT_FOUND && visitor.user().is_none();
         let content = html! {
-            h1 { (title) }
-            p.lead { (self.message) }
-            p { a href="/" { "Go to the front page" } }
+            div.error-page {
+                p.status aria-hidden="true" { (self.status.as_u16()) }
+                h1 { (title) }
+                p.lead.sentence { (self.message) }
+                @if may_need_account { p.lead { "If it is private, sign in to see it." } }
+                div.row {
+                    @if let Some(referrer) = visitor.referrer() {
+                        (Button::link("Go back", referrer).icon(icons::LuArrowLeft))
+                    }
+                    (Button::link("Go to the front page", "/").primary())
+                }
+            }
         };
         let mut response = Page { title, content }.render(visitor);
         *response.status_mut() = self.status;

@@ -6,7 +6,7 @@ pub fn byte_size(size: u64) -> String {
     if size < 1024 {
         return format!("{size} B");
     }
-    let mut tenths = size * 10 / 1024;
+    let mut tenths = u128::from(size) * 10 / 1024;
     let mut unit = 0;
     while tenths >= 10_240 && unit + 1 < UNITS.len() {
         tenths /= 1024;
@@ -15,9 +15,48 @@ pub fn byte_size(size: u64) -> String {
     format!("{}.{} {}", tenths / 10, tenths % 10, UNITS[unit])
 }
 
+/// Formats a number with thousands separators, such as `12,345`.
+pub fn number(value: u64) -> String {
+    match value {
+        0..1000 => value.to_string(),
+        _ => format!("{},{:03}", number(value / 1000), value % 1000),
+    }
+}
+
+/// Abbreviates a number for a counter, such as `12.3k`.
+pub fn short_number(value: u64) -> String {
+    let (tenths, suffix) = match value {
+        0..1000 => return value.to_string(),
+        1000..1_000_000 => (value / 100, "k"),
+        _ => (value / 100_000, "M"),
+    };
+    match tenths % 10 {
+        0 => format!("{}{suffix}", tenths / 10),
+        rest => format!("{}.{rest}{suffix}", tenths / 10),
+    }
+}
+
+/// Formats a count with its noun, such as `1 branch` or `2 branches`.
+pub fn plural(count: u64, one: &str, many: &str) -> String {
+    format!("{} {}", number(count), if count == 1 { one } else { many })
+}
+
+/// Percent-encodes the value of a query parameter.
+pub fn encode_query(value: &str) -> String {
+    form_urlencoded::byte_serialize(value.as_bytes()).collect()
+}
+
 #[cfg(test)]
 mod tests {
-    use super::byte_size;
+    use super::{byte_size, plural, short_number};
+
+    #[test]
+    fn numbers_are_grouped_and_abbreviated() {
+        assert_eq!(plural(1, "tag", "tags"), "1 tag");
+        assert_eq!(plural(1_002_030, "tag", "tags"), "1,002,030 tags");
+        let short = [999, 1000, 12_345, 2_500_000].map(short_number);
+        assert_eq!(short, ["999", "1k", "12.3k", "2.5M"]);
+    }
 
     #[test]
     fn sizes_are_readable() {

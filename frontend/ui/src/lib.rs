@@ -1,13 +1,59 @@
-//! The frame of all web pages: layout, style sheet, forms, error pages and Markdown.
+//! The design system of all web pages: frames, components, forms and assets.
 //!
-//! Pages are rendered on the server and work without scripts; the content security policy allows
-//! none. Text from users never becomes markup, except Markdown, from which raw HTML and unknown
-//! link schemes are removed.
+//! Pages are rendered on the server and work without scripts. The content security policy allows
+//! only this server's style sheets and scripts, so there are no `style` attributes and no inline
+//! scripts. Pages write links and redirects from the root, as in `/alice/project`; a sub-path is
+//! added after rendering. Scripts therefore take URLs from `href` and `action` attributes.
 //!
-//! Pages write links and redirects from the root, as in `/alice/project`. If the server is published
-//! below a sub-path, it is added to all of them after rendering.
+//! # A page with a form
+//!
+//! ```text
+//! async fn save(visitor: Visitor, CurrentUser(user): CurrentUser, CsrfForm(form): CsrfForm<Note>) -> Response {
+//!     match store(&user, &form).await {
+//!         Ok(()) => redirect("/user/settings/note").success("The note was saved.").into_response(),
+//!         Err(error) => page(&visitor, &form, &Errors::from_failure("text", &error)),
+//!     }
+//! }
+//!
+//! fn page(visitor: &Visitor, note: &Note, errors: &Errors) -> Response {
+//!     let form = Form::post(visitor, "/user/settings/note")
+//!         .errors(errors)
+//!         .field(Field::textarea("text", "Note").value(&note.text).hint("Only you see it."))
+//!         .submit("Save");
+//!     let content = html! { (Heading::page("Note")) (form) };
+//!     (errors.status(), Page { title: "Note", content }.in_user_settings(visitor)).into_response()
+//! }
+//! ```
+//!
+//! * [`layout::Page`] has a method for each frame. Tabs and menus come from `Module::navigation`.
+//! * [`components`] and [`form`] have the building blocks, which are spliced into `html!`.
+//! * [`visitor`] has the extractors, and [`redirect`] has safe redirects with flash messages.
+//! * `Module::assets` adds a module's own CSS and scripts.
+//!
+//! # Classes
+//!
+//! | markup | result |
+//! |---|---|
+//! | `.card` > `header`, `.inside`, `footer` | a box, with a bar, padded parts and a bottom bar |
+//! | `.card` > `ul.list` > `li` | rows; in a row, `a.name` is the title, `p` the text and `.meta` the details |
+//! | `.card.scroll` > `table.data` | a table; `.number` aligns right, `.optional` is hidden on phones |
+//! | `dl.properties` | names and values in two columns |
+//! | `.row`, `.tools` | a wrapping line, and one with space below; a child may be `.grow` or `.end` |
+//! | `.stack`, `.grid` | a column with gaps; equal columns that wrap |
+//! | `.columns` > `div`, `aside` | content with a side bar on the right |
+//! | `.medium`, `.wide` | on the content's top element: a centred column for a form; the full window |
+//! | `.button-group` | joined buttons |
+//! | `.prose` | rendered Markdown |
+//! | `.faint`, `.small`, `.mono`, `.lead`, `.truncate`, `.wrap`, `.nowrap` | text styles |
+//! | `pre.box`, `kbd`, `.topic`, `.counter` | a code block, a key, a topic link, a number |
+//! | `.visually-hidden`, `.needs-script` | for screen readers only; hidden without JavaScript |
+//!
+//! Colours are the variables of `assets/css/tokens.css`. A module defines further ones with
+//! `light-dark(…, …)`, which follows the visitor's theme.
 
 mod asset;
+pub mod components;
+mod cookies;
 pub mod error;
 pub mod form;
 pub mod format;
@@ -15,8 +61,14 @@ pub mod layout;
 pub mod limits;
 pub mod markdown;
 mod middleware;
+mod navigation;
 mod policy;
+pub mod redirect;
 mod sub_path;
+mod theme;
 pub mod visitor;
 
-pub use middleware::{fallback, with_middleware};
+pub use icondata_core::Icon;
+/// The Lucide icons, such as `icons::LuStar`.
+pub use icondata_lu as icons;
+pub use middleware::with_middleware;

@@ -9,25 +9,48 @@ use axum::{Extension, Router};
 use domain::audit::Actor;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
-use frontend_core::auth::{PASSWORD_PATH, Session};
+use frontend_core::auth::{PASSWORD_PATH, Session, set_form_cookie};
 use frontend_core::error::public_message;
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
-use frontend_core::{AppState, NavigationEntry};
-use http::{StatusCode, header};
+use frontend_core::{AppState, Asset, NavigationEntry};
+use http::{StatusCode, Uri, header};
 
-use crate::asset::{STYLE_PATH, style};
+use crate::asset::Assets;
 use crate::error::PageError;
+use crate::layout::RenderedPage;
+use crate::redirect::{Flash, local_path};
+use crate::theme::{self, THEME_PATH};
 use crate::visitor::Visitor;
 
-/// Adds the style sheet to the pages, and wraps them in sessions, admission control and metrics.
+/// The parts that all pages of a frontend share.
+#[derive(Debug)]
+pub(crate) struct Site {
+    pub(crate) state: Arc<AppState>,
+    /// Sorted by their order.
+    pub(crate) navigation: Vec<NavigationEntry>,
+    pub(crate) assets: Arc<Assets>,
+}
+
+/// Wraps the pages in sessions, admission control and metrics, and adds the assets and the page for
+/// unknown addresses.
 pub fn with_middleware(
     pages: Router<Arc<AppState>>,
     state: &Arc<AppState>,
-    navigation: Arc<[NavigationEntry]>,
+    mut navigation: Vec<NavigationEntry>,
+    assets: Vec<Asset>,
 ) -> Router<Arc<AppState>> {
+    navigation.sort_by_key(|entry| entry.order);
+    let assets = Arc::new(Assets::new(assets));
+    let site = Arc::new(Site {
+        state: Arc::clone(state),
+        navigation,
+        assets: Arc::clone(&assets),
+    });
     pages
-        .route(STYLE_PATH, get(style))
-        .layer(from_fn_with_state((Arc::clone(state), navigation), visit))
+        .route(THEME_PATH, get(theme::show).post(theme::choose))
+        .fallback(fallback)
+        .layer(from_fn_with_state(site, visit))
+        .merge(assets.routes())
         .layer(from_fn(security_headers))
         .layer(from_fn_with_state(
             (Arc::clone(state), Area("pages")),
@@ -35,62 +58,52 @@ pub fn with_middleware(
         ))
 }
 
-/// Handles a path that no route matches.
-pub async fn fallback(Extension(base): Extension<BaseUrl>, request: Request) -> Response {
-    let path = request.uri().path();
-    // Redirects a path with a trailing slash.
-    let trimmed = path.trim_end_matches('/');
-    // Browsers read two leading slashes as the start of another host.
-    let leaves = trimmed
-        .chars()
-        .nth(1)
-        .is_some_and(|second| "/\\".contains(second));
-    if trimmed.len() < path.len() && !trimmed.is_empty() && !leaves {
-        let query = request.uri().query().map(|query| format!("?{query}"));
-        let target = format!("{trimmed}{}", query.unwrap_or_default());
-        return Redirect::permanent(&target).into_response();
-    }
-    let visitor = Visitor::anonymous(base);
-    PageError::not_found().page(&visitor)
+/// Handles a path that no route matches. One with a trailing slash is redirected.
+async fn fallback(uri: Uri) -> Result<Redirect, PageError> {
+    let trimmed = local_path(uri.path().trim_end_matches('/'));
+    let trimmed = trimmed.filter(|trimmed| trimmed.len() < uri.path().len());
+    let path = trimmed.ok_or_else(PageError::not_found)?;
+    let query = uri.query().map(|query| format!("?{query}"));
+    let target = format!("{path}{}", query.unwrap_or_default());
+    Ok(Redirect::permanent(&target))
 }
 
-/// Resolves the session, and renders errors as pages.
+/// Resolves the session, renders errors as pages, and sets the cookies that the page needs.
 async fn visit(
-    State((state, navigation)): State<(Arc<AppState>, Arc<[NavigationEntry]>)>,
+    State(site): State<Arc<Site>>,
     Extension(base): Extension<BaseUrl>,
-    mut request: Request,
+    request: Request,
     next: Next,
 ) -> Response {
-    let session = match Session::of(&state, request.headers()).await {
+    let mut visitor = Visitor::anonymous(site, base, &request);
+    let session = match Session::of(visitor.state(), request.headers()).await {
         Ok(session) => session,
         Err(error) => {
-            let visitor = Visitor::anonymous(base);
             let message = public_message(&error);
             return PageError::new(StatusCode::SERVICE_UNAVAILABLE, message).page(&visitor);
         }
     };
-    if session
-        .viewer
-        .user()
-        .is_some_and(|user| user.must_change_password)
-        && ![PASSWORD_PATH, "/logout", STYLE_PATH].contains(&request.uri().path())
+    visitor.form_token = session.form_token();
+    visitor.viewer = session.viewer;
+    if visitor.user().is_some_and(|user| user.must_change_password)
+        && ![PASSWORD_PATH, "/logout", THEME_PATH].contains(&visitor.path())
+        && !visitor.path().starts_with("/avatars/")
     {
         return Redirect::to(PASSWORD_PATH).into_response();
     }
+    let mut response = respond(&visitor, request, next).await;
+    set_cookies(&visitor, &mut response);
+    response
+}
+
+async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Response {
     let peer = Peer::of(request.extensions());
-    let actor = Actor::new(&session.viewer, Some(peer.0));
-    let tenant = Tenant::of(&session.viewer, peer);
-    let form_token = session.form_token();
-    let visitor = Visitor {
-        viewer: session.viewer,
-        form_token,
-        navigation,
-        base,
-    };
+    let actor = Actor::new(&visitor.viewer, Some(peer.0));
+    let tenant = Tenant::of(&visitor.viewer, peer);
     let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
-    let permit = match state.requests.enter(tenant, cost).await {
+    let permit = match visitor.state().requests.enter(tenant, cost).await {
         Ok(permit) => permit,
-        Err(refused) => return PageError::from(refused).page(&visitor),
+        Err(refused) => return PageError::from(refused).page(visitor),
     };
     request.extensions_mut().insert(visitor.viewer.clone());
     request.extensions_mut().insert(visitor.clone());
@@ -98,7 +111,7 @@ async fn visit(
     let extensions = response.extensions_mut();
     let rejection = extensions.remove::<ApiError>().map(PageError::from_api);
     match extensions.remove::<PageError>().or(rejection) {
-        Some(error) => error.page(&visitor),
+        Some(error) => error.page(visitor),
         // A rejection by the router itself, such as a path that is not UTF-8.
         None if response.status().is_client_error()
             && response
@@ -107,8 +120,22 @@ async fn visit(
                 .is_none() =>
         {
             let message = "This is not an address of this site.";
-            PageError::new(response.status(), message).page(&visitor)
+            PageError::new(response.status(), message).page(visitor)
         }
         None => permit.hold_until_sent(response),
+    }
+}
+
+fn set_cookies(visitor: &Visitor, response: &mut Response) {
+    let is_secure = visitor.base().is_secure();
+    if let Some(value) = visitor.context.issued_form_cookie.get() {
+        let cookie = set_form_cookie(value, is_secure);
+        response.headers_mut().append(header::SET_COOKIE, cookie);
+    }
+    let is_page = response.extensions().get::<RenderedPage>().is_some();
+    if let Some(flash) = response.extensions_mut().remove::<Flash>() {
+        flash.store(response.headers_mut(), is_secure);
+    } else if is_page && visitor.context.flash.is_some() {
+        Flash::clear(response.headers_mut(), is_secure);
     }
 }

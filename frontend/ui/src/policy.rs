@@ -1,13 +1,4 @@
-use http::{HeaderName, HeaderValue, header};
-
-/// The content security policy of pages: only this server's styles, images and form targets.
-pub(crate) const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; img-src 'self'; \
-     form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
-
-/// Returns the header for a policy.
-pub(crate) fn content_policy(policy: &'static str) -> (HeaderName, HeaderValue) {
-    (
-        header::CONTENT_SECURITY_POLICY,
-        HeaderValue::from_static(policy),
-    )
-}
+/// The content security policy of pages. Only images, such as badges, may come from other hosts.
+pub(crate) const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; \
+     img-src 'self' https: data:; media-src 'self'; connect-src 'self'; form-action 'self'; \
+     base-uri 'none'; frame-ancestors 'none'";

@@ -16,17 +16,30 @@ pub(crate) fn prefix_links(html: String, sub_path: &str) -> String {
         let (text, tag) = piece.split_at(piece.find('<').unwrap_or(piece.len()));
         output.push_str(text);
         // Attribute names and values alternate between the quotes.
-        let mut is_url = false;
+        let (mut is_url, mut is_list) = (false, false);
         for (index, part) in tag.split_inclusive('"').enumerate() {
             if is_url && part.starts_with('/') && !part.starts_with("//") {
                 output.push_str(sub_path);
             }
-            output.push_str(part);
+            match is_list {
+                true => output.push_str(&prefix_candidates(part, sub_path)),
+                false => output.push_str(part),
+            }
             let name = part.trim_end_matches('"');
+            is_list = index % 2 == 0 && name.ends_with(" srcset=");
             is_url = index % 2 == 0 && URL_ATTRIBUTES.iter().any(|known| name.ends_with(known));
         }
     }
     output
+}
+
+/// Puts `sub_path` before the local URLs of a `srcset`.
+fn prefix_candidates(list: &str, sub_path: &str) -> String {
+    let prefix = |word: &str| match word.starts_with('/') && !word.starts_with("//") {
+        true => format!("{sub_path}{word}"),
+        false => word.to_owned(),
+    };
+    list.split_inclusive(' ').map(prefix).collect()
 }
 
 #[cfg(test)]
@@ -47,6 +60,7 @@ mod tests {
             let markup = html! {
                 a href={ (sub_path) "/" } title="/a" { "<a href=\"/b\">" }
                 form action={ (sub_path) "/login" } { input value="\" href=\"/c"; }
+                source srcset={ (sub_path) "/a.png 1x, //b/c.png 2x, " (sub_path) "/d.png 3x" };
                 a href="//other.example" {} a href="https://a/b" {} a href="?page=2" {}
                 (render("`<a href=\"/d\">` a href=\"/e\" [f](f) ![> src=](g.png \"/h\")", links))
             };

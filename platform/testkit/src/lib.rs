@@ -2,11 +2,13 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+mod browser;
 pub mod forge;
 pub mod git;
 pub mod http;
 pub mod openapi;
 mod server;
 
+pub use browser::Browser;
 pub use forge::{PASSWORD, Server, TestForge, manual_clock};
 pub use http::{Request, Response};

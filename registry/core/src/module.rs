@@ -6,6 +6,7 @@ use async_trait::async_trait;
 use axum::{Extension, Router};
 use domain::accounts::OwnedData;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::Schedule;
 use utoipa_axum::router::OpenApiRouter;
@@ -52,11 +53,8 @@ impl Module for RegistryModule {
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        vec![NavigationEntry {
-            area: NavigationArea::Owner,
-            label: pages::TAB_LABEL,
-            path: "/-/packages",
-        }]
+        let tab = NavigationEntry::new(NavigationArea::Owner, "Packages", "/-/packages");
+        vec![tab.icon(icons::LuPackage).order(20)]
     }
 
     async fn flush(&self) {

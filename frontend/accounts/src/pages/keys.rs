@@ -145,7 +145,7 @@ async fn page(
         title: "SSH keys",
         content,
     }
-    .render(visitor);
+    .in_user_settings(visitor);
     if let Some((status, _, _)) = rejection {
         *response.status_mut() = status;
     }

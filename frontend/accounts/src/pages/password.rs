@@ -133,7 +133,7 @@ fn page(visitor: &Visitor, is_changed: bool, rejection: Option<&PageError>) -> R
         }
     };
     let title = "Change your password";
-    let mut response = Page { title, content }.render(visitor);
+    let mut response = Page { title, content }.in_user_settings(visitor);
     if let Some(rejection) = rejection {
         *response.status_mut() = rejection.status;
     }

@@ -7,7 +7,7 @@ use domain::repositories::Filter;
 use frontend_core::AppState;
 use frontend_core::request::BaseUrl;
 use frontend_ui::error::PageError;
-use frontend_ui::layout::{Page, owner_tabs};
+use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::html;
 
@@ -34,9 +34,6 @@ pub(super) async fn owner(
     let list = repository_list(&state, &visitor.viewer, &filter, query).await?;
     let is_self = visitor.user().is_some_and(|current| current.id == user.id);
     let content = html! {
-        h1 { (user.name) }
-        @if !user.full_name.is_empty() { p.lead { (user.full_name) } }
-        (owner_tabs(&visitor, &user.name, "Repositories"))
         (list)
         @if is_self {
             h2 { "Push a repository" }
@@ -46,9 +43,6 @@ pub(super) async fn owner(
             }
         }
     };
-    Ok(Page {
-        title: &user.name,
-        content,
-    }
-    .render(&visitor))
+    let (title, owner) = (&user.name, (&user).into());
+    Page { title, content }.in_owner(&visitor, &owner).await
 }

@@ -14,9 +14,6 @@ use frontend_core::AppState;
 pub use components::{PageNumber, date, heading, package_path, state_badge, version_path};
 pub use forms::{delete_version_button, management};
 
-/// The label of the owner's tab.
-pub(crate) const TAB_LABEL: &str = "Packages";
-
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new().route("/{owner}/-/packages", get(owner::show).post(forms::submit))
 }

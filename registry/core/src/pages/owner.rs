@@ -7,14 +7,14 @@ use axum::extract::{Path, Query};
 use axum::response::Response;
 use frontend_core::permission::{Read, Write};
 use frontend_ui::error::PageError;
-use frontend_ui::layout::{Page, owner_tabs};
+use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::html;
 
 use crate::pages::components::{activity, badges, escape};
 use crate::pages::forms::deleted_packages;
-use crate::pages::{PageNumber, TAB_LABEL, package_path};
 use crate::{PackageFilter, Registry};
+use crate::pages::{PageNumber, package_path};
 
 pub(super) async fn show(
     Extension(registry): Extension<Arc<Registry>>,
@@ -39,9 +39,6 @@ pub(super) async fn show(
         escape(&filter.package_type)
     );
     let content = html! {
-        h1 { (owner.name) }
-        @if !owner.full_name.is_empty() { p.lead { (owner.full_name) } }
-        (owner_tabs(&visitor, &owner.name, TAB_LABEL))
         div.tools {
             form.search method="get" role="search" {
                 input type="search" name="q" value=(filter.q) placeholder="Find a package" aria-label="Find a package";
@@ -65,5 +62,5 @@ pub(super) async fn show(
         (deleted)
     };
     let title = &format!("Packages of {}", owner.name);
-    Ok(Page { title, content }.render(&visitor))
+    Page { title, content }.in_owner(&visitor, owner).await
 }

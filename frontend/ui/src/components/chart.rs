@@ -1,0 +1,172 @@
+use maud::{Markup, Render, html};
+
+use crate::format::short_number;
+
+/// The height of the plot in pixels. Its width follows the page, so positions are percentages.
+const HEIGHT: f64 = 160.0;
+const GRID_STEPS: u64 = 4;
+const MAX_AXIS_LABELS: usize = 5;
+const SERIES_COLOURS: usize = 5;
+
+/// A line or bar chart, drawn as SVG.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Chart {
+    title: String,
+    labels: Vec<String>,
+    series: Vec<(String, Vec<u64>)>,
+    format: fn(u64) -> String,
+    has_bars: bool,
+}
+
+impl Chart {
+    /// Creates a line chart with one label for each position on the horizontal axis.
+    pub fn line(title: impl Into<String>, labels: impl IntoIterator<Item: Into<String>>) -> Self {
+        Self {
+            title: title.into(),
+            labels: labels.into_iter().map(Into::into).collect(),
+            series: Vec::new(),
+            format: short_number,
+            has_bars: false,
+        }
+    }
+
+    /// Creates a bar chart. The bars of several series stand side by side.
+    pub fn bars(title: impl Into<String>, labels: impl IntoIterator<Item: Into<String>>) -> Self {
+        Self {
+            has_bars: true,
+            ..Self::line(title, labels)
+        }
+    }
+
+    /// Adds a series with one value for each label.
+    pub fn series(
+        mut self,
+        name: impl Into<String>,
+        values: impl IntoIterator<Item = u64>,
+    ) -> Self {
+        let values = values.into_iter().take(self.labels.len()).collect();
+        self.series.push((name.into(), values));
+        self
+    }
+
+    /// Sets how values are written, for example [`byte_size`](crate::format::byte_size).
+    pub fn format(mut self, format: fn(u64) -> String) -> Self {
+        self.format = format;
+        self
+    }
+
+    /// Returns the width of one position, in percent.
+    fn slot(&self) -> f64 {
+        100.0 / self.labels.len().max(1) as f64
+    }
+
+    fn plot(&self, index: usize, values: &[u64], top: f64) -> Markup {
+        let slot = self.slot();
+        let y = |value: u64| HEIGHT * (1.0 - value as f64 / top);
+        if self.has_bars {
+            let width = slot * 0.7 / self.series.len() as f64;
+            return html! {
+                @for (at, value) in values.iter().enumerate() {
+                    rect x=(percent(slot * (at as f64 + 0.15) + width * index as f64)) width=(percent(width))
+                        y=(format!("{:.1}", y(*value))) height=(format!("{:.1}", HEIGHT - y(*value))) rx="2" {}
+                }
+            };
+        }
+        let x = |at: usize| slot * (at as f64 + 0.5);
+        let points = values.iter().enumerate();
+        let points: String = points
+            .map(|(at, value)| format!("{:.2},{:.1} ", x(at), y(*value)))
+            .collect();
+        let (first, last) = (x(0), x(values.len().saturating_sub(1)));
+        html! {
+            svg viewBox={ "0 0 100 " (HEIGHT) } height=(HEIGHT) preserveAspectRatio="none" {
+                polygon points=(format!("{first:.2},{HEIGHT} {points}{last:.2},{HEIGHT}")) {}
+                polyline points=(points) {}
+            }
+            @if let Some(value) = values.last() { circle cx=(percent(last)) cy=(format!("{:.1}", y(*value))) r="3" {} }
+        }
+    }
+
+    /// Describes the values at one position.
+    fn describe(&self, at: usize) -> String {
+        let values = self.series.iter().filter_map(|(name, values)| {
+            Some(format!("{name} {}", (self.format)(*values.get(at)?)))
+        });
+        format!(
+            "{}: {}",
+            self.labels[at],
+            values.collect::<Vec<_>>().join(", ")
+        )
+    }
+}
+
+impl Render for Chart {
+    fn render(&self) -> Markup {
+        let values = self.series.iter().flat_map(|(_, values)| values);
+        let step = grid_step(values.copied().max().unwrap_or(0));
+        let (top, slot) = (step as f64 * GRID_STEPS as f64, self.slot());
+        let label_every = self.labels.len().div_ceil(MAX_AXIS_LABELS).max(1);
+        let class = |index: usize| format!("series-{}", index % SERIES_COLOURS);
+        html! {
+            figure.chart {
+                figcaption.row {
+                    strong.grow { (self.title) }
+                    @for (index, (name, _)) in self.series.iter().enumerate() {
+                        span class={ "legend " (class(index)) } { (name) }
+                    }
+                }
+                svg height=(HEIGHT + 24.0) aria-hidden="true" {
+                    @for line in 0..=GRID_STEPS {
+                        @let y = HEIGHT * (1.0 - line as f64 / GRID_STEPS as f64);
+                        line x1="0" x2="100%" y1=(y) y2=(y) {}
+                        text x="-8" y=(y + 4.0) text-anchor="end" { ((self.format)(step.saturating_mul(line))) }
+                    }
+                    @for (index, (_, values)) in self.series.iter().enumerate() {
+                        g class=(class(index)) { (self.plot(index, values, top)) }
+                    }
+                    @for (at, label) in self.labels.iter().enumerate() {
+                        @if at % label_every == 0 {
+                            text x=(percent(slot * (at as f64 + 0.5))) y=(HEIGHT + 18.0) text-anchor="middle" { (label) }
+                        }
+                        rect.hover x=(percent(slot * at as f64)) width=(percent(slot)) height=(HEIGHT) {
+                            title { (self.describe(at)) }
+                        }
+                    }
+                }
+                ul.visually-hidden { @for at in 0..self.labels.len() { li { (self.describe(at)) } } }
+            }
+        }
+    }
+}
+
+fn percent(value: f64) -> String {
+    format!("{value:.2}%")
+}
+
+/// Returns a round distance between grid lines, such that the top line is at or above `max`.
+fn grid_step(max: u64) -> u64 {
+    let least = max.div_ceil(GRID_STEPS).max(1);
+    let power = 10_u64.pow(least.ilog10());
+    let mut steps = [1, 2, 5, 10].map(|factor| power * factor).into_iter();
+    steps.find(|step| *step >= least).unwrap_or(least)
+}
+
+#[cfg(test)]
+mod tests {
+    use maud::Render;
+
+    use super::{Chart, grid_step};
+
+    #[test]
+    fn values_are_scaled_to_a_round_grid() {
+        assert_eq!([0, 4, 5, 21, 400].map(grid_step), [1, 1, 2, 10, 100]);
+        assert!(grid_step(u64::MAX) >= u64::MAX / 4);
+        let chart = Chart::line("Jobs", ["Mon", "Tue"]).series("<done>", [2, 4]);
+        let html = chart.render().into_string();
+        assert!(html.contains(r#"points="25.00,80.0 75.00,0.0 ""#), "{html}");
+        assert!(html.contains("Tue: &lt;done&gt; 4"));
+        let empty = Chart::bars("Jobs", [""; 0]).series("done", []);
+        assert!(!empty.render().into_string().contains("NaN"));
+    }
+}

@@ -1,0 +1,18 @@
+//! Forms: rendering them with their errors, and reading them behind a CSRF check.
+
+mod builder;
+mod confirm;
+mod errors;
+mod extract;
+mod field;
+mod multipart;
+
+pub use builder::Form;
+pub use confirm::{Confirm, check_confirmation};
+pub use errors::Errors;
+pub use extract::{CsrfForm, NoFields, check_own, equal, read_form, read_long_form};
+pub use field::{Choice, Field};
+pub use multipart::{MultipartForm, Upload};
+
+/// The name of the field that holds the CSRF token.
+const TOKEN_FIELD: &str = "token";

@@ -1,0 +1,38 @@
+//! The frames around pages.
+
+mod document;
+mod owner;
+mod repository;
+mod settings;
+mod top_bar;
+
+use axum::response::Response;
+use maud::{Markup, html};
+
+use crate::visitor::Visitor;
+
+/// A page without its frame. Each method renders it in one of the frames.
+#[derive(Debug)]
+pub struct Page<'a> {
+    /// The document title.
+    pub title: &'a str,
+    /// The main content.
+    pub content: Markup,
+}
+
+/// The extension of a response that is a page, and so has shown the flash message.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RenderedPage;
+
+impl Page<'_> {
+    /// Renders the page below the top bar.
+    pub fn render(self, visitor: &Visitor) -> Response {
+        document::render(visitor, self.title, &html! {}, &self.content)
+    }
+
+    /// Renders the page in a small centred box, as for signing in.
+    pub fn narrow(self, visitor: &Visitor) -> Response {
+        let content = html! { div.narrow { (top_bar::LOGO) div.card { (self.content) } } };
+        document::render(visitor, self.title, &html! {}, &content)
+    }
+}

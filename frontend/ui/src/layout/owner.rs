@@ -1,0 +1,69 @@
+use axum::response::Response;
+use domain::Namespace;
+use domain::accounts::{Owner, Visibility};
+use frontend_core::{NavigationArea, NavigationContext};
+use maud::{Markup, html};
+
+use crate::components::{Avatar, Tone, badge, date, external_link, icon, tabs};
+use crate::error::PageError;
+use crate::icons;
+use crate::layout::{Page, document};
+use crate::navigation::add_settings_tab;
+use crate::visitor::Visitor;
+
+impl Page<'_> {
+    /// Renders the page below the tabs of a user or an organisation, beside its profile. The frame
+    /// has the `h1`.
+    pub async fn in_owner(self, visitor: &Visitor, owner: &Owner) -> Result<Response, PageError> {
+        let (viewer, mut found) = (&visitor.viewer, None);
+        if owner.is_organization && visitor.user().is_some() {
+            let organizations = &visitor.state().forge.organizations;
+            found = organizations.namespace(viewer, &owner.name).await?;
+        }
+        let namespace = found.unwrap_or_else(|| Namespace::from(owner.clone()));
+        let context = NavigationContext {
+            namespace: Some(&namespace),
+            ..NavigationContext::new(viewer)
+        };
+        let mut sections = visitor.links(NavigationArea::Owner, &context);
+        if owner.is_organization {
+            let menu = visitor.links(NavigationArea::OrganizationSettings, &context);
+            add_settings_tab(&mut sections, &menu, false);
+        }
+        let content = html! {
+            div.with-sidebar {
+                (profile(owner))
+                div { (tabs("Sections", sections)) (self.content) }
+            }
+        };
+        Ok(document::render(visitor, self.title, &html! {}, &content))
+    }
+}
+
+fn profile(owner: &Owner) -> Markup {
+    let has_full_name = !owner.full_name.is_empty();
+    html! {
+        section.profile aria-label="Profile" {
+            div.identity {
+                (Avatar::from(owner).huge())
+                div {
+                    h1 { @if has_full_name { (owner.full_name) } @else { (owner.name) } }
+                    div.row {
+                        @if has_full_name { span.handle { (owner.name) } }
+                        @if owner.is_organization { (badge(Tone::Neutral, "organisation")) }
+                        @if owner.visibility != Visibility::Public { (badge(Tone::Info, owner.visibility.as_str())) }
+                    }
+                }
+            }
+            @if !owner.description.is_empty() { p { (owner.description) } }
+            ul.details {
+                @if !owner.location.is_empty() { li { (icon(icons::LuMapPin)) (owner.location) } }
+                @if !owner.website.is_empty() { li { (icon(icons::LuLink)) (external_link(&owner.website)) } }
+                li {
+                    (icon(icons::LuCalendar))
+                    span { @if owner.is_organization { "Created " } @else { "Joined " } (date(owner.created)) }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,90 @@
+use axum::response::Response;
+use domain::permissions::authorize_unit;
+use domain::{Access, Action, Repository};
+use frontend_core::{NavigationArea, NavigationContext};
+use maud::{Markup, html};
+
+use crate::components::{Alert, Link, repository_badges, repository_icon, tabs};
+use crate::error::PageError;
+use crate::layout::{Page, document, settings};
+use crate::navigation::add_settings_tab;
+use crate::visitor::Visitor;
+
+impl Page<'_> {
+    /// Renders the page below a repository's name and tabs.
+    pub async fn in_repository(
+        self,
+        visitor: &Visitor,
+        repository: &Repository,
+    ) -> Result<Response, PageError> {
+        let banner = banner(visitor, repository, false).await?;
+        let content = html! {
+            @if repository.archived.is_some() { (Alert::warning("This repository is archived and read-only.")) }
+            (self.content)
+        };
+        Ok(document::render(visitor, self.title, &banner, &content))
+    }
+
+    /// Renders the page in a repository's frame, beside the menu of its settings.
+    pub async fn in_repository_settings(
+        self,
+        visitor: &Visitor,
+        repository: &Repository,
+    ) -> Result<Response, PageError> {
+        let banner = banner(visitor, repository, true).await?;
+        let menu = settings_menu(visitor, repository);
+        let content = settings::beside_menu(&html! {}, menu, &self.content);
+        Ok(document::render(visitor, self.title, &banner, &content))
+    }
+}
+
+fn links(visitor: &Visitor, repository: &Repository, area: NavigationArea) -> Vec<Link> {
+    let context = NavigationContext {
+        repository: Some(repository),
+        ..NavigationContext::new(&visitor.viewer)
+    };
+    visitor.links(area, &context)
+}
+
+fn settings_menu(visitor: &Visitor, repository: &Repository) -> Vec<Link> {
+    match authorize_unit(&visitor.viewer, Action::Administer, None, Some(repository)) {
+        Access::Granted => links(visitor, repository, NavigationArea::RepositorySettings),
+        _ => Vec::new(),
+    }
+}
+
+async fn banner(
+    visitor: &Visitor,
+    repository: &Repository,
+    is_settings: bool,
+) -> Result<Markup, PageError> {
+    let repositories = &visitor.state().forge.repositories;
+    let origin = repositories.visible(&visitor.viewer, repository.fork_of.as_slice());
+    let origin = origin.await?.pop().map(|origin| origin.full_name());
+    let mut sections = links(visitor, repository, NavigationArea::Repository);
+    add_settings_tab(
+        &mut sections,
+        &settings_menu(visitor, repository),
+        is_settings,
+    );
+    let owner = &repository.owner.name;
+    Ok(html! {
+        div.repository-banner.container {
+            div.row {
+                div.grow {
+                    div.repository-name {
+                        (repository_icon(repository))
+                        a href={ "/" (owner) } { (owner) }
+                        span.faint { "/" }
+                        a href={ "/" (owner) "/" (repository.name) } { strong { (repository.name) } }
+                        (repository_badges(repository))
+                    }
+                    @if let Some(origin) = origin {
+                        p.faint.small { "Forked from " a href={ "/" (origin) } { (origin) } }
+                    }
+                }
+            }
+            (tabs("Repository", sections))
+        }
+    })
+}

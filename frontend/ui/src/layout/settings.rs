@@ -1,0 +1,66 @@
+use axum::response::Response;
+use domain::Namespace;
+use frontend_core::{NavigationArea, NavigationContext};
+use maud::{Markup, Render, html};
+
+use crate::components::{Avatar, Link, icon};
+use crate::icons;
+use crate::layout::{Page, document};
+use crate::visitor::Visitor;
+
+impl Page<'_> {
+    /// Renders the page beside the menu of the signed-in user's settings.
+    pub fn in_user_settings(self, visitor: &Visitor) -> Response {
+        let subject = html! {
+            @if let Some(user) = visitor.user() { (account(Avatar::from(user), &user.name, "Your settings")) }
+        };
+        let menu = visitor.site_links(NavigationArea::UserSettings);
+        self.in_settings(visitor, &subject, menu)
+    }
+
+    /// Renders the page beside the menu of an organisation's settings.
+    pub fn in_organization_settings(self, visitor: &Visitor, organization: &Namespace) -> Response {
+        let context = NavigationContext {
+            namespace: Some(organization),
+            ..NavigationContext::new(&visitor.viewer)
+        };
+        let owner = &organization.owner;
+        let subject = account(Avatar::from(owner), &owner.name, "Organisation settings");
+        let menu = visitor.links(NavigationArea::OrganizationSettings, &context);
+        self.in_settings(visitor, &subject, menu)
+    }
+
+    /// Renders the page beside the menu of the site administration.
+    pub fn in_administration(self, visitor: &Visitor) -> Response {
+        let symbol = html! { span.symbol { (icon(icons::LuShield)) } };
+        let subject = subject(symbol, "Administration", "The whole site");
+        let menu = visitor.site_links(NavigationArea::Administration);
+        self.in_settings(visitor, &subject, menu)
+    }
+
+    fn in_settings(self, visitor: &Visitor, subject: &Markup, menu: Vec<Link>) -> Response {
+        let content = beside_menu(subject, menu, &self.content);
+        document::render(visitor, self.title, &html! {}, &content)
+    }
+}
+
+fn account(avatar: Avatar, name: &str, caption: &str) -> Markup {
+    subject(
+        avatar.medium(),
+        Link::new(name, format!("/{name}")),
+        caption,
+    )
+}
+
+fn subject(symbol: impl Render, name: impl Render, caption: &str) -> Markup {
+    html! { div.side-subject { (symbol) div { strong { (name) } div.faint.small { (caption) } } } }
+}
+
+pub(super) fn beside_menu(subject: &Markup, menu: Vec<Link>, content: &Markup) -> Markup {
+    html! {
+        div.with-sidebar {
+            div { (subject) nav.side-menu aria-label="Settings" { @for link in menu { (link) } } }
+            div { (content) }
+        }
+    }
+}
