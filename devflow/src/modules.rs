@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use frontend::{AppState, Module};
 use frontend_admin::AdminModule;
-use frontend_home::HomeModule;
+use frontend_home::ActivityModule;
 use frontend_orgs::OrgsModule;
 use frontend_releases::ReleasesModule;
 use frontend_wiki::WikiModule;
@@ -21,7 +21,7 @@ pub(crate) fn features(
     config.registry.validate()?;
     let registry = Registry::new(state, config.registry.clone());
     Ok(vec![
-        Box::new(HomeModule::new(state)),
+        Box::new(ActivityModule::new(state)),
         Box::new(OrgsModule::new(state)),
         Box::new(ReleasesModule::new(state)),
         Box::new(WikiModule::new(state)),

@@ -10,7 +10,7 @@ use storage_node_api::{DedupDomain, ReadPoint, Storage};
 use crate::lfs::PurgeLfs;
 use crate::{
     Accounts, Commits, Keys, Leases, Lfs, Organizations, PasswordCost, PushCertificates,
-    Repositories, Tokens, migrations,
+    Repositories, Tokens, migrations, social,
 };
 
 /// All use cases over one storage. Cheap to clone.
@@ -48,7 +48,9 @@ impl Forge {
         let blobs = Blobs::new(db.clone(), Default::default(), Default::default());
         let repositories = Repositories::new(db.clone(), commits, Arc::clone(&storage));
         repositories.add_purge_step(Arc::new(PurgeLfs(db.clone())));
+        repositories.add_purge_step(Arc::new(social::PurgeSocial(db.clone())));
         let accounts = Accounts::new(db.clone(), cost);
+        accounts.add_owned_data(social::OWNED_DATA);
         Self {
             organizations: Organizations::new(db.clone(), accounts.clone()),
             accounts,

@@ -29,6 +29,7 @@ mod push_certificates;
 pub mod repositories;
 mod schema;
 mod search;
+pub mod social;
 #[cfg(test)]
 mod testing;
 pub mod tokens;

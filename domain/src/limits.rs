@@ -135,3 +135,9 @@ pub const RECONCILE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How often expired sessions are deleted.
 pub const SESSION_SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// The most characters of the note on a blocked user.
+pub const BLOCK_NOTE: usize = 255;
+
+/// How long activity is kept.
+pub const ACTIVITY_RETENTION: Duration = Duration::from_secs(366 * 24 * 3600);

@@ -8,6 +8,7 @@ use frontend_code::CodeModule;
 use frontend_core::request::Scheme;
 use frontend_core::{AppState, Endpoints, Module};
 use frontend_git::{GitModule, OpenSshError, SshListener};
+use frontend_home::HomeModule;
 use platform_jobs::Worker;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
@@ -64,7 +65,7 @@ impl From<TcpListener> for Listeners {
 }
 
 impl Frontend {
-    /// Mounts git, repositories and accounts, followed by `features`. `/metrics` serves `metrics`.
+    /// Mounts git, repositories, the front page and accounts, followed by `features`. `/metrics` serves `metrics`.
     pub fn new(state: Arc<AppState>, features: Vec<Box<dyn Module>>, metrics: Registry) -> Self {
         Self::with_metrics_access(state, features, metrics, MetricsAccess::Open)
     }
@@ -80,6 +81,7 @@ impl Frontend {
         let mut modules: Vec<Box<dyn Module>> = vec![
             Box::new(git.clone()),
             Box::new(CodeModule),
+            Box::new(HomeModule),
             Box::new(AccountsModule::new(&state)),
             Box::new(JobsModule),
         ];

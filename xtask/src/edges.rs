@@ -38,6 +38,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "frontend-code",
             "frontend-core",
             "frontend-git",
+            "frontend-home",
             "frontend-ssh",
             "frontend-ui",
             "platform-blobs",

@@ -2,6 +2,7 @@ use platform_db::{Columns, DbError, text_enum};
 use storage_node_api::Timestamp;
 
 use crate::AccountId;
+use crate::social::SocialCounts;
 
 text_enum! {
     /// The audience of an account. Its repositories and packages have no wider one.
@@ -61,6 +62,8 @@ pub struct User {
     pub website: String,
     /// Its location; may be empty.
     pub location: String,
+    /// Its numbers of followers, followed accounts and stars.
+    pub social: SocialCounts,
 }
 
 impl User {
@@ -83,6 +86,7 @@ impl User {
             description: String::new(),
             website: String::new(),
             location: String::new(),
+            social: SocialCounts::default(),
         }
     }
 }
@@ -114,6 +118,8 @@ pub struct Owner {
     pub website: String,
     /// Its location; may be empty.
     pub location: String,
+    /// Its numbers of followers, followed accounts and stars.
+    pub social: SocialCounts,
 }
 
 impl Owner {
@@ -138,6 +144,7 @@ impl From<&User> for Owner {
             description: user.description.clone(),
             website: user.website.clone(),
             location: user.location.clone(),
+            social: user.social,
         }
     }
 }
@@ -147,7 +154,8 @@ pub const USER_IS_LISTED: &str = "(u.is_active = 1 OR u.is_organization = 1)";
 
 /// The columns of table `users` (as `u`) that [`read_owner`] reads.
 pub const OWNER_COLUMNS: &str = "u.id, u.name, u.full_name, u.created, u.visibility, \
-     u.is_restricted, u.is_active, u.is_organization, u.avatar, u.description, u.website, u.location";
+     u.is_restricted, u.is_active, u.is_organization, u.avatar, u.description, u.website, u.location, \
+     u.follower_count, u.following_count, u.starred_count";
 
 /// Reads the columns of [`OWNER_COLUMNS`].
 pub fn read_owner(row: &mut Columns) -> Result<Owner, DbError> {
@@ -164,13 +172,15 @@ pub fn read_owner(row: &mut Columns) -> Result<Owner, DbError> {
         description: row.text()?,
         website: row.text()?,
         location: row.text()?,
+        social: SocialCounts::read(row)?,
     })
 }
 
 /// The columns of table `users` (as `u`) that [`read_user`] reads.
 pub(crate) const USER_COLUMNS: &str = "u.id, u.name, u.email, u.full_name, u.is_admin, \
      u.is_active, u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated, \
-     u.is_organization, u.avatar, u.description, u.website, u.location";
+     u.is_organization, u.avatar, u.description, u.website, u.location, \
+     u.follower_count, u.following_count, u.starred_count";
 
 pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
     Ok(User {
@@ -190,5 +200,6 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         description: row.text()?,
         website: row.text()?,
         location: row.text()?,
+        social: SocialCounts::read(row)?,
     })
 }

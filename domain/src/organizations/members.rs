@@ -8,7 +8,7 @@ use crate::organizations::organization::page_of_accounts;
 use crate::organizations::{Change, OrganizationError, Organizations};
 use crate::permissions::table::{self, COLLABORATION, TeamRows};
 use crate::permissions::{Audience, Rights, visible_accounts};
-use crate::{AccountId, Namespace, Page, Slice, User, Viewer};
+use crate::{AccountId, Namespace, Page, Slice, User, Viewer, social};
 
 text_enum! {
     /// A user's role in an organisation.
@@ -136,6 +136,10 @@ impl Organizations {
         let (id, account) = (organization.id, user.id);
         let mut change = Change::in_organization(id);
         change.require(is_user(account), OrganizationError::NotFound("user"));
+        change.forbid(
+            social::is_blocked(id, account),
+            OrganizationError::Refused(social::BLOCKED),
+        );
         let update = "UPDATE organization_members SET role = $3 \
              WHERE organization_id = $1 AND account_id = $2";
         change.batch.push(sql!(update, id, account, role));

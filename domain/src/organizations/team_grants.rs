@@ -9,7 +9,7 @@ use crate::organizations::team_tree::team_event;
 use crate::organizations::{Change, OrganizationError, Organizations, Role, Team, is_user};
 use crate::permissions::table::{TeamRows, sync_teams};
 use crate::repositories::is_unmoved;
-use crate::{AccountId, Repository, RepositoryKey, TeamId, User};
+use crate::{AccountId, Repository, RepositoryKey, TeamId, User, social};
 
 impl Organizations {
     /// Adds a user to a team, and if necessary to the organisation. Joining "Owners" gives the owner
@@ -27,6 +27,10 @@ impl Organizations {
         let mut change = Change::new();
         change.require_team(id, team.id);
         change.require(is_user(account), OrganizationError::NotFound("user"));
+        change.forbid(
+            social::is_blocked(id, account),
+            OrganizationError::Refused(social::BLOCKED),
+        );
         let is_billing = "SELECT account_id FROM organization_members \
              WHERE organization_id = $1 AND account_id = $2 AND role = 'billing'";
         let refusal = "a user with the billing role cannot join a team: change the role first";

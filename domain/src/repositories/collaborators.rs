@@ -8,7 +8,7 @@ use crate::organizations::{Change, OrganizationError, is_user, page_of_accounts}
 use crate::permissions::{AccessLevel, Rights, table};
 use crate::repositories::service::is_unmoved;
 use crate::repositories::{Repositories, Repository};
-use crate::{AccountId, Page, RepositoryKey, Slice, User};
+use crate::{AccountId, Page, RepositoryKey, Slice, User, social};
 
 /// A collaborator of a repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +49,15 @@ impl Repositories {
         let key = repository.key;
         let mut change = Change::new();
         change.require(is_user(user.id), OrganizationError::NotFound("user"));
+        for (one, other) in [
+            (user.id, repository.owner.id),
+            (repository.owner.id, user.id),
+        ] {
+            change.forbid(
+                social::is_blocked(one, other),
+                OrganizationError::Refused(social::BLOCKED),
+            );
+        }
         change.require(
             is_unmoved(repository),
             OrganizationError::NotFound("repository"),

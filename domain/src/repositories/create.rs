@@ -12,7 +12,7 @@ use crate::repositories::service::{MAY_CREATE, creator_in, insert};
 use crate::repositories::{
     Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
 };
-use crate::{AccountId, CommitError, Failure, Namespace, RepositoryKey};
+use crate::{AccountId, CommitError, Failure, Namespace, RepositoryKey, social};
 
 /// The branch that HEAD of a new repository names unless told otherwise.
 pub(crate) const DEFAULT_BRANCH: &str = "main";
@@ -121,6 +121,7 @@ impl Repositories {
             visibility: new.visibility,
             is_template: new.is_template,
             description: new.description.to_owned(),
+            watcher_count: social::initial_watchers(),
             grant: creator_in(&namespace).1,
             ..Repository::new(
                 key,

@@ -12,7 +12,7 @@ use crate::repositories::visibility::narrower_origin;
 use crate::repositories::{
     Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
 };
-use crate::{Failure, Namespace, RepositoryKey};
+use crate::{Failure, Namespace, RepositoryKey, social};
 
 /// Why a repository was not forked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,6 +26,9 @@ pub enum ForkRepositoryError {
     /// The owner was deleted, or the caller lost the permission meanwhile.
     #[error("you may no longer create repositories for this owner")]
     NotPermitted,
+    /// The owner of the original has blocked the caller.
+    #[error("the owner of this repository has blocked you")]
+    Blocked,
     /// The original is gone.
     #[error("the repository to fork does not exist")]
     NotFound,
@@ -46,7 +49,7 @@ impl ForkRepositoryError {
         match self {
             Self::Name(_) => Failure::Invalid,
             Self::NameTaken(_) => Failure::Conflict,
-            Self::NotPermitted => Failure::Forbidden,
+            Self::NotPermitted | Self::Blocked => Failure::Forbidden,
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
@@ -66,6 +69,9 @@ impl Repositories {
         name: Option<&str>,
     ) -> Result<Repository, ForkRepositoryError> {
         let name = RepositoryName::new(name.unwrap_or(&from.name))?;
+        if social::blocks_caller(&self.db, from.owner.id).await? {
+            return Err(ForkRepositoryError::Blocked);
+        }
         let random = &*self.db.runtime().random;
         let key = RepositoryKey::random(random);
         // A whole network of forks lives in one slot.
@@ -80,6 +86,7 @@ impl Repositories {
             visibility,
             description: from.description.clone(),
             fork_of: Some(from.key),
+            watcher_count: social::initial_watchers(),
             grant,
             ..Repository::new(
                 key,

@@ -51,6 +51,10 @@ pub enum Sort {
     Created,
     /// The time at which the settings last changed.
     Updated,
+    /// The time of the last push, or else of the last change of settings.
+    Pushed,
+    /// The number of stars.
+    Stars,
     /// The id.
     Id,
 }
@@ -61,6 +65,8 @@ impl Sort {
             Self::Name => "r.name_key",
             Self::Created => "r.created",
             Self::Updated => "r.updated",
+            Self::Pushed => "coalesce(r.pushed, r.updated)",
+            Self::Stars => "r.star_count",
             Self::Id => "r.id",
         }
     }

@@ -12,7 +12,7 @@ use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
 use crate::repositories::visibility::{narrower_origin, rank_of};
 use crate::repositories::{PurgeStep, Repository};
-use crate::{AccountId, Commits, Namespace, RepositoryKey};
+use crate::{AccountId, Commits, Namespace, RepositoryKey, social};
 
 /// The repositories. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -66,6 +66,7 @@ impl Repositories {
         let delete = "DELETE FROM repositories WHERE id = $1 AND state = 'creating'";
         let mut statements = vec![sql!(delete, key).guarded(Guard::Rows(1))];
         statements.extend(table::remove_collaborators(key, None));
+        statements.extend(social::on_undo_create(key));
         if let Err(error) = self.db.execute(statements).await
             && error.failed_guard().is_none()
         {
@@ -110,6 +111,7 @@ pub(super) fn insert(db: &Db, row: &Row, creator: Option<AccountId>) -> Vec<Stat
         forget_name(repository.owner.id, &repository.name),
         (event.detail("visibility", repository.visibility.as_str())).statement(db),
     ];
+    statements.extend(social::on_create(db, repository));
     if let Some(creator) = creator {
         statements.extend(table::put_collaborator(
             repository.key,

@@ -16,7 +16,7 @@ use crate::permissions::{AccessLevel, Rights, granted_owners};
 use crate::repositories::redirect::{forget_name, remember_name};
 use crate::repositories::service::{creator_in, is_unmoved, may_create, name_is_free};
 use crate::repositories::{Repositories, Repository};
-use crate::{AccountId, Failure, Namespace, Page, RepositoryKey, Slice, TeamId};
+use crate::{AccountId, Failure, Namespace, Page, RepositoryKey, Slice, TeamId, social};
 
 /// A transfer that waits for its recipient.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -41,6 +41,9 @@ pub enum TransferError {
     /// The new owner is the present one.
     #[error("the repository already belongs to this owner")]
     SameOwner,
+    /// The new owner has blocked the sender.
+    #[error("the new owner has blocked you")]
+    Blocked,
     /// The new owner has a repository of this name.
     #[error("the new owner already has a repository named \"{0}\": rename one of them first")]
     NameTaken(String),
@@ -62,6 +65,7 @@ impl TransferError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
+            Self::Blocked => Failure::Forbidden,
             Self::SameOwner | Self::NameTaken(_) | Self::Teams => Failure::Invalid,
             Self::Pending => Failure::Conflict,
             Self::NotFound(_) => Failure::NotFound,
@@ -117,6 +121,7 @@ impl Repositories {
             may_create(to.id, None),
             TransferError::NotFound("new owner"),
         );
+        change.forbid(social::is_blocked(to.id, sender), TransferError::Blocked);
         let insert = "INSERT INTO repository_transfers (repository_id, sender_id, recipient_id, created) \
              VALUES ($1, $2, $3, $4)";
         let insert = sql!(insert, repository.key, sender, to.id, self.db.now());

@@ -23,6 +23,7 @@ const STEPS: &[(&str, &str)] = &[
     ("repository_settings", REPOSITORY_SETTINGS),
     ("audit", include_str!("audit.sql")),
     ("access", include_str!("access.sql")),
+    ("social", include_str!("social.sql")),
 ];
 
 /// All migrations, in order.

@@ -8,7 +8,7 @@ mod pages;
 use std::sync::Arc;
 
 use axum::Router;
-use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
+use frontend_core::{AppState, Module};
 use utoipa_axum::router::OpenApiRouter;
 
 pub use pages::go_import;
@@ -24,13 +24,5 @@ impl Module for CodeModule {
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
-    }
-
-    fn navigation(&self) -> Vec<NavigationEntry> {
-        vec![NavigationEntry::new(
-            NavigationArea::Owner,
-            "Repositories",
-            "",
-        )]
     }
 }

@@ -50,6 +50,7 @@ failing! {
     domain::repositories::PurgeError,
     domain::repositories::RestoreError,
     domain::repositories::TransferError,
+    domain::social::SocialError,
     domain::tokens::AuthenticateError,
     domain::tokens::CreateTokenError,
     domain::tokens::RevokeTokenError,

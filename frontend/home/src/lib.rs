@@ -1,18 +1,37 @@
-//! The dashboard, activity feeds, explore pages and profiles.
+//! The dashboard, explore pages and profiles, with stars, watching, following, blocking and
+//! activity feeds. The tables belong to `domain::social`, so the pages also work during an upgrade.
+
+mod activity;
+mod api;
+mod limits;
+mod pages;
 
 use std::sync::Arc;
 
-use frontend_core::{AppState, Module};
+use axum::Router;
+use frontend_core::{AppState, Asset, Module, NavigationEntry};
+use utoipa_axum::router::OpenApiRouter;
 
-/// The home module.
+pub use activity::ActivityModule;
+
+/// The pages and REST routes.
 #[derive(Debug)]
 pub struct HomeModule;
 
-impl HomeModule {
-    /// Creates the module.
-    pub fn new(_state: &Arc<AppState>) -> Self {
-        Self
+impl Module for HomeModule {
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes()
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes()
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        pages::navigation()
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(include_str!("../assets/home.css"))]
     }
 }
-
-impl Module for HomeModule {}

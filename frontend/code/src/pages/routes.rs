@@ -4,15 +4,11 @@ use axum::Router;
 use axum::routing::get;
 use frontend_core::AppState;
 
-use crate::pages::{
-    archive, blame, commit, commits, edit, home, owner, raw, refs, repository, search,
-};
+use crate::pages::{archive, blame, commit, commits, edit, raw, refs, repository, search};
 
 /// Returns the module's pages.
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route("/", get(home::home))
-        .route("/{owner}", get(owner::owner))
         .route("/{owner}/{repo}", get(repository::overview))
         .route("/{owner}/{repo}/src/{*rest}", get(repository::source))
         .route("/{owner}/{repo}/raw/{*rest}", get(raw::raw))

@@ -108,6 +108,11 @@ pub struct Repository {
 }
 
 impl Repository {
+    /// Returns the id.
+    pub fn id(&self) -> i64 {
+        self.id
+    }
+
     fn of(
         repository: &domain::Repository,
         record: &StorageRecord,

@@ -95,9 +95,9 @@ impl User {
             website: owner.website.clone(),
             description: owner.description.clone(),
             visibility: owner.visibility.as_str(),
-            followers_count: 0,
-            following_count: 0,
-            starred_repos_count: 0,
+            followers_count: owner.social.followers,
+            following_count: owner.social.following,
+            starred_repos_count: owner.social.starred,
             is_organization: owner.is_organization,
         }
     }

@@ -4,6 +4,7 @@ mod document;
 mod owner;
 mod repository;
 mod settings;
+mod social;
 mod top_bar;
 
 use axum::response::Response;

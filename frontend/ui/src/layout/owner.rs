@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use crate::components::{Avatar, Tone, badge, date, external_link, icon, tabs};
 use crate::error::PageError;
 use crate::icons;
-use crate::layout::{Page, document};
+use crate::layout::{Page, document, social};
 use crate::navigation::add_settings_tab;
 use crate::visitor::Visitor;
 
@@ -30,9 +30,10 @@ impl Page<'_> {
             let menu = visitor.links(NavigationArea::OrganizationSettings, &context);
             add_settings_tab(&mut sections, &menu, false);
         }
+        let actions = social::profile_actions(visitor, owner).await?;
         let content = html! {
             div.with-sidebar {
-                (profile(owner))
+                (profile(owner, &actions))
                 div { (tabs("Sections", sections)) (self.content) }
             }
         };
@@ -40,7 +41,7 @@ impl Page<'_> {
     }
 }
 
-fn profile(owner: &Owner) -> Markup {
+fn profile(owner: &Owner, actions: &Markup) -> Markup {
     let has_full_name = !owner.full_name.is_empty();
     html! {
         section.profile aria-label="Profile" {
@@ -56,6 +57,7 @@ fn profile(owner: &Owner) -> Markup {
                 }
             }
             @if !owner.description.is_empty() { p { (owner.description) } }
+            (actions)
             ul.details {
                 @if !owner.location.is_empty() { li { (icon(icons::LuMapPin)) (owner.location) } }
                 @if !owner.website.is_empty() { li { (icon(icons::LuLink)) (external_link(&owner.website)) } }

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use crate::components::{Alert, Link, repository_badges, repository_icon, tabs};
 use crate::error::PageError;
-use crate::layout::{Page, document, settings};
+use crate::layout::{Page, document, settings, social};
 use crate::navigation::add_settings_tab;
 use crate::visitor::Visitor;
 
@@ -67,6 +67,7 @@ async fn banner(
         &settings_menu(visitor, repository),
         is_settings,
     );
+    let actions = social::repository_actions(visitor, repository).await?;
     let owner = &repository.owner.name;
     Ok(html! {
         div.repository-banner.container {
@@ -83,6 +84,7 @@ async fn banner(
                         p.faint.small { "Forked from " a href={ "/" (origin) } { (origin) } }
                     }
                 }
+                (actions)
             }
             (tabs("Repository", sections))
         }

@@ -1,0 +1,177 @@
+//! Recording activity.
+
+use platform_db::{Batch, Db, DbError, Guard, Statement, sql, text_enum};
+use platform_jobs::Event;
+use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use crate::audit::Actor;
+use crate::social::{Mark, Social};
+use crate::{AccountId, Repository, RepositoryKey};
+
+text_enum! {
+    /// A kind of activity.
+    pub enum ActivityKind {
+        /// A repository was created or forked.
+        CreateRepository = "create_repository",
+        /// A branch was moved.
+        Push = "push",
+        /// A branch was created.
+        CreateBranch = "create_branch",
+        /// A branch was deleted.
+        DeleteBranch = "delete_branch",
+        /// A tag was created or moved.
+        PushTag = "push_tag",
+        /// A tag was deleted.
+        DeleteTag = "delete_tag",
+        /// A release was published.
+        PublishRelease = "publish_release",
+    }
+}
+
+/// The parts of an activity that depend on its kind. They are stored as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Details {
+    /// The title of a release.
+    pub title: String,
+    /// The previous object id of a ref.
+    pub before: Option<String>,
+    /// The new object id of a ref.
+    pub after: Option<String>,
+    /// The number of new commits, or the limit at which counting stopped.
+    pub commit_count: u64,
+    /// Whether counting stopped.
+    pub has_more_commits: bool,
+    /// The newest of the commits.
+    pub commits: Vec<PushedCommit>,
+}
+
+/// A commit in an activity.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PushedCommit {
+    /// Its id in hexadecimal.
+    pub id: String,
+    /// The first line of its message.
+    pub subject: String,
+    /// Its author's name.
+    pub author_name: String,
+    /// Its author's e-mail address.
+    pub author_email: String,
+    /// The author's time in seconds since the Unix epoch.
+    pub time: i64,
+}
+
+/// An activity to record.
+#[derive(Clone, Debug)]
+pub struct NewActivity {
+    /// Text that distinguishes it from others of its repository, kind and ref. A repeat is ignored.
+    pub occurrence: String,
+    /// Its kind.
+    pub kind: ActivityKind,
+    /// The user who did it.
+    pub actor: AccountId,
+    /// When it happened.
+    pub time: Timestamp,
+    /// The short name of the branch or tag; may be empty.
+    pub ref_name: String,
+    /// Further details.
+    pub details: Details,
+}
+
+impl NewActivity {
+    fn insert(&self, repository: RepositoryKey) -> Statement {
+        let identity = format!(
+            "{repository} {} {} {}",
+            self.kind.as_str(),
+            self.ref_name,
+            self.occurrence
+        );
+        let hash = Sha256::digest(identity);
+        // 53 bits, like all ids.
+        let id = hash[..7]
+            .iter()
+            .fold(0, |id: i64, byte| (id << 8) | i64::from(*byte))
+            >> 3;
+        sql!(
+            "INSERT INTO activities (id, kind, actor_id, repository_id, created, ref_name, details) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING",
+            id,
+            self.kind,
+            self.actor,
+            repository,
+            self.time,
+            self.ref_name,
+            serde_json::json!(self.details).to_string(),
+        )
+    }
+}
+
+/// A release became visible to the readers of its repository.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReleasePublished {
+    /// The repository.
+    pub repository: RepositoryKey,
+    /// The user who published it.
+    pub actor: AccountId,
+    /// The name of its tag.
+    pub tag: String,
+    /// Its title.
+    pub title: String,
+}
+
+impl Event for ReleasePublished {
+    const NAME: &'static str = "release.published";
+}
+
+/// Returns the number of watchers that [`on_create`] gives a new repository.
+pub(crate) fn initial_watchers() -> u64 {
+    Actor::current().account.is_some().into()
+}
+
+/// Returns the statements that follow a new repository's row: its creator watches it, and its
+/// creation is an activity.
+pub(crate) fn on_create(db: &Db, repository: &Repository) -> Vec<Statement> {
+    let creator = Actor::current().account;
+    let activity = NewActivity {
+        occurrence: String::new(),
+        kind: ActivityKind::CreateRepository,
+        actor: creator.unwrap_or(repository.owner.id),
+        time: repository.created,
+        ref_name: String::new(),
+        details: Details::default(),
+    };
+    let watch = creator.map(|creator| Mark::Watch.add(creator, repository.key, db.now()));
+    let mut statements = watch.unwrap_or_default();
+    statements.push(activity.insert(repository.key));
+    statements
+}
+
+impl Social {
+    /// Records activities, and the time of a push. Does nothing if the repository was deleted.
+    pub async fn record(
+        &self,
+        repository: RepositoryKey,
+        pushed: Option<Timestamp>,
+        activities: &[NewActivity],
+    ) -> Result<(), DbError> {
+        let is_active = sql!(
+            "SELECT id FROM repositories WHERE id = $1 AND state = 'active'",
+            repository
+        );
+        let mut batch = Batch::from(is_active.guarded(Guard::Rows(1)));
+        let update =
+            "UPDATE repositories SET pushed = $2 WHERE id = $1 AND (pushed IS NULL OR pushed < $2)";
+        batch.extend(pushed.map(|time| sql!(update, repository, time)));
+        batch.extend(
+            activities
+                .iter()
+                .map(|activity| activity.insert(repository)),
+        );
+        match self.db.execute(batch).await {
+            Err(error) if error.failed_guard().is_none() => Err(error),
+            _ => Ok(()),
+        }
+    }
+}

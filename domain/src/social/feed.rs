@@ -1,0 +1,191 @@
+//! Reading activity.
+
+use std::time::Duration;
+
+use platform_db::{DbError, SqlBuilder, Statement, sql};
+use runtime::Timestamp;
+use serde::Deserialize;
+
+use crate::accounts::{OWNER_COLUMNS, Owner, USER_IS_LISTED, read_owner};
+use crate::limits::ACTIVITY_RETENTION;
+use crate::permissions::{Rights, granted_repositories, readable_repositories, visible_accounts};
+use crate::social::{ActivityKind, Details, Social};
+use crate::{AccountId, Page, Repository, RepositoryKey, Slice, TeamId, Unit, Viewer};
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// A selection of activities.
+#[derive(Clone, Copy, Debug)]
+pub enum Feed {
+    /// Those of a user, of the accounts that the user follows, and in the repositories that the
+    /// user owns, was granted or watches. It reveals memberships, so it is only for that user.
+    Dashboard(AccountId),
+    /// Those of one user.
+    Actor(AccountId),
+    /// Those in the repositories of one owner.
+    Owner(AccountId),
+    /// Those in the repositories of one team.
+    Team(TeamId),
+    /// Those in one repository.
+    Repository(RepositoryKey),
+}
+
+impl Feed {
+    fn condition(self) -> Statement {
+        const REPOSITORIES: &str = "e.repository_id IN (SELECT r.id FROM repositories r WHERE";
+        match self {
+            Self::Dashboard(id) => {
+                let rest = "UNION SELECT repository_id FROM watches WHERE account_id = $1 \
+                     UNION SELECT fr.id FROM follows f JOIN repositories fr ON fr.owner_id = f.target_id \
+                     WHERE f.account_id = $1) OR e.actor_id = $1 \
+                     OR e.actor_id IN (SELECT target_id FROM follows WHERE account_id = $1))";
+                SqlBuilder::new(sql!(format!("({REPOSITORIES}")))
+                    .push(granted_repositories(id, Rights::READ))
+                    .push(sql!(rest, id))
+                    .build()
+            }
+            Self::Actor(id) => sql!("e.actor_id = $1", id),
+            Self::Owner(id) => sql!(format!("{REPOSITORIES} r.owner_id = $1)"), id),
+            Self::Team(id) => {
+                let of_team = "r.owner_id = (SELECT organization_id FROM teams WHERE id = $1 \
+                     AND all_repositories = 1) \
+                     UNION SELECT repository_id FROM team_repositories WHERE team_id = $1";
+                sql!(format!("{REPOSITORIES} {of_team})"), id)
+            }
+            Self::Repository(key) => sql!("e.repository_id = $1", key),
+        }
+    }
+
+    /// Returns a query for the activities `e` that the viewer may see, with their repository and actor.
+    fn select(self, columns: &str, viewer: &Viewer) -> SqlBuilder {
+        let mut query = SqlBuilder::new(sql!(format!(
+            "SELECT {columns} FROM activities e JOIN repositories r ON r.id = e.repository_id \
+             JOIN users u ON u.id = r.owner_id WHERE r.state || '' = 'active' AND {USER_IS_LISTED} AND"
+        )));
+        let release = ActivityKind::PublishRelease;
+        let actor = "AND EXISTS (SELECT 1 FROM users u WHERE u.id = e.actor_id AND";
+        query
+            .push(self.condition())
+            .push(sql!("AND CASE WHEN e.kind = $1 THEN", release))
+            .push(readable_repositories(viewer, Unit::Releases))
+            .push(sql!("ELSE"))
+            .push(readable_repositories(viewer, Unit::Code))
+            .push(sql!(format!("END {actor} {USER_IS_LISTED} AND")))
+            .push(visible_accounts(viewer))
+            .push(sql!(")"));
+        query
+    }
+}
+
+/// Something that a user did in a repository.
+#[derive(Clone, Debug)]
+pub struct Activity {
+    /// Its id.
+    pub id: i64,
+    /// Its kind.
+    pub kind: ActivityKind,
+    /// The user.
+    pub actor: Owner,
+    /// The repository.
+    pub repository: Repository,
+    /// When it happened.
+    pub time: Timestamp,
+    /// The short name of the branch or tag; may be empty.
+    pub ref_name: String,
+    /// Further details.
+    pub details: Details,
+}
+
+#[derive(Deserialize)]
+struct Row {
+    id: i64,
+    kind: ActivityKind,
+    actor_id: AccountId,
+    repository_id: RepositoryKey,
+    created: u64,
+    ref_name: String,
+    details: String,
+}
+
+impl Social {
+    /// Lists activities, the latest first. `day` limits them to the 24 hours from that time.
+    pub async fn feed(
+        &self,
+        viewer: &Viewer,
+        feed: Feed,
+        day: Option<Timestamp>,
+        slice: Slice,
+    ) -> Result<Page<Activity>, DbError> {
+        let columns = "e.id, e.kind, e.actor_id, e.repository_id, e.created, e.ref_name, e.details";
+        let mut query = feed.select(columns, viewer);
+        if let Some(start) = day {
+            query.push(sql!(
+                "AND e.created >= $1 AND e.created < $2",
+                start,
+                start.plus(DAY)
+            ));
+        }
+        // `+ 0` keeps the planner from scanning everyone's activity in the order of time.
+        let query = query
+            .push(sql!("ORDER BY e.created + 0 DESC, e.id"))
+            .build();
+        let Page { items: rows, total } = self.db.fetch_page::<Row>(query, slice).await?;
+        let keys: Vec<_> = rows.iter().map(|row| row.repository_id).collect();
+        let (repositories, actors) =
+            tokio::try_join!(self.repositories.visible(viewer, &keys), self.actors(&rows))?;
+        let complete = |row: Row| {
+            let repository = repositories.iter().find(|it| it.key == row.repository_id)?;
+            Some(Activity {
+                id: row.id,
+                kind: row.kind,
+                actor: actors.iter().find(|it| it.id == row.actor_id)?.clone(),
+                repository: repository.clone(),
+                time: Timestamp(row.created),
+                ref_name: row.ref_name,
+                details: serde_json::from_str(&row.details).unwrap_or_default(),
+            })
+        };
+        let items = rows.into_iter().filter_map(complete).collect();
+        Ok(Page { items, total })
+    }
+
+    async fn actors(&self, rows: &[Row]) -> Result<Vec<Owner>, DbError> {
+        if rows.is_empty() {
+            return Ok(Vec::new());
+        }
+        let query = SqlBuilder::new(sql!(format!("SELECT {OWNER_COLUMNS} FROM users u")))
+            .push_in("WHERE u.id", rows.iter().map(|row| row.actor_id))
+            .build();
+        let mut rows = self.db.query(&query.sql, query.params).await?;
+        rows.iter_mut().map(read_owner).collect()
+    }
+
+    /// Counts the retained activities in each hour that has any. Returns the hours' starts in order.
+    pub async fn heatmap(
+        &self,
+        viewer: &Viewer,
+        feed: Feed,
+    ) -> Result<Vec<(Timestamp, u64)>, DbError> {
+        const HOUR: u64 = 3_600_000;
+        let hour = format!("e.created / {HOUR}");
+        let order = format!("AND e.created + 0 >= $1 GROUP BY {hour} ORDER BY {hour}");
+        let query = feed
+            .select(&format!("{hour} AS hour_number, count(*) AS total"), viewer)
+            .push(sql!(order, self.retention_start()))
+            .build();
+        let hours: Vec<(u64, u64)> = self.db.fetch_all(query).await?;
+        Ok(hours
+            .into_iter()
+            .map(|(hour, count)| (Timestamp(hour * HOUR), count))
+            .collect())
+    }
+
+    pub(super) fn retention_start(&self) -> Timestamp {
+        Timestamp(
+            self.db
+                .now()
+                .millis()
+                .saturating_sub(ACTIVITY_RETENTION.as_secs() * 1000),
+        )
+    }
+}

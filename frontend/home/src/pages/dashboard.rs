@@ -1,0 +1,194 @@
+//! `GET /`: the dashboard, or a welcome for visitors who are signed out.
+
+use axum::response::Response;
+use domain::organizations::OrganizationFilter;
+use domain::repositories::{Filter, Sort};
+use domain::social::Feed;
+use domain::{Repository, Slice, User};
+use frontend_ui::components::{
+    Avatar, Button, EmptyState, Heading, Pager, code_block, icon, repository_icon,
+};
+use frontend_ui::error::PageError;
+use frontend_ui::icons;
+use frontend_ui::layout::Page;
+use frontend_ui::visitor::Visitor;
+use maud::{Markup, html};
+
+use crate::limits::SIDEBAR_ROWS;
+use crate::pages::{explore, feed, lists};
+
+const NEW_REPOSITORY: &str = "/repo/create";
+const NEW_ORGANIZATION: &str = "/org/create";
+
+pub(super) async fn show(visitor: Visitor) -> Result<Response, PageError> {
+    let (title, content) = match visitor.user() {
+        Some(user) => ("Dashboard", Box::pin(dashboard(&visitor, user)).await?),
+        None => ("Welcome", welcome(&visitor).await?),
+    };
+    Ok(Page { title, content }.render(&visitor))
+}
+
+/// Renders a link to the form for a new repository, if the visitor is offered that.
+pub(super) fn new_repository_button(visitor: &Visitor) -> Markup {
+    html! {
+        @if visitor.user().is_some() && visitor.has_link(NEW_REPOSITORY) {
+            (Button::link("New repository", NEW_REPOSITORY).icon(icons::LuPlus).primary())
+        }
+    }
+}
+
+fn recently_updated<'a>() -> Filter<'a> {
+    Filter {
+        sort: Sort::Pushed,
+        descending: true,
+        ..Filter::default()
+    }
+}
+
+async fn welcome(visitor: &Visitor) -> Result<Markup, PageError> {
+    let (filter, slice) = (recently_updated(), Pager::new(visitor).slice());
+    let page = visitor
+        .state()
+        .forge
+        .repositories
+        .list(&visitor.viewer, &filter, slice)
+        .await?;
+    let empty = EmptyState::new(
+        icons::LuLock,
+        "No public repositories",
+        "Sign in to see those of your team.",
+    );
+    Ok(html! {
+        div.home-hero {
+            h1 { "Your team’s code, " span { "on your own servers" } }
+            p.lead { "Git repositories, releases, wikis and container images in one place." }
+            div.row {
+                (Button::link("Sign in", "/login").primary())
+                (Button::link("Explore repositories", explore::REPOSITORIES).icon(icons::LuCompass))
+            }
+        }
+        div.home-explore {
+            (Heading::section("Recently updated"))
+            (lists::repositories(visitor, &page, empty).await?)
+        }
+    })
+}
+
+async fn dashboard(visitor: &Visitor, user: &User) -> Result<Markup, PageError> {
+    let (forge, viewer) = (&visitor.state().forge, &visitor.viewer);
+    let slice = Slice {
+        limit: SIDEBAR_ROWS,
+        offset: 0,
+    };
+    let granted = Filter {
+        granted_to: Some(user.id),
+        ..recently_updated()
+    };
+    let memberships = OrganizationFilter {
+        member: Some(user.id),
+        ..OrganizationFilter::default()
+    };
+    let repositories = forge.repositories.list(viewer, &granted, slice).await?;
+    let organizations = forge
+        .organizations
+        .list(viewer, &memberships, slice)
+        .await?;
+    let advice = "Pushes, tags and releases appear here for your repositories, \
+                  those that you watch and the people that you follow.";
+    let empty = EmptyState::new(icons::LuActivity, "No activity yet", advice)
+        .action(Button::link("Explore repositories", explore::REPOSITORIES));
+    let activity = feed::render(visitor, Feed::Dashboard(user.id), empty).await?;
+    let create = |label: &str, path: &str| {
+        html! {
+            @if visitor.has_link(path) { (Button::link("New", path).icon(icons::LuPlus).small().aria_label(label).class("end")) }
+        }
+    };
+    Ok(html! {
+        div.columns.home-dashboard {
+            div {
+                (Heading::page("Dashboard"))
+                @if repositories.total == 0 { (first_steps(visitor, user)) }
+                (activity)
+            }
+            aside aria-label="Yours" {
+                section.card {
+                    header { h2 { "Repositories" } (create("New repository", NEW_REPOSITORY)) }
+                    (repository_links(&repositories.items))
+                    @if repositories.total > SIDEBAR_ROWS.into() {
+                        footer { a href={ (explore::REPOSITORIES) "?mine=1" } { "Show all " (repositories.total) } }
+                    }
+                }
+                section.card {
+                    header { h2 { "Organisations" } (create("New organisation", NEW_ORGANIZATION)) }
+                    div.home-links {
+                        @for owner in organizations.items.iter().map(|organization| &organization.owner) {
+                            a href={ "/" (owner.name) } { (Avatar::from(owner)) span.truncate { (owner.name) } }
+                        }
+                        @if organizations.total == 0 { p.faint { "You belong to no organisation yet." } }
+                    }
+                    @if organizations.total > SIDEBAR_ROWS.into() {
+                        footer { a href="/user/settings/organization" { "Show all " (organizations.total) } }
+                    }
+                }
+            }
+        }
+    })
+}
+
+fn repository_links(repositories: &[Repository]) -> Markup {
+    html! {
+        div.home-links {
+            @for repository in repositories {
+                @let name = repository.full_name();
+                a href={ "/" (name) } { (repository_icon(repository)) span.truncate { (name) } }
+            }
+            @if repositories.is_empty() { p.faint { "You have no repository yet." } }
+        }
+    }
+}
+
+fn first_steps(visitor: &Visitor, user: &User) -> Markup {
+    let steps = [
+        (
+            NEW_REPOSITORY,
+            icons::LuBookMarked,
+            "Create a repository",
+            "Start empty, or with a README and a licence.",
+        ),
+        (
+            NEW_ORGANIZATION,
+            icons::LuBuilding2,
+            "Create an organisation",
+            "Share repositories with your team.",
+        ),
+        (
+            "/user/settings/keys",
+            icons::LuKeyRound,
+            "Add an SSH key",
+            "Clone and push without a password.",
+        ),
+        (
+            "/-/admin/users",
+            icons::LuUserPlus,
+            "Add your teammates",
+            "Create accounts for the people you work with.",
+        ),
+    ];
+    let url = format!("{}/{}/my-project.git", visitor.base().as_str(), user.name);
+    html! {
+        section.card {
+            header { h2 { "First steps" } }
+            div.home-steps {
+                @for (path, symbol, title, text) in steps {
+                    @if visitor.has_link(path) {
+                        a href=(path) { span.symbol { (icon(symbol)) } span { strong { (title) } span.faint { (text) } } }
+                    }
+                }
+            }
+            div.inside {
+                p { "Or push a project that you have. The first push creates the repository." }
+                (code_block(&format!("git remote add origin {url}\ngit push -u origin HEAD")))
+            }
+        }
+    }
+}

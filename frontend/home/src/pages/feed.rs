@@ -1,0 +1,118 @@
+//! Activity as a timeline.
+
+use domain::social::{Activity, ActivityKind, Feed};
+use frontend_core::request::encode_path;
+use frontend_core::time::parse_rfc3339;
+use frontend_ui::components::{Avatar, EmptyState, Pager, icon, relative_time};
+use frontend_ui::error::PageError;
+use frontend_ui::format::plural;
+use frontend_ui::icons;
+use frontend_ui::visitor::Visitor;
+use maud::{Markup, html};
+use runtime::Timestamp;
+
+use crate::limits::FEED_ROWS;
+
+/// The commits shown for one push.
+const SHOWN_COMMITS: usize = 3;
+
+/// Parses `YYYY-MM-DD` into the start of that day in UTC.
+pub(crate) fn parse_day(date: &str) -> Option<Timestamp> {
+    let (seconds, _) = parse_rfc3339(&format!("{date}T00:00:00Z"))?;
+    Some(Timestamp(u64::try_from(seconds).ok()? * 1000))
+}
+
+/// Renders the requested page of a feed, or `empty`. The parameter `date` selects one day.
+pub(super) async fn render(
+    visitor: &Visitor,
+    feed: Feed,
+    empty: EmptyState,
+) -> Result<Markup, PageError> {
+    let (pager, social) = (
+        Pager::new(visitor).rows(FEED_ROWS),
+        visitor.state().forge.social(),
+    );
+    let day = visitor.query("date").as_deref().and_then(parse_day);
+    let page = social
+        .feed(&visitor.viewer, feed, day, pager.slice())
+        .await?;
+    Ok(html! {
+        @if page.items.is_empty() { (empty) }
+        @else { div.card { ul.list { @for activity in &page.items { (item(visitor, activity)) } } } }
+        (pager.links(page.total))
+    })
+}
+
+fn item(visitor: &Visitor, activity: &Activity) -> Markup {
+    let (actor, details) = (&activity.actor, &activity.details);
+    let name = activity.repository.full_name();
+    let repository = html! { a.name href={ "/" (name) } { (name) } };
+    let reference = |kind: &str| {
+        html! { a.home-ref href={ "/" (name) "/src/" (kind) "/" (encode_path(&activity.ref_name)) } { (activity.ref_name) } }
+    };
+    let deleted = html! { span.home-ref { (activity.ref_name) } };
+    let more = if details.has_more_commits {
+        "over "
+    } else {
+        ""
+    };
+    let (symbol, text) = match activity.kind {
+        ActivityKind::CreateRepository if activity.repository.fork_of.is_some() => {
+            (icons::LuGitFork, html! { "created the fork " (repository) })
+        }
+        ActivityKind::CreateRepository => (icons::LuBookMarked, html! { "created " (repository) }),
+        ActivityKind::Push => (
+            icons::LuGitCommitHorizontal,
+            html! {
+                "pushed " @if details.commit_count > 0 { (more) (plural(details.commit_count, "commit", "commits")) " " }
+                "to " (reference("branch")) " in " (repository)
+            },
+        ),
+        ActivityKind::CreateBranch => (
+            icons::LuGitBranch,
+            html! { "created the branch " (reference("branch")) " in " (repository) },
+        ),
+        ActivityKind::DeleteBranch => (
+            icons::LuTrash2,
+            html! { "deleted the branch " (deleted) " in " (repository) },
+        ),
+        ActivityKind::PushTag => (
+            icons::LuTag,
+            html! { "pushed the tag " (reference("tag")) " to " (repository) },
+        ),
+        ActivityKind::DeleteTag => (
+            icons::LuTrash2,
+            html! { "deleted the tag " (deleted) " in " (repository) },
+        ),
+        ActivityKind::PublishRelease => (
+            icons::LuRocket,
+            html! {
+                "released "
+                a.name href={ "/" (name) "/releases/tag/" (encode_path(&activity.ref_name)) } {
+                    @if details.title.is_empty() { (activity.ref_name) } @else { (details.title) }
+                }
+                " of " (repository)
+            },
+        ),
+    };
+    let unlisted = details.commit_count.saturating_sub(SHOWN_COMMITS as u64);
+    html! {
+        li.entry.home-activity {
+            span.home-actor { (Avatar::from(actor).medium()) span { (icon(symbol)) } }
+            div.grow {
+                div { a.name href={ "/" (actor.name) } { (actor.name) } " " (text) }
+                div.faint.small { (relative_time(visitor, activity.time)) }
+                @if !details.commits.is_empty() {
+                    div.home-commits {
+                        @for commit in details.commits.iter().take(SHOWN_COMMITS) {
+                            a href={ "/" (name) "/commit/" (commit.id) } {
+                                code { (commit.id.get(..7).unwrap_or_default()) } span.truncate { (commit.subject) }
+                            }
+                        }
+                        @if unlisted > 0 { span.faint { "and " (more) (plural(unlisted, "more commit", "more commits")) } }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Activity from pushes and releases.
+
+use domain::limits::ACTIVITY_RETENTION;
+use domain::social::ReleasePublished;
+use platform_db::Batch;
+use platform_jobs::Event;
+use platform_testkit::git::{commit, git, sample};
+use platform_testkit::{Browser, TestForge, manual_clock};
+use serde_json::Value;
+
+use crate::harness::Harness;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pushes_appear_in_the_feeds_of_those_who_may_see_them() {
+    let h = Harness::start().await;
+    let work = h.forge.path("work");
+    sample(&work).await;
+    let [open, secret] =
+        ["open", "secret"].map(|name| h.forge.url("alice", &format!("alice/{name}.git")));
+    git(&work, &["push", "-q", &secret, "main"]).await;
+    git(&work, &["push", "-q", &open, "main", "v1", "feature/x"]).await;
+    commit(&work, "<i>.txt", "new").await;
+    git(&work, &["push", "-q", &open, "main", ":feature/x"]).await;
+    // The relay reads the push feed on its own schedule.
+    while h.count("activities").await < 8 {
+        h.forge.run_jobs().await;
+    }
+
+    let mut kinds = h
+        .list("", "/repos/alice/open/activities/feeds", "op_type")
+        .await;
+    kinds.sort();
+    assert_eq!(
+        kinds,
+        [
+            "commit_repo",
+            "commit_repo",
+            "commit_repo",
+            "create_repo",
+            "delete_branch",
+            "push_tag"
+        ]
+    );
+    let contents = h.list("", "/users/alice/activities/feeds", "content").await;
+    assert_eq!(contents.len(), 6);
+    let pushed = contents
+        .iter()
+        .find(|content| content.contains("<i>.txt"))
+        .unwrap();
+    let pushed: Value = serde_json::from_str(pushed).unwrap();
+    assert!(
+        pushed["Len"] == 1 && pushed["HeadCommit"]["Message"] == "change <i>.txt",
+        "{pushed}"
+    );
+    assert_eq!(
+        h.list("alice", "/users/alice/activities/feeds", "op_type")
+            .await
+            .len(),
+        8
+    );
+    assert!(
+        h.list(
+            "",
+            "/users/alice/activities/feeds?date=2001-01-01",
+            "op_type"
+        )
+        .await
+        .is_empty()
+    );
+    h.call("", "GET /users/alice/activities/feeds?date=soon", 422)
+        .await;
+    assert!(h.repository("open").await.pushed.is_some());
+    for (user, expected) in [("", 6), ("alice", 8)] {
+        let hours = h.call(user, "GET /users/alice/heatmap", 200).await.json();
+        let counts = hours
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|hour| hour["contributions"].as_u64().unwrap());
+        assert_eq!(counts.sum::<u64>(), expected);
+    }
+
+    let bob = Browser::sign_in(&h.forge, "bob").await;
+    assert!(bob.page("/").await.contains("No activity yet"));
+    h.call("bob", "PUT /user/following/alice", 204).await;
+    let dashboard = bob.page("/").await;
+    assert!(dashboard.contains("pushed 1 commit to") && dashboard.contains("change &lt;i&gt;.txt"));
+    assert!(dashboard.contains("deleted the branch") && !dashboard.contains("secret"));
+    assert!(
+        bob.page("/alice?tab=activity")
+            .await
+            .contains("6 contributions in the last year")
+    );
+}
+
+#[tokio::test]
+async fn a_release_is_recorded_once_and_activity_expires() {
+    let (runtime, clock) = manual_clock();
+    let h = Harness::start_with(TestForge::builder().runtime(runtime)).await;
+    let event = ReleasePublished {
+        repository: h.repository("open").await.key,
+        actor: h.user("alice").await.id,
+        tag: "v1".to_owned(),
+        title: "First".to_owned(),
+    };
+    let (forge, mut batch) = (h.forge.frontend().forge(), Batch::new());
+    for _ in 0..2 {
+        event.publish(&forge.db, &mut batch).unwrap();
+    }
+    forge.db.execute(batch).await.unwrap();
+    h.forge.run_jobs().await;
+    let mut contents = h
+        .list("", "/repos/alice/open/activities/feeds", "content")
+        .await;
+    contents.sort();
+    assert_eq!(contents, ["", "First"]);
+    clock.advance(ACTIVITY_RETENTION / 2);
+    h.forge.run_jobs().await;
+    assert_eq!(h.count("activities").await, 3);
+    clock.advance(ACTIVITY_RETENTION);
+    h.forge.run_jobs().await;
+    assert_eq!(h.count("activities").await, 0);
+}

@@ -1,0 +1,9 @@
+//! The home pages, social features and activity of a whole forge in memory.
+
+#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+mod activity;
+mod design_system;
+mod harness;
+mod pages;
+mod social;
