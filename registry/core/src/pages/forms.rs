@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::extract::{Path, Request};
-use axum::response::Redirect;
+use axum::extract::Path;
 use domain::accounts::Owner;
 use frontend_core::permission::Write;
+use frontend_ui::components::{Button, DangerZone, Heading, Pager, date};
 use frontend_ui::error::PageError;
-use frontend_ui::form::{check_own, read_form};
+use frontend_ui::form::{Confirm, CsrfForm, Field, Form};
+use frontend_ui::redirect::{Redirect, redirect};
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 use runtime::Timestamp;
 use serde::Deserialize;
 
 use crate::pages::components::owner_path;
-use crate::pages::{PageNumber, date, package_path};
+use crate::pages::package_path;
 use crate::{
     Authorized, Cascade, OwnerAccess, Package, PackageId, PackageKey, Registry, RegistryError,
     TagPatterns, VisibilitySetting,
@@ -28,7 +29,7 @@ const VISIBILITIES: [(VisibilitySetting, &str); 4] = [
     ),
     (
         VisibilitySetting::Private,
-        "Private: the owner and administrators",
+        "Private: those with access to the owner’s packages",
     ),
     (
         VisibilitySetting::Internal,
@@ -38,8 +39,7 @@ const VISIBILITIES: [(VisibilitySetting, &str); 4] = [
 ];
 
 #[derive(Deserialize)]
-struct Form {
-    token: String,
+pub(super) struct PackageForm {
     action: FormAction,
     #[serde(rename = "type")]
     package_type: String,
@@ -61,18 +61,28 @@ enum FormAction {
     RestorePackage,
 }
 
+impl FormAction {
+    fn confirmation(self) -> &'static str {
+        match self {
+            Self::Configure => "The settings were saved.",
+            Self::DeleteVersion => "The version was deleted.",
+            Self::RestoreVersion => "The version was restored.",
+            Self::DeletePackage => "The package was deleted.",
+            Self::RestorePackage => "The package was restored.",
+        }
+    }
+}
+
 pub(super) async fn submit(
     Extension(registry): Extension<Arc<Registry>>,
     Extension(visitor): Extension<Visitor>,
     Path(owner): Path<String>,
-    request: Request,
+    CsrfForm(form): CsrfForm<PackageForm>,
 ) -> Result<Redirect, PageError> {
-    let form: Form = read_form(&registry.state, request).await?;
-    check_own(visitor.form_token.as_deref(), &form.token)?;
     if let FormAction::RestorePackage = form.action {
         let access = registry.open_owner(&visitor.viewer, &owner).await?;
         registry.restore_package(&access, form.id).await?;
-        return Ok(Redirect::to(&owner_path(&access.owner)));
+        return Ok(redirect(owner_path(&access.owner)).success(form.action.confirmation()));
     }
     let (package_type, name) = (form.package_type, form.name);
     let key = PackageKey {
@@ -108,46 +118,58 @@ pub(super) async fn submit(
         }
         FormAction::RestorePackage => unreachable!("handled above"),
     }
-    Ok(Redirect::to(&next))
+    Ok(redirect(next).success(form.action.confirmation()))
 }
 
-fn form(
+/// Returns the hidden fields that name an action and its package.
+fn hidden_fields(package: &Package, action: &str) -> [(&'static str, String); 4] {
+    [
+        ("action", action.to_owned()),
+        ("type", package.package_type.clone()),
+        ("name", package.name.clone()),
+        ("id", package.id.to_string()),
+    ]
+}
+
+fn form(visitor: &Visitor, owner: &Owner, package: &Package, action: &str) -> Form {
+    let form = Form::post(visitor, owner_path(owner));
+    let fields = hidden_fields(package, action).into_iter();
+    fields.fold(form, |form, (name, value)| form.hidden(name, value))
+}
+
+fn confirm(
     visitor: &Visitor,
     owner: &Owner,
     package: &Package,
     action: &str,
-    fields: &Markup,
-) -> Markup {
-    html! {
-        form method="post" action=(owner_path(owner)) {
-            input type="hidden" name="token" value=[visitor.form_token.as_deref()];
-            input type="hidden" name="action" value=(action);
-            input type="hidden" name="type" value=(package.package_type);
-            input type="hidden" name="name" value=(package.name);
-            input type="hidden" name="id" value=(package.id);
-            (fields)
-        }
-    }
+    label: &str,
+) -> Confirm {
+    let dialog = Confirm::new(visitor, owner_path(owner), label);
+    let fields = hidden_fields(package, action).into_iter();
+    fields.fold(dialog, |dialog, (name, value)| dialog.hidden(name, value))
 }
 
-fn version_button(label: &str, version: &str) -> Markup {
-    html! { button.plain name="version" value=(version) aria-label={ (label) " " (version) } { (label) } }
+fn restore_button(name: &str) -> Button {
+    Button::submit("Restore")
+        .small()
+        .aria_label(format!("Restore {name}"))
 }
 
-/// A button that deletes a version.
+/// A button that deletes a version, after a confirmation.
 pub fn delete_version_button(
     visitor: &Visitor,
     owner: &Owner,
     package: &Package,
     version: &str,
-) -> Markup {
-    form(
-        visitor,
-        owner,
-        package,
-        "delete-version",
-        &version_button("Delete", version),
-    )
+) -> Confirm {
+    let button = Button::plain("Delete").small().danger();
+    confirm(visitor, owner, package, "delete-version", "Delete version")
+        .hidden("version", version)
+        .title(format!("Delete {version}?"))
+        .message(
+            "Clients can no longer pull it. You can restore it until its undelete window ends.",
+        )
+        .trigger(button.aria_label(format!("Delete {version}")))
 }
 
 /// The owner's part of a package page: deleted versions, settings and deletion.
@@ -155,46 +177,45 @@ pub async fn management(
     registry: &Registry,
     visitor: &Visitor,
     target: &Authorized<Write>,
-    number: PageNumber,
 ) -> Result<Markup, RegistryError> {
     let (owner, package) = (target.owner(), target.package()?);
-    let deleted = registry
-        .deleted_versions(target, number.deleted_slice())
-        .await?;
+    let pager = Pager::new(visitor).parameter("deleted_page");
+    let deleted = registry.deleted_versions(target, pager.slice()).await?;
     let rows = deleted.items.iter().map(|version| {
-        let restore = form(
-            visitor,
-            owner,
-            package,
-            "restore-version",
-            &version_button("Restore", &version.name),
-        );
-        (version.name.as_str(), version.purge_after, restore)
+        let restore =
+            form(visitor, owner, package, "restore-version").hidden("version", &version.name);
+        (
+            version.name.as_str(),
+            version.purge_after,
+            restore.inline(restore_button(&version.name)),
+        )
     });
-    let settings = html! {
-        label for="visibility" { "Visibility" }
-        select #visibility name="visibility" {
-            @for (setting, label) in VISIBILITIES {
-                option value=(setting.as_str()) selected[setting == package.setting] { (label) }
-            }
-        }
-        label for="immutable-tags" { "Immutable tags" }
-        input #immutable-tags name="immutable_tags" value=(package.immutable_tags.as_str());
-        p.faint { "Patterns such as " code { "v*" } ", separated by spaces. A matching tag cannot be moved or deleted." }
-        button { "Save" }
-    };
-    let delete = html! {
-        p.faint { "A deleted package can be restored from the list of packages until its undelete window ends." }
-        button.danger { "Delete this package" }
-    };
+    let choices = VISIBILITIES.map(|(setting, label)| (setting.as_str(), label));
+    let patterns = html! { "Patterns such as " code { "v*" } ", separated by spaces. A matching tag cannot be moved or deleted." };
+    let settings = form(visitor, owner, package, "configure")
+        .field(Field::select("visibility", "Visibility", choices).value(package.setting.as_str()))
+        .field(
+            Field::text("immutable_tags", "Immutable tags")
+                .value(package.immutable_tags.as_str())
+                .hint(patterns),
+        )
+        .submit("Save");
+    let consequence =
+        "You can restore it from the list of packages until its undelete window ends.";
+    let delete = confirm(
+        visitor,
+        owner,
+        package,
+        "delete-package",
+        "Delete this package",
+    )
+    .message(consequence);
     Ok(html! {
         (deleted_table("Deleted versions", rows.collect()))
-        (number.deleted_links(deleted.total))
-        h2 { "Settings" }
-        div.card.settings {
-            div.inside { (form(visitor, owner, package, "configure", &settings)) }
-            div.inside { (form(visitor, owner, package, "delete-package", &delete)) }
-        }
+        (pager.links(deleted.total))
+        (Heading::section("Settings"))
+        div.card { div.inside { (settings) } }
+        (DangerZone::new().row("Delete this package", consequence, delete))
     })
 }
 
@@ -202,35 +223,31 @@ pub(super) async fn deleted_packages(
     registry: &Registry,
     visitor: &Visitor,
     access: &OwnerAccess<Write>,
-    number: PageNumber,
 ) -> Result<Markup, RegistryError> {
-    let deleted = registry
-        .deleted_packages(access, number.deleted_slice())
-        .await?;
+    let pager = Pager::new(visitor).parameter("deleted_page");
+    let deleted = registry.deleted_packages(access, pager.slice()).await?;
     let rows = deleted.items.iter().map(|package| {
-        let button = html! { button.plain aria-label={ "Restore " (package.name) } { "Restore" } };
+        let restore = form(visitor, &access.owner, package, "restore-package");
         (
             package.name.as_str(),
             package.purge_after,
-            form(visitor, &access.owner, package, "restore-package", &button),
+            restore.inline(restore_button(&package.name)),
         )
     });
-    Ok(
-        html! { (deleted_table("Deleted packages", rows.collect())) (number.deleted_links(deleted.total)) },
-    )
+    Ok(html! { (deleted_table("Deleted packages", rows.collect())) (pager.links(deleted.total)) })
 }
 
 /// Renders rows of a name, the end of its undelete window and a restore form.
 fn deleted_table(title: &str, rows: Vec<(&str, Option<Timestamp>, Markup)>) -> Markup {
     html! {
         @if !rows.is_empty() {
-            h2 { (title) }
+            (Heading::section(title))
             div.card.scroll {
                 table.data {
-                    thead { tr { th { "Name" } th { "Restorable until" } th {} } }
+                    thead { tr { th { "Name" } th { "Restorable until" } th { span.visually-hidden { "Actions" } } } }
                     @for (name, until, restore) in rows {
                         tr {
-                            td { (name) }
+                            td.wrap { (name) }
                             td { @if let Some(until) = until { (date(until)) } }
                             td.number { (restore) }
                         }

@@ -11,7 +11,7 @@ use axum::Router;
 use axum::routing::get;
 use frontend_core::AppState;
 
-pub use components::{PageNumber, date, heading, package_path, state_badge, version_path};
+pub use components::{heading, package_path, state_badge, version_path};
 pub use forms::{delete_version_button, management};
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {

@@ -6,59 +6,57 @@ use axum::Extension;
 use axum::extract::{Path, Query};
 use axum::response::Response;
 use frontend_core::permission::{Read, Write};
+use frontend_ui::components::{EmptyState, Pager, icon, search_form};
 use frontend_ui::error::PageError;
+use frontend_ui::format::plural;
+use frontend_ui::icons;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::html;
 
-use crate::pages::components::{activity, badges, escape};
+use crate::pages::components::{activity, badges};
 use crate::pages::forms::deleted_packages;
+use crate::pages::package_path;
 use crate::{PackageFilter, Registry};
-use crate::pages::{PageNumber, package_path};
 
 pub(super) async fn show(
     Extension(registry): Extension<Arc<Registry>>,
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
     Query(filter): Query<PackageFilter>,
-    Query(number): Query<PageNumber>,
 ) -> Result<Response, PageError> {
+    let pager = Pager::new(&visitor);
     let access = registry.open_owner::<Read>(&visitor.viewer, &name).await?;
     let (owner, page) = (
         &access.owner,
-        registry.packages(&access, &filter, number.slice()).await?,
+        registry.packages(&access, &filter, pager.slice()).await?,
     );
     let mut deleted = html! {};
     if access.may_write {
         let access = registry.open_owner::<Write>(&visitor.viewer, &name).await?;
-        deleted = deleted_packages(&registry, &visitor, &access, number).await?;
+        deleted = deleted_packages(&registry, &visitor, &access).await?;
     }
-    let query = format!(
-        "q={}&type={}&",
-        escape(&filter.q),
-        escape(&filter.package_type)
-    );
     let content = html! {
         div.tools {
-            form.search method="get" role="search" {
-                input type="search" name="q" value=(filter.q) placeholder="Find a package" aria-label="Find a package";
-            }
-            span.end.faint { (page.total) @if page.total == 1 { " package" } @else { " packages" } }
+            (search_form(&visitor, "Find a package"))
+            span.faint { (plural(page.total, "package", "packages")) }
         }
-        div.card {
-            @if page.items.is_empty() {
-                div.inside { p.faint { "No packages found. A package appears here when it is first pushed." } }
-            }
-            ul.list {
+        @if page.items.is_empty() {
+            (EmptyState::new(icons::LuPackage, "No packages found", "A package appears here when it is first pushed."))
+        } @else {
+            div.card { ul.list {
                 @for package in &page.items {
-                    li {
-                        a.name href=(package_path(owner, package)) { (package.name) } " " (badges(package))
-                        p { (activity(package)) }
+                    li.entry {
+                        span.entry-icon { (icon(icons::LuPackage)) }
+                        div.grow {
+                            div.row { a.name href=(package_path(owner, package)) { (package.name) } (badges(package)) }
+                            div.meta { (activity(&visitor, package)) }
+                        }
                     }
                 }
-            }
+            } }
         }
-        (number.links(page.total, &query))
+        (pager.links(page.total))
         (deleted)
     };
     let title = &format!("Packages of {}", owner.name);

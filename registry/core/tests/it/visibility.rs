@@ -193,7 +193,7 @@ async fn the_owners_page_is_searchable_paged_and_hides_private_packages() {
             .text()
     };
     let first = page("?q=%3Cb").await;
-    assert!(first.contains("31 packages") && first.contains("?q=%3Cb&amp;type=&amp;page=2"));
+    assert!(first.contains("31 packages") && first.contains("?q=%3Cb&amp;page=2"));
     assert!(first.contains("&lt;b&gt;30") && !first.contains("<b>"));
     let second = page("?page=2").await;
     assert!(second.contains("32 packages") && second.contains("generic/public"));

@@ -1,9 +1,10 @@
 //! One version in detail: the pull command, platforms, layers, signatures and annotations.
 
+use frontend_ui::components::{Alert, Heading, code_block, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::format::byte_size;
 use maud::{Markup, html};
-use registry_core::pages::{date, state_badge};
+use registry_core::pages::state_badge;
 use registry_core::{Version, Visibility};
 
 use crate::manifest::{Manifest, Platform, is_image_config};
@@ -31,21 +32,24 @@ impl ImagePage<'_> {
         let is_image = version.kind.is_empty() || is_image_config(&version.kind);
         let client = if is_image { "docker" } else { "oras" };
         let separator = if version.is_tag() { ':' } else { '@' };
+        let mut commands = format!(
+            "{client} pull {}{separator}{}",
+            self.full_name, version.name
+        );
+        if self.package.visibility != Visibility::Public {
+            let host = self.full_name.split('/').next().unwrap_or_default();
+            commands = format!("{client} login {host}\n{commands}");
+        }
         Ok(html! {
             section.card {
                 header {
                     strong { @if version.is_tag() { (version.name) } @else { (short_digest(&version.name)) } }
                     (state_badge(version))
-                    span.faint { (byte_size(version.size)) " · pushed " (date(version.created)) }
+                    span.faint { (byte_size(version.size)) " · pushed " (relative_time(self.visitor, version.created)) }
                 }
                 div.inside {
-                    @if !version.reason.is_empty() { p.notice { (version.reason) } }
-                    pre.box.wrap {
-                        @if self.package.visibility != Visibility::Public {
-                            (client) " login " (self.full_name.split('/').next().unwrap_or_default()) "\n"
-                        }
-                        (client) " pull " (self.full_name) (separator) (version.name)
-                    }
+                    @if !version.reason.is_empty() { (Alert::warning(&version.reason)) }
+                    (code_block(&commands))
                     dl.properties {
                         dt { "Digest" } dd { code { (version.target) } }
                         dt { "Media type" } dd { (manifest.media_type) }
@@ -60,8 +64,8 @@ impl ImagePage<'_> {
                     }
                 }
             }
-            @if !manifest.layers.is_empty() { h2 { "Layers" } div.card { (layers(&manifest)) } }
-            @if !manifest.manifests.is_empty() { h2 { "Platforms" } (self.entries(&manifest).await?) }
+            @if !manifest.layers.is_empty() { (Heading::section("Layers")) div.card { (layers(&manifest)) } }
+            @if !manifest.manifests.is_empty() { (Heading::section("Platforms")) (self.entries(&manifest).await?) }
             (self.attachments(version).await?)
         })
     }
@@ -88,12 +92,10 @@ impl ImagePage<'_> {
                 details open[position == 0] {
                     summary {
                         strong { (label.as_deref().unwrap_or("No platform")) }
-                        " " (self.digest_link(digest)) " " span.faint { (byte_size(size)) }
+                        " " (short_digest(digest)) " " span.faint { (byte_size(size)) }
                     }
-                    @match manifest.filter(|manifest| !manifest.layers.is_empty()) {
-                        Some(manifest) => (layers(&manifest)),
-                        None => div.inside { a href=(self.path_of(digest)) { "Show this manifest" } },
-                    }
+                    @if let Some(manifest) = manifest.filter(|manifest| !manifest.layers.is_empty()) { (layers(&manifest)) }
+                    div.inside { a href=(self.path_of(digest)) { "Show this manifest" } }
                 }
             });
         }
@@ -108,14 +110,14 @@ impl ImagePage<'_> {
             .await?;
         Ok(html! {
             @if !found.is_empty() {
-                h2 { "Signatures and attachments" }
+                (Heading::section("Signatures and attachments"))
                 div.card.scroll { table.data {
                     thead { tr { th { "Kind" } th { "Digest" } th.optional { "Stored as" } th.number { "Pushed" } } }
                     @for attachment in &found { tr {
                         td { (attachment_label(attachment)) }
                         td { (self.digest_link(&attachment.target)) }
                         td.faint.optional { @if attachment.is_tag() { "cosign tag" } @else { "referrer " (attachment.kind) } }
-                        td.number { (date(attachment.created)) }
+                        td.number { (relative_time(self.visitor, attachment.created)) }
                     } }
                 } }
             }

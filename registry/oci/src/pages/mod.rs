@@ -5,7 +5,7 @@ mod tags;
 
 use std::sync::Arc;
 
-use axum::extract::{Path, Query};
+use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
@@ -17,7 +17,7 @@ use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
-use registry_core::pages::{PageNumber, heading, management, version_path};
+use registry_core::pages::{heading, management, version_path};
 use registry_core::{Authorized, Package, Registry, Version};
 use serde::Deserialize;
 
@@ -55,7 +55,6 @@ async fn show(
     Extension(visitor): Extension<Visitor>,
     Extension(base): Extension<BaseUrl>,
     Path(path): Path<ImagePath>,
-    Query(number): Query<PageNumber>,
 ) -> Result<Response, PageError> {
     let image = ImageName {
         owner: path.owner.to_ascii_lowercase(),
@@ -77,16 +76,16 @@ async fn show(
     };
     let repository = registry.repository(&visitor.viewer, page.package).await?;
     let content = html! {
-        (heading(page.owner, page.package, repository.as_ref()))
+        (heading(&visitor, page.package, repository.as_ref()))
         @if let Some(version) = &selected { (page.details(version).await?) }
-        (page.tags(number).await?)
+        (page.tags().await?)
         @if access.may_write() {
             @let target = registry.open::<Write>(&visitor.viewer, image.key()).await?;
-            (management(&registry, &visitor, &target, number).await?)
+            (management(&registry, &visitor, &target).await?)
         }
     };
     let title = &image.to_string();
-    Ok(Page { title, content }.render(&visitor))
+    Page { title, content }.in_owner(&visitor, page.owner).await
 }
 
 impl ImagePage<'_> {

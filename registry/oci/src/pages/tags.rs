@@ -1,10 +1,12 @@
 //! The table of an image's tags and untagged manifests.
 
+use frontend_ui::components::{EmptyState, Heading, Pager, Tone, badge, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::format::byte_size;
+use frontend_ui::icons;
 use maud::{Markup, html};
 use registry_core::Listing;
-use registry_core::pages::{PageNumber, date, delete_version_button, state_badge};
+use registry_core::pages::{delete_version_button, state_badge};
 
 use crate::pages::{ImagePage, SIGNATURE, attachment_label};
 use crate::summary::Summary;
@@ -13,10 +15,11 @@ use crate::summary::Summary;
 const MAX_ATTACHMENTS: u32 = 1000;
 
 impl ImagePage<'_> {
-    pub(super) async fn tags(&self, number: PageNumber) -> Result<Markup, PageError> {
+    pub(super) async fn tags(&self) -> Result<Markup, PageError> {
+        let pager = Pager::new(self.visitor);
         let page = self
             .registry
-            .versions(self.access, Listing::Primary, number.slice())
+            .versions(self.access, Listing::Primary, pager.slice())
             .await?;
         let digests: Vec<_> = page
             .items
@@ -35,14 +38,14 @@ impl ImagePage<'_> {
         };
         let may_write = self.access.may_write();
         Ok(html! {
-            h2 { "Tags" }
+            (Heading::section("Tags"))
             @if page.items.is_empty() {
-                p.faint { "This image has no tags." }
+                (EmptyState::new(icons::LuTag, "This image has no tags", "Push a tag to make it available."))
             } @else {
                 div.card.scroll { table.data {
                     thead { tr {
                         th { "Tag" } th { "Digest" } th.optional { "Platforms" } th.number { "Size" }
-                        th.number.optional { "Pulls" } th.number.optional { "Pushed" } @if may_write { th {} }
+                        th.number.optional { "Pulls" } th.number.optional { "Pushed" } @if may_write { th { span.visually-hidden { "Actions" } } }
                     } }
                     @for version in &page.items { tr {
                         td {
@@ -53,14 +56,14 @@ impl ImagePage<'_> {
                             }
                             (state_badge(version))
                             @if is_signed(&version.target) {
-                                " " span.badge.good title="A signature is attached. The registry does not verify it." { "signed" }
+                                " " span title="A signature is attached. The registry does not verify it." { (badge(Tone::Success, "signed")) }
                             }
                         }
                         td { (self.digest_link(&version.target)) }
                         td.optional { (Summary::decode(&version.metadata).platforms.join(", ")) }
                         td.number { (byte_size(version.size)) }
                         td.number.optional { (version.downloads) }
-                        td.number.optional { (date(version.created)) }
+                        td.number.optional { (relative_time(self.visitor, version.created)) }
                         @if may_write {
                             td.number {
                                 @if version.is_tag() && self.package.immutable_tags.matches(&version.name) {
@@ -73,7 +76,7 @@ impl ImagePage<'_> {
                     } }
                 } }
             }
-            (number.links(page.total, ""))
+            (pager.links(page.total))
         })
     }
 }
