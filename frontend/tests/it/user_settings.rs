@@ -61,7 +61,7 @@ async fn sees(forge: &TestForge, viewer: &str) -> (bool, bool) {
         rest("GET /repos/alice/open").await,
         listed(forge, viewer, "/repos/search", "name").await == "open",
         page("/alice/open").await.status == 200,
-        page("/").await.text().contains("alice/open"),
+        page("/explore/repos").await.text().contains("alice/open"),
     ];
     // Git tries without credentials first, so a restricted user can clone like anyone.
     if viewer != "guest" {

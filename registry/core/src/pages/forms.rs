@@ -213,8 +213,10 @@ pub async fn management(
     Ok(html! {
         (deleted_table("Deleted versions", rows.collect()))
         (pager.links(deleted.total))
-        (Heading::section("Settings"))
-        div.card { div.inside { (settings) } }
+        @if target.may_administer() {
+            (Heading::section("Settings"))
+            div.card { div.inside { (settings) } }
+        }
         (DangerZone::new().row("Delete this package", consequence, delete))
     })
 }
