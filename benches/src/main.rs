@@ -7,12 +7,15 @@
 #![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures real time")]
 
+mod clients;
 mod figures;
 mod git;
+mod gitea;
 mod processes;
 mod registry;
 mod report;
 mod results;
+mod web;
 
 use std::process::ExitCode;
 
@@ -31,6 +34,8 @@ enum Command {
     Git(git::Options),
     /// The container registry beside docker-registry and Gitea.
     Registry(registry::Options),
+    /// Pages and REST beside Gitea, and lists at scale.
+    Web(web::Options),
     /// The storage tier beside other stores and the bare disk.
     Figures(figures::Options),
     /// What a figure starts beside itself.
@@ -45,6 +50,7 @@ fn main() -> ExitCode {
     let outcome = match Cli::parse().command {
         Command::Git(options) => git::run(&options),
         Command::Registry(options) => registry::run(&options),
+        Command::Web(options) => web::run(&options),
         Command::Figures(options) => figures::run(&options),
         Command::Synchronise(arguments) => figures::synchronise(&arguments),
         Command::Send(arguments) => figures::send(&arguments),

@@ -60,7 +60,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "clients",
-        "real git against one node, and against three nodes and two frontends (`oci`: registry clients)",
+        "real git against one node, and against three nodes and two frontends (`oci`: registry clients; `web`: browser and REST)",
         programs::clients,
     ),
     (
@@ -110,7 +110,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "bench",
-        "measure git serving beside git's http-backend (bare repositories; --help), or `registry`",
+        "measure git serving beside git's http-backend (bare repositories; --help), or `registry` or `web`",
         programs::bench,
     ),
     (

@@ -1,6 +1,8 @@
 //! The commands that build a program of the workspace and then become it.
 
+use std::os::unix::process::CommandExt;
 use std::path::Path;
+use std::process::Command;
 
 use crate::{cargo, earlier, setup, tools};
 
@@ -21,8 +23,11 @@ pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), Strin
     cargo::exec("debug/jepsen", &[subcommand], arguments)
 }
 
-/// `./dev clients oci …`, or `./dev clients` for git.
+/// `./dev clients oci …`, `./dev clients web …`, or `./dev clients` for git.
 pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
+    if let Some((_, names)) = arguments.split_first().filter(|(first, _)| *first == "web") {
+        return web_clients(names);
+    }
     let mut arguments = arguments.to_vec();
     if arguments.first().is_some_and(|first| first == "oci") {
         // This installs Go, which builds the conformance suite.
@@ -30,6 +35,30 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
         arguments.extend(tools::oci_clients()?);
     }
     jepsen("clients", &arguments)
+}
+
+/// Runs the named tests in `e2e/`, or all of them.
+fn web_clients(names: &[String]) -> Result<(), String> {
+    const ALL: [&str; 3] = ["browser", "sdk", "schema"];
+    if let Some(name) = names.iter().find(|name| !ALL.contains(&name.as_str())) {
+        return Err(format!("there is no test {name:?}; use {}", ALL.join(", ")));
+    }
+    setup::for_testing()?;
+    let schemathesis = tools::web_clients()?;
+    let build = ["build", "--frozen", "--profile=test", "--test=cli"];
+    cargo::run(&[&build[..], &cargo::ALL_FEATURES].concat())?;
+    let selected = ALL
+        .iter()
+        .filter(|name| names.is_empty() || names.iter().any(|given| given == *name));
+    let target = cargo::target_directory()?;
+    let error = Command::new("node")
+        .args(["--test", "--test-concurrency=1", "--test-reporter=spec"])
+        .args(selected.map(|name| format!("e2e/{name}.test.js")))
+        .env("E2E_DEVFLOW", target.join("debug/devflow"))
+        .env("E2E_SCHEMATHESIS", schemathesis)
+        .env("E2E_SCREENSHOTS", target.join("screenshots"))
+        .exec();
+    Err(format!("run node: {error}"))
 }
 
 /// `./dev upgrade [--from REV|PATH]`: starts from a binary, or from the build of a revision. The default is the last
@@ -64,12 +93,13 @@ pub(crate) fn model(arguments: &[String]) -> Result<(), String> {
     cargo::exec("simulation/examples/check", &[], arguments)
 }
 
-/// `./dev bench registry …`, or `./dev bench REPOSITORY…` for git.
+/// `./dev bench registry …`, `./dev bench web …`, or `./dev bench REPOSITORY…` for git.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
     match arguments.split_first() {
         Some((first, rest)) if first == "registry" => {
             benches("registry", &[&tools::registry_peers()?, rest].concat())
         }
+        Some((first, rest)) if first == "web" => benches("web", &[&tools::gitea()?, rest].concat()),
         _ => benches("git", arguments),
     }
 }

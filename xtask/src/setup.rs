@@ -44,10 +44,11 @@ pub(crate) fn crates() -> Result<(), String> {
 pub(crate) fn for_testing() -> Result<(), String> {
     let mut wanted = PACKAGES.to_vec();
     wanted.push(("shellcheck", "/usr/bin/shellcheck"));
-    // Go builds porcupine, the linearizability checker; skopeo is a registry client.
+    // Go builds porcupine, the linearizability checker; skopeo is a registry client; npm installs the script linters.
     for (program, package, file) in [
         ("go", "golang-go", "/usr/bin/go"),
         ("skopeo", "skopeo", "/usr/bin/skopeo"),
+        ("npm", "npm", "/usr/bin/npm"),
     ] {
         if Command::new(program).arg("help").output().is_err() {
             wanted.push((package, file));
@@ -83,6 +84,16 @@ pub(crate) fn packages(wanted: &[(&str, &str)]) -> Result<(), String> {
         missing.as_slice(),
     ]
     .concat())
+}
+
+/// Runs a shell command, which must succeed.
+pub(crate) fn shell(command: &str) -> Result<(), String> {
+    println!("dev: {command}");
+    match Command::new("sh").args(["-c", command]).status() {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(format!("`{command}` ended with {status}")),
+        Err(error) => Err(format!("run sh: {error}")),
+    }
 }
 
 fn apt(arguments: &[&str]) -> Result<(), String> {

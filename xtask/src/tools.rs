@@ -1,4 +1,4 @@
-//! Installs registry clients and peers into the cache directory. `./dev test` needs none of them.
+//! Installs clients and peers into the cache directory. `./dev test` needs none of them.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -6,6 +6,7 @@ use std::process::Command;
 use crate::setup;
 
 const CLIENTS: &[&str] = &["crane=0.21.6", "oras=1.2.3", "cosign=3.0.4"];
+const SCHEMATHESIS: &str = "schemathesis==4.32.5";
 const CONFORMANCE: &str =
     "github.com/opencontainers/distribution-spec/conformance@v0.0.0-20260831232431-97274622c111";
 
@@ -36,12 +37,35 @@ pub(crate) fn registry_peers() -> Result<Vec<String>, String> {
     if !Path::new("/usr/bin/docker-registry").exists() {
         return Err("install Debian's docker-registry first; its service need not run".to_owned());
     }
+    gitea()
+}
+
+/// Installs Gitea and returns the argument that locates it, if that succeeds.
+pub(crate) fn gitea() -> Result<Vec<String>, String> {
     let prefix = directory("gitea")?;
     report(conda(&prefix, &["gitea=1.25.5"]));
     let gitea = Some(prefix.join("bin/gitea")).filter(|path| path.exists());
     Ok(Vec::from_iter(
         gitea.map(|path| format!("--gitea={}", path.display())),
     ))
+}
+
+/// Installs the programs of `./dev clients web` and returns the path of schemathesis.
+pub(crate) fn web_clients() -> Result<PathBuf, String> {
+    let venv_module = "/usr/share/doc/python3-venv";
+    report(setup::packages(&[
+        ("chromium", "/usr/bin/chromium"),
+        ("python3-venv", venv_module),
+    ]));
+    setup::shell("npm ci --silent")?;
+    let venv = directory("schemathesis")?;
+    let program = venv.join("bin/schemathesis");
+    if !program.exists() {
+        let pip = ["install", "--quiet", SCHEMATHESIS];
+        let created = install(Command::new("python3").args(["-m", "venv"]).arg(&venv));
+        report(created.and_then(|()| install(Command::new(venv.join("bin/pip")).args(pip))));
+    }
+    Ok(program)
 }
 
 fn directory(name: &str) -> Result<PathBuf, String> {

@@ -8,7 +8,7 @@ use jepsen::harness::{Cluster, Layout, serve};
 
 use super::client::{Content, Image};
 use super::servers;
-use super::throughput::concurrently;
+use crate::clients::concurrently;
 use crate::processes::resident_mib;
 use crate::report::{Goal, Report};
 

@@ -1,17 +1,14 @@
 //! Request rates and transfer speeds. The servers take turns within each round, since the machine is noisy.
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use anyhow::anyhow;
 use jepsen::harness::serve;
 
 use super::client::{Content, Image, pull};
 use super::{Options, servers};
+use crate::clients::request_rate;
 use crate::report::{Goal, Report};
 
-const CLIENTS: usize = 16;
-const RATE_DURATION: Duration = Duration::from_secs(2);
 const SMALL_BLOB_BYTES: usize = 4 << 10;
 
 /// The name, unit and target ratio of each figure, in the order that [`round`] returns them.
@@ -74,30 +71,9 @@ fn round(image: &Image, tag: &str, small: &Content, layer: &Content) -> anyhow::
     Ok([manifests, blobs, push, speed(Image::pull_blob)?])
 }
 
-/// Returns the pulls per second of [`CLIENTS`] connections in a closed loop.
 fn rate(image: &Image, path: &str, content: &Content) -> anyhow::Result<f64> {
-    let started = Instant::now();
-    let counts = concurrently(CLIENTS, || {
-        let (mut connection, mut count) = (image.connect()?, 0_u32);
-        while started.elapsed() < RATE_DURATION {
-            pull(&mut connection, path, content)?;
-            count += 1;
-        }
-        Ok(count)
-    })?;
-    Ok(f64::from(counts.iter().sum::<u32>()) / started.elapsed().as_secs_f64())
-}
-
-/// Runs `client` on that many threads.
-pub(super) fn concurrently<T: Send>(
-    clients: usize,
-    client: impl Fn() -> anyhow::Result<T> + Sync,
-) -> anyhow::Result<Vec<T>> {
-    thread::scope(|scope| {
-        let threads: Vec<_> = (0..clients).map(|_| scope.spawn(&client)).collect();
-        let results = threads.into_iter().map(|thread| thread.join());
-        results
-            .map(|result| result.map_err(|_| anyhow!("a client panicked"))?)
-            .collect()
-    })
+    request_rate(
+        || image.connect(),
+        |connection| pull(connection, path, content),
+    )
 }

@@ -3,14 +3,15 @@
 //! A test marked `#[ignore]` is long and runs only with `--all`. A test that prints `SKIPPED: reason` could not run.
 
 pub(crate) mod binaries;
+mod linters;
 mod options;
 mod outcome;
 mod process;
 mod runner;
-mod shellcheck;
 
 use std::time::{Duration, Instant};
 
+use self::linters::LINTERS;
 use self::options::Options;
 use self::outcome::Outcome;
 use self::runner::Tier;
@@ -50,13 +51,18 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// Runs tidy, shellcheck, rustfmt and clippy. A check that fails or is missing counts like a test, and the run continues.
+/// Runs tidy, the linters, rustfmt and clippy. A check that fails or is missing counts like a test, and the run continues.
 fn run_checks(phases: &mut Phases, total: &mut Outcome) {
     let mut results = vec![("tidy", phases.time("tidy", tidy::run))];
-    if shellcheck::is_installed() {
-        results.push(("shellcheck", phases.time("shellcheck", shellcheck::run)));
-    } else {
-        total.skipped.push("shellcheck: not installed".to_owned());
+    for linter in &LINTERS {
+        let name = linter.name;
+        if linter.is_installed() {
+            results.push((name, phases.time(name, || linter.run())));
+        } else {
+            total
+                .skipped
+                .push(format!("{name}: needs {}", linter.needs));
+        }
     }
     let format = "fmt --all --check";
     let clippy = "clippy --frozen --workspace --all-targets --quiet -- --deny warnings";

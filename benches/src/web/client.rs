@@ -1,0 +1,51 @@
+//! The REST calls that set up a benchmark, on DevFlow or Gitea.
+
+use anyhow::Context;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+
+use crate::git::http::{Connection, Request, Target};
+
+pub(super) fn anonymous(address: &str) -> Target {
+    Target {
+        address: address.trim_start_matches("http://").to_owned(),
+        tls: None,
+        authorization: None,
+    }
+}
+
+/// Creates an access token and returns a target that sends it.
+pub(super) fn with_token(address: &str, user: &str, password: &str) -> anyhow::Result<Target> {
+    let mut target = anonymous(address);
+    let basic = STANDARD.encode(format!("{user}:{password}"));
+    target.authorization = Some(format!("Basic {basic}"));
+    let body = json!({ "name": "bench", "scopes": ["all"] });
+    let token = post(
+        &mut Connection::open(&target)?,
+        &format!("/users/{user}/tokens"),
+        &body,
+    )?;
+    let token = token["sha1"].as_str().context("no token was issued")?;
+    target.authorization = Some(format!("token {token}"));
+    Ok(target)
+}
+
+pub(super) fn post(
+    connection: &mut Connection,
+    route: &str,
+    body: &Value,
+) -> anyhow::Result<Value> {
+    let request = Request {
+        method: "POST",
+        path: &format!("/api/v1{route}"),
+        headers: &[("Content-Type", "application/json")],
+        body: &serde_json::to_vec(body)?,
+    };
+    connection.send(request, |body| Ok(serde_json::from_reader(body)?))
+}
+
+/// Fetches a path and discards the body. Fails unless the status is a success.
+pub(super) fn get(connection: &mut Connection, path: &str) -> anyhow::Result<()> {
+    connection.send(Request::get(path), |_| Ok(()))
+}

@@ -1,0 +1,9 @@
+import js from '@eslint/js';
+import globals from 'globals';
+
+export default [
+  { ignores: ['.cargo', 'dist', 'target'] },
+  js.configs.recommended,
+  { files: ['frontend/**/*.js', 'registry/**/*.js'], languageOptions: { globals: globals.browser } },
+  { files: ['e2e/**/*.js'], languageOptions: { globals: globals.node } },
+];

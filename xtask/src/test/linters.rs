@@ -1,0 +1,46 @@
+//! Linters and type checkers for the code that is not Rust.
+
+use std::process::Command;
+
+use crate::setup;
+
+/// A check, as shell commands.
+pub(super) struct Linter {
+    pub(super) name: &'static str,
+    /// What it needs, for the message when it is skipped.
+    pub(super) needs: &'static str,
+    probe: &'static str,
+    command: &'static str,
+}
+
+pub(super) const LINTERS: [Linter; 3] = [
+    Linter {
+        name: "shellcheck",
+        needs: "shellcheck",
+        probe: "shellcheck --version",
+        command: "shellcheck dev .ci/run benches/samples deploy/debian/* jepsen/tests/it/released/*.sh",
+    },
+    Linter {
+        name: "eslint and tsc",
+        needs: "Node.js and npm",
+        probe: "npm --version",
+        command: "npm ci --silent && npx eslint --max-warnings 0 && npx tsc",
+    },
+    Linter {
+        name: "go vet",
+        needs: "Go 1.26",
+        probe: "cd e2e/sdk && go list -m all",
+        command: "cd e2e/sdk && ! gofmt -l . | grep . && go vet",
+    },
+];
+
+impl Linter {
+    pub(super) fn is_installed(&self) -> bool {
+        let output = Command::new("sh").args(["-c", self.probe]).output();
+        output.is_ok_and(|output| output.status.success())
+    }
+
+    pub(super) fn run(&self) -> Result<(), String> {
+        setup::shell(self.command)
+    }
+}
