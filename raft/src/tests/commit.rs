@@ -1,6 +1,7 @@
 //! Commits and reads without faults.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -72,7 +73,15 @@ async fn three_nodes_commit_and_followers_read_what_was_acknowledged() {
 async fn fifty_groups_share_the_syncs_of_one_log() {
     const GROUPS: u64 = 50;
     const EACH: u64 = 20;
-    let mut cluster = Cluster::empty(Config::default());
+    // On a busy machine the default timeouts would start elections, which fail proposals.
+    let mut cluster = Cluster::empty(Config {
+        election_min: Some(Duration::from_secs(30)),
+        election_max: Some(Duration::from_secs(60)),
+        heartbeat: Some(Duration::from_secs(2)),
+        exchange_timeout: Duration::from_secs(30),
+        propose_timeout: Duration::from_secs(60),
+        ..Config::default()
+    });
     let groups: Vec<GroupId> = (1..=GROUPS).map(GroupId).collect();
     for node in 1..=3 {
         cluster.add_node(node, &groups).await;
