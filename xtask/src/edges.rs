@@ -127,7 +127,17 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("platform-openpgp", &[]),
     ("platform-outbound", &["runtime"]),
-    ("platform-postgres", &["runtime", "storage-node-api"]),
+    // It shares the limits of storage-node-metadata, and gives tests a storage-node-memory.
+    (
+        "platform-postgres",
+        &[
+            "chunking",
+            "runtime",
+            "storage-node-api",
+            "storage-node-memory",
+            "storage-node-metadata",
+        ],
+    ),
     ("platform-secrets", &["runtime"]),
     ("platform-testkit", &["*"]),
     ("raft", &["kv", "rpc", "runtime"]),

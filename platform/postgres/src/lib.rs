@@ -1,1 +1,36 @@
 //! The metadata interface on PostgreSQL.
+//!
+//! [`Postgres`] implements `Metadata` with the semantics of the replicated SQLite:
+//!
+//! * Batches run one after another, under one advisory lock that all processes share. A guard
+//!   therefore holds until its batch commits, and no batch fails with a serialisation error. Each
+//!   process commits its waiting batches in one transaction.
+//! * A batch's result is stored with its changes, so a retry returns the first result.
+//! * A query is one prepared statement on a pooled connection, and is always linearizable.
+//! * Statements are translated where the two databases differ (module `sql`).
+//!
+//! [`ForgeStorage`] joins a forge's database with its storage tier and refuses the wrong database.
+//! [`Transfer`] moves the rows between SQLite and PostgreSQL.
+//!
+//! Network timeouts use tokio's clock, because the server does not follow a simulated one.
+
+mod catalog;
+mod connect;
+mod dump;
+mod failure;
+mod forge;
+mod limits;
+mod metadata;
+mod migrate;
+mod sql;
+mod statement;
+pub mod testing;
+mod url;
+mod watch;
+mod writer;
+
+pub use connect::ConnectError;
+pub use forge::{ForgeStorage, OpenError, Transfer, TransferError};
+pub use limits::DEFAULT_READ_CONNECTIONS;
+pub use metadata::Postgres;
+pub use url::{DatabaseUrl, UrlError};

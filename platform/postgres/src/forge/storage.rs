@@ -1,0 +1,217 @@
+//! A forge's storage: content and refs from the storage tier, metadata from either database.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use chunking::{Chunk, ChunkRef};
+use runtime::Runtime;
+use storage_node_api::content::{BeginError, GetError, Held, PutError, Session};
+use storage_node_api::dump::{AppliedMigration, Dump, TableRows};
+use storage_node_api::limits::MAX_STATEMENTS;
+use storage_node_api::map::ClusterMap;
+use storage_node_api::metadata::{
+    Batch, ExecuteError, Executed, MigrateError, Migration, ModuleMigration, QueryError, Rows,
+    Statement, WatchCursor,
+};
+use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage};
+
+use super::record::{self, Record, State};
+use crate::Postgres;
+use crate::limits::MOVE_POLL;
+
+/// The storage of a forge, created by [`open`](Self::open).
+#[derive(Debug)]
+pub struct ForgeStorage {
+    tier: Arc<dyn Storage>,
+    database: Arc<dyn Metadata>,
+    is_on_postgres: bool,
+    /// A guarded statement that holds while the database is the forge's.
+    fence: Statement,
+    /// Whether batches carry the fence. On SQLite they do after [`share`](Self::share).
+    is_fenced: AtomicBool,
+    runtime: Runtime,
+}
+
+impl ForgeStorage {
+    pub(super) fn on_sqlite(tier: Arc<dyn Storage>, runtime: Runtime) -> Self {
+        Self {
+            database: tier.clone(),
+            tier,
+            is_on_postgres: false,
+            fence: record::require_none(),
+            is_fenced: AtomicBool::new(false),
+            runtime,
+        }
+    }
+
+    pub(super) fn on_postgres(
+        tier: Arc<dyn Storage>,
+        postgres: Postgres,
+        record: &Record,
+        runtime: Runtime,
+    ) -> Self {
+        Self {
+            tier,
+            database: Arc::new(postgres),
+            is_on_postgres: true,
+            fence: record.require(State::Active),
+            is_fenced: AtomicBool::new(true),
+            runtime,
+        }
+    }
+
+    /// Returns whether the metadata is in PostgreSQL.
+    pub fn is_on_postgres(&self) -> bool {
+        self.is_on_postgres
+    }
+
+    /// Makes batches fail once another process begins to move the metadata. A process that has
+    /// SQLite to itself, by the lock on its data directory, does not need this.
+    ///
+    /// It has no effect while the cluster cannot create the table; [`moved`](Self::moved) retries.
+    pub async fn share(&self) {
+        let has_table = async || self.fence_holds(ReadPoint::Stale).await.is_ok();
+        let create = || self.database.execute(record::create_table());
+        if self.is_fenced.load(Ordering::Relaxed) || has_table().await || create().await.is_ok() {
+            self.is_fenced.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Returns once another process has begun to move the metadata. Reads are outdated from then
+    /// on, so the caller must stop serving.
+    pub async fn moved(&self) {
+        loop {
+            self.runtime.clock.sleep(MOVE_POLL).await;
+            self.share().await;
+            // A stale read wakes no sleeping Raft group.
+            if self.fence_holds(ReadPoint::Stale).await == Ok(false)
+                && self.fence_holds(ReadPoint::Linearizable).await == Ok(false)
+            {
+                return;
+            }
+        }
+    }
+
+    async fn fence_holds(&self, point: ReadPoint) -> Result<bool, QueryError> {
+        let select = Statement::new(&self.fence.sql, self.fence.params.clone());
+        let rows = self.database.query(point, select).await?.rows.len() as u64;
+        Ok(self.fence.guard.is_some_and(|guard| guard.holds(rows)))
+    }
+}
+
+#[async_trait]
+impl Metadata for ForgeStorage {
+    async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
+        self.database.query(point, statement).await
+    }
+
+    async fn execute(&self, mut batch: Batch) -> Result<Executed, ExecuteError> {
+        if batch.migration.is_some() || !self.is_fenced.load(Ordering::Relaxed) {
+            return self.database.execute(batch).await;
+        }
+        let count = batch.statements.len();
+        // A full batch has no room for the fence. A transfer's comparison covers the gap.
+        if count < MAX_STATEMENTS {
+            batch.statements.push(self.fence.clone());
+        } else if self.fence_holds(ReadPoint::Linearizable).await != Ok(true) {
+            return Err(ExecuteError::NoLeader);
+        }
+        match self.database.execute(batch).await {
+            Ok(mut executed) => {
+                executed.results.truncate(count);
+                Ok(executed)
+            }
+            Err(ExecuteError::Guard { statement, .. }) if statement == count => {
+                Err(ExecuteError::NoLeader)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn dump(&self) -> Result<Box<dyn Dump>, QueryError> {
+        let dump = dump(&*self.database).await?;
+        // A backup must not consist of rows that a transfer has left behind.
+        match self.fence_holds(ReadPoint::Linearizable).await {
+            Ok(false) => Err(QueryError::Unavailable),
+            Err(error) if !record::is_table_missing(&error) => Err(error),
+            _ => Ok(dump),
+        }
+    }
+
+    async fn migrate(&self, migrations: &[Migration]) -> Result<(), MigrateError> {
+        self.database.migrate(migrations).await
+    }
+
+    async fn migrate_module(
+        &self,
+        module: &str,
+        migrations: &[Migration],
+    ) -> Result<(), MigrateError> {
+        self.database.migrate_module(module, migrations).await
+    }
+
+    async fn watch(&self, topic: &str, after: WatchCursor, timeout: Duration) -> WatchCursor {
+        self.database.watch(topic, after, timeout).await
+    }
+}
+
+#[async_trait]
+impl Order for ForgeStorage {
+    async fn propose(&self, slot: Slot, request: Request) -> Result<Committed, ProposeError> {
+        self.tier.propose(slot, request).await
+    }
+
+    async fn read(&self, slot: Slot, point: ReadPoint, query: Query) -> Result<Answer, ReadError> {
+        self.tier.read(slot, point, query).await
+    }
+
+    async fn map(&self) -> Result<ClusterMap, ReadError> {
+        self.tier.map().await
+    }
+}
+
+#[async_trait]
+impl Content for ForgeStorage {
+    async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {
+        self.tier.begin(domain).await
+    }
+
+    async fn put(&self, session: &Session, chunks: Vec<Chunk>) -> Result<Vec<Held>, PutError> {
+        self.tier.put(session, chunks).await
+    }
+
+    async fn get(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<Vec<Bytes>, GetError> {
+        self.tier.get(domain, chunks).await
+    }
+}
+
+/// Dumps a database without its record.
+pub(super) async fn dump(database: &dyn Metadata) -> Result<Box<dyn Dump>, QueryError> {
+    Ok(Box::new(WithoutRecord(database.dump().await?)))
+}
+
+struct WithoutRecord(Box<dyn Dump>);
+
+#[async_trait]
+impl Dump for WithoutRecord {
+    fn migrations(&self) -> &[AppliedMigration] {
+        self.0.migrations()
+    }
+
+    fn module_migrations(&self) -> &[ModuleMigration] {
+        self.0.module_migrations()
+    }
+
+    async fn next(&mut self) -> Result<Option<TableRows>, QueryError> {
+        loop {
+            match self.0.next().await? {
+                Some(page) if page.table == record::TABLE => {}
+                page => return Ok(page),
+            }
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! Named limits. Those on statements and results are shared with SQLite.
+
+use std::time::Duration;
+
+/// The default number of connections for queries. A process opens two more, to write and to listen.
+pub const DEFAULT_READ_CONNECTIONS: u32 = 10;
+
+/// The oldest supported major version of the server.
+pub(crate) const MIN_SERVER_VERSION: i32 = 13;
+
+/// The prepared statements that each connection keeps.
+pub(crate) const PREPARED_STATEMENTS: usize = 512;
+
+/// The time to open a connection, or to wait for a pooled one.
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time after which the server cancels a statement.
+pub(crate) const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The time after which a silent server counts as unreachable.
+pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(45);
+
+/// The time that a batch waits for the write lock before the caller has to retry.
+pub(crate) const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The time after which the server disconnects a stalled process that holds the write lock.
+pub(crate) const STALLED_WRITER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time for one migration, including the wait for other processes' migrations.
+pub(crate) const MIGRATION_TIMEOUT: Duration = Duration::from_secs(3600);
+
+/// The pause before the listening connection is opened again.
+pub(crate) const RECONNECT_DELAY: Duration = Duration::from_millis(500);
+
+/// The batches that may wait for the writer. Further callers wait to enqueue theirs.
+pub(crate) const QUEUED_BATCHES: usize = 256;
+
+/// The most batches in one transaction. PostgreSQL slows down above 64 savepoints.
+pub(crate) const BATCHES_PER_TRANSACTION: usize = 32;
+
+/// The rows that a dump fetches at a time.
+pub(crate) const FETCH_ROWS: usize = 200;
+
+/// The interval at which a frontend checks that its database is still the forge's.
+pub(crate) const MOVE_POLL: Duration = Duration::from_secs(2);
+
+/// The time for which a transfer or a first start retries a write.
+pub(crate) const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The further attempts to find out whether a database is empty.
+pub(crate) const DUMP_RETRIES: u32 = 3;
+
+/// The most values in one `INSERT` of a transfer.
+pub(crate) const COPY_VALUES: usize = 1000;
+
+/// The most bytes in one `INSERT` of a transfer, unless a single row is larger.
+pub(crate) const COPY_BYTES: usize = 256 << 10;
+
+/// The rows that one statement deletes when a transfer replaces the SQLite tables.
+pub(crate) const DELETE_ROWS: usize = 500;

@@ -1,0 +1,210 @@
+//! Behaviour that must equal SQLite's and that the conformance suite does not cover.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use platform_postgres::testing::TestServer;
+use runtime::Runtime;
+use storage_node_api::limits::REMEMBERED_REQUESTS;
+use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value, WatchCursor};
+use storage_node_api::{Metadata, ReadPoint};
+use storage_node_metadata::MemoryMetadata;
+
+use crate::{batch, connect, new_url, read, schema, write};
+
+const TABLES: &str = "
+CREATE TABLE items (
+    id INTEGER NOT NULL PRIMARY KEY,
+    name TEXT NOT NULL,
+    position BIGINT,
+    text TEXT,
+    body BLOB,
+    CONSTRAINT items_key UNIQUE (name, position)
+);
+CREATE INDEX items_position ON items (position, id);
+CREATE TABLE notes (id BIGINT NOT NULL PRIMARY KEY, item BIGINT NOT NULL REFERENCES items (id))";
+
+const ROWS: &str = r"INSERT INTO items (id, name, position) VALUES (1, 'b', 20000), (2, 'B', NULL),
+    (3, 'Ä', -9223372036854775807), (4, 'a\b', 0), (5000000000, '_a', NULL)";
+
+fn queries() -> Vec<Statement> {
+    let plain = [
+        "SELECT name FROM items ORDER BY name",
+        "SELECT lower(name), upper(name), length(name) FROM items WHERE name > 'B' ORDER BY 1",
+        "SELECT id FROM items ORDER BY position, id",
+        "SELECT id FROM items i ORDER BY i.position DESC, i.id DESC LIMIT 4",
+        "SELECT id FROM items ORDER BY position NULLS LAST, id",
+        "SELECT nullif(id, 3) AS id FROM items ORDER BY id",
+        "SELECT i.id FROM items i LEFT JOIN notes n ON n.item = i.id ORDER BY n.id, i.id",
+        "SELECT rank() OVER (ORDER BY position + 1 DESC) FROM items ORDER BY id",
+        "SELECT sum(position), sum(id), sum(id - id), count(*) > 1, max(name) FROM items",
+        "SELECT sum(position) FROM items WHERE id IN ()",
+        "SELECT count(*) FROM items WHERE position NOT IN ()",
+        r"SELECT id FROM items WHERE name LIKE 'a\' || lower('B') OR name LIKE 'ä'",
+        "SELECT CAST('5000000000' AS INTEGER) -- a comment; $1",
+    ];
+    let optional = "SELECT id FROM items WHERE $1 IS NULL OR name = $1 ORDER BY id";
+    let mut queries = Vec::from(plain.map(|sql| Statement::new(sql, [])));
+    queries.extend([Value::Null, "b".into()].map(|name| Statement::new(optional, [name])));
+    let values = [
+        Value::Null,
+        7_i64.into(),
+        "12345678".into(),
+        vec![1_u8; 8].into(),
+    ];
+    queries.extend(values.map(|value| Statement::new("SELECT $1", [value])));
+    let case = "SELECT CASE $1 WHEN 1 THEN 2 ELSE 3 END";
+    queries.push(Statement::new(case, [Value::Null]));
+    let text = "SELECT lower($1), substr($1, $2), substr($1, 1, $2)";
+    queries.push(Statement::new(text, ["ÄBC".into(), 2_i64.into()]));
+    queries
+}
+
+#[tokio::test]
+async fn results_and_errors_equal_those_of_sqlite_in_a_database_with_a_linguistic_collation() {
+    let Some(server) = TestServer::shared() else {
+        return;
+    };
+    let name = server.create_database("TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'");
+    assert_eq!(server.sql(&name, "SELECT 'a' < 'B'"), "t");
+    let postgres = connect(&server.url(&name)).await.unwrap();
+    let sqlite = MemoryMetadata::new(Runtime::real());
+    for database in [&postgres as &dyn Metadata, &sqlite] {
+        database.migrate(&schema(TABLES)).await.unwrap();
+        write(database, ROWS).await.unwrap();
+        write(database, "INSERT INTO notes VALUES (1, 1)")
+            .await
+            .unwrap();
+    }
+    for query in queries() {
+        let expected = sqlite.query(ReadPoint::Stale, query.clone()).await.unwrap();
+        let found = postgres.query(ReadPoint::Stale, query.clone()).await;
+        assert_eq!(found, Ok(expected), "{query:?}");
+    }
+    for sql in [
+        "INSERT INTO items (id, name) VALUES (1, 'x')",
+        "INSERT INTO items (id, name, position) VALUES (9, 'b', 20000)",
+        "UPDATE items SET name = NULL",
+    ] {
+        let expected = write(&sqlite, sql).await.unwrap_err();
+        assert_eq!(write(&postgres, sql).await, Err(expected), "{sql}");
+    }
+    let index = server.sql(
+        &name,
+        "SELECT pg_get_indexdef('devflow.items_position'::regclass)",
+    );
+    assert!(index.ends_with("(\"position\" NULLS FIRST, id)"), "{index}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn several_processes_share_migrations_guards_retries_and_notifications() {
+    let Some(server) = TestServer::shared() else {
+        return;
+    };
+    let url = new_url(server);
+    let processes = join_all((0..3).map(|_| async {
+        let postgres = connect(&url).await.unwrap();
+        postgres
+            .migrate_module("items", &schema(TABLES))
+            .await
+            .unwrap();
+        postgres
+    }));
+    let processes = processes.await;
+
+    // Each batch keeps its row only if there are at most ten: write skew would admit more.
+    let results = join_all(
+        (0..60_u32)
+            .zip(processes.iter().cycle())
+            .map(|(id, process)| {
+                let has_room =
+                    Statement::new("SELECT 1 WHERE (SELECT count(*) FROM items) <= 10", []);
+                let insert =
+                    Statement::new("INSERT INTO items (id, name) VALUES ($1, '')", [id.into()]);
+                process.execute(batch(vec![insert, has_room.guarded(Guard::Rows(1))]))
+            }),
+    );
+    let results = results.await;
+    let refusal = Err(ExecuteError::Guard {
+        statement: 1,
+        found: 0,
+    });
+    assert_eq!(
+        results.iter().filter(|result| **result == refusal).count(),
+        50
+    );
+    assert_eq!(
+        read(&processes[0], "SELECT count(*) FROM items").await,
+        [10_i64.into()]
+    );
+
+    let delete = Statement::new("DELETE FROM items RETURNING id", []);
+    let delete = batch(vec![delete]).with_topics(["items"]);
+    let results = join_all(
+        processes
+            .iter()
+            .map(|process| process.execute(delete.clone())),
+    )
+    .await;
+    let first = results[0].clone().unwrap();
+    assert_eq!(first.results[0].rows.len(), 10);
+    for (process, result) in processes.iter().zip(results) {
+        assert_eq!(result.as_ref(), Ok(&first));
+        let woken = process.watch("items", WatchCursor(0), Duration::from_secs(60));
+        assert_eq!(woken.await, WatchCursor(first.token.index));
+    }
+}
+
+#[tokio::test]
+async fn only_the_newest_request_ids_are_kept() {
+    let Some(server) = TestServer::shared() else {
+        return;
+    };
+    let name = server.create_database("");
+    let postgres = connect(&server.url(&name)).await.unwrap();
+    let fill = format!(
+        "INSERT INTO devflow._devflow_requests \
+         SELECT n, int4send(n), '' FROM generate_series(1, {REMEMBERED_REQUESTS}) n"
+    );
+    server.sql(&name, &fill);
+    for result in join_all((0..3).map(|_| write(&postgres, "SELECT 1"))).await {
+        result.unwrap();
+    }
+    let kept = server.sql(
+        &name,
+        "SELECT min(sequence), count(*) FROM devflow._devflow_requests",
+    );
+    assert_eq!(kept, format!("4|{REMEMBERED_REQUESTS}"));
+}
+
+#[tokio::test]
+async fn a_dump_shows_one_snapshot_with_referenced_tables_first() {
+    let Some(server) = TestServer::shared() else {
+        return;
+    };
+    let postgres = connect(&new_url(server)).await.unwrap();
+    let tables = "CREATE TABLE a (id BIGINT NOT NULL PRIMARY KEY);
+        CREATE TABLE empty (id BIGINT NOT NULL PRIMARY KEY);
+        CREATE TABLE b (id BIGINT NOT NULL PRIMARY KEY, name TEXT);
+        ALTER TABLE a ADD COLUMN b BIGINT REFERENCES b (id);
+        WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2100)
+        INSERT INTO b SELECT i, 'old' FROM n;
+        INSERT INTO a VALUES (1, 1)";
+    postgres.migrate(&schema(tables)).await.unwrap();
+    let mut dump = postgres.dump().await.unwrap();
+    assert_eq!(
+        dump.migrations()[0].text_hash,
+        schema(tables)[0].text_hash()
+    );
+    let mut pages = Vec::new();
+    loop {
+        write(&postgres, "UPDATE b SET name = 'new'").await.unwrap();
+        write(&postgres, "DELETE FROM a").await.unwrap();
+        let Some(page) = dump.next().await.unwrap() else {
+            break;
+        };
+        assert!(!page.rows.concat().contains(&"new".into()));
+        pages.push(format!("{} {}", page.table, page.rows.len()));
+    }
+    assert_eq!(pages, ["b 1000", "b 1000", "b 100", "a 1"]);
+}
