@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use backup::{BackupId, Location};
 use clap::{Args, Subcommand};
 
-use super::{Common, UserCommand};
+use super::{Common, ForgeArguments, MigrateDatabaseArguments, UserCommand};
 use crate::config::parse_rate;
 
 #[derive(Debug, Subcommand)]
@@ -17,6 +17,11 @@ pub(crate) enum AdminCommand {
     Restore(RestoreArguments),
     /// Read a whole backup and verify its integrity
     Verify(VerifyBackupArguments),
+    /// Move the metadata from SQLite to PostgreSQL or back, and compare all rows
+    ///
+    /// --data is the directory of a stopped `devflow serve`, or of a node or frontend of a running
+    /// cluster, whose frontends then stop. An interrupted move can be run again.
+    MigrateDatabase(MigrateDatabaseArguments),
     /// List or delete the objects that a removed node left in a cold store
     Cold(ColdArguments),
     /// Rebuild a cluster from one surviving node after its quorum is permanently lost
@@ -80,7 +85,7 @@ pub(crate) struct PruneArguments {
 #[derive(Debug, Args)]
 pub(crate) struct TakeArguments {
     #[command(flatten)]
-    pub(crate) common: Common,
+    pub(crate) common: ForgeArguments,
     #[command(flatten)]
     pub(crate) store: StoreArguments,
 }
@@ -103,7 +108,7 @@ pub(crate) struct StoreArguments {
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArguments {
     #[command(flatten)]
-    pub(crate) common: Common,
+    pub(crate) common: ForgeArguments,
     #[command(flatten)]
     pub(crate) store: StoreArguments,
     /// Backup id [default: the newest]
@@ -161,7 +166,7 @@ pub(crate) struct ColdArguments {
 #[derive(Debug, Args)]
 pub(crate) struct RecoverArguments {
     #[command(flatten)]
-    pub(crate) common: Common,
+    pub(crate) common: ForgeArguments,
     /// Confirm that writes this node never received are lost, and that the other nodes can never
     /// rejoin
     #[arg(long, required = true)]
@@ -177,7 +182,7 @@ pub(crate) struct RecoverArguments {
 #[derive(Debug, Args)]
 pub(crate) struct LostArguments {
     #[command(flatten)]
-    pub(crate) common: Common,
+    pub(crate) common: ForgeArguments,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,

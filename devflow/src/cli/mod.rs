@@ -2,6 +2,7 @@
 
 mod admin;
 mod cluster;
+mod database;
 mod order;
 mod slots;
 mod user;
@@ -20,6 +21,7 @@ pub(crate) use cluster::{
     NodeCommand, PolicyCommand, RebuildArguments, Role, ShowPolicyArguments, Survive,
     TransferArguments,
 };
+pub(crate) use database::{ForgeArguments, MigrateDatabaseArguments};
 pub(crate) use order::OrderCommand;
 pub(crate) use slots::SlotsCommand;
 pub(crate) use user::{CredentialArguments, UserCommand};
@@ -105,7 +107,7 @@ pub(crate) struct ListenArguments {
 #[derive(Debug, Args)]
 pub(crate) struct ServeArguments {
     #[command(flatten)]
-    pub(crate) common: Common,
+    pub(crate) common: ForgeArguments,
     #[command(flatten)]
     pub(crate) listen: ListenArguments,
 }
@@ -113,7 +115,7 @@ pub(crate) struct ServeArguments {
 #[derive(Debug, Args)]
 pub(crate) struct FrontendArguments {
     #[command(flatten)]
-    pub(crate) common: Common,
+    pub(crate) common: ForgeArguments,
     #[command(flatten)]
     pub(crate) listen: ListenArguments,
     /// Control address of a running node, in addition to the known nodes (repeatable)

@@ -4,14 +4,14 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
-use super::Common;
+use super::ForgeArguments;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UserCommand {
     /// Create an account
     Create(CreateUserArguments),
     /// List all accounts
-    List(Common),
+    List(ForgeArguments),
     /// Replace an account's password and end its sessions
     SetPassword(CredentialArguments),
 }
@@ -31,7 +31,7 @@ pub(crate) struct CreateUserArguments {
 #[derive(Debug, Args)]
 pub(crate) struct CredentialArguments {
     #[command(flatten)]
-    pub(crate) common: Common,
+    pub(crate) common: ForgeArguments,
     /// User name
     pub(crate) name: String,
     /// Read the password from a file, or from standard input with `-` [default: generate one]

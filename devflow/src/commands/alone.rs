@@ -1,9 +1,12 @@
 //! The storage of a process that is a cluster of its own.
 
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use objects::Objects;
+use platform_postgres::ForgeStorage;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_client::tier::{Client, InPlace, Links, NoPeers};
@@ -14,6 +17,7 @@ use storage_node_server::start::{
 };
 
 use super::admin::store::environment;
+use super::database;
 use crate::config::Config;
 
 /// The stores of a data directory, and the cold one if there is to be one.
@@ -25,16 +29,56 @@ pub(super) fn stores(config: &Config, directory: &DataDirectory) -> anyhow::Resu
     })
 }
 
-/// A node without peers, and a client of it.
-pub(super) struct Alone {
-    pub(super) node: Arc<StorageNode>,
-    pub(super) links: Arc<dyn Links>,
-    pub(super) storage: Arc<Client>,
+/// Opens the data directory of a stopped `devflow serve`, without creating it.
+pub(super) fn open_existing(data: &Path) -> anyhow::Result<DataDirectory> {
+    let path = data.display();
+    let state = std::fs::metadata(data.join("state"))
+        .with_context(|| format!("find a forge in {path}; name its directory with --data"))?;
+    // Files that root creates there would keep the service from starting.
+    ensure!(
+        state.uid() == rustix::process::geteuid().as_raw(),
+        "{path} belongs to another system user: run this command as that user"
+    );
+    Ok(DataDirectory::open(data)?)
 }
 
-impl Alone {
-    /// Starts the node of a data directory that belongs to no other cluster.
+/// A node without peers, and a client of it.
+pub(super) struct Alone<S> {
+    pub(super) node: Arc<StorageNode>,
+    pub(super) links: Arc<dyn Links>,
+    pub(super) storage: Arc<S>,
+}
+
+impl Alone<ForgeStorage> {
+    /// Starts the node and opens the forge's database.
     pub(super) async fn start(
+        config: &Config,
+        directory: &DataDirectory,
+        runtime: Runtime,
+        registry: &mut Registry,
+    ) -> anyhow::Result<Self> {
+        let Alone {
+            node,
+            links,
+            storage,
+        } = Alone::start_tier(config, directory, runtime.clone(), registry).await?;
+        match database::open(config, storage, &runtime).await {
+            Ok(storage) => Ok(Self {
+                node,
+                links,
+                storage,
+            }),
+            Err(error) => {
+                node.shutdown().await;
+                Err(error)
+            }
+        }
+    }
+}
+
+impl Alone<Client> {
+    /// Starts the node of a data directory that belongs to no other cluster.
+    pub(super) async fn start_tier(
         config: &Config,
         directory: &DataDirectory,
         runtime: Runtime,

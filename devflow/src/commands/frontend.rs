@@ -14,7 +14,7 @@ use storage_node_server::directory::DataDirectory;
 use super::cluster::{routed, warn_if_unresolved};
 use super::identity::follow_nodes;
 use super::sockets::Sockets;
-use super::{block_on, stop_signal};
+use super::{block_on, database, stop_signal};
 use crate::cli::FrontendArguments;
 use crate::config::{Address, AdminConfig, Config};
 use crate::telemetry;
@@ -24,7 +24,7 @@ const LOOK: Duration = Duration::from_millis(100);
 
 /// Serves until asked to stop, or until the cluster was recovered with loss.
 pub(crate) fn run(arguments: &FrontendArguments) -> anyhow::Result<()> {
-    let config = Config::load(&arguments.common, Some(&arguments.listen))?;
+    let config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
     telemetry::start(&config)?;
     block_on(connect(config, &arguments.seed))
 }
@@ -39,6 +39,8 @@ async fn connect(config: Config, seeds: &[Address]) -> anyhow::Result<()> {
     let directory = DataDirectory::open(&config.data)?;
     let sockets = Sockets::bind(&config).await?;
     let storage = Arc::new(Client::new(links, runtime.clone(), client_config));
+    let storage = database::open(&config, storage, &runtime).await?;
+    storage.share().await;
     let cache = directory.below("cache")?;
     let (data, clock) = (config.data.clone(), runtime.clock.clone());
     let known: Arc<dyn Storage> = storage.clone();
@@ -60,6 +62,7 @@ async fn connect(config: Config, seeds: &[Address]) -> anyhow::Result<()> {
     );
     tokio::select! {
         served = served => served,
+        error = database::moved(&storage) => Err(error),
         () = recovered(&*storage, &runtime) => anyhow::bail!(
             "the cluster was recovered with data loss, and this frontend may have cached refs and packs that no longer exist: restart it"
         ),

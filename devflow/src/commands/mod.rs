@@ -5,6 +5,7 @@ mod alone;
 pub(crate) mod bench;
 pub(crate) mod cluster;
 mod collect;
+mod database;
 pub(crate) mod frontend;
 pub(crate) mod git;
 mod health;

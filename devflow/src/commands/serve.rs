@@ -7,14 +7,14 @@ use storage_node_server::directory::DataDirectory;
 use super::admin::socket;
 use super::alone::Alone;
 use super::sockets::Sockets;
-use super::{block_on, frontend};
+use super::{block_on, database, frontend};
 use crate::cli::ServeArguments;
 use crate::config::Config;
 use crate::telemetry;
 
 /// Serves until asked to stop.
 pub(crate) fn run(arguments: &ServeArguments) -> anyhow::Result<()> {
-    let config = Config::load(&arguments.common, Some(&arguments.listen))?;
+    let config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
     telemetry::start(&config)?;
     block_on(serve(config))
 }
@@ -33,6 +33,8 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     };
     let answering = socket::answer(orders, tier);
     let cache = directory.below("cache")?;
+    // The directory's lock keeps other processes from SQLite, but not from PostgreSQL.
+    let is_shared = alone.storage.is_on_postgres();
     let served = tokio::select! {
         served = frontend::serve(
             config,
@@ -43,6 +45,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
             sockets,
         ) => served,
         reason = alone.node.ended() => Err(anyhow::Error::msg(reason)),
+        error = database::moved(&alone.storage), if is_shared => Err(error),
         never = answering => match never {},
     };
     alone.node.shutdown().await;

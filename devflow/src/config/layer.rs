@@ -110,6 +110,10 @@ fn normalize(table: &mut Dict, path: &mut Vec<String>) -> Result<(), String> {
         path.push(key.clone());
         match value {
             Value::Dict(_, table) => normalize(table, path)?,
+            // `DEVFLOW_DATABASE`, like the flag. A type error would print the password.
+            Value::String(..) if *path == ["database"] => {
+                *value = figment::util::nest("url", value.clone());
+            }
             Value::Bool(_, flag) if is_options => *value = flag.to_string().into(),
             Value::String(_, text) if key.ends_with("bytes_per_second") => {
                 *value = parse_rate(text)?.into();

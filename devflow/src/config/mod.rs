@@ -2,6 +2,7 @@
 //! variables, then flags.
 
 mod address;
+mod database;
 mod layer;
 mod size;
 #[cfg(test)]
@@ -17,6 +18,8 @@ use runtime::Timestamp;
 use serde::Deserialize;
 
 pub(crate) use address::{Address, parse_host};
+use database::DatabaseConfig;
+pub(crate) use database::SecretUrl;
 use layer::Layer;
 pub(crate) use size::{parse_rate, parse_size};
 pub(crate) use text::{read_text, read_text_or_stdin};
@@ -30,6 +33,8 @@ use crate::telemetry::LogConfig;
 pub(crate) struct Config {
     /// Where all data is kept.
     pub(crate) data: PathBuf,
+    /// The metadata database.
+    pub(crate) database: DatabaseConfig,
     /// The HTTP listener.
     pub(crate) http: HttpConfig,
     /// Git over SSH.
@@ -109,6 +114,7 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             data: PathBuf::from("./devflow-data"),
+            database: DatabaseConfig::default(),
             http: HttpConfig::default(),
             ssh: SshConfig::default(),
             admin: AdminConfig::default(),

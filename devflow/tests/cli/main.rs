@@ -4,6 +4,7 @@
 
 mod cluster;
 mod collect;
+mod database;
 mod manuals;
 mod serve;
 mod support;

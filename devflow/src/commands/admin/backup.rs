@@ -14,12 +14,13 @@ use super::store::{Printed, bytes, options, rate, totals};
 use crate::cli::TakeArguments;
 use crate::commands::alone::Alone;
 use crate::commands::cluster::links;
+use crate::commands::database;
 use crate::config::Config;
 
 /// Takes a backup of the cluster that a data directory belongs to. A process
 /// that serves on its own is asked to take it; a stopped one is started for it.
 pub(super) async fn take(arguments: &TakeArguments) -> anyhow::Result<()> {
-    let config = Config::load(&arguments.common, None)?;
+    let config = Config::load_forge(&arguments.common, None)?;
     let runtime = Runtime::real();
     let (location, options) = (arguments.store.location()?, options(&arguments.store));
     let open = || {
@@ -30,7 +31,8 @@ pub(super) async fn take(arguments: &TakeArguments) -> anyhow::Result<()> {
     let taken = if config.data.join("identity").exists() {
         let client_config = config.storage.clone().validate()?;
         let links = links(&config.data, &runtime)?;
-        let storage = Arc::new(Client::new(links, runtime.clone(), client_config));
+        let tier = Arc::new(Client::new(links, runtime.clone(), client_config));
+        let storage = database::open(&config, tier, &runtime).await?;
         backup::take(storage, runtime, open()?, rate, &Printed).await?
     } else if let Some(serving) = socket::connect(&config.data).await? {
         let destination = match &location {

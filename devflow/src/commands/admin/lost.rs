@@ -21,6 +21,7 @@ use super::recovery::Recovery;
 use super::store::{Printed, bytes};
 use crate::cli::LostArguments;
 use crate::commands::cluster::links;
+use crate::commands::database;
 use crate::commands::status::newest_map;
 use crate::config::Config;
 
@@ -32,7 +33,7 @@ pub(super) struct Report {
 
 /// Shows what the last recovery of this directory has left behind, and what content is nowhere.
 pub(super) async fn show(arguments: &LostArguments) -> anyhow::Result<()> {
-    let config = Config::load(&arguments.common, None)?;
+    let config = Config::load_forge(&arguments.common, None)?;
     let recovery = Recovery::load(&config.data)?;
     let report = report(&config, &config.data, arguments.json).await?;
     print(recovery.as_ref(), Some(&report), arguments.json);
@@ -49,6 +50,7 @@ pub(super) async fn report(config: &Config, data: &Path, quiet: bool) -> anyhow:
         runtime.clone(),
         client_config,
     ));
+    let storage = database::open(config, storage, &runtime).await?;
     let map = newest_map(&*links).await?;
     let nodes = Nodes {
         links,

@@ -4,6 +4,7 @@ mod backup;
 mod cold;
 mod list;
 mod lost;
+mod migrate_database;
 mod prune;
 mod recover;
 mod recovery;
@@ -27,6 +28,7 @@ pub(crate) fn run(command: &AdminCommand) -> anyhow::Result<()> {
         AdminCommand::Cold(arguments) => block_on(cold::leftovers(arguments)),
         AdminCommand::Recover(arguments) => block_on(recover::recover(arguments)),
         AdminCommand::Lost(arguments) => block_on(lost::show(arguments)),
+        AdminCommand::MigrateDatabase(arguments) => block_on(migrate_database::run(arguments)),
         AdminCommand::Restore(arguments) => block_on(restore::restore(arguments)),
         AdminCommand::User(command) => block_on(user::run(command)),
         AdminCommand::Verify(arguments) => block_on(verify::verify(arguments)),

@@ -26,7 +26,7 @@ const LOOK: Duration = Duration::from_millis(50);
 /// Makes the survivor in a data directory that is not in use a cluster again, and says what is
 /// missing.
 pub(super) async fn recover(arguments: &RecoverArguments) -> anyhow::Result<()> {
-    let config = Config::load(&arguments.common, None)?;
+    let config = Config::load_forge(&arguments.common, None)?;
     // Nobody else is on it while this runs.
     let directory = DataDirectory::open(&config.data)?;
     SetAside::keep_all(&RealFiles::open(directory.path())?)?;

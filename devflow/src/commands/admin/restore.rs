@@ -10,7 +10,7 @@ use runtime::Runtime;
 use storage_node_api::backup::Restore;
 use storage_node_api::map::{BACKUP_VERSION, Policies};
 use storage_node_api::order::{Command, Reply, Request};
-use storage_node_api::{Generation, RepositoryId, RequestId};
+use storage_node_api::{Generation, RepositoryId, RequestId, Storage};
 use storage_node_client::tier::{Client, Links};
 use storage_node_server::directory::DataDirectory;
 
@@ -18,13 +18,14 @@ use super::store::{Printed, open, rate, totals};
 use crate::cli::RestoreArguments;
 use crate::commands::alone::Alone;
 use crate::commands::cluster::links;
+use crate::commands::database;
 use crate::commands::policy::propose;
 use crate::commands::status::newest_map;
 use crate::config::Config;
 
 /// Brings a backup back.
 pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> {
-    let config = Config::load(&arguments.common, None)?;
+    let config = Config::load_forge(&arguments.common, None)?;
     let source = open(&arguments.store)?;
     let runtime = Runtime::real();
     if config.data.join("identity").exists() {
@@ -35,6 +36,7 @@ pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> 
             runtime.clone(),
             client_config,
         ));
+        let storage = database::open(&config, storage, &runtime).await?;
         return bring_back(arguments, &source, storage, links, runtime).await;
     }
     let directory = DataDirectory::open(&config.data)?;
@@ -49,7 +51,7 @@ pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> 
 async fn bring_back(
     arguments: &RestoreArguments,
     source: &Destination,
-    storage: Arc<Client>,
+    storage: Arc<dyn Storage>,
     links: Arc<dyn Links>,
     runtime: Runtime,
 ) -> anyhow::Result<()> {
@@ -149,7 +151,7 @@ async fn keep_policies(
 /// Deletes repositories that no row names: those made while the backup was read.
 async fn remove_unnamed(
     forge: &Forge,
-    storage: Arc<Client>,
+    storage: Arc<dyn Storage>,
     runtime: Runtime,
 ) -> anyhow::Result<u32> {
     let mut all: anyhow::Result<u32> = Ok(0);

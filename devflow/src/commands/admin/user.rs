@@ -1,6 +1,5 @@
 //! `devflow admin user`: manages accounts with access to a data directory instead of a password.
 
-use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
@@ -11,12 +10,12 @@ use runtime::Runtime;
 use serde::{Deserialize, Serialize};
 use storage_node_api::Storage;
 use storage_node_client::tier::Client;
-use storage_node_server::directory::DataDirectory;
 
 use super::socket;
 use crate::cli::{CredentialArguments, UserCommand};
-use crate::commands::alone::Alone;
+use crate::commands::alone::{Alone, open_existing};
 use crate::commands::cluster::links;
+use crate::commands::database;
 use crate::config::{Config, read_text_or_stdin};
 
 /// Accounts that one query of a listing reads.
@@ -59,10 +58,15 @@ pub(super) async fn run(command: &UserCommand) -> anyhow::Result<()> {
             Request::SetPassword(Credentials::read(arguments)?),
         ),
     };
-    let (config, runtime) = (Config::load(common, None)?, Runtime::real());
+    let (config, runtime) = (Config::load_forge(common, None)?, Runtime::real());
     let report = if config.data.join("identity").exists() {
-        let (links, settings) = (links(&config.data, &runtime)?, config.storage.validate()?);
-        let storage = Arc::new(Client::new(links, runtime.clone(), settings));
+        let (links, settings) = (
+            links(&config.data, &runtime)?,
+            config.storage.clone().validate()?,
+        );
+        let tier = Arc::new(Client::new(links, runtime.clone(), settings));
+        let storage = database::open(&config, tier, &runtime).await?;
+        storage.share().await;
         request.execute(storage, runtime).await?
     } else if let Some(server) = socket::connect(&config.data).await? {
         return socket::ask(server, &request).await;
@@ -79,15 +83,7 @@ async fn execute_offline(
     config: &Config,
     runtime: Runtime,
 ) -> anyhow::Result<String> {
-    let path = config.data.display();
-    let state = std::fs::metadata(config.data.join("state"))
-        .with_context(|| format!("find a forge in {path}; name its directory with --data"))?;
-    // Files that root creates there would keep the service from starting.
-    ensure!(
-        state.uid() == rustix::process::geteuid().as_raw(),
-        "{path} belongs to another system user: run this command as that user"
-    );
-    let directory = DataDirectory::open(&config.data)?;
+    let directory = open_existing(&config.data)?;
     let alone = Alone::start(
         config,
         &directory,

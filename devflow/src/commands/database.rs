@@ -1,0 +1,41 @@
+//! Opens the metadata database. Commands reach the SQL tables only through [`open`], because the
+//! storage client's own SQLite is empty or outdated when the forge uses PostgreSQL.
+
+use std::sync::Arc;
+
+use platform_postgres::{ForgeStorage, Postgres};
+use runtime::Runtime;
+use storage_node_api::Storage;
+
+use crate::config::Config;
+
+/// Connects to the configured PostgreSQL database, if there is one.
+pub(super) async fn connect(
+    config: &Config,
+    runtime: &Runtime,
+) -> anyhow::Result<Option<Postgres>> {
+    let Some(url) = config.database.read_url()? else {
+        return Ok(None);
+    };
+    let connect = Postgres::connect(&url, config.database.read_connections, runtime.clone());
+    Ok(Some(Box::pin(connect).await?))
+}
+
+/// Joins the storage tier with the configured database, which must be the forge's.
+pub(super) async fn open(
+    config: &Config,
+    tier: Arc<dyn Storage>,
+    runtime: &Runtime,
+) -> anyhow::Result<Arc<ForgeStorage>> {
+    let postgres = connect(config, runtime).await?;
+    let open = ForgeStorage::open(tier, postgres, runtime.clone());
+    Ok(Arc::new(Box::pin(open).await?))
+}
+
+/// Returns the error that ends a server when another process begins to move the metadata.
+pub(super) async fn moved(storage: &ForgeStorage) -> anyhow::Error {
+    storage.moved().await;
+    anyhow::anyhow!(
+        "the metadata is being moved to another database: restart with that database when `devflow admin migrate-database` has finished"
+    )
+}

@@ -1,0 +1,91 @@
+//! The `[database]` settings.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use anyhow::{Context, bail, ensure};
+use platform_postgres::{DEFAULT_READ_CONNECTIONS, DatabaseUrl};
+use serde::Deserialize;
+
+use super::{Config, read_text};
+use crate::cli::{ForgeArguments, ListenArguments};
+
+/// A URL that may contain a password. It is parsed only when used, because the errors of clap and
+/// figment quote the value.
+#[derive(Clone, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct SecretUrl(String);
+
+/// The PostgreSQL database. Without a URL, the metadata is in the built-in SQLite.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct DatabaseConfig {
+    url: Option<SecretUrl>,
+    /// A file with the URL.
+    url_file: Option<PathBuf>,
+    /// The most queries that run at a time.
+    pub(crate) read_connections: u32,
+}
+
+impl SecretUrl {
+    pub(crate) fn reveal(&self) -> &str {
+        &self.0
+    }
+}
+
+impl From<String> for SecretUrl {
+    fn from(text: String) -> Self {
+        Self(text)
+    }
+}
+
+impl fmt::Debug for SecretUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SecretUrl(..)")
+    }
+}
+
+impl Default for DatabaseConfig {
+    fn default() -> Self {
+        Self {
+            url: None,
+            url_file: None,
+            read_connections: DEFAULT_READ_CONNECTIONS,
+        }
+    }
+}
+
+impl DatabaseConfig {
+    /// Returns the URL, if one is configured. An empty one is an error, not SQLite.
+    pub(crate) fn read_url(&self) -> anyhow::Result<Option<DatabaseUrl>> {
+        ensure!(
+            self.read_connections > 0,
+            "database.read_connections must be at least 1"
+        );
+        Ok(Some(match (&self.url, &self.url_file) {
+            (None, None) => return Ok(None),
+            (Some(url), None) => url.reveal().parse()?,
+            (None, Some(file)) => read_text(file).context("database.url_file")?.parse()?,
+            (Some(_), Some(_)) => bail!("set database.url or database.url_file, not both"),
+        }))
+    }
+
+    /// Replaces the configured URL by that of a flag.
+    pub(crate) fn set_url(&mut self, url: &SecretUrl) {
+        (self.url, self.url_file) = (Some(url.clone()), None);
+    }
+}
+
+impl Config {
+    /// Like [`load`](Self::load), for a command that takes `--database`.
+    pub(crate) fn load_forge(
+        arguments: &ForgeArguments,
+        listen: Option<&ListenArguments>,
+    ) -> anyhow::Result<Self> {
+        let mut config = Self::load(&arguments.common, listen)?;
+        if let Some(url) = &arguments.database {
+            config.database.set_url(url);
+        }
+        Ok(config)
+    }
+}
