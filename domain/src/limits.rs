@@ -108,6 +108,9 @@ pub const LFS_LOCKS: i64 = 10_000;
 /// The longest path that can be locked, in bytes.
 pub const LFS_PATH: usize = 4096;
 
+/// The longest locked path that PostgreSQL can index without compressing it, in bytes.
+pub const LFS_INDEXED_PATH: usize = 2600;
+
 /// Last-used times that wait to be written; further ones are forgotten.
 pub const LAST_USED: usize = 10_000;
 

@@ -3,7 +3,7 @@ use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
 use crate::lfs::Lfs;
-use crate::limits::{LFS_LOCKS, LFS_PATH};
+use crate::limits::{LFS_INDEXED_PATH, LFS_LOCKS, LFS_PATH};
 use crate::{AccountId, Failure, LockId, RepositoryKey};
 
 /// That somebody works on a file, and nobody else should.
@@ -51,6 +51,9 @@ pub enum LockError {
         "a locked path has 1 to {LFS_PATH} bytes, no control characters, and begins with no slash"
     )]
     Path,
+    /// The path does not fit into an index entry of PostgreSQL.
+    #[error("the path is too long for the database; one of up to {LFS_INDEXED_PATH} bytes fits")]
+    PathNotIndexable,
     /// It is locked.
     #[error("already created lock")]
     Taken(Box<Lock>),
@@ -69,7 +72,7 @@ impl LockError {
     /// What kind of failure this is.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::Path | Self::TooMany => Failure::Invalid,
+            Self::Path | Self::PathNotIndexable | Self::TooMany => Failure::Invalid,
             Self::Taken(_) => Failure::Conflict,
             Self::Gone => Failure::NotFound,
             Self::Db(error) => error.failure(),
@@ -161,6 +164,9 @@ impl Lfs {
             Err(ExecuteError::Constraint { .. }) => {
                 let taken = self.locks(new.repository, &filter, 1).await?.pop();
                 return Err(taken.map_or(LockError::Gone, |lock| LockError::Taken(Box::new(lock))));
+            }
+            Err(ExecuteError::BadStatement { .. }) if path.len() > LFS_INDEXED_PATH => {
+                return Err(LockError::PathNotIndexable);
             }
             Err(error) => return Err(DbError::from(error).into()),
         }

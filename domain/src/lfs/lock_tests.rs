@@ -1,6 +1,7 @@
 use super::tests::create;
 use super::{LockError, LockFilter, NewLock, UnlockError};
 use crate::accounts::User;
+use crate::limits::{LFS_INDEXED_PATH, LFS_PATH};
 use crate::testing::{forge, user};
 
 #[tokio::test]
@@ -49,4 +50,27 @@ async fn a_path_is_locked_once_and_unlocked_by_whoever_may() {
         .unwrap();
     let again = forge.lfs.unlock(one.key, lock.id, bob.id, true).await;
     assert_eq!(again, Err(UnlockError::NotFound));
+}
+
+#[tokio::test]
+async fn a_long_incompressible_path_is_locked_or_refused_as_too_long_for_the_database() {
+    let forge = forge().await;
+    let alice = user(&forge, "alice").await;
+    let one = create(&forge, &alice, "one").await;
+    let text: String = (0..400)
+        .map(|_| format!("{:x}", forge.db.new_id()))
+        .collect();
+    let lock = |length: usize| {
+        forge.lfs.lock(NewLock {
+            repository: one.key,
+            path: &text[..length],
+            owner: alice.id,
+        })
+    };
+    lock(LFS_INDEXED_PATH).await.unwrap();
+    let longest = lock(LFS_PATH).await;
+    assert!(
+        matches!(longest, Ok(_) | Err(LockError::PathNotIndexable)),
+        "{longest:?}"
+    );
 }
