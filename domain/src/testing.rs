@@ -32,7 +32,7 @@ pub(crate) async fn forge_and_clock() -> (Forge, ManualClock) {
 
 pub(crate) async fn faulty_forge() -> (Forge, ManualClock, Arc<Faulty>) {
     let (runtime, clock) = Runtime::simulated(7);
-    let inner = Arc::new(MemoryStorage::new(runtime.clone()));
+    let inner = Arc::new(platform_postgres::testing::storage(runtime.clone()));
     let faulty = Arc::new(Faulty {
         inner,
         writes: AtomicI64::new(i64::MAX),

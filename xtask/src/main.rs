@@ -35,7 +35,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "test",
-        "what CI runs (--all adds the long tests; -p CRATE and FILTER run fewer, without the checks)",
+        "what CI runs (--all adds the long tests; --postgres runs the modules on PostgreSQL; -p CRATE and FILTER run fewer, without the checks)",
         test::run,
     ),
     (

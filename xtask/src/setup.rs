@@ -44,6 +44,7 @@ pub(crate) fn crates() -> Result<(), String> {
 pub(crate) fn for_testing() -> Result<(), String> {
     let mut wanted = PACKAGES.to_vec();
     wanted.push(("shellcheck", "/usr/bin/shellcheck"));
+    wanted.push(("postgresql", "/usr/bin/pg_ctlcluster"));
     // Go builds porcupine, the linearizability checker; skopeo is a registry client; npm installs the script linters.
     for (program, package, file) in [
         ("go", "golang-go", "/usr/bin/go"),

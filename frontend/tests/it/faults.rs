@@ -60,7 +60,7 @@ impl Troubled {
 
     fn with_puts(pushes: &[Trouble], failing_puts: usize, put_error: PutError) -> Arc<Self> {
         Arc::new(Self {
-            inner: MemoryStorage::new(Runtime::real()),
+            inner: platform_testkit::storage(Runtime::real()),
             pushes: Mutex::new(pushes.iter().rev().cloned().collect()),
             failing_puts: AtomicUsize::new(failing_puts),
             put_error,

@@ -42,7 +42,7 @@ struct Gate {
 impl Gate {
     fn new() -> Arc<Self> {
         Arc::new(Self {
-            inner: MemoryStorage::new(Runtime::real()),
+            inner: platform_testkit::storage(Runtime::real()),
             closed: AtomicBool::new(false),
             waiting: Mutex::default(),
             changed: Notify::new(),

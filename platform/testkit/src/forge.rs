@@ -10,7 +10,6 @@ use domain::{Forge, PasswordCost, Slice, User};
 use frontend::{AppState, Config, Frontend, Module, ServerCertificate};
 use runtime::{ManualClock, Runtime};
 use storage_node_api::Storage;
-use storage_node_memory::MemoryStorage;
 use tempfile::TempDir;
 
 use crate::http::{Request, Response};
@@ -104,10 +103,10 @@ pub fn manual_clock() -> (Runtime, ManualClock) {
 }
 
 impl TestForge {
-    /// Returns the default options: fresh storage, the real clock and no feature modules.
+    /// Returns the default options: fresh [`storage`](crate::storage), the real clock and no feature modules.
     pub fn builder() -> Builder {
         Builder(Setup {
-            storage: Arc::new(MemoryStorage::new(Runtime::real())),
+            storage: Arc::new(crate::storage(Runtime::real())),
             runtime: Runtime::real(),
             modules: Arc::new(|_| Vec::new()),
         })

@@ -12,3 +12,4 @@ mod server;
 pub use browser::Browser;
 pub use forge::{PASSWORD, Server, TestForge, manual_clock};
 pub use http::{Request, Response};
+pub use platform_postgres::testing::storage;

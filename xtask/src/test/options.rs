@@ -1,13 +1,14 @@
 //! The arguments of `./dev test`.
 
-const USAGE: &str =
-    "usage: ./dev test [--all] [-p CRATE] [FILTER…] [-- ARGUMENTS OF THE TEST BINARIES]";
+const USAGE: &str = "usage: ./dev test [--all] [--postgres] [-p CRATE] [FILTER…] [-- ARGUMENTS OF THE TEST BINARIES]";
 
 /// The selection of tests.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Options {
     /// Whether the long tests run too.
     pub(super) all: bool,
+    /// Whether the forges of tests keep their metadata in PostgreSQL.
+    pub(super) postgres: bool,
     /// The only crate to build and test.
     pub(super) package: Option<String>,
     /// Filters and flags for every test binary.
@@ -21,6 +22,7 @@ impl Options {
         while let Some(argument) = arguments.next() {
             match argument.as_str() {
                 "--all" => options.all = true,
+                "--postgres" => options.postgres = true,
                 "-p" | "--package" => match (&options.package, arguments.next()) {
                     (None, Some(package)) => options.package = Some(package),
                     _ => return Err(format!("{argument} takes one crate, once\n{USAGE}")),
@@ -61,10 +63,14 @@ mod tests {
     fn filters_stand_before_or_after_the_separator() {
         let expected = Options {
             all: true,
+            postgres: true,
             package: Some("kv".to_owned()),
             test_arguments: ["one", "two", "--exact"].map(str::to_owned).to_vec(),
         };
-        assert_eq!(parse("-p kv one --all -- two --exact"), Ok(expected));
+        assert_eq!(
+            parse("-p kv one --all --postgres -- two --exact"),
+            Ok(expected)
+        );
     }
 
     #[test]

@@ -113,6 +113,9 @@ impl<'a> Job<'a> {
         let log = File::create(&self.log)?;
         let mut command = self.binary.command();
         command.args(&self.options.test_arguments);
+        if self.options.postgres {
+            command.env("TEST_DATABASE", "postgres");
+        }
         command
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)

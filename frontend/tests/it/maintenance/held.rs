@@ -70,7 +70,7 @@ pub(super) struct HeldStorage {
 impl HeldStorage {
     pub(super) fn new() -> Arc<Self> {
         Arc::new(Self {
-            inner: MemoryStorage::new(Runtime::real()),
+            inner: platform_testkit::storage(Runtime::real()),
             holds: Mutex::default(),
             refusals: Mutex::default(),
             reads: Mutex::default(),

@@ -14,7 +14,6 @@ use runtime::{ManualClock, Random, Runtime, SeededRandom};
 use storage_node_api::backup::SlotSpan;
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{DedupDomain, Metadata, Order, ReadPoint};
-use storage_node_memory::MemoryStorage;
 
 use crate::probe::Probe;
 
@@ -31,7 +30,7 @@ pub(crate) struct World {
 impl World {
     pub(crate) async fn new() -> Self {
         let (runtime, clock) = Runtime::simulated(7);
-        let memory = MemoryStorage::new(runtime.clone());
+        let memory = platform_postgres::testing::storage(runtime.clone());
         let migrations = SCHEMA.numbered();
         let migrated = memory.migrate_module(SCHEMA.module, &migrations).await;
         migrated.unwrap();

@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use platform_db::{Db, Schema, id_type, sql, text_enum};
 use runtime::Runtime;
-use storage_node_memory::MemoryStorage;
 
 id_type! {
     struct ItemId;
@@ -36,7 +35,10 @@ const ITEMS: Schema = Schema {
 /// Returns a database whose table `items` has the ids 1 to `count`.
 async fn db_with_items(count: i64) -> Db {
     let (runtime, _) = Runtime::simulated(1);
-    let db = Db::new(Arc::new(MemoryStorage::new(runtime.clone())), runtime);
+    let db = Db::new(
+        Arc::new(platform_postgres::testing::storage(runtime.clone())),
+        runtime,
+    );
     db.migrate(&ITEMS).await.unwrap();
     db.migrate(&platform_db::SCHEMA).await.unwrap();
     for id in 1..=count {

@@ -34,7 +34,9 @@ pub(crate) struct World {
 impl World {
     pub(crate) async fn new() -> Self {
         let (runtime, clock) = Runtime::simulated(1);
-        let storage = Observed::new(Arc::new(MemoryStorage::new(runtime.clone())));
+        let storage = Observed::new(Arc::new(platform_postgres::testing::storage(
+            runtime.clone(),
+        )));
         let db = Db::new(storage.clone(), runtime);
         db.migrate(&SCHEMA).await.unwrap();
         Self {

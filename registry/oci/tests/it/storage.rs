@@ -28,7 +28,7 @@ pub(crate) struct TestStorage {
 impl TestStorage {
     pub(crate) fn new(runtime: Runtime) -> Self {
         Self {
-            memory: MemoryStorage::new(runtime),
+            memory: platform_testkit::storage(runtime),
             full: AtomicBool::new(false),
             queries: Mutex::default(),
             pause: Mutex::default(),
