@@ -8,7 +8,9 @@ mod pages;
 use std::sync::Arc;
 
 use axum::Router;
-use frontend_core::{AppState, Module};
+use domain::Unit;
+use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
 use utoipa_axum::router::OpenApiRouter;
 
 pub use pages::go_import;
@@ -24,5 +26,19 @@ impl Module for CodeModule {
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let code = NavigationEntry::new(NavigationArea::Repository, "Code", "");
+        vec![code.icon(icons::LuCode).order(10).unit(Unit::Code)]
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![
+            Asset::style(frontend_markup::STYLE),
+            Asset::style(include_str!("../assets/code.css")),
+            Asset::script("diff.js", frontend_markup::diff::SCRIPT),
+            Asset::script("code.js", include_str!("../assets/code.js")),
+        ]
     }
 }

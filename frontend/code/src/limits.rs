@@ -5,11 +5,32 @@ use std::time::Duration;
 /// The largest file that a page shows, in bytes.
 pub(crate) const MAX_DISPLAYED_FILE_BYTES: u64 = 1 << 20;
 
-/// The largest README that is rendered, in bytes.
-pub(crate) const MAX_README_BYTES: u64 = 512 << 10;
+/// The most lines of a file that a page shows.
+pub(crate) const MAX_DISPLAYED_LINES: usize = 50_000;
 
-/// The most directory entries, branches or tags that a page shows.
+/// The most directory entries that a page shows.
 pub(crate) const MAX_DISPLAYED_ENTRIES: usize = 2_000;
+
+/// The most branches, and the most tags, in the switcher.
+pub(crate) const MAX_MENU_REFS: usize = 50;
+
+/// The most branches, and the most tags, that a text field suggests.
+pub(crate) const MAX_SUGGESTED_REFS: usize = 500;
+
+/// The number of branches whose distance from the default branch is cached.
+pub(crate) const CACHED_DIVERGENCES: usize = 10_000;
+
+/// The most files that "Go to file" shows.
+pub(crate) const MAX_FOUND_FILES: usize = 50;
+
+/// The most commits that the page of a comparison lists.
+pub(crate) const MAX_DISPLAYED_COMMITS: usize = 250;
+
+/// The capacity of each of the caches of file and directory pages and of rendered files, in bytes.
+pub(crate) const LARGE_CACHE_BYTES: u64 = 64 << 20;
+
+/// The capacity of each of the caches of diffs, blames and file lists, in bytes.
+pub(crate) const SMALL_CACHE_BYTES: u64 = 32 << 20;
 
 /// The largest file whose content is included in a JSON response, in bytes.
 pub(crate) const MAX_JSON_FILE_BYTES: u64 = 10 << 20;
@@ -20,8 +41,8 @@ pub(crate) const MAX_TREE_ENTRIES: usize = 100_000;
 /// The default and maximum page size of a tree listing.
 pub(crate) const TREE_PAGE_SIZE: usize = 1_000;
 
-/// The most files of a commit or comparison for which a line diff is computed.
-pub(crate) const MAX_DIFF_FILES: usize = 300;
+/// The most files on one page of a diff.
+pub(crate) const MAX_DIFF_FILES: u32 = 300;
 
 /// The memory budget for the displayed lines of one diff, in bytes: about 20,000 lines.
 pub(crate) const MAX_DISPLAYED_DIFF_BYTES: usize = 2 << 20;
@@ -37,6 +58,9 @@ pub(crate) const MAX_COMMIT_TEXT_BYTES: usize = 64 << 10;
 
 /// The longest symlink target that is returned, in bytes. No system follows a longer one.
 pub(crate) const MAX_SYMLINK_BYTES: u64 = 4096;
+
+/// The most symbolic links that are followed in one path.
+pub(crate) const MAX_SYMLINK_HOPS: usize = 8;
 
 /// The largest `.gitmodules` file that is read for the URLs of submodules, in bytes.
 pub(crate) const MAX_GITMODULES_BYTES: u64 = 4 << 20;

@@ -293,7 +293,7 @@ async fn a_person_edits_a_file_on_a_page() {
     let form = get(PATH).await;
     assert_eq!(form.status, 200, "{}", form.text());
     assert!(
-        form.text().contains("\n# Guide\n</textarea>"),
+        form.text().contains("># Guide\n</textarea>"),
         "{}",
         form.text()
     );

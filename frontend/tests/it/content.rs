@@ -316,7 +316,10 @@ async fn a_commit_says_what_it_changed() {
         .get(&format!("/alice/project/commit/{id}"))
         .await
         .text();
-    assert!(page.contains("+# Sample"), "{page}");
+    assert!(
+        page.contains("diff-added\"><span class=\"hl-h\"># Sample"),
+        "{page}"
+    );
     assert!(page.contains("&lt;script&gt;") && !page.contains("<script>"));
 }
 
@@ -339,7 +342,12 @@ async fn what_would_fill_memory_is_told_in_part() {
     let id = git(&work, &["rev-parse", "main"]).await;
     let page = forge.get(&format!("/alice/project/commit/{id}")).await;
     let page = page.text();
-    for expected in ["+short", "too long to be shown", "+50000", "+after it"] {
+    for expected in [
+        "diff-added\">short",
+        "too long to be shown",
+        "+50000",
+        "diff-added\">after it",
+    ] {
         assert!(page.contains(expected), "no {expected}");
     }
     assert!(!page.contains("line of a long file"));
@@ -390,7 +398,7 @@ async fn pages_lead_through_the_history() {
     assert!(root.contains("/alice/project/commits/branch/main"));
     let history = forge.get("/alice/project/commits/branch/main/docs").await;
     assert_eq!(history.status, 200);
-    assert_eq!(history.text().matches("/commit/").count(), 1);
+    assert_eq!(history.text().matches("commit-subject").count(), 1);
     for missing in [
         "commits/branch/main/none",
         "commits/branch/none",

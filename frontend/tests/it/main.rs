@@ -8,6 +8,7 @@ mod api_client;
 mod archived;
 mod at_hand;
 mod bad_input;
+mod browsing;
 mod cache;
 mod changes;
 mod clone_and_push;

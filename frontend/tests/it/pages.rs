@@ -60,7 +60,7 @@ async fn a_repository_shows_its_files_and_its_readme() {
     assert_eq!(page.status, 200);
     for expected in [
         "http://forge.example/alice/project.git",
-        "<h1>Sample</h1>",
+        "<h1 id=\"user-content-sample\">Sample<",
         "href=\"/alice/project/src/branch/main/docs/guide.md\"",
         "href=\"/alice/project/src/branch/main/docs\"",
         "&lt;script&gt;",

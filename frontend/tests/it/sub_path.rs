@@ -84,7 +84,7 @@ impl Proxy<'_> {
                 queue.extend(
                     values
                         .filter(|value| value.starts_with('/'))
-                        .map(str::to_owned),
+                        .map(|value| value.replace("&amp;", "&")),
                 );
             }
         }

@@ -59,7 +59,6 @@ pub mod form;
 pub mod format;
 pub mod layout;
 pub mod limits;
-pub mod markdown;
 mod middleware;
 mod navigation;
 mod policy;

@@ -47,30 +47,19 @@ mod tests {
     use maud::html;
 
     use super::prefix_links;
-    use crate::markdown::{Links, render};
 
     #[test]
     fn local_urls_get_the_sub_path_and_text_does_not() {
-        let links = Links {
-            pages: "/src".to_owned(),
-            raw: "/raw".to_owned(),
-            directory: String::new(),
-        };
-        let page = |sub_path: &str, links: &Links| {
+        let page = |sub_path: &str| {
             let markup = html! {
                 a href={ (sub_path) "/" } title="/a" { "<a href=\"/b\">" }
                 form action={ (sub_path) "/login" } { input value="\" href=\"/c"; }
                 source srcset={ (sub_path) "/a.png 1x, //b/c.png 2x, " (sub_path) "/d.png 3x" };
                 a href="//other.example" {} a href="https://a/b" {} a href="?page=2" {}
-                (render("`<a href=\"/d\">` a href=\"/e\" [f](f) ![> src=](g.png \"/h\")", links))
+                code { "a href=\"/e\"" } img alt="> src=" title="/h" src={ (sub_path) "/g.png" };
             };
             markup.into_string()
         };
-        let moved = Links {
-            pages: "/git/src".to_owned(),
-            raw: "/git/raw".to_owned(),
-            directory: String::new(),
-        };
-        assert_eq!(prefix_links(page("", &links), "/git"), page("/git", &moved));
+        assert_eq!(prefix_links(page(""), "/git"), page("/git"));
     }
 }

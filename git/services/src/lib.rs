@@ -43,7 +43,7 @@ pub use change::{
 };
 pub use diff::{
     Algorithm, Change, DiffOptions, FileChange, FileDiff, Hunk, HunkLine, LineKind, LineOptions,
-    PatchError, Side, Whitespace, diff_file, diff_trees, word_changes, write_patch,
+    PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, word_changes, write_patch,
 };
 pub use history::{
     Comparison, LastChange, LogOptions, LogPage, compare, count, last_changes, log, merge_bases,

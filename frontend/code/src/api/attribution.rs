@@ -74,7 +74,7 @@ pub(super) async fn attribute_tag(
 }
 
 /// The accounts in one response, as far as the viewer may see them.
-struct Accounts<'a> {
+pub(crate) struct Accounts<'a> {
     state: &'a AppState,
     by_email: HashMap<String, User>,
     /// Whether an account has the key with a fingerprint.
@@ -82,7 +82,7 @@ struct Accounts<'a> {
 }
 
 impl<'a> Accounts<'a> {
-    async fn load(
+    pub(crate) async fn load(
         state: &'a AppState,
         viewer: &Viewer,
         emails: Vec<&str>,
@@ -94,11 +94,11 @@ impl<'a> Accounts<'a> {
         })
     }
 
-    fn get(&self, email: &str) -> Option<&User> {
+    pub(crate) fn get(&self, email: &str) -> Option<&User> {
         self.by_email.get(&email.to_lowercase())
     }
 
-    async fn verify(
+    pub(crate) async fn verify(
         &mut self,
         verification: &mut Verification,
         email: &str,

@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use crate::api::attribution::attribute_tips;
 use crate::api::model::{Branch, BranchCommit, Permission, Verification};
+use crate::content::read_decoded_commit;
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -109,7 +110,7 @@ async fn to_models(
     let read = view.read(move |objects| {
         let (mut names, mut tips) = (Vec::new(), Vec::new());
         for (name, id) in branches {
-            if let Some(commit) = objects.commit(&id)? {
+            if let Some(commit) = read_decoded_commit(objects, &id)? {
                 let url = format!("{url}/commit/{id}");
                 let verification = Verification::read(objects, &id)?;
                 tips.push(BranchCommit::new(

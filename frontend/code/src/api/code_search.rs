@@ -6,12 +6,13 @@ use frontend_core::AppState;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::{BaseUrl, encode_path};
+use frontend_markup::text::decode_lossy;
 use git_services::{SearchError, SearchOptions, Services as _};
 use git_store::View;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::content::{Expected, Revision};
+use crate::content::{Expected, Revision, decode_path};
 use crate::limits::{MAX_SEARCH_MATCHES, SEARCH_TIMEOUT};
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -97,12 +98,12 @@ pub(super) async fn search(
     let results = results.map_err(|error| ApiError::invalid(error.to_string()))?;
     let page = format!("{}/{}/src/commit/{commit}", base.as_str(), repo.full_name());
     let matches = results.lines.into_iter().map(|line| {
-        let path = String::from_utf8_lossy(&line.path).into_owned();
+        let path = decode_path(&line.path);
         CodeSearchMatch {
             html_url: format!("{page}/{}#L{}", encode_path(&path), line.line),
             path,
             line: line.line,
-            text: String::from_utf8_lossy(&line.text).into_owned(),
+            text: decode_lossy(&line.text).into_owned(),
         }
     });
     Ok(Json(CodeSearchResults {

@@ -20,7 +20,7 @@ use serde::Deserialize;
 
 use crate::api::attribution::attribute_commits;
 use crate::api::model::{Commit, CommitDetails, Comparison, RepoUrls};
-use crate::content::{CommitPatch, Expected, PatchFormat, Revision};
+use crate::content::{CommitPatch, Expected, PatchFormat, Revision, TreeNode};
 use crate::limits::MAX_COMPARED_COMMITS;
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -74,7 +74,7 @@ pub(super) async fn list(
     };
     let path = query.path.unwrap_or_default();
     let slice = paging.slice();
-    let options = LogOptions {
+    let mut options = LogOptions {
         path: path.trim_matches('/').into(),
         not,
         skip: usize::try_from(slice.offset).unwrap_or(usize::MAX),
@@ -84,6 +84,9 @@ pub(super) async fn list(
     };
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
     let read = view.run(move |services| {
+        if let Some(node) = TreeNode::find(services.objects, &tip, &path)? {
+            options.path = node.path;
+        }
         let page = services.log(&tip, &options)?;
         let is_unfiltered =
             options.not.is_empty() && (options.since, options.until) == (None, None);

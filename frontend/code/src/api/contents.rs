@@ -9,7 +9,7 @@ use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::{BaseUrl, encode_path};
 use git_id::ObjectId;
-use git_pack::{Objects, ReadError, submodule_urls};
+use git_pack::{Objects, ReadError, TreeEntry};
 use git_services::{LastChange, LogOptions, Mode, Services};
 use git_store::View;
 use serde::{Deserialize, Serialize};
@@ -17,8 +17,8 @@ use utoipa::ToSchema;
 
 use crate::api::model::{ContentLinks, Contents, RepoUrls, format_date};
 use crate::api::objects::read_base64;
-use crate::content::{Expected, Revision};
-use crate::limits::{MAX_GITMODULES_BYTES, MAX_SYMLINK_BYTES};
+use crate::content::{Expected, Revision, TreeNode, decode_path, read_submodule_urls};
+use crate::limits::MAX_SYMLINK_BYTES;
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -109,18 +109,16 @@ impl ContentsReader {
     fn read(&self, services: &dyn Services) -> Result<Option<PathContents>, ReadError> {
         let objects = services.objects();
         let tip = &self.revision.tip;
-        let Some(commit) = objects.commit(tip)? else {
+        let Some(node) = TreeNode::find(objects, tip, &self.path)? else {
             return Ok(None);
         };
-        let path = self.path.as_bytes();
-        let entry = match self.path.as_str() {
-            "" => None,
-            _ => match objects.entry_at_path(&commit.tree, path)? {
-                None => return Ok(None),
-                entry => entry,
-            },
-        };
-        match entry.filter(|entry| Mode::of(entry.mode) != Mode::Directory) {
+        let path = node.path.as_slice();
+        let entry = (node.mode != Mode::Directory).then(|| TreeEntry {
+            mode: node.mode.bits(),
+            name: Vec::new(),
+            id: node.id,
+        });
+        match entry {
             Some(entry) => {
                 let options = LogOptions {
                     path: path.to_vec(),
@@ -138,9 +136,9 @@ impl ContentsReader {
                 };
                 let mut entries = Vec::with_capacity(changes.len());
                 for change in changes.iter() {
-                    let name = String::from_utf8_lossy(&change.entry.name);
+                    let name = decode_path(&change.entry.name);
                     let path = match self.path.as_str() {
-                        "" => name.into_owned(),
+                        "" => name,
                         directory => format!("{directory}/{name}"),
                     };
                     entries.push(self.to_model(objects, &path, change, false)?);
@@ -200,7 +198,7 @@ impl ContentsReader {
             size,
             encoding: content.as_ref().map(|_| "base64"),
             content,
-            target: target.map(|target| String::from_utf8_lossy(&target).into_owned()),
+            target: target.map(|target| decode_path(&target)),
             url: self_url.clone(),
             html_url: html.clone(),
             git_url: git.clone(),
@@ -218,13 +216,13 @@ impl ContentsReader {
     }
 
     fn submodule_url(&self, objects: &Objects, path: &str) -> Result<Option<String>, ReadError> {
-        let text = match self.submodules.get() {
-            Some(_) => None,
-            None => read_gitmodules(objects, &self.revision.tip)?,
+        let urls = match self.submodules.get() {
+            Some(urls) => urls,
+            None => {
+                let urls = read_submodule_urls(objects, &self.revision.tip)?;
+                self.submodules.get_or_init(|| urls)
+            }
         };
-        let urls = self
-            .submodules
-            .get_or_init(|| submodule_urls(&text.unwrap_or_default()));
         let url = urls.get(path.as_bytes());
         Ok(url.map(|url| String::from_utf8_lossy(url).into_owned()))
     }
@@ -253,17 +251,6 @@ pub(super) fn read_file(
         Some(PathContents::File(contents)) => Some(*contents),
         Some(PathContents::Directory(_)) | None => None,
     })
-}
-
-fn read_gitmodules(objects: &Objects, commit: &ObjectId) -> Result<Option<Vec<u8>>, ReadError> {
-    if let Some(commit) = objects.commit(commit)?
-        && let Some(entry) = objects.entry_at_path(&commit.tree, b".gitmodules")?
-        && let Some(header) = objects.header(&entry.id)?
-        && header.size <= MAX_GITMODULES_BYTES
-    {
-        return Ok(objects.read(&entry.id)?.map(|file| file.data));
-    }
-    Ok(None)
 }
 
 fn git_url(api: &str, mode: Mode, id: &ObjectId) -> Option<String> {

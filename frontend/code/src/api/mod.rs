@@ -13,6 +13,7 @@ mod forks;
 mod gitignores;
 mod languages;
 mod maintenance;
+mod markup;
 mod model;
 mod objects;
 mod push_certificates;
@@ -24,4 +25,6 @@ mod search;
 mod tags;
 mod version;
 
+pub(crate) use attribution::Accounts;
+pub(crate) use model::Verification;
 pub(crate) use routes::routes;

@@ -23,7 +23,7 @@ use crate::api::model::{
     AnnotatedTag, Blob, CommitUser, GitObject, Reference, RepoUrls, Tree, TreeEntry, Verification,
 };
 use crate::api::tags::tag_message;
-use crate::content::{Expected, Revision};
+use crate::content::{Expected, Revision, decode_path, truncate_lossy};
 use crate::limits::{MAX_JSON_FILE_BYTES, MAX_TREE_ENTRIES, TREE_PAGE_SIZE};
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -109,7 +109,7 @@ fn tree_entry(
     };
     let url = collection.map(|collection| format!("{}/git/{collection}/{}", urls.api, entry.id));
     Ok(TreeEntry {
-        path: String::from_utf8_lossy(&entry.path).into_owned(),
+        path: decode_path(&entry.path),
         mode: format!("{:06o}", entry.mode.bits()),
         kind,
         size,
@@ -188,7 +188,7 @@ pub(super) async fn tag(
             return Ok(None);
         };
         Ok(Some(AnnotatedTag {
-            tag: String::from_utf8_lossy(&tag.name).into_owned(),
+            tag: truncate_lossy(&tag.name),
             sha: id.to_string(),
             url: format!("{}/git/tags/{id}", urls.api),
             message: tag_message(&tag.message),

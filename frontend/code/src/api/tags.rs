@@ -10,6 +10,7 @@ use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::{BaseUrl, encode_path};
 use frontend_core::time::rfc3339_at;
+use frontend_markup::text::decode_lossy;
 use git_id::RefName;
 use git_pack::{Kind, Objects, ReadError};
 use git_serve::{RefSnapshot, Reference};
@@ -17,7 +18,7 @@ use git_services::signed;
 use git_store::View;
 
 use crate::api::model::{RepoUrls, Tag, TagCommit};
-use crate::content::{tags_newest_first, unambiguous_name};
+use crate::content::{read_decoded_commit, tags_newest_first, unambiguous_name};
 
 /// Lists tags, newest first.
 ///
@@ -109,7 +110,7 @@ fn to_model(
     let target = peeled.unwrap_or(*id);
     // A tag usually points to a commit, but may point to any object.
     let commit = match objects.header(&target)? {
-        Some(header) if header.kind == Kind::Commit => objects.commit(&target)?,
+        Some(header) if header.kind == Kind::Commit => read_decoded_commit(objects, &target)?,
         _ => None,
     };
     let tag = if peeled.is_some() {
@@ -145,5 +146,5 @@ fn to_model(
 /// Returns the message of an annotated tag without its signature.
 pub(super) fn tag_message(message: &[u8]) -> String {
     let unsigned = signed(Kind::Tag, message).map(|signed| signed.payload);
-    String::from_utf8_lossy(unsigned.as_deref().unwrap_or(message)).into_owned()
+    decode_lossy(unsigned.as_deref().unwrap_or(message)).into_owned()
 }

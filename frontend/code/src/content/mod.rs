@@ -3,6 +3,8 @@
 
 mod archive;
 mod bounded_buffer;
+mod branches;
+mod cache;
 mod changes;
 mod lfs;
 mod new_commit;
@@ -10,15 +12,19 @@ mod patch;
 mod raw;
 mod revision;
 mod tags;
-mod truncate;
+mod text;
+mod tree;
 
 pub(crate) use archive::{ArchiveRequest, stream_archive};
 pub(crate) use bounded_buffer::BoundedBuffer;
-pub(crate) use changes::{Changes, format_diff, parent_tree};
+pub(crate) use branches::{create_branch, delete_branch};
+pub(crate) use cache::{SizedCache, Weight, sized_cache};
+pub(crate) use changes::{format_diff, parent_tree};
 pub(crate) use lfs::parse_pointer;
 pub(crate) use new_commit::{NewCommit, branch_name, now, signature};
 pub(crate) use patch::{CommitPatch, PatchFormat};
 pub(crate) use raw::{Download, RawFile, is_text};
 pub(crate) use revision::{Expected, RefKind, Revision, RevisionError, unambiguous_name};
-pub(crate) use tags::tags_newest_first;
-pub(crate) use truncate::truncate_lossy;
+pub(crate) use tags::{tags_newest_first, version_key};
+pub(crate) use text::{read_decoded_commit, truncate_lossy};
+pub(crate) use tree::{TreeNode, blob_size, decode_path, read_blob, read_submodule_urls};

@@ -5,7 +5,8 @@ use git_pack::{Commit, ReadError, Signature};
 use git_services::Services;
 use http::header;
 
-use crate::content::{format_diff, parent_tree};
+use crate::content::raw::text_type;
+use crate::content::{format_diff, parent_tree, read_decoded_commit};
 
 /// The text format of a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +41,7 @@ impl CommitPatch {
         id: &ObjectId,
         format: PatchFormat,
     ) -> Result<Self, ReadError> {
-        let Some(commit) = services.objects().commit(id)? else {
+        let Some(commit) = read_decoded_commit(services.objects(), id)? else {
             return Ok(Self::NotFound);
         };
         let before = parent_tree(services, &commit)?;
@@ -53,10 +54,11 @@ impl CommitPatch {
         }))
     }
 
-    /// Returns a patch as a plain-text response.
+    /// Returns a patch as a plain-text response. Its lines keep their encoding, so that it applies.
     pub(crate) fn response(text: Vec<u8>) -> Response {
+        let content_type = text_type(&text).unwrap_or_else(|| "text/plain".to_owned());
         let headers = [
-            (header::CONTENT_TYPE, "text/plain; charset=utf-8"),
+            (header::CONTENT_TYPE, content_type.as_str()),
             (header::CACHE_CONTROL, "private, no-cache"),
             (
                 header::CONTENT_SECURITY_POLICY,

@@ -12,72 +12,87 @@ use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
 use frontend_core::limits::RAW_FILE_BYTES;
 use frontend_core::request::{Peer, part};
+use frontend_markup::media_type;
+use frontend_markup::text::decode;
 use git_id::ObjectId;
+use git_pack::{Objects, ReadError};
 use git_services::Mode;
 use git_store::{View, ViewError};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 
-use crate::content::parse_pointer;
+use crate::content::{TreeNode, parse_pointer, read_blob};
 
-/// Media types, by extension, of image formats that cannot contain scripts.
-const IMAGES: &[(&str, &str)] = &[
-    ("png", "image/png"),
-    ("jpg", "image/jpeg"),
-    ("jpeg", "image/jpeg"),
-    ("gif", "image/gif"),
-    ("webp", "image/webp"),
-];
+/// The content security policy for raw files. An SVG image can style itself, but run nothing.
+const RAW_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; \
+     media-src 'self'; sandbox; frame-ancestors 'none'";
 
-/// The content security policy for raw files, which allows nothing.
-const RAW_POLICY: &str = "default-src 'none'; sandbox; frame-ancestors 'none'";
+/// The most bytes from which the character set of a file is detected.
+const CHARSET_SAMPLE_BYTES: usize = 256 << 10;
 
 /// The number of leading bytes that are checked to detect binary content, as in git.
 const SNIFFED_BYTES: usize = 8000;
 
-/// Returns whether content is text that a page can show.
+/// Returns whether git treats content as text.
 pub(crate) fn is_text(content: &[u8]) -> bool {
     !content[..content.len().min(SNIFFED_BYTES)].contains(&0)
+}
+
+/// Returns the media type of plain text, with its character set; `None` for binary content.
+pub(super) fn text_type(content: &[u8]) -> Option<String> {
+    let charset = match is_text(content) && str::from_utf8(content).is_ok() {
+        true => "UTF-8",
+        false => decode(&content[..content.len().min(CHARSET_SAMPLE_BYTES)])?.encoding,
+    };
+    Some(format!(
+        "text/plain; charset={}",
+        charset.to_ascii_lowercase()
+    ))
 }
 
 /// A file to download unchanged.
 #[derive(Debug)]
 pub(crate) struct RawFile {
     id: ObjectId,
-    /// The media type, if the name is that of an image.
-    image_type: Option<&'static str>,
+    /// The media type, if the name is that of an image, audio or video file.
+    media_type: Option<&'static str>,
+    /// The media type, if the content is text.
+    text_type: Option<String>,
     /// `None` if the file exceeds the size limit.
     content: Option<Vec<u8>>,
 }
 
+/// A function that finds a path in a commit.
+type Lookup = fn(&Objects, &ObjectId, &str) -> Result<Option<TreeNode>, ReadError>;
+
 impl RawFile {
-    /// Reads the file at a path of a commit. Returns `None` if there is no file.
+    /// Reads the file or symbolic link at a path of a commit. Returns `None` if there is neither.
     pub(crate) async fn read(
         view: &View,
         tip: ObjectId,
         path: &str,
     ) -> Result<Option<Self>, ViewError> {
-        let image_type = image_type(path);
-        let path = path.as_bytes().to_vec();
+        Self::read_with(view, tip, path, TreeNode::find).await
+    }
+
+    /// Like [`Self::read`], with another way to find the path.
+    pub(crate) async fn read_with(
+        view: &View,
+        tip: ObjectId,
+        path: &str,
+        lookup: Lookup,
+    ) -> Result<Option<Self>, ViewError> {
+        let path = path.to_owned();
         let read = view.read(move |objects| {
-            let Some(commit) = objects.commit(&tip)? else {
+            let is_blob = |node: &TreeNode| node.mode.is_file() || node.mode == Mode::Link;
+            let Some(node) = lookup(objects, &tip, &path)?.filter(is_blob) else {
                 return Ok(None);
             };
-            let entry = objects.entry_at_path(&commit.tree, &path)?;
-            let is_blob = |mode| matches!(mode, Mode::File | Mode::Executable | Mode::Link);
-            let Some(entry) = entry.filter(|entry| is_blob(Mode::of(entry.mode))) else {
-                return Ok(None);
-            };
-            let Some(header) = objects.header(&entry.id)? else {
-                return Ok(None);
-            };
-            let content = match header.size <= RAW_FILE_BYTES {
-                true => objects.read(&entry.id)?.map(|object| object.data),
-                false => None,
-            };
+            let content = read_blob(objects, &node.id, RAW_FILE_BYTES)?;
             Ok(Some(Self {
-                id: entry.id,
-                image_type,
+                id: node.id,
+                media_type: media_type(&path),
+                text_type: content.as_deref().and_then(text_type),
                 content,
             }))
         });
@@ -125,11 +140,10 @@ impl Download {
         let Some(range) = range else {
             return Ok((status, headers).into_response());
         };
-        let content_type = file.image_type.unwrap_or_else(|| match is_text(&content) {
-            true => "text/plain; charset=utf-8",
-            false => "application/octet-stream",
-        });
-        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
+        let content_type = file.media_type.or(file.text_type.as_deref());
+        let content_type = content_type.and_then(|text| HeaderValue::from_str(text).ok());
+        let binary = HeaderValue::from_static("application/octet-stream");
+        headers.insert(header::CONTENT_TYPE, content_type.unwrap_or(binary));
         let body = match status {
             StatusCode::PARTIAL_CONTENT => {
                 content[to_usize(range.start)..to_usize(range.end)].to_vec()
@@ -151,8 +165,8 @@ impl Download {
         let mut response = self.lfs_object(repo, pointer).await?;
         let headers = response.headers_mut();
         set_policies(headers);
-        if let Some(image_type) = file.image_type {
-            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(image_type));
+        if let Some(media_type) = file.media_type {
+            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
         }
         Ok(response)
     }
@@ -183,13 +197,6 @@ fn set_policies(headers: &mut HeaderMap) {
     ] {
         headers.insert(name, HeaderValue::from_static(value));
     }
-}
-
-fn image_type(path: &str) -> Option<&'static str> {
-    let (_, extension) = path.rsplit_once('.')?;
-    let mut images = IMAGES.iter();
-    let found = images.find(|(known, _)| extension.eq_ignore_ascii_case(known));
-    found.map(|(_, media_type)| *media_type)
 }
 
 /// Converts an offset into an in-memory buffer.

@@ -38,7 +38,7 @@ fn creation_time(objects: &Objects, tag: &Reference) -> Result<i64, ReadError> {
 }
 
 /// Returns a sort key by which `v10` follows `v9`: runs of digits are compared by length first.
-fn version_key(name: &str) -> Vec<(usize, Vec<u8>)> {
+pub(crate) fn version_key(name: &str) -> Vec<(usize, Vec<u8>)> {
     let bytes = name.as_bytes();
     let runs = bytes.chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
     let digits = |run: &[u8]| run.iter().filter(|byte| byte.is_ascii_digit()).count();

@@ -1,119 +1,188 @@
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::collections::hash_map::Entry;
+use std::sync::{Arc, LazyLock};
 
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::Response;
-use domain::Repository;
-use frontend_core::AppState;
-use frontend_core::permission::{Read, Repo};
-use frontend_core::time::day;
+use frontend_markup::highlight::{Highlighter, Language, line_number};
+use frontend_markup::text::decode_lossy;
+use frontend_ui::components::{Avatar, Button, icon, relative_seconds};
 use frontend_ui::error::PageError;
-use frontend_ui::layout::Page;
-use frontend_ui::visitor::Visitor;
+use frontend_ui::icons;
 use git_id::ObjectId;
 use git_pack::ReadError;
-use git_services::{BlameError, BlamedLines, Services};
-use git_store::View;
+use git_services::{BlameError, Mode, Services};
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Markup, Render, html};
 
-use crate::limits::MAX_DISPLAYED_FILE_BYTES;
-use crate::pages::browse::{CommitSummary, PathContent, read_path};
-use crate::pages::location::Location;
-use crate::pages::repository::{breadcrumbs, commit_link, heading};
+use crate::content::{SizedCache, TreeNode, Weight, decode_path, read_blob, sized_cache};
+use crate::limits::{MAX_DISPLAYED_FILE_BYTES, MAX_DISPLAYED_LINES, SMALL_CACHE_BYTES};
+use crate::pages::context::CodePage;
+use crate::pages::location::commit_url;
+use crate::pages::summary::{CommitSummary, Summaries};
+use crate::pages::toolbar;
+
+static BLAMES: LazyLock<SizedCache<(ObjectId, String), Blame>> =
+    LazyLock::new(|| sized_cache(SMALL_CACHE_BYTES));
+
+/// A file's highlighted lines, in runs that come from one commit.
+struct Blame {
+    runs: Vec<Run>,
+    /// The number of further lines.
+    omitted: usize,
+}
+
+struct Run {
+    commit: Arc<CommitSummary>,
+    /// The commit's parent and the file's path in it, if the file existed then.
+    previous: Option<(ObjectId, String)>,
+    /// The index of the first line.
+    start: usize,
+    lines: Vec<Markup>,
+}
+
+impl Weight for Blame {
+    fn weight(&self) -> usize {
+        let lines = self.runs.iter().flat_map(|run| &run.lines);
+        self.runs.len() * 500 + lines.map(|line| 32 + line.0.capacity()).sum::<usize>()
+    }
+}
 
 /// `GET /{owner}/{repo}/blame/{kind}/{ref}/{path}`: shows the commit that last changed each line.
 pub(super) async fn show(
-    State(state): State<Arc<AppState>>,
-    Extension(visitor): Extension<Visitor>,
     Path((_, _, rest)): Path<(String, String, String)>,
-    repo: Repo<Read>,
+    page: CodePage,
 ) -> Result<Response, PageError> {
-    let view = View::open(&state.git, &repo).await?;
-    let location = Location::find(&view, &rest).await?;
-    let (tip, path) = (location.tip, location.path.clone());
-    let read = view.run(move |services| Blame::read(services, tip, &path));
-    let blame = match read.await? {
-        Ok(blame) => blame,
-        Err(BlameError::NoSuchFile) => return Err(PageError::not_found()),
-        Err(error) => {
-            let message = format!("The lines cannot be traced back: {error}.");
-            return Err(PageError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+    let location = page.locate(&rest).await?;
+    let key = (location.tip, location.path.clone());
+    let load = async {
+        let (tip, path) = key.clone();
+        let read = page
+            .view
+            .run(move |services| match Blame::read(services, &tip, &path) {
+                Err(BlameError::Read(error)) => Err(error),
+                blame => Ok(blame),
+            });
+        read.await?.map(Arc::new).map_err(|error| match error {
+            BlameError::NoSuchFile => PageError::not_found(),
+            error => PageError::new(
+                StatusCode::UNPROCESSABLE_ENTITY,
+                format!("The blame cannot be shown: {error}."),
+            ),
+        })
+    };
+    let blame = BLAMES.get_or_insert_async(&key, Box::pin(load)).await?;
+    let title = format!("Blame of {}", location.path);
+    let content = html! {
+        h1.visually-hidden { (title) }
+        div.tools.wide { (toolbar::path_bar(&page, &location, "blame")) div.row.end { (toolbar::go_to_file(&location, "blame")) } }
+        section.card.file-card aria-label="Blame" {
+            header {
+                div.button-group {
+                    (Button::link("Code", location.url_of("src") + "?display=source").small().class("keeps-lines"))
+                    (Button::link("Blame", location.url_of("blame")).small().pressed(true))
+                }
+                div.row.end {
+                    (Button::link("Raw", location.url_of("raw")).small())
+                    (Button::link("History", location.url_of("commits")).icon(icons::LuHistory).small())
+                }
+            }
+            div.code-view tabindex="0" role="group" aria-label="Source" {
+                table.code-lines.blame-lines { @for run in &blame.runs { (run.render(&page)) } }
+            }
+            @if blame.omitted > 0 { footer.faint { (blame.omitted) " more lines are not shown." } }
         }
     };
-    let content = html! {
-        (heading(&repo))
-        (breadcrumbs(&repo, &location))
-        section.card { div.code { table.blame { (rows(&repo, &blame)) } } }
-    };
-    let title = format!("{} · {}", location.path, repo.full_name());
-    Ok(Page {
-        title: &title,
-        content,
-    }
-    .render(&visitor))
-}
-
-/// A file's text and the commits that its lines come from.
-struct Blame {
-    text: String,
-    hunks: Vec<BlamedLines>,
-    commits: HashMap<ObjectId, CommitSummary>,
+    page.render(&title, content).await
 }
 
 impl Blame {
-    fn read(
-        services: &dyn Services,
-        tip: ObjectId,
-        path: &str,
-    ) -> Result<Result<Self, BlameError>, ReadError> {
+    fn read(services: &dyn Services, tip: &ObjectId, path: &str) -> Result<Self, BlameError> {
         let objects = services.objects();
-        let content = match read_path(services, tip, path, MAX_DISPLAYED_FILE_BYTES)? {
-            Some(PathContent::File(file)) => file.content,
-            _ => return Ok(Err(BlameError::NoSuchFile)),
-        };
-        let Some(content) = content else {
-            let limit = MAX_DISPLAYED_FILE_BYTES;
-            return Ok(Err(BlameError::NotText { limit }));
-        };
-        let hunks = match services.blame(&tip, path.as_bytes(), None) {
-            Ok(hunks) => hunks,
-            Err(BlameError::Read(error)) => return Err(error),
-            Err(error) => return Ok(Err(error)),
-        };
-        let mut commits = HashMap::new();
-        for hunk in &hunks {
-            if !commits.contains_key(&hunk.commit)
-                && let Some(commit) = objects.commit(&hunk.commit)?
-            {
-                commits.insert(hunk.commit, CommitSummary::new(hunk.commit, &commit));
+        let file = TreeNode::find(objects, tip, path)?;
+        let file = file.filter(|file| file.mode.is_file() || file.mode == Mode::Link);
+        let file = file.ok_or(BlameError::NoSuchFile)?;
+        let limit = MAX_DISPLAYED_FILE_BYTES;
+        let content = read_blob(objects, &file.id, limit)?.ok_or(BlameError::NotText { limit })?;
+        let text = decode_lossy(&content);
+        let total = text.lines().count();
+        let shown = total.min(MAX_DISPLAYED_LINES);
+        let parts = services.blame(
+            tip,
+            &file.path,
+            Some(0..u32::try_from(shown).unwrap_or(u32::MAX)),
+        )?;
+        let lines =
+            Highlighter::new().highlight(Language::detect(path, &text), text.lines().take(shown));
+        let (mut summaries, mut earlier, mut runs) =
+            (Summaries::default(), HashMap::new(), Vec::new());
+        for part in parts {
+            let commit = summaries.get(objects, &part.commit)?;
+            if let Entry::Vacant(entry) = earlier.entry(part.commit) {
+                entry.insert(previous_version(
+                    services,
+                    &commit,
+                    decode_path(&part.path),
+                )?);
             }
+            let range = part.lines.start as usize..part.lines.end as usize;
+            runs.push(Run {
+                previous: earlier[&part.commit].clone(),
+                commit,
+                start: range.start,
+                lines: lines
+                    .get(range)
+                    .unwrap_or_default()
+                    .iter()
+                    .map(Render::render)
+                    .collect(),
+            });
         }
-        Ok(Ok(Self {
-            text: String::from_utf8_lossy(&content).into_owned(),
-            hunks,
-            commits,
-        }))
+        let omitted = total - shown;
+        Ok(Self { runs, omitted })
     }
 }
 
-fn rows(repo: &Repository, blame: &Blame) -> Markup {
-    let mut lines = blame.text.lines();
-    html! {
-        @for hunk in &blame.hunks {
-            @for number in hunk.lines.clone() {
-                tr id={ "L" (number + 1) } {
-                    td { a href={ "#L" (number + 1) } { (number + 1) } }
-                    td.last {
-                        @if number == hunk.lines.start
-                            && let Some(commit) = blame.commits.get(&hunk.commit)
-                        {
-                            time datetime=(day(commit.time)) { (day(commit.time)) } " "
-                            (commit_link(repo, commit))
+fn previous_version(
+    services: &dyn Services,
+    commit: &CommitSummary,
+    path: String,
+) -> Result<Option<(ObjectId, String)>, ReadError> {
+    let Some(parent) = commit.first_parent else {
+        return Ok(None);
+    };
+    let file = TreeNode::find(services.objects(), &parent, &path)?;
+    Ok(file
+        .filter(|file| file.mode.is_file())
+        .map(|_| (parent, path)))
+}
+
+impl Run {
+    fn render(&self, page: &CodePage) -> Markup {
+        const LABEL: &str = "Blame before this change";
+        let commit = &self.commit;
+        html! {
+            tbody {
+                @for (index, line) in self.lines.iter().enumerate() {
+                    @let number = self.start + index + 1;
+                    tr id={ "L" (number) } {
+                        td.blame-commit {
+                            @if index == 0 {
+                                div {
+                                    (relative_seconds(&page.visitor, commit.time))
+                                    span title=(commit.author.name) { (Avatar::named(&commit.author.name)) }
+                                    span.truncate { (commit.link(page)) }
+                                    @if let Some((parent, path)) = &self.previous {
+                                        a.end href=(commit_url(&page.url, "blame", parent, path)) title=(LABEL) aria-label=(LABEL) {
+                                            (icon(icons::LuLayers))
+                                        }
+                                    }
+                                }
+                            }
                         }
+                        (line_number(number))
+                        td { (line) }
                     }
-                    td { (lines.next().unwrap_or_default()) }
                 }
             }
         }

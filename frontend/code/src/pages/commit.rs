@@ -1,93 +1,117 @@
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::Response;
 use domain::Repository;
-use frontend_core::AppState;
-use frontend_core::time::day;
+use frontend_ui::components::{Button, copy_button, relative_seconds};
 use frontend_ui::error::PageError;
-use frontend_ui::layout::Page;
+use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
 use git_id::ObjectId;
 use git_pack::Commit;
-use git_store::View;
 use http::StatusCode;
 use maud::{Markup, html};
 
-use crate::content::{Changes, CommitPatch, Expected, PatchFormat, Revision};
-use crate::pages::changes::diff_view;
+use crate::api::Verification;
+use crate::content::{
+    CommitPatch, Expected, PatchFormat, Revision, read_decoded_commit, truncate_lossy,
+};
+use crate::pages::context::CodePage;
+use crate::pages::diff;
 use crate::pages::downloadable::DownloadableRepo;
-use crate::pages::repository::heading;
+use crate::pages::location::{commit_url, short_id};
+use crate::pages::summary::{Person, signature_badge};
 
 /// `GET /{owner}/{repo}/commit/{id}`: shows a commit and its diff against the first parent. With
 /// `.diff` or `.patch` appended, returns the commit as text.
 pub(super) async fn show(
-    State(state): State<Arc<AppState>>,
-    Extension(visitor): Extension<Visitor>,
+    visitor: Visitor,
     Path((_, _, revision)): Path<(String, String, String)>,
     repo: DownloadableRepo,
 ) -> Result<Response, PageError> {
-    let view = View::open(&state.git, &repo).await?;
+    let page = CodePage::open(visitor, Repository::clone(&repo)).await?;
     let revision = revision.trim_end_matches('/');
-    if let Some((format, revision)) = PatchFormat::split_suffix(revision) {
-        let tip = Revision::resolve(&view, revision, Expected::Commit)
-            .await?
-            .tip;
-        let read = view.run(move |services| CommitPatch::read(services, &tip, format));
-        return match read.await? {
-            CommitPatch::Text(text) => Ok(CommitPatch::response(text)),
-            CommitPatch::NotFound => Err(PageError::not_found()),
-            CommitPatch::TooLarge => {
-                let message = "This patch is too large to be sent; fetch the commit instead.";
-                Err(PageError::new(StatusCode::PAYLOAD_TOO_LARGE, message))
-            }
-        };
-    }
-    let tip = Revision::resolve(&view, revision, Expected::Commit)
+    let (format, name) = PatchFormat::split_suffix(revision).unzip();
+    let id = Revision::resolve(&page.view, name.unwrap_or(revision), Expected::Commit)
         .await?
         .tip;
-    let read = view.run(move |services| {
-        let Some(commit) = services.objects.commit(&tip)? else {
-            return Ok(None);
-        };
-        let changes = Changes::of_commit(services, &commit)?;
-        Ok(Some((commit, changes)))
-    });
-    let (commit, changes) = read.await?.ok_or_else(PageError::not_found)?;
-    let content = html! {
-        (heading(&repo))
-        (summary_card(&repo, &tip, &commit))
-        (diff_view(&changes))
-    };
-    let title = format!("{} · {}", &tip.to_string()[..10], repo.full_name());
-    Ok(Page {
-        title: &title,
-        content,
+    if let Some(format) = format {
+        let read = page
+            .view
+            .run(move |services| CommitPatch::read(services, &id, format));
+        return patch_response(read.await?);
     }
-    .render(&visitor))
+    let read = page.view.read(move |objects| {
+        Ok((
+            read_decoded_commit(objects, &id)?,
+            Verification::read(objects, &id)?,
+        ))
+    });
+    let (commit, verification) = read.await?;
+    let commit = commit.ok_or_else(PageError::not_found)?;
+    let message = truncate_lossy(commit.message.trim_ascii());
+    let (subject, body) = message.split_once('\n').unwrap_or((&message, ""));
+    let subject = if subject.is_empty() {
+        short_id(&id)
+    } else {
+        subject.to_owned()
+    };
+    let details = details(&page, &id, &commit, verification).await?;
+    let changes = diff::render(&page, commit.parents.first().copied(), id).await?;
+    let browse = Button::link("Browse files", commit_url(&page.url, "src", &id, ""));
+    let content = html! {
+        section.card.commit-card aria-label="Commit" {
+            div.inside {
+                div.row { h1.grow { (subject) } (browse.icon(icons::LuCode)) }
+                @if !body.trim().is_empty() { pre.wrap { (body.trim_start_matches(['\r', '\n'])) } }
+            }
+            (details)
+        }
+        (changes)
+    };
+    let title: String = subject.chars().take(80).collect();
+    page.render(&title, content).await
 }
 
-fn summary_card(repo: &Repository, id: &ObjectId, commit: &Commit) -> Markup {
-    let message = String::from_utf8_lossy(&commit.message);
-    let (subject, body) = message.split_once('\n').unwrap_or((&message, ""));
-    let url = format!("/{}/commit", repo.full_name());
-    html! {
-        section.card {
-            header {
-                strong { (String::from_utf8_lossy(&commit.author.name)) }
-                time.faint datetime=(day(commit.author.time)) { (day(commit.author.time)) }
-                code.faint { (id) }
-                a.end href={ "/" (repo.full_name()) "/src/commit/" (id) } { "Files" }
-                a href={ (url) "/" (id) ".patch" } { "Patch" }
-            }
-            div.inside {
-                h2.subject { (subject) }
-                @if !body.trim().is_empty() { pre { (body.trim()) } }
-                @for parent in &commit.parents {
-                    div.faint { "parent " a href={ (url) "/" (parent) } { code { (parent) } } }
-                }
-            }
+/// Responds with a patch, or with the reason why there is none.
+pub(super) fn patch_response(patch: CommitPatch) -> Result<Response, PageError> {
+    match patch {
+        CommitPatch::Text(text) => Ok(CommitPatch::response(text)),
+        CommitPatch::NotFound => Err(PageError::not_found()),
+        CommitPatch::TooLarge => {
+            let message = "This patch is too large to be sent; fetch the commit instead.";
+            Err(PageError::new(StatusCode::PAYLOAD_TOO_LARGE, message))
         }
     }
+}
+
+/// Renders the people, the signature and the parents.
+async fn details(
+    page: &CodePage,
+    id: &ObjectId,
+    commit: &Commit,
+    mut verification: Verification,
+) -> Result<Markup, PageError> {
+    let (author, committer) = (Person::new(&commit.author), Person::new(&commit.committer));
+    let mut accounts = page
+        .accounts(vec![author.email.as_str(), &committer.email])
+        .await?;
+    accounts.verify(&mut verification, &committer.email).await?;
+    let url = format!("{}/commit", page.url);
+    Ok(html! {
+        footer {
+            span { (author.render(&accounts)) " authored " (relative_seconds(&page.visitor, commit.author.time)) }
+            @if committer != author {
+                span { (committer.render(&accounts)) " committed " (relative_seconds(&page.visitor, commit.committer.time)) }
+            }
+            (signature_badge(&verification))
+            div.row.end.faint.small {
+                @for parent in &commit.parents { span { "parent " a.commit-id href={ (url) "/" (parent) } { (short_id(parent)) } } }
+                span { "commit " code title=(id) { (short_id(id)) } }
+                (copy_button("Copy the commit id", &id.to_string()))
+                (Button::link("Patch", format!("{url}/{id}.patch")).small())
+                (Button::link("Diff", format!("{url}/{id}.diff")).small())
+            }
+        }
+        @if let Some(signer) = verification.verified_by() { footer.faint.small.wrap { "Signed by " (signer) } }
+        @if let Some(problem) = verification.problem() { footer.faint.small { (problem) } }
+    })
 }

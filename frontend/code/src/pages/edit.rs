@@ -1,208 +1,266 @@
 //! The web editor, for small changes that need no clone.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{FromRequestParts, Path, Request, State};
-use axum::response::{IntoResponse, Redirect, Response};
-use domain::{Access, Action, Repository, authorize};
-use frontend_core::AppState;
-use frontend_core::api::ApiError;
-use frontend_core::error::{ToFailure, public_message};
-use frontend_core::permission::{Repo, Write};
-use frontend_core::request::{Peer, RequestId};
+use axum::extract::Path;
+use axum::response::{IntoResponse, Response};
+use frontend_core::request::encode_path;
+use frontend_markup::markdown::{RepositoryLinks, is_markdown};
+use frontend_ui::components::{Alert, Button, Heading};
 use frontend_ui::error::PageError;
-use frontend_ui::form::{check_own, read_long_form};
-use frontend_ui::layout::Page;
-use frontend_ui::visitor::Visitor;
+use frontend_ui::form::{CsrfForm, Errors, Field, Form};
+use frontend_ui::format::byte_size;
+use frontend_ui::redirect::redirect;
 use git_id::ObjectId;
-use git_pack::{Kind, Objects, ReadError};
-use git_services::{FileAction, FileEdit, edit_files};
-use git_store::View;
+use git_pack::{Objects, ReadError};
+use git_services::{EditError, FileAction, FileEdit, Mode, edit_files};
+use git_store::CommitWriteError;
 use http::StatusCode;
-use http::request::Parts;
-use maud::html;
+use maud::{Markup, html};
 use serde::Deserialize;
 
-use crate::content::{NewCommit, is_text, now, signature};
+use crate::content::{NewCommit, TreeNode, is_text, now, read_blob, signature};
 use crate::limits::{MAX_EDIT_FORM_BYTES, MAX_EDITABLE_FILE_BYTES};
-use crate::pages::location::Location;
-use crate::pages::repository::heading;
+use crate::pages::compare::compare_url;
+use crate::pages::context::{CodePage, WritePage};
+use crate::pages::location::page_url;
+use crate::pages::source::render_markdown;
 
 /// The editor's form.
 #[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
 pub(super) struct EditForm {
-    token: String,
     /// The file's new path.
     path: String,
     content: String,
     message: String,
+    description: String,
+    /// The branch to create for the commit; empty to commit to the edited branch.
+    new_branch: String,
     /// The file's blob id when the editor was opened; empty for a new file.
     sha: String,
-    /// The button that was pressed.
+    /// `preview`, `delete`, or anything else to save.
     action: String,
 }
 
-/// [`Repo<Write>`], with the editor's own message for a visitor who may only read.
-pub(super) struct EditableRepo(Repo<Write>);
+/// The branch and path that the editor's address names.
+#[derive(Clone, Debug)]
+struct Target {
+    branch: String,
+    /// `None` in an empty repository.
+    tip: Option<ObjectId>,
+    path: String,
+}
 
-impl FromRequestParts<Arc<AppState>> for EditableRepo {
-    type Rejection = ApiError;
-
-    async fn from_request_parts(
-        parts: &mut Parts,
-        state: &Arc<AppState>,
-    ) -> Result<Self, ApiError> {
-        let repo = Repo::from_request_parts(parts, state).await;
-        repo.map(Self).map_err(|error| match error.status() {
-            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
-                let message = "You may read this repository, but not change it.";
-                ApiError::new(StatusCode::FORBIDDEN, message)
-            }
-            _ => error,
+impl Target {
+    async fn find(page: &CodePage, rest: &str) -> Result<Self, PageError> {
+        let default = page.default_branch();
+        if page.view.refs().refs().is_empty()
+            && let Some(path) = rest.strip_prefix(default)
+            && (path.is_empty() || path.starts_with('/'))
+        {
+            return Ok(Self {
+                branch: default.to_owned(),
+                tip: None,
+                path: path.trim_matches('/').to_owned(),
+            });
+        }
+        let location = page.locate(&format!("branch/{rest}")).await?;
+        Ok(Self {
+            branch: location.name,
+            tip: Some(location.tip),
+            path: location.path,
         })
+    }
+
+    fn revision(&self) -> String {
+        format!("branch/{}", encode_path(&self.branch))
+    }
+
+    fn url(&self, page: &CodePage, name: &str, path: &str) -> String {
+        page_url(&page.url, name, &self.revision(), path)
     }
 }
 
-/// Returns whether the visitor may change files.
-pub(super) fn can_edit(visitor: &Visitor, repo: &Repository) -> bool {
-    authorize(&visitor.viewer, Action::Write, Some(repo)) == Access::Granted
-}
-
 /// `GET /{owner}/{repo}/edit/branch/{branch}/{path}`: shows the editor for a file, or for a new
-/// file if there is none at the path.
+/// file if the path is a directory or does not exist.
 pub(super) async fn show(
-    State(state): State<Arc<AppState>>,
-    Extension(visitor): Extension<Visitor>,
     Path((_, _, rest)): Path<(String, String, String)>,
-    EditableRepo(repo): EditableRepo,
+    WritePage { page, .. }: WritePage,
 ) -> Result<Response, PageError> {
-    let (view, location) = open_branch(&state, &repo, &rest).await?;
-    let (tip, path) = (location.tip, location.path.clone());
-    let read = view.read(move |objects| read_text(objects, &tip, &path));
-    let (sha, content) = match read.await? {
-        EditorContent::Missing => (String::new(), String::new()),
-        EditorContent::Text(id, content) => (id.to_string(), content),
-        EditorContent::NotEditable => {
-            let message = "This file is too large to be changed here, or no text.";
-            return Err(PageError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
-        }
-    };
-    let form = EditForm {
-        path: location.path.clone(),
-        content,
-        sha,
-        ..EditForm::default()
-    };
-    Ok(render_editor(&visitor, &repo, &location, &form, None))
+    let target = Target::find(&page, &rest).await?;
+    let opened = target.clone();
+    let form = page
+        .view
+        .read(move |objects| EditForm::open(objects, &opened))
+        .await?;
+    let form = form.ok_or_else(|| {
+        let limit = byte_size(MAX_EDITABLE_FILE_BYTES);
+        let message = format!(
+            "Only UTF-8 text of at most {limit} can be edited here. Change this file in a clone."
+        );
+        PageError::new(StatusCode::UNPROCESSABLE_ENTITY, message)
+    })?;
+    respond(&page, &target, &form, &Errors::new(), html! {}).await
 }
 
-/// `POST` to the same URL: commits the change to the branch.
+/// `POST` to the same URL: previews or commits the change.
 pub(super) async fn submit(
-    State(state): State<Arc<AppState>>,
-    Extension(visitor): Extension<Visitor>,
     Path((_, _, rest)): Path<(String, String, String)>,
-    EditableRepo(repo): EditableRepo,
-    request: Request,
+    WritePage { page, writer }: WritePage,
+    CsrfForm(form): CsrfForm<EditForm, MAX_EDIT_FORM_BYTES>,
 ) -> Result<Response, PageError> {
-    let (_, location) = open_branch(&state, &repo, &rest).await?;
-    let peer = Peer::of(request.extensions());
-    let id = request.extensions().get::<RequestId>().copied();
-    let form: EditForm = read_long_form(&state, request, MAX_EDIT_FORM_BYTES).await?;
-    check_own(visitor.form_token.as_deref(), &form.token)?;
-    let (user, request) = visitor.user().zip(id).ok_or_else(PageError::not_found)?;
-    let author = signature(user, now(&state));
-    let verb = match (form.action.as_str(), form.sha.as_str()) {
-        ("delete", _) => "Delete",
-        (_, "") => "Add",
-        _ => "Update",
-    };
-    let message = match form.message.trim() {
-        "" => format!("{verb} {}\n", form.path),
-        message => format!("{}\n", message.replace("\r\n", "\n")),
-    };
+    let target = Target::find(&page, &rest).await?;
+    if form.action == "preview" {
+        let preview = preview(&page, &target, form.clone()).await?;
+        return respond(&page, &target, &form, &Errors::new(), preview).await;
+    }
+    let user = page.visitor.user().ok_or_else(PageError::not_found)?;
+    let author = signature(user, now(page.visitor.state()));
+    let new_branch =
+        Some(form.new_branch.trim()).filter(|name| !name.is_empty() && *name != target.branch);
     let commit = NewCommit {
-        branch: Some(location.name.clone()),
-        new_branch: None,
+        branch: Some(target.branch.clone()),
+        new_branch: new_branch.map(str::to_owned),
         force: false,
         author: author.clone(),
         committer: author,
-        message: message.into_bytes(),
+        message: form.commit_message(&target.path).into_bytes(),
     };
-    let writer = state.commit_writer(
-        visitor.viewer.clone(),
-        Repository::clone(&repo),
-        peer,
-        request,
-    );
-    let (submitted, from) = (form.clone(), location.path.clone());
+    let (submitted, from) = (form.clone(), target.path.clone());
     let write = writer.write(move |context| {
         commit.create(context, |tree| {
-            let old = context
-                .draft
-                .objects()
-                .entry_at_path(tree, from.as_bytes())?;
-            let old = old.map(|entry| entry.id);
-            let change = submitted.to_file_edit(context.draft.objects(), &from, old)?;
+            let change = submitted.to_file_edit(context.draft.objects(), tree, &from)?;
             Ok(edit_files(context.draft, tree, vec![change])?)
         })
     });
-    let path = match write.await {
-        Ok(_) if form.action == "delete" => "",
-        Ok(_) => form.path.trim_matches('/'),
-        Err(error) => {
-            let rejection = (error.status(), public_message(&error));
-            return Ok(render_editor(
-                &visitor,
-                &repo,
-                &location,
-                &form,
-                Some(rejection),
-            ));
+    let next = match (write.await, new_branch) {
+        (Ok(_), Some(branch)) if target.tip.is_some() => {
+            redirect(compare_url(&page, &target.branch, branch))
+        }
+        (Ok(_), Some(_)) => redirect(&page.url),
+        (Ok(_), None) if form.action == "delete" => {
+            redirect(target.url(&page, "src", "")).success(format!("{} was deleted.", target.path))
+        }
+        (Ok(_), None) => redirect(target.url(&page, "src", form.new_path())),
+        (Err(error), _) if form.action == "delete" => return Err(error.into()),
+        (Err(error), _) => {
+            let errors = Errors::from_failure(field_of(&error), &error);
+            return respond(&page, &target, &form, &errors, html! {}).await;
         }
     };
-    let url = format!("/{}/{}", repo.full_name(), location.url("src", path));
-    Ok(Redirect::to(&url).into_response())
+    Ok(next.into_response())
+}
+
+/// Returns the name of the field that an error is about; empty if it is about none.
+fn field_of(error: &CommitWriteError) -> &'static str {
+    match error {
+        CommitWriteError::Edit(
+            EditError::Path { .. } | EditError::Exists { .. } | EditError::InTheWay { .. },
+        ) => "path",
+        CommitWriteError::BranchExists { .. } | CommitWriteError::InvalidName { .. } => {
+            "new_branch"
+        }
+        _ => "",
+    }
+}
+
+async fn preview(page: &CodePage, target: &Target, form: EditForm) -> Result<Markup, PageError> {
+    if !is_markdown(form.new_path()) {
+        return Ok(html! { (Alert::info("Only Markdown files have a preview.")) });
+    }
+    let links = RepositoryLinks {
+        repository: page.url.clone(),
+        revision: target.revision(),
+    };
+    let rendered = page
+        .view
+        .read(move |_| Ok(render_markdown(&links, form.new_path(), &form.content)));
+    Ok(match rendered.await? {
+        Ok(content) => {
+            html! { section.card aria-label="Preview" { header { h2 { "Preview" } } (content) } }
+        }
+        Err(reason) => html! { (Alert::error(reason)) },
+    })
 }
 
 impl EditForm {
+    /// Fills the form for a path. Returns `None` if there is a file that cannot be edited.
+    fn open(objects: &Objects, target: &Target) -> Result<Option<Self>, ReadError> {
+        let mut form = Self {
+            path: target.path.clone(),
+            ..Self::default()
+        };
+        let node = target
+            .tip
+            .map(|tip| TreeNode::find(objects, &tip, &target.path));
+        match node.transpose()?.flatten() {
+            None => {}
+            Some(node) if node.path.is_empty() => {}
+            Some(node) if node.mode == Mode::Directory => form.path.push('/'),
+            Some(node) if node.mode == Mode::Submodule => return Ok(None),
+            Some(node) => {
+                let content = read_blob(objects, &node.id, MAX_EDITABLE_FILE_BYTES)?;
+                let Some(Ok(text)) = content
+                    .filter(|content| is_text(content))
+                    .map(String::from_utf8)
+                else {
+                    return Ok(None);
+                };
+                (form.sha, form.content) = (node.id.to_string(), text);
+            }
+        }
+        Ok(Some(form))
+    }
+
+    fn new_path(&self) -> &str {
+        self.path.trim_matches('/')
+    }
+
+    fn commit_message(&self, old_path: &str) -> String {
+        let subject = match (self.message.trim(), self.action.as_str(), self.sha.as_str()) {
+            ("", "delete", _) => format!("Delete {old_path}"),
+            ("", _, "") => format!("Add {}", self.new_path()),
+            ("", _, _) => format!("Update {}", self.new_path()),
+            (subject, _, _) => subject.to_owned(),
+        };
+        let message = format!("{subject}\n\n{}", self.description.trim());
+        format!("{}\n", message.replace("\r\n", "\n").trim_end())
+    }
+
     fn to_file_edit(
         &self,
         objects: &Objects,
+        tree: &ObjectId,
         from: &str,
-        old: Option<ObjectId>,
     ) -> Result<FileEdit, ReadError> {
+        let old = TreeNode::find_in_tree(objects, tree, from)?;
+        let old_content = match &old {
+            Some(old) if old.mode.is_file() => {
+                read_blob(objects, &old.id, MAX_EDITABLE_FILE_BYTES)?
+            }
+            _ => None,
+        };
         // Browsers submit CRLF line endings. Keep them only if the old file used them.
-        let header = match &old {
-            Some(old) => objects.header(old)?,
-            None => None,
+        let content = match old_content.is_some_and(|content| uses_crlf(&content)) {
+            true => self.content.clone().into_bytes(),
+            false => self.content.replace("\r\n", "\n").into_bytes(),
         };
-        // A larger file was never loaded into the editor.
-        let was_editable = header.is_some_and(|header| header.size <= MAX_EDITABLE_FILE_BYTES);
-        let keeps_crlf = match old.filter(|_| was_editable) {
-            Some(old) => objects.read(&old)?.is_some_and(|old| uses_crlf(&old.data)),
-            None => false,
-        };
-        let content = match keeps_crlf {
-            true => self.content.clone(),
-            false => self.content.replace("\r\n", "\n"),
-        };
-        let content = content.into_bytes();
-        let action = match (self.action.as_str(), self.sha.as_str()) {
-            ("delete", _) => FileAction::Delete,
-            (_, "") => FileAction::Create { content },
-            _ => FileAction::Update {
-                content: Some(content),
-                from: Some(from.as_bytes().to_vec()),
-            },
-        };
-        let path = match &action {
-            FileAction::Delete => from,
-            _ => self.path.trim_matches('/'),
-        };
+        // The stored name may be in another encoding than the one shown.
+        let old_path = old.map_or_else(|| from.as_bytes().to_vec(), |old| old.path);
+        let keeps_path = self.action == "delete" || self.new_path() == from;
         Ok(FileEdit {
-            path: path.as_bytes().to_vec(),
-            action,
+            path: if keeps_path {
+                old_path.clone()
+            } else {
+                self.new_path().into()
+            },
+            action: match (self.action.as_str(), self.sha.as_str()) {
+                ("delete", _) => FileAction::Delete,
+                (_, "") => FileAction::Create { content },
+                _ => FileAction::Update {
+                    content: Some(content),
+                    from: Some(old_path),
+                },
+            },
             expected: self.sha.parse().ok(),
         })
     }
@@ -213,89 +271,66 @@ fn uses_crlf(content: &[u8]) -> bool {
     first.is_some_and(|line| line.ends_with(b"\r\n"))
 }
 
-/// Opens the repository and splits the rest of the URL into a branch and a path.
-async fn open_branch(
-    state: &AppState,
-    repo: &Repository,
-    rest: &str,
-) -> Result<(View, Location), PageError> {
-    let view = View::open(&state.git, repo).await?;
-    let location = Location::find(&view, &format!("branch/{rest}")).await?;
-    Ok((view, location))
-}
-
-enum EditorContent {
-    Missing,
-    Text(ObjectId, String),
-    /// The file is too large or is not text.
-    NotEditable,
-}
-
-fn read_text(objects: &Objects, tip: &ObjectId, path: &str) -> Result<EditorContent, ReadError> {
-    let Some(commit) = objects.commit(tip)? else {
-        return Ok(EditorContent::Missing);
-    };
-    let Some(entry) = objects.entry_at_path(&commit.tree, path.as_bytes())? else {
-        return Ok(EditorContent::Missing);
-    };
-    let header = objects.header(&entry.id)?;
-    match header.filter(|header| header.kind == Kind::Blob) {
-        None => return Ok(EditorContent::Missing),
-        Some(header) if header.size > MAX_EDITABLE_FILE_BYTES => {
-            return Ok(EditorContent::NotEditable);
-        }
-        Some(_) => {}
-    }
-    let data = objects.read(&entry.id)?.map(|object| object.data);
-    let text = data.filter(|data| is_text(data)).map(String::from_utf8);
-    Ok(match text {
-        Some(Ok(text)) => EditorContent::Text(entry.id, text),
-        _ => EditorContent::NotEditable,
-    })
-}
-
-fn render_editor(
-    visitor: &Visitor,
-    repo: &Repository,
-    location: &Location,
+async fn respond(
+    page: &CodePage,
+    target: &Target,
     form: &EditForm,
-    rejection: Option<(StatusCode, String)>,
-) -> Response {
-    let token = visitor.form_token.as_deref().unwrap_or_default();
-    let url = format!(
-        "/{}/{}",
-        repo.full_name(),
-        location.url("edit", &location.path)
-    );
-    let content = html! {
-        (heading(repo))
-        form.edit method="post" action=(url) {
-            @if let Some((_, message)) = &rejection { p.notice role="alert" { (message) } }
-            input type="hidden" name="token" value=(token);
-            input type="hidden" name="sha" value=(form.sha);
-            label for="path" { "File on " (location.name) }
-            input #path name="path" type="text" required value=(form.path) spellcheck="false";
-            label for="content" { "Content" }
-            // The first line feed of a text area is not part of its text.
-            textarea #content name="content" rows="25" spellcheck="false" { "\n" (form.content) }
-            label for="message" { "What is changed, and why" }
-            input #message name="message" type="text" value=(form.message);
-            div.tools {
-                button type="submit" name="action" value="save" { "Commit" }
-                @if !form.sha.is_empty() {
-                    button.plain type="submit" name="action" value="delete" { "Delete the file" }
-                }
-            }
-        }
+    errors: &Errors,
+    preview: Markup,
+) -> Result<Response, PageError> {
+    let is_new = form.sha.is_empty();
+    let (title, back) = match is_new {
+        true => ("New file".to_owned(), page.url.clone()),
+        false => (
+            format!("Edit {}", target.path),
+            target.url(page, "src", &target.path),
+        ),
     };
-    let title = format!("{} · {}", form.path, repo.full_name());
-    let mut response = Page {
-        title: &title,
-        content,
+    let path = Field::text("path", "Path")
+        .value(&form.path)
+        .monospace()
+        .required()
+        .hint("Slashes create directories.");
+    let content = Field::textarea("content", "Content")
+        .value(&form.content)
+        .rows(24)
+        .monospace();
+    let (path, content) = if is_new && form.path.is_empty() {
+        (path.autofocus(), content)
+    } else {
+        (path, content)
+    };
+    let hint = html! { "Leave this empty to commit to " code { (target.branch) } "." };
+    let mut editor = Form::post(&page.visitor, target.url(page, "edit", &target.path))
+        .errors(errors)
+        .hidden("sha", &form.sha)
+        .field(path)
+        .field(content)
+        .field(
+            Field::text("message", "Commit message")
+                .value(&form.message)
+                .placeholder(if is_new {
+                    "Add the file"
+                } else {
+                    "Update the file"
+                }),
+        )
+        .field(
+            Field::textarea("description", "Extended description")
+                .value(&form.description)
+                .rows(3),
+        )
+        .field_if(
+            target.tip.is_some(),
+            Field::text("new_branch", "New branch")
+                .value(&form.new_branch)
+                .hint(hint),
+        )
+        .submit("Commit changes");
+    if is_new || is_markdown(form.new_path()) {
+        editor = editor.button(Button::submit("Preview").value("action", "preview"));
     }
-    .render(visitor);
-    if let Some((status, _)) = rejection {
-        *response.status_mut() = status;
-    }
-    response
+    let content =
+        html! { (Heading::page(&title)) (preview) div.file-editor { (editor.cancel(back)) } };
+    Ok((errors.status(), page.render(&title, content).await?).into_response())
 }

@@ -1,25 +1,29 @@
 //! Web pages of repositories, rendered on the server and usable without scripts.
 //!
-//! A repository that the visitor may not see gets the 404 page. Repository text is always escaped,
-//! except for Markdown, from which raw HTML and unknown link schemes are removed. The content
-//! security policy allows no scripts.
+//! A repository that the visitor may not see gets the 404 page. Repository text is escaped, or passes
+//! through `frontend_markup`, which sanitises it.
 
+mod aliases;
 mod archive;
 mod blame;
-mod browse;
-mod changes;
+mod branches;
 mod commit;
 mod commits;
+mod compare;
+mod context;
+mod diff;
 mod downloadable;
 mod edit;
-mod file;
+mod find;
 mod go_import;
 mod location;
 mod raw;
-mod refs;
-mod repository;
 mod routes;
 mod search;
+mod source;
+mod summary;
+mod tags;
+mod toolbar;
 
 pub use go_import::go_import;
 pub(crate) use routes::routes;

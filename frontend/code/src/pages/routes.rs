@@ -1,16 +1,19 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::get;
+use axum::routing::{get, post};
 use frontend_core::AppState;
 
-use crate::pages::{archive, blame, commit, commits, edit, raw, refs, repository, search};
+use crate::pages::{
+    aliases, archive, blame, branches, commit, commits, compare, diff, edit, find, raw, search,
+    source, tags,
+};
 
 /// Returns the module's pages.
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route("/{owner}/{repo}", get(repository::overview))
-        .route("/{owner}/{repo}/src/{*rest}", get(repository::source))
+        .route("/{owner}/{repo}", get(source::overview))
+        .route("/{owner}/{repo}/src/{*rest}", get(source::show))
         .route("/{owner}/{repo}/raw/{*rest}", get(raw::raw))
         .route("/{owner}/{repo}/media/{*rest}", get(raw::media))
         .route("/{owner}/{repo}/archive/{*archive}", get(archive::download))
@@ -22,6 +25,20 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             "/{owner}/{repo}/edit/branch/{*rest}",
             get(edit::show).post(edit::submit),
         )
-        .route("/{owner}/{repo}/branches", get(refs::branches))
-        .route("/{owner}/{repo}/tags", get(refs::tags))
+        .route("/{owner}/{repo}/search", get(search::default_branch))
+        .route("/{owner}/{repo}/find/{*rest}", get(find::show))
+        .route("/{owner}/{repo}/compare", get(compare::pick))
+        .route("/{owner}/{repo}/compare/{*range}", get(compare::show))
+        .route("/{owner}/{repo}/blob_excerpt/{*rest}", get(diff::excerpt))
+        .route(
+            "/{owner}/{repo}/branches",
+            get(branches::list).post(branches::create),
+        )
+        .route("/{owner}/{repo}/branches/delete", post(branches::delete))
+        .route("/{owner}/{repo}/tags", get(tags::list))
+        .route("/{owner}/{repo}/commits", get(aliases::resolve))
+        .route("/{owner}/{repo}/blob/{*rest}", get(aliases::resolve))
+        .route("/{owner}/{repo}/tree/{*rest}", get(aliases::resolve))
+        .route("/{owner}/{repo}/_edit/{*rest}", get(aliases::resolve))
+        .route("/{owner}/{repo}/_new/{*rest}", get(aliases::resolve))
 }

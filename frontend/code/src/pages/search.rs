@@ -1,107 +1,154 @@
-use std::sync::Arc;
+//! Searches the files of a revision.
 
-use axum::Extension;
-use axum::extract::{Path, Query, State};
-use axum::response::Response;
-use domain::Repository;
-use frontend_core::AppState;
-use frontend_core::permission::{Read, Repo};
+use axum::extract::Path;
+use axum::response::{IntoResponse, Response};
+use frontend_markup::highlight::{Highlighter, Language};
+use frontend_markup::text::decode_lossy;
+use frontend_ui::components::{Alert, Button, EmptyState, Heading, icon};
 use frontend_ui::error::PageError;
-use frontend_ui::layout::Page;
-use frontend_ui::visitor::Visitor;
+use frontend_ui::form::Field;
+use frontend_ui::format::plural;
+use frontend_ui::icons;
 use git_services::{Found, FoundLine, SearchError, SearchOptions, Services as _};
-use git_store::View;
 use http::StatusCode;
 use maud::{Markup, html};
-use serde::Deserialize;
 
+use crate::content::{TreeNode, decode_path};
 use crate::limits::{MAX_SEARCH_MATCHES, SEARCH_TIMEOUT};
+use crate::pages::context::CodePage;
 use crate::pages::location::Location;
-use crate::pages::repository::heading;
+use crate::pages::toolbar;
 
-#[derive(Debug, Deserialize)]
-pub(super) struct SearchQuery {
-    #[serde(default)]
-    q: String,
+/// `GET /{owner}/{repo}/search`: searches the default branch.
+pub(super) async fn default_branch(page: CodePage) -> Result<Response, PageError> {
+    respond(&page, "HEAD").await
 }
 
-/// `GET /{owner}/{repo}/search/{kind}/{ref}`: shows the lines that contain a text, ignoring case.
+/// `GET /{owner}/{repo}/search/{kind}/{ref}/{path}`: shows the lines that contain `q`.
 pub(super) async fn show(
-    State(state): State<Arc<AppState>>,
-    Extension(visitor): Extension<Visitor>,
     Path((_, _, rest)): Path<(String, String, String)>,
-    Query(query): Query<SearchQuery>,
-    repo: Repo<Read>,
+    page: CodePage,
 ) -> Result<Response, PageError> {
-    let view = View::open(&state.git, &repo).await?;
-    let location = Location::find(&view, &rest).await?;
-    let text = query.q.trim().to_owned();
-    let results = match text.is_empty() {
-        true => Found::default(),
-        false => run_search(&view, &location, text.clone()).await?,
-    };
-    let content = html! {
-        (heading(&repo))
-        div.tools { (form(&repo, &location, &text)) }
-        @if results.is_cut { p.notice { "There is more than is shown: search for something longer." } }
-        @for lines in results.lines.chunk_by(|one, next| one.path == next.path) {
-            (file(&repo, &location, lines))
-        }
-        @if results.lines.is_empty() && !text.is_empty() { p.lead { "Nothing was found." } }
-    };
-    let title = format!("{text} · {}", repo.full_name());
-    Ok(Page {
-        title: &title,
-        content,
-    }
-    .render(&visitor))
+    respond(&page, &rest).await
 }
 
-async fn run_search(view: &View, location: &Location, text: String) -> Result<Found, PageError> {
+async fn respond(page: &CodePage, rest: &str) -> Result<Response, PageError> {
+    let location = page.locate(rest).await?;
     let options = SearchOptions {
-        pattern: text,
-        is_regex: false,
-        ignore_case: true,
+        pattern: page.query("q"),
+        is_regex: page.query("regex") == "true",
+        ignore_case: page.query("case") != "true",
         path: location.path.clone().into_bytes(),
         limit: MAX_SEARCH_MATCHES,
     };
-    let tip = location.tip;
-    let work = view.run_with_timeout(SEARCH_TIMEOUT, move |services| {
-        let Some(commit) = services.objects.commit(&tip)? else {
-            return Ok(None);
-        };
-        match services.search(&commit.tree, &options) {
-            Err(SearchError::Read(error)) => Err(error),
-            results => Ok(Some(results)),
+    let (status, results) = match options.pattern.is_empty() {
+        true => {
+            let hint = "Find text in the files of this revision.";
+            (
+                StatusCode::OK,
+                html! { (EmptyState::new(icons::LuSearch, "Search the code", hint)) },
+            )
         }
-    });
-    let results = work.await?.ok_or_else(PageError::not_found)?;
-    results.map_err(|error| PageError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))
+        false => search(page, location.clone(), options.clone()).await?,
+    };
+    let content = html! {
+        (Heading::page("Search the code"))
+        div.tools { (toolbar::path_bar(page, &location, "search")) }
+        form.tools.code-search method="get" action=(location.url_of("search")) role="search" aria-label="Code" {
+            div.search-box.grow {
+                (icon(icons::LuSearch))
+                input type="search" name="q" value=(options.pattern) placeholder="Find in files" aria-label="Find in files" autofocus;
+            }
+            (Field::checkbox("case", "Match case", !options.ignore_case))
+            (Field::checkbox("regex", "Regular expression", options.is_regex))
+            (Button::submit("Search").primary())
+        }
+        (results)
+    };
+    Ok((status, page.render("Search", content).await?).into_response())
 }
 
-/// Renders the search box.
-pub(super) fn form(repo: &Repository, location: &Location, text: &str) -> Markup {
-    let url = format!("/{}/{}", repo.full_name(), location.url("search", ""));
+async fn search(
+    page: &CodePage,
+    location: Location,
+    options: SearchOptions,
+) -> Result<(StatusCode, Markup), PageError> {
+    let work = page.view.run_with_timeout(SEARCH_TIMEOUT, move |services| {
+        let Some(root) = TreeNode::root(services.objects, &location.tip)? else {
+            return Ok(None);
+        };
+        Ok(Some(match services.search(&root.id, &options) {
+            Ok(found) => (StatusCode::OK, results(&location, &options, &found)),
+            Err(SearchError::Read(error)) => return Err(error),
+            Err(SearchError::Pattern(error)) => {
+                let message = html! { "the pattern is not valid:" pre.wrap { (error) } };
+                (
+                    StatusCode::UNPROCESSABLE_ENTITY,
+                    html! { (Alert::error(message)) },
+                )
+            }
+        }))
+    });
+    work.await?.ok_or_else(PageError::not_found)
+}
+
+fn results(location: &Location, options: &SearchOptions, found: &Found) -> Markup {
+    let files: Vec<_> = found
+        .lines
+        .chunk_by(|one, next| one.path == next.path)
+        .collect();
+    let mut highlighter = Highlighter::new();
     html! {
-        form.search role="search" action=(url) {
-            input type="search" name="q" value=(text) placeholder="Find in files" aria-label="Find in files";
+        @if found.is_cut { (Alert::info("There are more matches than are shown. Search for something longer.")) }
+        @if files.is_empty() {
+            (EmptyState::new(icons::LuSearch, "Nothing was found", "Binary and very large files are not searched."))
+        } @else {
+            p.faint { (plural(found.lines.len() as u64, "line", "lines")) " in " (plural(files.len() as u64, "file", "files")) }
         }
+        @for lines in files { (file(location, options, lines, &mut highlighter)) }
     }
 }
 
-fn file(repo: &Repository, location: &Location, lines: &[FoundLine]) -> Markup {
-    let path = lines.first().map_or(&[][..], |line| &line.path);
-    let path = String::from_utf8_lossy(path);
-    let url = format!("/{}/{}", repo.full_name(), location.url("src", &path));
+fn file(
+    location: &Location,
+    options: &SearchOptions,
+    lines: &[FoundLine],
+    highlighter: &mut Highlighter,
+) -> Markup {
+    let path = decode_path(lines.first().map_or(&[][..], |line| &line.path));
+    let (url, language) = (location.url("src", &path), Language::detect(&path, ""));
+    let fold = |text: &str| {
+        if options.ignore_case {
+            text.to_ascii_lowercase()
+        } else {
+            text.to_owned()
+        }
+    };
+    let pattern = fold(&options.pattern);
+    let mut render = |bytes: &[u8]| {
+        let text = decode_lossy(bytes.trim_ascii_end());
+        let mut lines = highlighter.highlight(language, [&*text]);
+        if !options.is_regex
+            && let Some(line) = lines.first_mut()
+        {
+            line.mark(
+                fold(&text)
+                    .match_indices(&pattern)
+                    .map(|(start, _)| start..start + pattern.len())
+                    .collect(),
+            );
+        }
+        html! { @for line in &lines { (line) } }
+    };
     html! {
-        section.card {
-            header { a href=(url) { strong { (path) } } }
-            div.code {
-                table {
+        div.card.file-card {
+            header { a.mono.wrap href=(url) { (path) } }
+            div.code-view {
+                table.code-lines {
                     @for line in lines {
                         tr {
-                            td { a href={ (url) "#L" (line.line) } { (line.line) } }
-                            td { (String::from_utf8_lossy(&line.text)) }
+                            td.line-number { a href={ (url) "?display=source#L" (line.line) } { (line.line) } }
+                            td { (render(&line.text)) }
                         }
                     }
                 }

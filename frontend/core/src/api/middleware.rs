@@ -47,8 +47,8 @@ async fn identify(
 ) -> Response {
     let peer = Peer::of(request.extensions());
     let mut response = match caller::viewer(&state, request.uri(), request.headers(), peer).await {
-        // Every change needs an account, so anonymous request bodies are never parsed.
-        Ok(Viewer::Anonymous) if !request.method().is_safe() => {
+        // Every change needs an account, so its body is not parsed for an anonymous client.
+        Ok(Viewer::Anonymous) if is_change(&request) => {
             let (parts, body) = request.into_parts();
             drain_body(&parts.headers, body, &state.runtime).await;
             ApiError::require(Access::SignIn).into_response()
@@ -82,6 +82,12 @@ async fn identify(
         .entry(header::CACHE_CONTROL)
         .or_insert(control);
     response
+}
+
+/// Returns whether a request may change something. Rendering a text takes POST, but does not.
+fn is_change(request: &Request) -> bool {
+    let only_renders = ["/markdown", "/markdown/raw", "/markup"].contains(&request.uri().path());
+    !request.method().is_safe() && !only_renders
 }
 
 /// Converts the plain-text rejections of axum's extractors, such as an id that is not a number.

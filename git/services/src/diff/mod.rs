@@ -194,6 +194,17 @@ pub fn diff_file(
     Ok(hunks::compare(&before, &after, options))
 }
 
+/// Compares two texts that are not objects, such as files converted to another encoding.
+pub fn diff_text(before: &[u8], after: &[u8], options: &LineOptions) -> FileDiff {
+    match is_comparable(before) && is_comparable(after) {
+        true => hunks::compare(before, after, options),
+        false => FileDiff {
+            is_binary: true,
+            ..FileDiff::default()
+        },
+    }
+}
+
 /// The text of one side; `None` if it is no text. For a submodule, the line that git shows.
 fn content(objects: &Objects, side: Option<&Side>) -> Result<Option<Vec<u8>>, ReadError> {
     let Some(side) = side else {

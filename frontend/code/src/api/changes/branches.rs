@@ -7,7 +7,7 @@ use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Repo, Write};
 use git_id::RefName;
-use git_store::{CommitWriteError, RefUpdate, View};
+use git_store::View;
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 use crate::api::branches::load;
 use crate::api::changes::caller::Caller;
 use crate::api::model::Branch;
-use crate::content::{Expected, Revision, branch_name};
+use crate::content::{Expected, Revision, create_branch, delete_branch};
 
 /// Options for creating a branch.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -58,19 +58,7 @@ pub(crate) async fn create(
         .await?
         .tip;
     let new_name = body.new_branch_name.clone();
-    let write = writer.write(move |context| {
-        let name = branch_name(&new_name)?;
-        if context.refs.get(&name).is_some() {
-            return Err(CommitWriteError::BranchExists {
-                name: new_name.clone(),
-            });
-        }
-        Ok(RefUpdate {
-            name,
-            old: None,
-            new: Some(start),
-        })
-    });
+    let write = writer.write(move |context| create_branch(context.refs, &new_name, start));
     write.await?;
     let name = &body.new_branch_name;
     let branch = load(
@@ -100,19 +88,7 @@ pub(crate) async fn delete(
     repo: Repo<Write>,
 ) -> Result<StatusCode, ApiError> {
     let writer = caller.writer(&state, repo);
-    let write = writer.write(move |context| {
-        let name = branch_name(&branch)?;
-        match context.refs.get(&name) {
-            Some(entry) => Ok(RefUpdate {
-                old: Some(entry.id),
-                new: None,
-                name,
-            }),
-            None => Err(CommitWriteError::BranchNotFound {
-                name: branch.clone(),
-            }),
-        }
-    });
+    let write = writer.write(move |context| delete_branch(context.refs, &branch));
     write.await?;
     Ok(StatusCode::NO_CONTENT)
 }

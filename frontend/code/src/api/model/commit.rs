@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::api::model::Verification;
-use crate::content::{parent_tree, truncate_lossy};
+use crate::content::{decode_path, parent_tree, read_decoded_commit, truncate_lossy};
 use crate::limits::MAX_LISTED_FILES;
 
 /// A commit.
@@ -65,7 +65,7 @@ pub(crate) struct AffectedFile {
 impl AffectedFile {
     fn new(change: &FileChange) -> Self {
         Self {
-            filename: String::from_utf8_lossy(change.path()).into_owned(),
+            filename: decode_path(change.path()),
             status: match (&change.before, &change.after) {
                 (None, _) => "added",
                 (_, None) => "removed",
@@ -184,7 +184,7 @@ impl Commit {
         urls: &RepoUrls,
         details: CommitDetails,
     ) -> Result<Option<Self>, ReadError> {
-        let Some(parsed) = services.objects().commit(id)? else {
+        let Some(parsed) = read_decoded_commit(services.objects(), id)? else {
             return Ok(None);
         };
         let mut commit = Self::new(id, &parsed, urls);

@@ -17,4 +17,5 @@ pub(super) use object::{
     AnnotatedTag, Blob, ContentLinks, Contents, GitObject, Reference, Tree, TreeEntry,
 };
 pub(super) use tag::{Tag, TagCommit};
-pub(super) use verification::{PayloadUser, Verification};
+pub(super) use verification::PayloadUser;
+pub(crate) use verification::Verification;

@@ -59,6 +59,22 @@ impl Verification {
         Ok(signed.map_or_else(Self::unsigned, |signed| Self::check(&signed)))
     }
 
+    /// Returns the account and key of a verified signature.
+    pub(crate) fn verified_by(&self) -> Option<&str> {
+        self.verified.then_some(self.reason.as_str())
+    }
+
+    /// Returns why a signature is not verified; `None` if it is, or if there is none.
+    pub(crate) fn problem(&self) -> Option<&'static str> {
+        match self.reason.as_str() {
+            _ if self.verified => None,
+            NOT_SIGNED => None,
+            MALFORMED => Some("The signature is malformed."),
+            MISMATCH => Some("The signature does not match the commit, or its key is not valid."),
+            _ => Some("The key does not belong to an account with the committer's address."),
+        }
+    }
+
     pub(crate) fn unsigned() -> Self {
         Self {
             verified: false,

@@ -27,7 +27,7 @@ pub(crate) enum Expected {
 }
 
 /// The kind of revision in a page URL.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum RefKind {
     Branch,
     Tag,
@@ -204,6 +204,12 @@ async fn evaluate(
 ) -> Result<Revision, RevisionError> {
     let not_found = || RevisionError::NotFound(text.to_owned());
     let (spec, refs) = (spec.ok_or_else(not_found)?, view.snapshot());
+    // A push ensures that a branch points to a commit, so the usual case needs no objects.
+    if let (Start::Ref(branch), [], Expected::Commit) = (&spec.start, &spec.steps[..], expected)
+        && branch.name.as_branch().is_some()
+    {
+        return Ok(Revision::of_ref(&refs, &branch.name, branch.id, branch.id));
+    }
     let resolution = view.run(move |services| {
         let resolver = Resolver {
             refs: &refs,

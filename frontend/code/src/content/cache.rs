@@ -1,0 +1,50 @@
+//! Bounded in-memory caches for results that follow from immutable objects.
+//!
+//! A cache is shared by all repositories, so look up only ids that the request has already found in
+//! a repository that the viewer may read.
+
+use std::hash::Hash;
+use std::sync::Arc;
+
+use quick_cache::sync::{Cache, DefaultLifecycle};
+use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
+
+/// The number of shards. An entry larger than one shard's capacity is not kept.
+const SHARDS: usize = 4;
+
+/// The size of a typical entry, in bytes.
+const TYPICAL_BYTES: u64 = 16 << 10;
+
+/// The bytes that an entry is charged for its key and bookkeeping.
+const ENTRY_BYTES: u64 = 1 << 10;
+
+/// A value whose memory use can be estimated.
+pub(crate) trait Weight {
+    /// Returns about how many bytes the value keeps in memory.
+    fn weight(&self) -> usize;
+}
+
+/// Charges an entry by the [`Weight`] of its value.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ByWeight;
+
+impl<K, V: Weight> Weighter<K, Arc<V>> for ByWeight {
+    fn weight(&self, _: &K, value: &Arc<V>) -> u64 {
+        ENTRY_BYTES + V::weight(value) as u64
+    }
+}
+
+/// A cache that is limited by the total size of its values.
+pub(crate) type SizedCache<K, V> = Cache<K, Arc<V>, ByWeight>;
+
+/// Creates a cache that holds about `bytes`.
+pub(crate) fn sized_cache<K: Eq + Hash, V: Weight>(bytes: u64) -> SizedCache<K, V> {
+    let options = OptionsBuilder::new()
+        .shards(SHARDS)
+        .estimated_items_capacity(usize::try_from(bytes / TYPICAL_BYTES).unwrap_or(usize::MAX))
+        .weight_capacity(bytes)
+        .build()
+        .expect("the capacity is set");
+    let (hasher, lifecycle) = (DefaultHashBuilder::default(), DefaultLifecycle::default());
+    Cache::with_options(options, ByWeight, hasher, lifecycle)
+}

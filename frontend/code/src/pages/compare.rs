@@ -1,0 +1,191 @@
+//! Compares two revisions of a repository.
+
+use axum::extract::Path;
+use axum::response::{IntoResponse, Response};
+use frontend_core::request::encode_path;
+use frontend_ui::components::{Alert, Button, EmptyState, Heading};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{Errors, Field};
+use frontend_ui::format::plural;
+use frontend_ui::icons;
+use frontend_ui::redirect::redirect;
+use git_id::ObjectId;
+use git_services::{Comparison, Services};
+use http::StatusCode;
+use maud::{Markup, Render, html};
+
+use crate::content::{CommitPatch, Expected, Revision, RevisionError, TreeNode, format_diff};
+use crate::limits::{MAX_DISPLAYED_COMMITS, MAX_SUGGESTED_REFS};
+use crate::pages::commit::patch_response;
+use crate::pages::context::CodePage;
+use crate::pages::diff;
+use crate::pages::summary::commit_list;
+use crate::pages::toolbar::{BRANCHES, TAGS, ref_names};
+
+/// Returns the address of the comparison of `head` with `base`.
+pub(super) fn compare_url(page: &CodePage, base: &str, head: &str) -> String {
+    format!(
+        "{}/compare/{}...{}",
+        page.url,
+        encode_path(base),
+        encode_path(head)
+    )
+}
+
+/// `GET /{owner}/{repo}/compare`: shows the picker, or redirects to what was picked.
+pub(super) async fn pick(page: CodePage) -> Result<Response, PageError> {
+    let (base, head) = (page.query("base"), page.query("head"));
+    if !head.is_empty() {
+        return Ok(redirect(compare_url(&page, &base, &head)).into_response());
+    }
+    let hint = "Choose two branches, tags or commits to see what changed between them.";
+    let content = EmptyState::new(icons::LuGitCompareArrows, "Nothing to compare yet", hint);
+    respond(
+        &page,
+        page.default_branch(),
+        "",
+        &Errors::new(),
+        content.render(),
+    )
+    .await
+}
+
+/// `GET /{owner}/{repo}/compare/{base}...{head}`: shows what `head` changed since their common
+/// ancestor. With two dots it compares the trees directly; with `.diff` it returns text.
+pub(super) async fn show(
+    Path((_, _, range)): Path<(String, String, String)>,
+    page: CodePage,
+) -> Result<Response, PageError> {
+    let range = range.trim_end_matches('/');
+    let (is_text, range) = range
+        .strip_suffix(".diff")
+        .map_or((false, range), |range| (true, range));
+    let is_direct = !range.contains("...") && range.contains("..");
+    let (base, head) = range
+        .split_once(if is_direct { ".." } else { "..." })
+        .unwrap_or(("", range));
+    let [base, head] = [base, head].map(|name| {
+        if name.is_empty() {
+            page.default_branch()
+        } else {
+            name
+        }
+    });
+    let mut errors = Errors::new().with_status(StatusCode::NOT_FOUND);
+    let from = resolve(&page, "base", base, &mut errors).await?;
+    let to = resolve(&page, "head", head, &mut errors).await?;
+    let Some((from, to)) = from.zip(to) else {
+        return respond(&page, base, head, &errors, html! {}).await;
+    };
+    let comparison = page
+        .view
+        .run(move |services| services.compare(&from, &to))
+        .await?;
+    let start = comparison.base.filter(|_| !is_direct).unwrap_or(from);
+    if is_text {
+        let read = page.view.run(move |services| {
+            let [old, new] = [start, to].map(|commit| TreeNode::root(services.objects, &commit));
+            let Some((old, new)) = old?.zip(new?) else {
+                return Ok(CommitPatch::NotFound);
+            };
+            Ok(format_diff(services, Some(&old.id), &new.id)?
+                .map_or(CommitPatch::TooLarge, CommitPatch::Text))
+        });
+        return patch_response(read.await?);
+    }
+    let content = match start == to {
+        true => {
+            let text = html! { code { (base) } " has all commits of " code { (head) } "." };
+            let empty = EmptyState::new(
+                icons::LuGitCompareArrows,
+                "There is nothing to compare",
+                text,
+            );
+            empty
+                .action(Button::link("Swap the two", compare_url(&page, head, base)))
+                .render()
+        }
+        false => Box::pin(changes(&page, comparison, start, to)).await?,
+    };
+    respond(&page, base, head, &errors, content).await
+}
+
+/// Resolves one side. A name that leads nowhere becomes an error of its field.
+async fn resolve(
+    page: &CodePage,
+    field: &str,
+    name: &str,
+    errors: &mut Errors,
+) -> Result<Option<ObjectId>, PageError> {
+    match Revision::resolve_branch_first(&page.view, name, Expected::Commit).await {
+        Ok(revision) => return Ok(Some(revision.tip)),
+        Err(RevisionError::View(error)) => return Err(error.into()),
+        Err(error) => errors.add(field, error.to_string()),
+    }
+    Ok(None)
+}
+
+async fn changes(
+    page: &CodePage,
+    comparison: Comparison,
+    start: ObjectId,
+    end: ObjectId,
+) -> Result<Markup, PageError> {
+    let Comparison {
+        base,
+        mut ahead,
+        behind,
+    } = comparison;
+    let total = ahead.len();
+    ahead.truncate(MAX_DISPLAYED_COMMITS);
+    let commits = commit_list(page, ahead, "").await?;
+    let changes = diff::render(page, Some(start), end).await?;
+    Ok(html! {
+        @if base.is_none() { (Alert::info("These revisions have no common ancestor, so their files are compared directly.")) }
+        details.compare-commits open[total <= 10] {
+            summary {
+                strong { (plural(total as u64, "commit", "commits")) " ahead" }
+                @if behind > 0 { ", " (plural(behind as u64, "commit", "commits")) " behind" }
+                @if total > MAX_DISPLAYED_COMMITS { "; the newest " (MAX_DISPLAYED_COMMITS) " are listed" }
+            }
+            (commits)
+        }
+        (changes)
+    })
+}
+
+async fn respond(
+    page: &CodePage,
+    base: &str,
+    head: &str,
+    errors: &Errors,
+    result: Markup,
+) -> Result<Response, PageError> {
+    let field = |name: &str, label: &str, value: &str| {
+        let branches = ref_names(page, BRANCHES, "").take(MAX_SUGGESTED_REFS);
+        let tags = ref_names(page, TAGS, "").rev().take(MAX_SUGGESTED_REFS);
+        let field = Field::text(name, label)
+            .value(value)
+            .placeholder("Branch, tag or commit");
+        field
+            .suggestions(branches.chain(tags))
+            .autocomplete("off")
+            .required()
+            .errors(errors)
+    };
+    let content = html! {
+        (Heading::page("Compare changes"))
+        form.compare-picker method="get" action={ (page.url) "/compare" } {
+            (field("base", "Base", base))
+            (field("head", "Compare", head))
+            (Button::submit("Compare").primary())
+        }
+        (result)
+    };
+    let title = if head.is_empty() {
+        "Compare".to_owned()
+    } else {
+        format!("Comparing {base}...{head}")
+    };
+    Ok((errors.status(), page.render(&title, content).await?).into_response())
+}

@@ -1,0 +1,278 @@
+use std::sync::Arc;
+
+use axum::body::{Body, to_bytes};
+use domain::lfs::LfsObject;
+use frontend_markup::media_type;
+use frontend_ui::components::{Button, Tone, badge};
+use frontend_ui::error::PageError;
+use frontend_ui::form::Confirm;
+use frontend_ui::format::{byte_size, plural};
+use frontend_ui::icons;
+use git_id::ObjectId;
+use git_pack::{Objects, ReadError};
+use git_services::Mode;
+use http::{HeaderMap, Method, StatusCode};
+use maud::{Markup, html};
+
+use super::preview::{Format, Preview, Request, notice};
+use super::submodule::Submodule;
+use crate::content::{
+    RefKind, TreeNode, Weight, blob_size, decode_path, parse_pointer, read_blob,
+    read_submodule_urls,
+};
+use crate::limits::{MAX_DISPLAYED_FILE_BYTES, MAX_EDITABLE_FILE_BYTES, MAX_SYMLINK_BYTES};
+use crate::pages::context::CodePage;
+use crate::pages::location::{Location, short_id};
+use crate::pages::toolbar;
+
+const SVG: &str = "image/svg+xml";
+
+/// A file, a symbolic link or a submodule.
+pub(super) struct File {
+    id: ObjectId,
+    mode: Mode,
+    /// The size in bytes; for an LFS pointer, that of its object.
+    size: u64,
+    lfs: Option<LfsObject>,
+    content: Content,
+}
+
+enum Content {
+    Preview(Arc<Preview>),
+    /// An LFS object that is rendered once it is known to belong to the repository.
+    Pending(Request),
+    /// An image, audio or video file of this media type.
+    Media(&'static str),
+    TooLarge,
+    /// The link's text, and the path that it leads to.
+    Link(String, Option<String>),
+    Submodule(Submodule),
+}
+
+impl Weight for File {
+    fn weight(&self) -> usize {
+        match &self.content {
+            Content::Preview(preview) => preview.weight(),
+            Content::Link(text, _) => 2 * text.len(),
+            _ => 0,
+        }
+    }
+}
+
+impl File {
+    pub(super) fn read(
+        objects: &Objects,
+        location: &Location,
+        node: &TreeNode,
+        as_source: bool,
+    ) -> Result<Self, ReadError> {
+        let (tip, path) = (&location.tip, &location.path);
+        let (mut size, mut lfs) = (0, None);
+        let content = match node.mode {
+            Mode::Submodule => {
+                Content::Submodule(Submodule::new(node, &read_submodule_urls(objects, tip)?))
+            }
+            Mode::Link => {
+                let text = read_blob(objects, &node.id, MAX_SYMLINK_BYTES)?.unwrap_or_default();
+                let target = TreeNode::follow(objects, tip, path)?;
+                Content::Link(
+                    decode_path(&text),
+                    target.map(|target| decode_path(&target.path)),
+                )
+            }
+            _ => {
+                let bytes = read_blob(objects, &node.id, MAX_DISPLAYED_FILE_BYTES)?;
+                lfs = bytes.as_deref().and_then(parse_pointer);
+                size = lfs.map_or(blob_size(objects, &node.id)?, |object| object.size);
+                let format = Format::rendered(location, path).filter(|_| !as_source);
+                let request = Request {
+                    blob: node.id,
+                    is_lfs: lfs.is_some(),
+                    path: path.clone(),
+                    format: format.unwrap_or(Format::Source),
+                };
+                match (media_type(path), bytes) {
+                    (Some(media), _) if !(as_source && media == SVG) => Content::Media(media),
+                    (_, Some(_)) if lfs.is_some() && size <= MAX_DISPLAYED_FILE_BYTES => {
+                        Content::Pending(request)
+                    }
+                    (_, Some(bytes)) if lfs.is_none() => Content::Preview(request.render(&bytes)),
+                    _ => Content::TooLarge,
+                }
+            }
+        };
+        Ok(Self {
+            id: node.id,
+            mode: node.mode,
+            size,
+            lfs,
+            content,
+        })
+    }
+
+    pub(super) async fn render(
+        &self,
+        page: &CodePage,
+        location: &Location,
+        as_source: bool,
+        commit_bar: Markup,
+    ) -> Result<Markup, PageError> {
+        let lfs = &page.visitor.state().forge.lfs;
+        let stored = match self.lfs {
+            Some(pointer) => lfs.find(page.repo.key, &[pointer.id]).await?.pop(),
+            None => None,
+        };
+        let preview = match (&self.content, stored) {
+            (Content::Preview(preview), _) => Some(Arc::clone(preview)),
+            (Content::Pending(request), Some(object))
+                if object.size <= MAX_DISPLAYED_FILE_BYTES =>
+            {
+                Some(Box::pin(preview_lfs_object(page, request, object)).await?)
+            }
+            _ => None,
+        };
+        let text = preview.as_ref().and_then(|preview| preview.text);
+        Ok(html! {
+            h1.visually-hidden { (location.path) }
+            div.tools { (toolbar::path_bar(page, location, "src")) div.row.end { (toolbar::go_to_file(location, "src")) } }
+            div.card.last-commit { (commit_bar) }
+            section.card.file-card aria-label="File" {
+                header { (self.views(location, as_source, text.is_some())) (self.details(text)) (self.actions(page, location, text)) }
+                @if let Some(preview) = &preview {
+                    (preview.html)
+                } @else if self.lfs.is_some() && stored.is_none() {
+                    (notice(html! { "This LFS object was never uploaded. Run " code { "git lfs push --all" } "." }))
+                } @else {
+                    (self.body(page, location))
+                }
+            }
+        })
+    }
+
+    /// Renders the switch between the preview, the source and the blame.
+    fn views(&self, location: &Location, as_source: bool, is_text: bool) -> Markup {
+        let (path, url) = (&location.path, location.url_of("src"));
+        let is_svg = media_type(path) == Some(SVG);
+        let has_preview = is_svg || Format::rendered(location, path).is_some();
+        let source = if has_preview {
+            format!("{url}?display=source")
+        } else {
+            url.clone()
+        };
+        html! {
+            @if self.mode.is_file() && (is_text || is_svg) {
+                div.button-group {
+                    @if has_preview { (Button::link("Preview", &url).small().pressed(!as_source)) }
+                    (Button::link("Code", source).small().pressed(as_source || !has_preview))
+                    @if self.lfs.is_none() { (Button::link("Blame", location.url_of("blame")).small()) }
+                }
+            }
+        }
+    }
+
+    fn details(&self, text: Option<(usize, &str)>) -> Markup {
+        html! {
+            span.faint.small {
+                @match self.mode {
+                    Mode::Link => { "Symbolic link" }
+                    Mode::Submodule => { "Submodule" }
+                    _ => {
+                        @if let Some((lines, _)) = text { (plural(lines as u64, "line", "lines")) " · " }
+                        (byte_size(self.size))
+                        @if let Some((_, encoding)) = text.filter(|(_, name)| *name != "UTF-8") { " · " (encoding) }
+                    }
+                }
+            }
+            @if self.mode == Mode::Executable { (badge(Tone::Neutral, "Executable")) }
+            @if self.lfs.is_some() { (badge(Tone::Info, "Stored with Git LFS")) }
+        }
+    }
+
+    fn actions(&self, page: &CodePage, location: &Location, text: Option<(usize, &str)>) -> Markup {
+        let can_change =
+            location.kind == RefKind::Branch && page.can_write() && self.mode != Mode::Submodule;
+        let is_editable = matches!(text, Some((_, "UTF-8")))
+            && self.lfs.is_none()
+            && self.size <= MAX_EDITABLE_FILE_BYTES;
+        html! {
+            div.row.end {
+                @if self.mode != Mode::Submodule { (Button::link("Raw", self.download_url(location)).small()) }
+                (Button::link("Permalink", location.permalink("src")).icon_only(icons::LuLink).small().class("keeps-lines"))
+                @if can_change {
+                    @if is_editable { (Button::link("Edit", location.url_of("edit")).icon_only(icons::LuPencil).small()) }
+                    (Confirm::new(&page.visitor, location.url_of("edit"), "Delete file")
+                        .message(html! { "This commits the deletion of " code { (location.path) } " to " code { (location.name) } "." })
+                        .hidden("action", "delete")
+                        .hidden("sha", self.id)
+                        .trigger(Button::plain("Delete").icon_only(icons::LuTrash2).small().danger()))
+                }
+            }
+        }
+    }
+
+    fn download_url(&self, location: &Location) -> String {
+        location.url_of(if self.lfs.is_some() { "media" } else { "raw" })
+    }
+
+    /// Renders content that has no preview.
+    fn body(&self, page: &CodePage, location: &Location) -> Markup {
+        let url = self.download_url(location);
+        match &self.content {
+            Content::Media(media) => html! {
+                div.file-media {
+                    @match media.split('/').next() {
+                        Some("video") => { video src=(url) controls preload="metadata" {} }
+                        Some("audio") => { audio src=(url) controls preload="metadata" {} }
+                        _ => { img src=(url) alt=(location.path); }
+                    }
+                }
+            },
+            Content::Link(text, Some(path)) => notice(
+                html! { "This link leads to " a href=(location.url("src", path)) { (text) } "." },
+            ),
+            Content::Link(text, None) => notice(
+                html! { "This link leads to " code { (text) } ", which is not in the repository." },
+            ),
+            Content::Submodule(submodule) => notice(html! {
+                "This is the commit "
+                @match submodule.target(page) {
+                    Some(url) => { a href=(url) { (short_id(&submodule.commit)) } " of another repository." }
+                    None => { code { (submodule.commit) } " of another repository, whose web address is unknown." }
+                }
+            }),
+            Content::TooLarge | Content::Pending(_) | Content::Preview(_) => notice(html! {
+                "This file is too large to be shown; the limit is " (byte_size(MAX_DISPLAYED_FILE_BYTES)) ". "
+                a href=(url) { "Download it" } " instead."
+            }),
+        }
+    }
+}
+
+/// Renders a small LFS object of the repository.
+async fn preview_lfs_object(
+    page: &CodePage,
+    request: &Request,
+    object: LfsObject,
+) -> Result<Arc<Preview>, PageError> {
+    if let Some(preview) = request.cached() {
+        return Ok(preview);
+    }
+    let forge = &page.visitor.state().forge;
+    let blob = forge.lfs.blob(&page.repo, object).await?;
+    let response = forge
+        .blobs
+        .serve(&blob, &Method::GET, &HeaderMap::new())
+        .await?;
+    let content = to_bytes(
+        Body::new(response.into_body()),
+        usize::try_from(object.size).unwrap_or(0),
+    )
+    .await;
+    let message = "The LFS object could not be read. Try again later.";
+    let content = content.map_err(|_| PageError::new(StatusCode::SERVICE_UNAVAILABLE, message))?;
+    let request = request.clone();
+    Ok(page
+        .view
+        .read(move |_| Ok(request.render(&content)))
+        .await?)
+}
