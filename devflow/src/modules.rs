@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use frontend::{AppState, Module};
 use frontend_admin::AdminModule;
+use frontend_code::LicenseModule;
 use frontend_home::ActivityModule;
 use frontend_orgs::OrgsModule;
 use frontend_releases::ReleasesModule;
@@ -23,6 +24,7 @@ pub(crate) fn features(
     Ok(vec![
         Box::new(ActivityModule::new(state)),
         Box::new(OrgsModule::new(state)),
+        Box::new(LicenseModule::new(state)),
         Box::new(ReleasesModule::new(state)),
         Box::new(WikiModule::new(state)),
         Box::new(AdminModule::new(state)),

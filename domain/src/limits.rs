@@ -41,6 +41,12 @@ pub const TRANSFER_TEAMS: usize = 50;
 /// The most namespaces that are offered as the owner of a new repository.
 pub const CREATABLE_NAMESPACES: u32 = 1000;
 
+/// The longest topic, in characters.
+pub const TOPIC: usize = 35;
+
+/// The most topics of one repository.
+pub const TOPICS_PER_REPOSITORY: usize = 25;
+
 /// The most email addresses that one query looks up.
 pub const EMAILS_PER_QUERY: usize = 500;
 

@@ -187,6 +187,7 @@ mod tests {
             description: "",
             visibility: Default::default(),
             is_template: false,
+            disabled_units: Default::default(),
             default_branch: None,
             hash: HashKind::Sha1,
         };

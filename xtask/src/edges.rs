@@ -53,6 +53,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         &[
             "domain",
             "frontend-ssh",
+            "git-id",
             "git-pack",
             "git-store",
             "platform-blobs",

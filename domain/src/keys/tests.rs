@@ -38,6 +38,7 @@ async fn private_repository(forge: &Forge, owner: &User, name: &str) -> Reposito
         description: "",
         visibility: Default::default(),
         is_template: false,
+        disabled_units: Default::default(),
         default_branch: None,
         hash: git_id::HashKind::Sha1,
     };

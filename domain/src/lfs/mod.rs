@@ -13,6 +13,7 @@
 //!
 //! The protocols are in the frontend.
 
+mod copy;
 mod lock;
 #[cfg(test)]
 mod lock_tests;

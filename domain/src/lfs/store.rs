@@ -141,13 +141,13 @@ impl Lfs {
         }
     }
 
-    fn new_owner(&self) -> OwnerId {
+    pub(super) fn new_owner(&self) -> OwnerId {
         OwnerId::random(&*self.db.runtime().random)
     }
 
     /// Returns the statements that add the object's row. They conflict if the repository is not
     /// active or already has the object.
-    fn insert(
+    pub(super) fn insert(
         &self,
         repository: RepositoryKey,
         object: LfsObject,

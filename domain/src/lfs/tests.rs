@@ -146,6 +146,7 @@ pub(super) async fn create(forge: &Forge, owner: &User, name: &str) -> Repositor
         description: "",
         visibility: Default::default(),
         is_template: false,
+        disabled_units: Default::default(),
         default_branch: None,
         hash: HashKind::Sha1,
     };

@@ -78,10 +78,12 @@ pub enum Reason {
     },
 }
 
-/// Decides whether a viewer may perform an action on a repository's code. `None` stands for a
-/// repository that does not exist, and gets the same decision as a hidden one.
+/// Decides whether a viewer may perform an action on a repository's code, or on a
+/// [wiki](Repository::wiki). `None` stands for a repository that does not exist, and gets
+/// the same decision as a hidden one.
 pub fn authorize(viewer: &Viewer, action: Action, repository: Option<&Repository>) -> Access {
-    authorize_unit(viewer, action, Some(Unit::Code), repository)
+    let unit = repository.map(Repository::git_unit);
+    authorize_unit(viewer, action, unit, repository)
 }
 
 /// Decides whether a viewer may perform an action on a unit of a repository, or with `None` on any

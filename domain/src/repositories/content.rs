@@ -1,6 +1,6 @@
 use storage_node_api::order::{Answer, Query, ReadError};
 use storage_node_api::refs::RefList;
-use storage_node_api::{ReadPoint, repository};
+use storage_node_api::{ReadPoint, RepositoryId, repository};
 
 use crate::Failure;
 use crate::repositories::{Repositories, Repository};
@@ -37,10 +37,17 @@ impl Repositories {
         &self,
         repository: &Repository,
     ) -> Result<repository::Repository, ContentError> {
-        let query = Query::Repository(repository.storage);
+        self.record_of(repository.storage).await
+    }
+
+    pub(super) async fn record_of(
+        &self,
+        id: RepositoryId,
+    ) -> Result<repository::Repository, ContentError> {
+        let query = Query::Repository(id);
         match self
             .storage
-            .read(repository.slot(), ReadPoint::Linearizable, query)
+            .read(id.slot(), ReadPoint::Linearizable, query)
             .await?
         {
             Answer::Repository(Some(record)) => Ok(record),

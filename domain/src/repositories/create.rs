@@ -6,7 +6,7 @@ use storage_node_api::{DedupDomain, RepositoryId};
 
 use crate::accounts::Owner;
 use crate::limits::DESCRIPTION;
-use crate::permissions::table;
+use crate::permissions::{Unit, Units, table};
 use crate::repositories::repository::{Row, State};
 use crate::repositories::service::{MAY_CREATE, creator_in, insert};
 use crate::repositories::{
@@ -28,6 +28,8 @@ pub struct NewRepository<'a> {
     pub visibility: RepositoryVisibility,
     /// Whether it is a template.
     pub is_template: bool,
+    /// The units to turn off. The code unit stays on.
+    pub disabled_units: Units,
     /// The branch that HEAD names; `main` if `None`.
     pub default_branch: Option<&'a str>,
     /// The hash that names its objects.
@@ -120,6 +122,7 @@ impl Repositories {
             hash: new.hash,
             visibility: new.visibility,
             is_template: new.is_template,
+            disabled_units: Units(new.disabled_units.0 & !Unit::Code.bit()),
             description: new.description.to_owned(),
             watcher_count: social::initial_watchers(),
             grant: creator_in(&namespace).1,
@@ -214,17 +217,20 @@ impl Repositories {
         let key = row.repository.key;
         row.repository.visibility = new.repository.visibility;
         row.repository.is_template = new.repository.is_template;
+        row.repository.disabled_units = new.repository.disabled_units;
         row.repository.description = new.repository.description;
         row.repository.grant = new.repository.grant;
         let update = sql!(
             "UPDATE repositories SET is_private = $1, is_internal = $2, is_template = $3, \
-             description = $4, updated = $5 WHERE id = $6 AND state = 'creating'",
+             description = $4, updated = $5, disabled_units = $7 \
+             WHERE id = $6 AND state = 'creating'",
             row.repository.visibility.is_private(),
             row.repository.visibility.is_internal(),
             row.repository.is_template,
             row.repository.description,
             self.db.now(),
             key,
+            row.repository.disabled_units,
         );
         let mut statements = vec![update.guarded(Guard::Rows(1))];
         // Two people who ask for one name must not end up sharing the repository.

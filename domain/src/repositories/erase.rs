@@ -11,6 +11,7 @@ use async_trait::async_trait;
 use platform_db::{Batch, DbError, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
+use storage_node_api::RepositoryId;
 use storage_node_api::order::{Command, Refusal};
 
 use crate::limits::DELETE_BATCH;
@@ -112,10 +113,11 @@ impl Repositories {
         .await
     }
 
-    /// Deletes the record in the storage tier, then a bounded amount of each module's data, and the
+    /// Deletes its and its wiki's records, then a bounded amount of each module's data, and the
     /// repository's row once nothing else is left.
     async fn erase_round(&self, repository: &Repository) -> Result<Progress, JobError> {
-        self.delete_record(repository).await?;
+        self.delete_record(repository.storage).await?;
+        self.delete_record(repository.wiki().storage).await?;
         let steps = (self.purge_steps.read())
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
@@ -134,6 +136,14 @@ impl Repositories {
                 key
             ),
             sql!("DELETE FROM removed_repositories WHERE id = $1", key),
+            sql!(
+                "DELETE FROM repository_topics WHERE repository_id = $1",
+                key
+            ),
+            sql!(
+                "DELETE FROM repository_licenses WHERE repository_id = $1",
+                key
+            ),
             sql!("DELETE FROM collaborators WHERE repository_id = $1", key),
             sql!(
                 "DELETE FROM team_repositories WHERE repository_id = $1",
@@ -176,13 +186,10 @@ impl Repositories {
         Ok(Progress::more_if(has_more))
     }
 
-    /// Seals and deletes the repository's record in its group. Does nothing if it is gone.
-    async fn delete_record(&self, repository: &Repository) -> Result<(), CommitError> {
-        for command in [
-            Command::SealRepository(repository.storage),
-            Command::DeleteRepository(repository.storage),
-        ] {
-            match self.commits.commit(repository.slot(), command).await {
+    /// Seals and deletes a record in the storage tier. Does nothing if it is gone.
+    pub(super) async fn delete_record(&self, id: RepositoryId) -> Result<(), CommitError> {
+        for command in [Command::SealRepository(id), Command::DeleteRepository(id)] {
+            match self.commits.commit(id.slot(), command).await {
                 Ok(_) => {}
                 Err(CommitError::Refused(Refusal::NoRepository(_))) => break,
                 Err(error) => return Err(error),

@@ -6,8 +6,9 @@ use platform_db::{DbError, SqlBuilder, Statement, sql};
 
 use crate::accounts::USER_IS_LISTED;
 use crate::limits::SEARCH_ALTERNATIVES;
-use crate::permissions::{Rights, granted_repositories, visible_repositories};
+use crate::permissions::{Rights, granted_repositories, visible_accounts, visible_repositories};
 use crate::repositories::repository::select_rows;
+use crate::repositories::topics::normalize_topic;
 use crate::repositories::{Repositories, Repository};
 use crate::search::contains;
 use crate::{AccountId, Page, RepositoryKey, Slice, TeamId, Viewer};
@@ -23,7 +24,7 @@ pub struct Filter<'a> {
     pub granted_to: Option<AccountId>,
     /// Only those of this team, without the ones that it inherits.
     pub team: Option<TeamId>,
-    /// Text in the name, in any case, or `owner/name`. Commas separate alternatives.
+    /// Text in the name, in any case, a whole topic, or `owner/name`. Commas separate alternatives.
     pub text: Option<&'a str>,
     /// Whether the text may also be in the description.
     pub in_description: bool,
@@ -35,6 +36,14 @@ pub struct Filter<'a> {
     pub is_fork: Option<bool>,
     /// Only archived or only writable ones.
     pub is_archived: Option<bool>,
+    /// Only templates or only other repositories.
+    pub is_template: Option<bool>,
+    /// Only those with this topic, or with any of several that commas separate.
+    pub topic: Option<&'a str>,
+    /// Only those that this account does not own.
+    pub excluded_owner: Option<AccountId>,
+    /// Only those that this account has starred, if the viewer may see the account.
+    pub starred_by: Option<AccountId>,
     /// The sort key.
     pub sort: Sort,
     /// Whether to reverse the order.
@@ -164,6 +173,23 @@ fn select(mut query: SqlBuilder, viewer: &Viewer, filter: &Filter<'_>) -> SqlBui
     if let Some(is_private) = filter.is_private {
         query.push(sql!("AND r.is_private = $1", is_private));
     }
+    if let Some(is_template) = filter.is_template {
+        query.push(sql!("AND r.is_template = $1", is_template));
+    }
+    if let Some(owner) = filter.excluded_owner {
+        query.push(sql!("AND r.owner_id <> $1", owner));
+    }
+    if let Some(account) = filter.starred_by {
+        let starred = "AND r.id IN (SELECT s.repository_id FROM stars s \
+                       JOIN users u ON u.id = s.account_id WHERE s.account_id = $1 AND";
+        query
+            .push(sql!(starred, account))
+            .push(visible_accounts(viewer))
+            .push(sql!(")"));
+    }
+    if let Some(topics) = filter.topic {
+        query.push(sql!("AND")).push(has_topic(topics));
+    }
     for (column, is_set) in [
         ("fork_of", filter.is_fork),
         ("archived", filter.is_archived),
@@ -180,7 +206,7 @@ fn select(mut query: SqlBuilder, viewer: &Viewer, filter: &Filter<'_>) -> SqlBui
 }
 
 fn push_search(query: &mut SqlBuilder, text: &str, in_description: bool) {
-    query.push(sql!("AND (1 = 0"));
+    query.push(sql!("AND (")).push(has_topic(text));
     let words = text.splitn(SEARCH_ALTERNATIVES, ',').map(str::trim);
     for word in words.filter(|word| !word.is_empty()) {
         let name = match word.contains('/') {
@@ -193,4 +219,16 @@ fn push_search(query: &mut SqlBuilder, text: &str, in_description: bool) {
         }
     }
     query.push(sql!(")"));
+}
+
+/// Returns the condition that a repository has one of these comma-separated topics.
+fn has_topic(text: &str) -> Statement {
+    let names = text.splitn(SEARCH_ALTERNATIVES, ',');
+    SqlBuilder::new(sql!("r.id IN (SELECT repository_id FROM repository_topics"))
+        .push_in(
+            "WHERE topic",
+            names.filter_map(|name| normalize_topic(name).ok()),
+        )
+        .push(sql!(")"))
+        .build()
 }

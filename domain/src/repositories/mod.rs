@@ -17,6 +17,7 @@
 //!
 //! Not here: objects and pushes, which are git's.
 
+mod classification;
 mod collaborators;
 mod content;
 mod create;
@@ -39,12 +40,15 @@ mod restore;
 mod service;
 #[cfg(test)]
 mod tests;
+mod topics;
 mod transfer;
 #[cfg(test)]
 mod undelete_tests;
 mod unnamed;
 mod visibility;
+mod wiki;
 
+pub use classification::Classification;
 pub use collaborators::Collaborator;
 pub use content::ContentError;
 pub use create::{CreateRepositoryError, NewRepository};
@@ -64,6 +68,8 @@ pub use repository::Repository;
 pub use restore::RestoreError;
 pub use service::Repositories;
 pub(crate) use service::is_unmoved;
+pub use topics::{Topic, TopicError, TopicSet};
 pub use transfer::{PendingTransfer, TransferError};
 pub use unnamed::RemoveUnnamedError;
 pub use visibility::RepositoryVisibility;
+pub use wiki::{CreateWikiError, split_wiki_name};

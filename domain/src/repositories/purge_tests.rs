@@ -59,6 +59,7 @@ async fn create(forge: &Forge, owner: &User, name: &str) -> Repository {
         description: "",
         visibility: RepositoryVisibility::Public,
         is_template: false,
+        disabled_units: Default::default(),
         default_branch: None,
         hash: HashKind::Sha1,
     };

@@ -22,6 +22,7 @@ fn new(name: &str, is_private: bool) -> NewRepository<'_> {
         description: "",
         visibility: RepositoryVisibility::private_if(is_private),
         is_template: false,
+        disabled_units: Default::default(),
         default_branch: None,
         hash: HashKind::Sha1,
     }

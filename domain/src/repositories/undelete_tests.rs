@@ -20,6 +20,7 @@ async fn create(forge: &Forge, owner: &User, name: &str) -> Repository {
         description: "kept",
         visibility: Default::default(),
         is_template: false,
+        disabled_units: Default::default(),
         default_branch: None,
         hash: HashKind::Sha1,
     };

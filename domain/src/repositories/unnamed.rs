@@ -1,10 +1,10 @@
 use platform_db::DbError;
 use storage_node_api::RepositoryId;
 use storage_node_api::metadata::Value;
-use storage_node_api::order::{Command, Refusal};
 
 use crate::CommitError;
 use crate::repositories::Repositories;
+use crate::repositories::wiki::wiki_counterpart;
 
 /// Why not all were removed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -22,22 +22,18 @@ impl Repositories {
     /// state; how many there were. A restore leaves some, of those that
     /// were made between its backup's reading of facts and of groups, and so does
     /// who finishes a creation that was deleted meanwhile. A row comes before its
-    /// record, so that nothing with a name is removed.
+    /// record, so that nothing with a name is removed. A wiki counts as named by its repository's row.
     pub async fn remove_unnamed(&self, ids: &[RepositoryId]) -> Result<u32, RemoveUnnamedError> {
         let mut removed = 0;
         for id in ids {
-            let sql = "SELECT id FROM repositories WHERE storage = $1 \
-                       UNION ALL SELECT id FROM removed_repositories WHERE storage = $1";
-            let named = self.db.query(sql, [Value::from(id.to_string())]).await?;
+            let sql = "SELECT id FROM repositories WHERE storage IN ($1, $2) \
+                       UNION ALL SELECT id FROM removed_repositories WHERE storage IN ($1, $2)";
+            let ids = [*id, wiki_counterpart(*id)].map(|id| Value::from(id.to_string()));
+            let named = self.db.query(sql, ids).await?;
             if !named.is_empty() {
                 continue;
             }
-            for command in [Command::SealRepository(*id), Command::DeleteRepository(*id)] {
-                match self.commits.commit(id.slot(), command).await {
-                    Ok(_) | Err(CommitError::Refused(Refusal::NoRepository(_))) => {}
-                    Err(error) => return Err(error.into()),
-                }
-            }
+            self.delete_record(*id).await?;
             removed += 1;
         }
         Ok(removed)

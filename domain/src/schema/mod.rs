@@ -24,6 +24,7 @@ const STEPS: &[(&str, &str)] = &[
     ("audit", include_str!("audit.sql")),
     ("access", include_str!("access.sql")),
     ("social", include_str!("social.sql")),
+    ("topics", include_str!("topics.sql")),
 ];
 
 /// All migrations, in order.

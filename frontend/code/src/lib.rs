@@ -3,6 +3,7 @@
 mod api;
 mod content;
 mod limits;
+mod manage;
 mod pages;
 
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use utoipa_axum::router::OpenApiRouter;
 
+pub use manage::LicenseModule;
 pub use pages::go_import;
 
 /// The repositories module.
@@ -25,12 +27,14 @@ impl Module for CodeModule {
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes()
+        pages::routes().merge(manage::routes())
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
         let code = NavigationEntry::new(NavigationArea::Repository, "Code", "");
-        vec![code.icon(icons::LuCode).order(10).unit(Unit::Code)]
+        let mut entries = manage::navigation();
+        entries.push(code.icon(icons::LuCode).order(10).unit(Unit::Code));
+        entries
     }
 
     fn assets(&self) -> Vec<Asset> {

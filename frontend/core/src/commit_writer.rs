@@ -4,11 +4,15 @@ use std::any::Any;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use domain::{Repository, Viewer};
+use axum::extract::FromRequestParts;
+use domain::{Repository, Unit, Viewer};
 use git_store::{CommitWriteError, CommitWriter, WriteAdmission};
+use http::StatusCode;
+use http::request::Parts;
 
 use crate::AppState;
 use crate::admission::{Admission, Cost, Tenant};
+use crate::api::ApiError;
 use crate::request::{Peer, RequestId};
 
 impl AppState {
@@ -26,10 +30,51 @@ impl AppState {
                 pushes: self.pushes.clone(),
                 tenant: Tenant::of(&viewer, peer),
             }),
+            unit: repository.git_unit(),
             viewer,
             repository,
             session_id: request.to_string(),
         }
+    }
+}
+
+/// The client of a request that changes a repository.
+#[derive(Clone, Debug)]
+pub struct Committer {
+    /// The viewer.
+    pub viewer: Viewer,
+    /// The client's address.
+    pub peer: Peer,
+    request: RequestId,
+}
+
+impl Committer {
+    /// Returns a writer that commits on the viewer's behalf, under the permission for `unit`.
+    pub fn writer(&self, state: &AppState, repository: Repository, unit: Unit) -> CommitWriter {
+        CommitWriter {
+            unit,
+            ..state.commit_writer(self.viewer.clone(), repository, self.peer, self.request)
+        }
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Committer {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
+        let extensions = &parts.extensions;
+        let context = extensions
+            .get::<Viewer>()
+            .zip(extensions.get::<RequestId>());
+        let (viewer, request) = context.ok_or_else(|| {
+            let message = "the request was not authenticated";
+            ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message)
+        })?;
+        Ok(Self {
+            viewer: viewer.clone(),
+            peer: Peer::of(extensions),
+            request: *request,
+        })
     }
 }
 

@@ -44,11 +44,13 @@ failing! {
     domain::organizations::OrganizationError,
     domain::repositories::ContentError,
     domain::repositories::CreateRepositoryError,
+    domain::repositories::CreateWikiError,
     domain::repositories::DeleteRepositoryError,
     domain::repositories::EditRepositoryError,
     domain::repositories::ForkRepositoryError,
     domain::repositories::PurgeError,
     domain::repositories::RestoreError,
+    domain::repositories::TopicError,
     domain::repositories::TransferError,
     domain::social::SocialError,
     domain::tokens::AuthenticateError,
@@ -76,7 +78,8 @@ impl ToFailure for BodyError {
     }
 }
 
-fn status(failure: Failure) -> StatusCode {
+/// Returns the HTTP status for a kind of failure.
+pub fn status(failure: Failure) -> StatusCode {
     match failure {
         Failure::Invalid => StatusCode::UNPROCESSABLE_ENTITY,
         Failure::Unauthenticated => StatusCode::UNAUTHORIZED,

@@ -15,12 +15,14 @@ pub mod limits;
 pub mod metrics;
 mod module;
 mod navigation;
+pub mod new_commit;
 pub mod permission;
 pub mod request;
 pub mod signed_token;
 mod state;
 pub mod time;
 
+pub use commit_writer::Committer;
 pub use endpoints::Endpoints;
 pub use module::{Asset, Module};
 pub use navigation::{NavigationArea, NavigationContext, NavigationEntry};

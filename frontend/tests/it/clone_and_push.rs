@@ -32,6 +32,7 @@ pub(crate) async fn create(forge: &TestForge, owner: &domain::User, name: &str, 
         description: "",
         visibility: domain::repositories::RepositoryVisibility::private_if(is_private),
         is_template: false,
+        disabled_units: Default::default(),
         default_branch: None,
         hash: git_id::HashKind::Sha1,
     };
@@ -365,6 +366,7 @@ async fn a_sha256_repository_is_pushed_and_cloned() {
         description: "",
         visibility: domain::repositories::RepositoryVisibility::Public,
         is_template: false,
+        disabled_units: Default::default(),
         default_branch: None,
         hash: git_id::HashKind::Sha256,
     };

@@ -4,7 +4,6 @@
 #![expect(clippy::unwrap_used, reason = "a test ends at the first surprise")]
 
 mod accounts;
-mod api_client;
 mod archived;
 mod at_hand;
 mod bad_input;
@@ -24,6 +23,7 @@ mod lfs;
 mod lfs_blobs;
 mod links;
 mod maintenance;
+mod manage;
 mod merging;
 mod modules;
 mod old_history;
@@ -45,4 +45,4 @@ mod sub_path;
 mod undelete;
 mod user_settings;
 
-use platform_testkit::{forge, git, http};
+use platform_testkit::{api as api_client, forge, git, http};

@@ -47,7 +47,7 @@ async fn a_field_that_cannot_be_obeyed_is_named_and_nothing_changes() {
             "POST /user/repos",
             json!({"name": "new"}),
             json!({
-                "private": "maybe", "template": true, "license": "MIT", "issue_labels": "Default",
+                "private": "maybe", "template": "maybe", "license": "MIT", "issue_labels": "Default",
                 "readme": "Other", "trust_model": "committer", "gitignores": "Rust",
             }),
         ),

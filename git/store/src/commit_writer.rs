@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use domain::{Action, Failure, Repository, Viewer};
+use domain::{Action, Failure, Repository, Unit, Viewer};
 use git_id::{ObjectId, RefName};
 use git_pack::{Draft, DraftError, DraftPack, OpenError, PlanError, ReadError};
 use git_serve::{
@@ -32,6 +32,8 @@ pub struct CommitWriter {
     pub viewer: Viewer,
     /// The repository.
     pub repository: Repository,
+    /// The unit to which the viewer must be allowed to write.
+    pub unit: Unit,
     /// Identifies the request in logs.
     pub session_id: String,
     /// Limits how many pushes run at once.
@@ -308,6 +310,7 @@ impl CommitWriter {
                 forge: writer.store.forge.clone(),
                 viewer: writer.viewer,
                 repository: writer.repository.key,
+                unit: writer.unit,
                 action: Action::Write,
                 // Forces a linearizable permission check.
                 read_at: Duration::ZERO,

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+pub mod api;
 mod browser;
 pub mod forge;
 pub mod git;

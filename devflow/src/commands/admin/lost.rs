@@ -66,6 +66,7 @@ pub(super) async fn report(config: &Config, data: &Path, quiet: bool) -> anyhow:
             && !names.contains_key(&id)
         {
             let found = forge.repositories.by_storage(id).await?;
+            let found = found.or(forge.repositories.wiki_by_storage(id).await?);
             let name = found.map_or("(no name)".to_owned(), |found| found.full_name());
             names.insert(id, name);
         }

@@ -26,11 +26,11 @@ use crate::api::repositories;
 pub(super) struct CreateForkOption {
     /// The fork's name; by default the name of the original.
     name: Option<String>,
-    /// If present, must be the signed-in user's name.
+    /// The organization that gets the fork; by default the signed-in user does.
     organization: Option<String>,
 }
 
-/// Forks a repository into the signed-in user's account.
+/// Forks a repository into the signed-in user's account or an organization.
 #[utoipa::path(
     post,
     path = "/repos/{owner}/{repo}/forks",
@@ -47,21 +47,20 @@ pub(super) async fn create(
     Body(body): Body<CreateForkOption>,
 ) -> Result<(StatusCode, Json<Repository>), ApiError> {
     let user = signed_in(&viewer, Level::Write, Category::Repository)?;
-    ApiError::require(authorize_namespace(&viewer, &user.into()))?;
-    if body
-        .organization
-        .is_some_and(|name| !name.is_empty() && !name.eq_ignore_ascii_case(&user.name))
-    {
-        return Err(ApiError::invalid(
-            "invalid field `organization`: this server has no organizations; fork to your own account",
-        ));
-    }
+    let namespace = match body.organization.as_deref().unwrap_or_default().trim() {
+        name if name.is_empty() || name.eq_ignore_ascii_case(&user.name) => Some(user.into()),
+        name => (state.forge.organizations.namespace(&viewer, name).await?)
+            .filter(|namespace| namespace.owner.is_organization),
+    };
+    let unknown = "invalid field `organization`: there is no such organization";
+    let namespace = namespace.ok_or_else(|| ApiError::invalid(unknown))?;
+    ApiError::require(authorize_namespace(&viewer, &namespace))?;
     let fork = state
         .forge
         .repositories
         .fork(
             &repo,
-            user.into(),
+            namespace,
             body.name.as_deref().filter(|name| !name.is_empty()),
         )
         .await?;

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::permissions::{authorize_account, authorize_namespace, authorize_unit};
+use domain::permissions::{authorize_browsing, authorize_unit};
 use domain::repositories::Filter;
 use domain::tokens::{Category, Level};
 use domain::{Action, RepositoryKey, Viewer};
@@ -16,9 +16,8 @@ use frontend_core::permission::{Administer, AnyUnit, Own, Read, Repo};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
 
-use crate::api::changes::{Caller, initial_commit};
 use crate::api::model::{Repository, describe, describe_all};
-use crate::api::repository_options::{CreateRepoOption, EditRepoOption};
+use crate::api::repository_options::EditRepoOption;
 
 /// Lists the repositories that the signed-in user owns or was granted.
 #[utoipa::path(
@@ -69,10 +68,7 @@ pub(super) async fn list_of_user(
 
 /// Requires the repository read scope of a signed-in viewer. Anonymous viewers need none.
 pub(super) fn require_list_scope(viewer: &Viewer) -> Result<(), ApiError> {
-    match viewer {
-        Viewer::Anonymous => Ok(()),
-        _ => ApiError::require(authorize_account(viewer, Level::Read, Category::Repository)),
-    }
+    ApiError::require(authorize_browsing(viewer, Category::Repository))
 }
 
 /// Responds with a page of the matching repositories that the viewer may see.
@@ -91,35 +87,6 @@ pub(super) async fn list(
         .await?;
     let items = describe_all(state, &page.items, viewer, base).await?;
     Ok(paging.respond(&items, page.total))
-}
-
-/// Creates a repository for the signed-in user.
-#[utoipa::path(
-    post,
-    path = "/user/repos",
-    tag = "repository",
-    operation_id = "createCurrentUserRepo",
-    request_body = CreateRepoOption,
-    responses((status = 201, body = Repository), (status = 409, description = "The name is taken")),
-)]
-pub(super) async fn create(
-    State(state): State<Arc<AppState>>,
-    caller: Caller,
-    Extension(viewer): Extension<Viewer>,
-    Extension(base): Extension<BaseUrl>,
-    Body(body): Body<CreateRepoOption>,
-) -> Result<(StatusCode, Json<Repository>), ApiError> {
-    let user = signed_in(&viewer, Level::Write, Category::Repository)?;
-    ApiError::require(authorize_namespace(&viewer, &user.into()))?;
-    let (new, files) = (body.to_new()?, body.initial_files()?);
-    let repo = state.forge.repositories.create(user.into(), new).await?;
-    if !files.is_empty() {
-        initial_commit(&state, &caller.writer_for_new(&state, repo.clone()), files).await?;
-    }
-    Ok((
-        StatusCode::CREATED,
-        Json(describe(&state, &repo, &viewer, &base).await?),
-    ))
 }
 
 /// Gets a repository.
@@ -177,7 +144,11 @@ pub(super) async fn edit(
     repo: Repo<Administer>,
     Body(body): Body<EditRepoOption>,
 ) -> Result<Json<Repository>, ApiError> {
-    let repo = state.forge.repositories.edit(&repo, body.to_edit()).await?;
+    let repo = state
+        .forge
+        .repositories
+        .edit(&repo, body.to_edit(&repo)?)
+        .await?;
     Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
 

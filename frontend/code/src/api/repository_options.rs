@@ -1,13 +1,14 @@
 //! The request bodies that create and change a repository.
 
-use domain::Unit;
+use domain::permissions::Units;
 use domain::repositories::{Edit, NewRepository, RepositoryVisibility};
+use domain::{Repository, Unit};
 use frontend_core::api::{ApiError, Unsupported, require_one_of};
 use git_id::HashKind;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-use crate::api::gitignores;
+use crate::manage::{InitialFiles, TemplateItems};
 
 /// Options for creating a repository.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -16,8 +17,9 @@ pub(super) struct CreateRepoOption {
     name: String,
     #[serde(default)]
     description: String,
-    #[serde(default)]
-    private: bool,
+    private: Option<bool>,
+    /// `public`, `internal` or `private`, in place of `private`. Gitea has no such field.
+    visibility: Option<String>,
     #[serde(default)]
     default_branch: String,
     /// `sha1`, the default, or `sha256`.
@@ -35,12 +37,17 @@ pub(super) struct CreateRepoOption {
     /// Only `default` is supported.
     #[serde(default)]
     trust_model: String,
+    /// The SPDX identifier of the initial commit's `LICENSE`, such as `MIT`.
     #[serde(default)]
-    license: Unsupported,
+    license: String,
     #[serde(default)]
     issue_labels: Unsupported,
+    /// Whether new repositories can be generated from it.
     #[serde(default)]
-    template: Unsupported,
+    template: bool,
+    has_wiki: Option<bool>,
+    has_releases: Option<bool>,
+    has_packages: Option<bool>,
 }
 
 impl CreateRepoOption {
@@ -54,32 +61,121 @@ impl CreateRepoOption {
         Ok(NewRepository {
             name: &self.name,
             description: &self.description,
-            visibility: RepositoryVisibility::private_if(self.private),
-            is_template: false,
+            visibility: visibility(self.private, self.visibility.as_deref())?
+                .unwrap_or(RepositoryVisibility::Public),
+            is_template: self.template,
+            disabled_units: units([self.has_wiki, self.has_releases, self.has_packages], false),
             default_branch: Some(self.default_branch.as_str()).filter(|name| !name.is_empty()),
             hash,
         })
     }
 
-    /// Returns the path and text of each file of the initial commit; none if there is no commit.
-    pub(super) fn initial_files(&self) -> Result<Vec<(&'static str, String)>, ApiError> {
+    pub(super) fn initial_files(&self) -> Result<InitialFiles<'_>, ApiError> {
         require_one_of("readme", &self.readme, &["", "Default"])?;
-        let mut files = Vec::new();
-        if self.auto_init {
-            let readme = format!("# {}\n\n{}", self.name, self.description);
-            files.push(("README.md", format!("{}\n", readme.trim_end())));
-        }
-        let ignored = gitignores::render(&self.gitignores)?;
-        if !ignored.is_empty() {
-            if !self.auto_init {
-                return Err(ApiError::invalid(
-                    "invalid field `gitignores`: it needs `auto_init`",
-                ));
+        for (field, value) in [("gitignores", &self.gitignores), ("license", &self.license)] {
+            if !self.auto_init && !value.trim_matches([',', ' ']).is_empty() {
+                return Err(ApiError::invalid(format!(
+                    "invalid field `{field}`: it needs `auto_init`"
+                )));
             }
-            files.push((".gitignore", ignored));
         }
-        Ok(files)
+        Ok(InitialFiles {
+            readme: self.auto_init,
+            gitignores: &self.gitignores,
+            license: &self.license,
+        })
     }
+}
+
+/// Options for generating a repository from a template. At least one item must be chosen.
+#[derive(Debug, Deserialize, ToSchema)]
+#[expect(dead_code, reason = "these items act only by being parsed")]
+pub(super) struct GenerateRepoOption {
+    /// The user or organization that gets the repository; by default the signed-in user.
+    #[serde(default)]
+    pub(super) owner: String,
+    name: String,
+    #[serde(default)]
+    description: String,
+    private: Option<bool>,
+    /// `public`, `internal` or `private`, in place of `private`. Gitea has no such field.
+    visibility: Option<String>,
+    /// By default that of the template.
+    #[serde(default)]
+    default_branch: String,
+    /// Whether to copy the files of the default branch, as one commit.
+    #[serde(default)]
+    git_content: bool,
+    /// Whether to copy the topics.
+    #[serde(default)]
+    topics: bool,
+    /// Whether to copy the avatar.
+    #[serde(default)]
+    avatar: bool,
+    /// Accepted: no repository has any git hooks to copy.
+    git_hooks: Option<bool>,
+    /// Accepted: no repository has any webhooks to copy.
+    webhooks: Option<bool>,
+    /// Accepted: no repository has any labels to copy.
+    labels: Option<bool>,
+    /// Accepted: no repository has any protected branches to copy.
+    protected_branch: Option<bool>,
+}
+
+impl GenerateRepoOption {
+    pub(super) fn to_new(&self) -> Result<NewRepository<'_>, ApiError> {
+        let visibility = visibility(self.private, self.visibility.as_deref())?;
+        Ok(NewRepository {
+            name: &self.name,
+            description: &self.description,
+            visibility: visibility.unwrap_or(RepositoryVisibility::Public),
+            default_branch: Some(self.default_branch.as_str()).filter(|name| !name.is_empty()),
+            ..NewRepository::default()
+        })
+    }
+
+    pub(super) fn items(&self) -> Result<TemplateItems, ApiError> {
+        if !(self.git_content || self.topics || self.avatar) {
+            return Err(ApiError::invalid(
+                "choose at least one of `git_content`, `topics` and `avatar`",
+            ));
+        }
+        Ok(TemplateItems {
+            content: self.git_content,
+            topics: self.topics,
+            avatar: self.avatar,
+        })
+    }
+}
+
+/// Combines the fields `private` and `visibility`, which must agree.
+fn visibility(
+    private: Option<bool>,
+    name: Option<&str>,
+) -> Result<Option<RepositoryVisibility>, ApiError> {
+    let Some(name) = name.filter(|name| !name.is_empty()) else {
+        return Ok(private.map(RepositoryVisibility::private_if));
+    };
+    let problem = match RepositoryVisibility::parse(name) {
+        None => "use public, internal or private",
+        Some(parsed) if private.is_some_and(|private| private != parsed.is_private()) => {
+            "it contradicts `private`, which is true for internal and private repositories"
+        }
+        parsed => return Ok(parsed),
+    };
+    Err(ApiError::invalid(format!(
+        "invalid field `visibility`: {problem}"
+    )))
+}
+
+/// Returns the units whose flag, for the wiki, releases and packages in that order, equals `value`.
+fn units(flags: [Option<bool>; 3], value: bool) -> Units {
+    let units = [Unit::Wiki, Unit::Releases, Unit::Packages]
+        .into_iter()
+        .zip(flags);
+    units
+        .filter_map(|(unit, flag)| (flag == Some(value)).then_some(unit))
+        .collect()
 }
 
 /// The repository settings to change. Absent fields keep their value.
@@ -91,11 +187,14 @@ pub(super) struct EditRepoOption {
     description: Option<String>,
     /// An `http` or `https` address, or empty for none.
     website: Option<String>,
+    /// True leaves an internal repository internal.
     private: Option<bool>,
+    /// `public`, `internal` or `private`. Gitea has no such field.
+    visibility: Option<String>,
     default_branch: Option<String>,
     /// Whether the repository is read-only.
     archived: Option<bool>,
-    template: Unsupported,
+    template: Option<bool>,
     has_issues: Unsupported,
     internal_tracker: Unsupported,
     external_tracker: Unsupported,
@@ -124,26 +223,26 @@ pub(super) struct EditRepoOption {
 }
 
 impl EditRepoOption {
-    pub(super) fn to_edit(&self) -> Edit<'_> {
-        let units = |is_on| {
-            let flags = [
-                (Unit::Wiki, self.has_wiki),
-                (Unit::Releases, self.has_releases),
-                (Unit::Packages, self.has_packages),
-            ];
-            let matching = flags.into_iter().filter(|(_, flag)| *flag == Some(is_on));
-            matching.map(|(unit, _)| unit).collect()
-        };
-        Edit {
-            enable: units(true),
-            disable: units(false),
+    pub(super) fn to_edit(&self, repository: &Repository) -> Result<Edit<'_>, ApiError> {
+        let flags = [self.has_wiki, self.has_releases, self.has_packages];
+        let mut visibility = visibility(self.private, self.visibility.as_deref())?;
+        let is_named = self
+            .visibility
+            .as_ref()
+            .is_some_and(|name| !name.is_empty());
+        if !is_named && self.private == Some(true) && repository.visibility.is_internal() {
+            visibility = None;
+        }
+        Ok(Edit {
+            enable: units(flags, true),
+            disable: units(flags, false),
             name: self.name.as_deref(),
             description: self.description.as_deref(),
-            visibility: self.private.map(RepositoryVisibility::private_if),
+            visibility,
             default_branch: self.default_branch.as_deref(),
             website: self.website.as_deref(),
             is_archived: self.archived,
-            ..Edit::default()
-        }
+            is_template: self.template,
+        })
     }
 }

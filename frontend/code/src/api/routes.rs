@@ -5,8 +5,9 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::api::{
-    archive, branches, changes, code_search, commits, contents, deleted, deploy_keys, forks,
-    languages, maintenance, objects, push_certificates, raw, repositories, search, tags, version,
+    archive, branches, changes, code_search, commits, contents, creation, deleted, deploy_keys,
+    forks, gitignores, languages, licenses, maintenance, objects, push_certificates, raw,
+    repositories, search, tags, topics, version,
 };
 
 /// Returns the module's routes, relative to `/api/v1`. One `routes!` call takes one path only.
@@ -15,7 +16,7 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(version::get))
         .routes(routes!(version::api_settings))
         .routes(routes!(repositories::get_by_id))
-        .routes(routes!(repositories::list_own, repositories::create))
+        .routes(routes!(repositories::list_own, creation::for_self))
         .routes(routes!(repositories::list_of_user))
         .routes(routes!(
             repositories::get,
@@ -23,6 +24,10 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
             repositories::delete
         ))
         .routes(routes!(search::repositories))
+        .routes(routes!(search::list))
+        .routes(routes!(topics::list, topics::replace))
+        .routes(routes!(topics::add, topics::remove))
+        .routes(routes!(topics::search))
         .routes(routes!(deleted::list_own))
         .routes(routes!(deleted::list_all))
         .routes(routes!(deleted::purge))
@@ -32,8 +37,23 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(deploy_keys::get, deploy_keys::remove))
         .routes(routes!(maintenance::request))
         .routes(routes!(push_certificates::list))
+        .merge(creation_routes())
         .merge(ref_routes())
         .merge(content_routes())
+}
+
+/// Returns the routes for creating repositories, and for the files that they start with.
+fn creation_routes() -> OpenApiRouter<Arc<AppState>> {
+    OpenApiRouter::new()
+        .routes(routes!(creation::in_organization))
+        .routes(routes!(creation::in_organization_deprecated))
+        .routes(routes!(creation::for_anyone))
+        .routes(routes!(creation::generate))
+        .routes(routes!(gitignores::list))
+        .routes(routes!(gitignores::get))
+        .routes(routes!(licenses::list))
+        .routes(routes!(licenses::get))
+        .routes(routes!(licenses::of_repository))
 }
 
 /// Returns the routes for branches and tags.

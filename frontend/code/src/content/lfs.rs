@@ -3,7 +3,7 @@
 use domain::lfs::LfsObject;
 
 /// The size that every pointer is below, in bytes.
-const POINTER_BYTES: usize = 1024;
+pub(crate) const POINTER_BYTES: usize = 1024;
 
 /// The versions that git-lfs reads: the current one and two from before its release.
 const VERSIONS: [&str; 3] = [

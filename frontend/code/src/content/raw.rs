@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::FromRequestParts;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use domain::lfs::LfsObject;
 use domain::{Repository, Viewer};
 use frontend_core::AppState;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
 use frontend_core::limits::RAW_FILE_BYTES;
-use frontend_core::request::{Peer, part};
+use frontend_core::request::{Peer, file_response, set_file_policies};
 use frontend_markup::media_type;
 use frontend_markup::text::decode;
 use git_id::ObjectId;
@@ -22,10 +22,6 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 
 use crate::content::{TreeNode, parse_pointer, read_blob};
-
-/// The content security policy for raw files. An SVG image can style itself, but run nothing.
-const RAW_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; \
-     media-src 'self'; sandbox; frame-ancestors 'none'";
 
 /// The most bytes from which the character set of a file is detected.
 const CHARSET_SAMPLE_BYTES: usize = 256 << 10;
@@ -133,24 +129,14 @@ impl Download {
             let message = "the file is too large to be sent; clone the repository instead";
             ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message)
         })?;
-        let mut headers = HeaderMap::new();
-        let length = content.len() as u64;
-        let (status, range) = part(&self.headers, &file.id.to_string(), length, &mut headers);
-        set_policies(&mut headers);
-        let Some(range) = range else {
-            return Ok((status, headers).into_response());
-        };
-        let content_type = file.media_type.or(file.text_type.as_deref());
-        let content_type = content_type.and_then(|text| HeaderValue::from_str(text).ok());
-        let binary = HeaderValue::from_static("application/octet-stream");
-        headers.insert(header::CONTENT_TYPE, content_type.unwrap_or(binary));
-        let body = match status {
-            StatusCode::PARTIAL_CONTENT => {
-                content[to_usize(range.start)..to_usize(range.end)].to_vec()
-            }
-            _ => content,
-        };
-        Ok((status, headers, body).into_response())
+        let media_type = file.media_type.or(file.text_type.as_deref());
+        let media_type = media_type.unwrap_or("application/octet-stream");
+        Ok(file_response(
+            &self.headers,
+            &file.id.to_string(),
+            media_type,
+            content,
+        ))
     }
 
     /// Like [`Self::raw`], but responds with the LFS object if the file is a pointer.
@@ -164,7 +150,7 @@ impl Download {
         };
         let mut response = self.lfs_object(repo, pointer).await?;
         let headers = response.headers_mut();
-        set_policies(headers);
+        set_file_policies(headers);
         if let Some(media_type) = file.media_type {
             headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
         }
@@ -187,19 +173,4 @@ impl Download {
         let response = response.await?;
         Ok(response.map(|body| permit.hold_while_streaming(&state.runtime, Body::new(body))))
     }
-}
-
-/// Makes caches revalidate a file, and stops browsers from running it.
-fn set_policies(headers: &mut HeaderMap) {
-    for (name, value) in [
-        (header::CACHE_CONTROL, "private, no-cache"),
-        (header::CONTENT_SECURITY_POLICY, RAW_POLICY),
-    ] {
-        headers.insert(name, HeaderValue::from_static(value));
-    }
-}
-
-/// Converts an offset into an in-memory buffer.
-fn to_usize(position: u64) -> usize {
-    usize::try_from(position).unwrap_or(usize::MAX)
 }

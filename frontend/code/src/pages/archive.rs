@@ -5,19 +5,19 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use domain::Viewer;
 use frontend_core::AppState;
+use frontend_core::permission::Downloadable;
 use frontend_core::request::Peer;
 use frontend_ui::error::PageError;
 use git_store::View;
 use http::Extensions;
 
 use crate::content::{ArchiveRequest, stream_archive};
-use crate::pages::downloadable::DownloadableRepo;
 
 /// `GET /{owner}/{repo}/archive/{ref}.{format}`: downloads an archive.
 pub(super) async fn download(
     State(state): State<Arc<AppState>>,
     Path((_, _, name)): Path<(String, String, String)>,
-    repo: DownloadableRepo,
+    repo: Downloadable,
     Extension(viewer): Extension<Viewer>,
     extensions: Extensions,
 ) -> Result<Response, PageError> {

@@ -16,7 +16,6 @@ use crate::content::{
 };
 use crate::pages::context::CodePage;
 use crate::pages::diff;
-use crate::pages::downloadable::DownloadableRepo;
 use crate::pages::location::{commit_url, short_id};
 use crate::pages::summary::{Person, signature_badge};
 
@@ -25,7 +24,7 @@ use crate::pages::summary::{Person, signature_badge};
 pub(super) async fn show(
     visitor: Visitor,
     Path((_, _, revision)): Path<(String, String, String)>,
-    repo: DownloadableRepo,
+    repo: Downloadable,
 ) -> Result<Response, PageError> {
     let page = CodePage::open(visitor, Repository::clone(&repo)).await?;
     let revision = revision.trim_end_matches('/');

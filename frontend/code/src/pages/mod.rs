@@ -12,7 +12,6 @@ mod commits;
 mod compare;
 mod context;
 mod diff;
-mod downloadable;
 mod edit;
 mod find;
 mod go_import;

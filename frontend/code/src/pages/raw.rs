@@ -4,17 +4,17 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
+use frontend_core::permission::Downloadable;
 use git_store::View;
 
 use crate::content::{Download, RawFile, TreeNode};
-use crate::pages::downloadable::DownloadableRepo;
 use crate::pages::location::Location;
 
 /// `GET /{owner}/{repo}/raw/{kind}/{ref}/{path}`: downloads a file as git stores it.
 pub(super) async fn raw(
     State(state): State<Arc<AppState>>,
     Path((_, _, rest)): Path<(String, String, String)>,
-    repo: DownloadableRepo,
+    repo: Downloadable,
     download: Download,
 ) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;
@@ -28,7 +28,7 @@ pub(super) async fn raw(
 pub(super) async fn media(
     State(state): State<Arc<AppState>>,
     Path((_, _, rest)): Path<(String, String, String)>,
-    repo: DownloadableRepo,
+    repo: Downloadable,
     download: Download,
 ) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;

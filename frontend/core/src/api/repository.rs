@@ -206,15 +206,24 @@ pub async fn describe_all(
     let parents: HashSet<_> = all.iter().map(|parent| parent.key).collect();
     all.extend_from_slice(repositories);
     let keys: Vec<_> = all.iter().map(|row| row.key).collect();
-    let (forks, records) =
-        tokio::join!(service.count_forks(viewer, &keys), with_records(state, all));
-    let forks = forks?;
+    let (forks, classes, records) = tokio::join!(
+        service.count_forks(viewer, &keys),
+        service.classify(&keys),
+        with_records(state, all)
+    );
+    let (forks, classes) = (forks?, classes?);
     let ssh = state.ssh_base_url(base);
     let ssh = ssh.as_deref();
     let mut models = HashMap::new();
     for (row, record) in records? {
         let mut model = Repository::of(&row, &record, viewer, base, ssh);
         model.forks_count = forks.get(&row.key).copied().unwrap_or_default();
+        if let Some(class) = classes.get(&row.key) {
+            model.topics.clone_from(&class.topics);
+            if row.allows(viewer, Action::Read, Unit::Code) {
+                model.licenses.clone_from(&class.licenses);
+            }
+        }
         models.insert(row.key, model);
     }
     let with_parent = |row: &domain::Repository| {

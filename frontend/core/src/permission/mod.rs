@@ -1,6 +1,7 @@
 //! The extractors through which handlers get a repository or an organisation. They name the
 //! permission, so a route cannot forget the check.
 
+mod downloadable;
 mod organization;
 
 use std::marker::PhantomData;
@@ -10,6 +11,7 @@ use std::sync::Arc;
 use axum::extract::{FromRequestParts, OriginalUri, Path};
 use domain::permissions::authorize_unit;
 use domain::{Action, Repository, Unit, Viewer};
+pub use downloadable::{Downloadable, authenticate_download};
 use http::StatusCode;
 use http::request::Parts;
 pub use organization::{Anyone, Billing, Members, Org, OrgAudience, Owners};

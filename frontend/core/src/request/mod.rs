@@ -4,6 +4,7 @@
 mod base_url;
 mod body;
 mod encode;
+mod file;
 mod forwarded;
 mod ingress;
 mod observe;
@@ -17,6 +18,7 @@ pub use base_url::BaseUrl;
 pub(crate) use base_url::parse_sub_path;
 pub use body::{BodyError, BodyStream, Fault, drain_body, read_body};
 pub use encode::encode_path;
+pub use file::{file_response, set_file_policies};
 pub use ingress::Ingress;
 pub use observe::{Area, RequestId, observe, security_headers};
 pub use part::part;

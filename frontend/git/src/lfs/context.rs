@@ -64,6 +64,7 @@ impl LfsContext {
             }
         };
         let target = resolve(state, &request.viewer, service, path, request.found).await?;
+        target.require_lfs()?;
         let repository = match may_create {
             true => {
                 let actor = Actor::new(&request.viewer, Some(peer.0));

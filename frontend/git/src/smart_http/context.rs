@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use domain::permissions::Subject;
+use domain::repositories::split_wiki_name;
 use domain::{Access, Action, Forge, Repository, Viewer, authorize};
 use frontend_core::StaleReads;
 use frontend_core::auth::{authenticate, holder, presented_token};
@@ -83,9 +84,10 @@ impl GitRequestContext {
         needs: Needs,
     ) -> Result<Self, GitError> {
         let name = name.strip_suffix(".git").unwrap_or(name);
+        let (name, is_wiki) = split_wiki_name(name);
         let read_at = state.runtime.clock.monotonic();
         let cached = state.git.names.get(owner, name);
-        let cached = cached.filter(|_| needs == Needs::Refs);
+        let cached = cached.filter(|_| needs == Needs::Refs && !is_wiki);
         let point = ReadPoint::Linearizable;
         let refs = cached.map(|cached| RefsPrefetch::begin(&state.git.cache, cached, point));
         let repositories = &state.forge.repositories;
@@ -95,7 +97,7 @@ impl GitRequestContext {
         state.git.names.update(owner, name, found.as_ref());
         Ok(Self {
             viewer,
-            found,
+            found: found.map(|found| if is_wiki { found.wiki() } else { found }),
             refs,
             read_at,
             confirmation: None,
@@ -161,7 +163,7 @@ impl GitRequestContext {
 }
 
 /// Returns the viewer and the repository if `forge`, which may be stale, grants the action.
-/// Passwords are not checked here, to avoid hashing them twice.
+/// Passwords are not checked here, to avoid hashing them twice. It finds no wikis.
 async fn try_authorize(
     forge: &Forge,
     headers: &HeaderMap,

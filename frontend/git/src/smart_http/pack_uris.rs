@@ -104,6 +104,8 @@ pub(crate) fn with_pack_uris(
     base: Option<&str>,
 ) -> Policy {
     let least_bytes = state.config.linked_pack_bytes;
+    // A token names a repository by its key, which a wiki shares.
+    let base = base.filter(|_| !repository.is_wiki());
     let Some(base) = base.filter(|_| version == ProtocolVersion::V2 && least_bytes > 0) else {
         return policy;
     };

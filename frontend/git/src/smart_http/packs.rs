@@ -54,7 +54,7 @@ pub(super) async fn get_pack(
     .await?;
     let repository = context
         .found
-        .filter(|repository| repository.key.0 == token.repository);
+        .filter(|repository| repository.key.0 == token.repository && !repository.is_wiki());
     let access = authorize(&context.viewer, Action::Read, repository.as_ref());
     let repository = repository.filter(|_| access == Access::Granted);
     let repository = repository.ok_or_else(invalid_token)?;

@@ -1,10 +1,11 @@
 use domain::permissions::{Reason, authorize_namespace};
 use domain::repositories::{
-    CreateRepositoryError, NewRepository, RepositoryName, RepositoryVisibility,
+    ContentError, CreateRepositoryError, NewRepository, RepositoryName, RepositoryVisibility,
 };
-use domain::{Access, Action, Namespace, Repository, Viewer, authorize};
+use domain::{Access, Action, Namespace, Repository, Unit, Viewer, authorize};
 use git_id::HashKind;
 use git_serve::Service;
+use http::StatusCode;
 
 use crate::GitState;
 use crate::smart_http::GitError;
@@ -60,6 +61,17 @@ impl Target {
         }
     }
 
+    /// Refuses LFS in a wiki, which would share the objects and locks of the code.
+    pub(crate) fn require_lfs(&self) -> Result<(), GitError> {
+        match self {
+            Self::Existing(repository) if repository.is_wiki() => Err(GitError::new(
+                StatusCode::NOT_FOUND,
+                "a wiki does not support Git LFS",
+            )),
+            _ => Ok(()),
+        }
+    }
+
     /// Returns `owner/name`.
     pub(crate) fn full_name(&self) -> String {
         match self {
@@ -90,7 +102,12 @@ pub(crate) async fn resolve(
         authorize(viewer, action(service), repository.as_ref()),
         repository,
     ) {
-        (Access::Granted, Some(repository)) => Ok(Target::Existing(Box::new(repository))),
+        (Access::Granted, Some(repository)) => {
+            if repository.is_wiki() {
+                prepare_wiki(state, viewer, &repository).await?;
+            }
+            Ok(Target::Existing(Box::new(repository)))
+        }
         (Access::SignIn, _) => Err(GitError::sign_in()),
         (Access::Forbidden(reason), _) => Err(GitError::forbidden(reason)),
         _ if viewer.user().is_none() => Err(GitError::sign_in()),
@@ -102,6 +119,24 @@ pub(crate) async fn resolve(
             }
             Err(GitError::not_found())
         }
+    }
+}
+
+/// Creates a wiki for a viewer who may write to it. For other viewers it must exist.
+async fn prepare_wiki(
+    state: &GitState,
+    viewer: &Viewer,
+    wiki: &Repository,
+) -> Result<(), GitError> {
+    let repositories = &state.forge.repositories;
+    if wiki.allows(viewer, Action::Write, Unit::Wiki) {
+        return Ok(repositories.ensure_wiki(wiki).await?);
+    }
+    match repositories.record(wiki).await {
+        // With credentials, the client may turn out to be a writer.
+        Err(ContentError::Gone) if *viewer == Viewer::Anonymous => Err(GitError::sign_in()),
+        Err(ContentError::Gone) => Err(GitError::not_found()),
+        result => Ok(result.map(drop)?),
     }
 }
 

@@ -243,6 +243,7 @@ pub(super) fn open_existing_for_push(
         forge: state.forge.clone(),
         viewer: context.viewer,
         repository: row.key,
+        unit: row.git_unit(),
         action: Action::Write,
         read_at: context.read_at,
         confirmation: context.confirmation,

@@ -142,5 +142,8 @@ async fn authorize(
         ));
     }
     let target = resolve(state, &context.viewer, service, path, context.found.take()).await?;
+    if matches!(command.verb, Verb::LfsAuthenticate | Verb::LfsTransfer) {
+        target.require_lfs()?;
+    }
     Ok((context, target))
 }

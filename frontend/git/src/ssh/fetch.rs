@@ -33,6 +33,7 @@ pub(super) async fn fetch(invocation: Invocation<'_>) -> Result<Result<(), Serve
         forge: state.forge.clone(),
         viewer: context.viewer,
         repository: row.key,
+        unit: row.git_unit(),
         action: Action::Read,
         read_at: context.read_at,
         confirmation: context.confirmation,

@@ -10,3 +10,4 @@ mod keys;
 mod lfs;
 mod server;
 mod sha256;
+mod wiki;

@@ -52,6 +52,22 @@ impl FromRequest<Arc<AppState>> for MultipartForm {
     type Rejection = PageError;
 
     async fn from_request(request: Request, state: &Arc<AppState>) -> Result<Self, PageError> {
+        let visitor = Visitor::of(request.extensions())?.clone();
+        let mut form = Self::without_csrf_check(request, state)?;
+        let mut token = String::new();
+        if let Some(part) = form.next_part().await?
+            && part.name() == Some(TOKEN_FIELD)
+        {
+            token = form.read_text(part).await?;
+        }
+        visitor.check_csrf_token(&token)?;
+        Ok(form)
+    }
+}
+
+impl MultipartForm {
+    /// Starts reading a form of the REST API, whose requests carry no session cookie.
+    pub fn without_csrf_check(request: Request, state: &AppState) -> Result<Self, PageError> {
         let (parts, body) = request.into_parts();
         let content_type = parts.headers.get(header::CONTENT_TYPE);
         let content_type = content_type.and_then(|value| value.to_str().ok());
@@ -59,7 +75,7 @@ impl FromRequest<Arc<AppState>> for MultipartForm {
         let boundary = boundary.map_err(|error| malformed(&error))?;
         let body = BodyStream::new(body, state.runtime.clone());
         let (fault, buffered) = (body.fault(), Arc::<AtomicUsize>::default());
-        let mut form = Self {
+        Ok(Self {
             parser: multer::Multipart::new(bounded(body, Arc::clone(&buffered)), boundary),
             current: None,
             parts: 0,
@@ -67,19 +83,9 @@ impl FromRequest<Arc<AppState>> for MultipartForm {
             text_bytes: 0,
             buffered,
             fault,
-        };
-        let mut token = String::new();
-        if let Some(part) = form.next_part().await?
-            && part.name() == Some(TOKEN_FIELD)
-        {
-            token = form.read_text(part).await?;
-        }
-        Visitor::of(&parts.extensions)?.check_csrf_token(&token)?;
-        Ok(form)
+        })
     }
-}
 
-impl MultipartForm {
     /// Returns the next file, whose content may have `limit` bytes. Empty file choosers are skipped.
     pub async fn next_file(&mut self, limit: u64) -> Result<Option<Upload<'_>>, PageError> {
         while let Some(part) = self.next_part().await? {

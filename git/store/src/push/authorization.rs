@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use domain::{Access, Action, DbError, Forge, RepositoryKey, Viewer, authorize};
+use domain::{Action, DbError, Forge, RepositoryKey, Unit, Viewer};
 use runtime::Clock;
 use storage_node_api::ReadPoint;
 
@@ -16,6 +16,8 @@ pub struct Authorization {
     pub viewer: Viewer,
     /// The repository.
     pub repository: RepositoryKey,
+    /// The unit on which the action was granted.
+    pub unit: Unit,
     /// The action that was granted.
     pub action: Action,
     /// The monotonic time at which the linearizable permission check started.
@@ -48,7 +50,7 @@ impl Authorization {
     async fn is_granted_at(&self, point: ReadPoint) -> Result<bool, DbError> {
         let current = self.forge.refresh(&self.viewer, self.repository, point);
         let (viewer, repository) = current.await?;
-        Ok(authorize(&viewer, self.action, repository.as_ref()) == Access::Granted)
+        Ok(repository.is_some_and(|it| it.allows(&viewer, self.action, self.unit)))
     }
 
     /// Returns the pusher's account id for the push event, or 0 if there is no account.

@@ -11,6 +11,3 @@ pub(super) mod patch;
 mod response;
 pub(super) mod tags;
 pub(super) mod upstream;
-
-pub(super) use caller::Caller;
-pub(super) use options::initial_commit;

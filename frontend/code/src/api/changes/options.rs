@@ -8,8 +8,6 @@ use frontend_core::api::json::{parse, read};
 use frontend_core::limits::FILES_JSON_BYTES;
 use frontend_core::time::parse_rfc3339;
 use git_pack::Signature;
-use git_services::{FileAction, FileEdit, edit_files};
-use git_store::CommitWriter;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -155,28 +153,4 @@ fn to_signature(
         time,
         offset_minutes,
     })
-}
-
-/// Creates a new repository's initial commit from the path and text of each file.
-pub(crate) async fn initial_commit(
-    state: &AppState,
-    writer: &CommitWriter,
-    files: Vec<(&'static str, String)>,
-) -> Result<(), ApiError> {
-    let options = CommitOptions::default();
-    let commit = options.into_commit(state, &writer.viewer, "Initial commit".to_owned())?;
-    let write = writer.write(move |context| {
-        commit.create(context, |tree| {
-            let edits = files.iter().map(|(path, text)| FileEdit {
-                path: path.as_bytes().to_vec(),
-                action: FileAction::Write {
-                    content: text.clone().into_bytes(),
-                },
-                expected: None,
-            });
-            Ok(edit_files(context.draft, tree, edits.collect())?)
-        })
-    });
-    write.await?;
-    Ok(())
 }

@@ -8,9 +8,7 @@ use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Repo, Write};
 use git_id::ObjectId;
-use git_pack::{
-    Draft, DraftPack, NoProgress, Objects, PackOptions, Selection, Signature, WriteError, plan,
-};
+use git_pack::{Draft, Objects, Signature};
 use git_serve::RefSnapshot;
 use git_services::{
     ConflictStyle, Integrated, Integration, MergeOptions, MergeStyle, Services as _, integrate,
@@ -21,8 +19,7 @@ use utoipa::ToSchema;
 
 use crate::api::changes::caller::Caller;
 use crate::api::changes::options::require_user;
-use crate::content::{BoundedBuffer, branch_name, now, signature};
-use crate::limits::MAX_UPSTREAM_PACK_BYTES;
+use crate::content::{branch_name, now, pack_objects, signature};
 
 /// Options for syncing a fork.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -163,7 +160,7 @@ impl Upstream {
                 return Err(CommitWriteError::Conflicts { conflicts });
             }
         };
-        let missing = pack_missing(&objects, context, tip)?;
+        let missing = pack_objects(&objects, *tip, context.refs.tips().collect(), cancel)?;
         Ok(Change {
             pack: Some(draft.pack_after(missing, &[new], cancel)?),
             update: RefUpdate {
@@ -172,34 +169,5 @@ impl Upstream {
                 new: Some(new),
             },
         })
-    }
-}
-
-/// Packs the objects that `tip` reaches and the fork lacks.
-fn pack_missing(
-    objects: &Objects,
-    context: &EditContext<'_>,
-    tip: &ObjectId,
-) -> Result<DraftPack, CommitWriteError> {
-    let selection = Selection {
-        wants: vec![*tip],
-        haves: context.refs.tips().collect(),
-        ..Selection::default()
-    };
-    let options = PackOptions {
-        thin: false,
-        ofs_delta: true,
-        threads: 1,
-    };
-    let cancel = context.services.cancel();
-    let plan = plan(objects, &selection, &options, &NoProgress, cancel)?;
-    let mut out = BoundedBuffer::new(MAX_UPSTREAM_PACK_BYTES);
-    match plan.write(&mut out, &NoProgress, cancel) {
-        Ok(_) => Ok(DraftPack {
-            bytes: out.into_bytes(),
-            objects: plan.objects(),
-        }),
-        Err(WriteError::Read(error)) => Err(error.into()),
-        Err(_) => Err(CommitWriteError::TooManyObjects),
     }
 }

@@ -1,26 +1,32 @@
+//! Commits that the server creates for a user.
+
 use domain::User;
-use frontend_core::AppState;
 use git_id::{ObjectId, RefName};
 use git_pack::{Commit, ReadError, Signature};
 use git_store::{CommitWriteError, EditContext, RefUpdate};
 
+use crate::AppState;
+
 /// The branch and metadata of a commit that the server creates for a user.
 #[derive(Clone, Debug)]
-pub(crate) struct NewCommit {
+pub struct NewCommit {
     /// The branch to commit on; `None` for the default branch.
-    pub(crate) branch: Option<String>,
+    pub branch: Option<String>,
     /// A branch to create for the commit.
-    pub(crate) new_branch: Option<String>,
+    pub new_branch: Option<String>,
     /// Whether `new_branch` may replace an existing branch.
-    pub(crate) force: bool,
-    pub(crate) author: Signature,
-    pub(crate) committer: Signature,
-    pub(crate) message: Vec<u8>,
+    pub force: bool,
+    /// The author.
+    pub author: Signature,
+    /// The committer.
+    pub committer: Signature,
+    /// The message, with its final newline.
+    pub message: Vec<u8>,
 }
 
 /// Returns a user's commit signature. It has a placeholder email address, since the real one is
 /// private.
-pub(crate) fn signature(user: &User, seconds: i64) -> Signature {
+pub fn signature(user: &User, seconds: i64) -> Signature {
     let name = match user.full_name.trim() {
         "" => &user.name,
         name => name,
@@ -34,12 +40,12 @@ pub(crate) fn signature(user: &User, seconds: i64) -> Signature {
 }
 
 /// Returns the current time in Unix seconds.
-pub(crate) fn now(state: &AppState) -> i64 {
+pub fn now(state: &AppState) -> i64 {
     i64::try_from(state.runtime.clock.now().seconds()).unwrap_or(i64::MAX)
 }
 
 /// Converts a short branch name to a full ref name.
-pub(crate) fn branch_name(name: &str) -> Result<RefName, CommitWriteError> {
+pub fn branch_name(name: &str) -> Result<RefName, CommitWriteError> {
     RefName::branch(name).map_err(|reason| CommitWriteError::InvalidName {
         name: name.to_owned(),
         reason,
@@ -47,9 +53,21 @@ pub(crate) fn branch_name(name: &str) -> Result<RefName, CommitWriteError> {
 }
 
 impl NewCommit {
+    /// Describes a commit on the default branch that its author also commits.
+    pub fn on_default_branch(author: Signature, message: &str) -> Self {
+        Self {
+            branch: None,
+            new_branch: None,
+            force: false,
+            committer: author.clone(),
+            author,
+            message: format!("{message}\n").into_bytes(),
+        }
+    }
+
     /// Creates the commit on the requested branch or on a new one. `change` maps the old tree,
     /// which is empty in an empty repository, to the new tree.
-    pub(crate) fn create(
+    pub fn create(
         &self,
         context: &EditContext<'_>,
         change: impl FnOnce(&ObjectId) -> Result<ObjectId, CommitWriteError>,

@@ -6,7 +6,7 @@ use crate::forge::TestForge;
 use crate::http::{Request, Response};
 
 /// Builds a request from a method and a path below `/api/v1`. An empty user is anonymous.
-pub(crate) fn request(user: &str, line: &str) -> Request {
+pub fn request(user: &str, line: &str) -> Request {
     let (method, path) = line.split_once(' ').unwrap();
     let request = Request::new(method, &format!("/api/v1{path}"));
     match user {
@@ -16,13 +16,7 @@ pub(crate) fn request(user: &str, line: &str) -> Request {
 }
 
 /// Sends a request with a JSON body and asserts the status.
-pub(crate) async fn send(
-    forge: &TestForge,
-    user: &str,
-    line: &str,
-    body: Value,
-    status: u16,
-) -> Response {
+pub async fn send(forge: &TestForge, user: &str, line: &str, body: Value, status: u16) -> Response {
     let response = forge.send(request(user, line).json(&body)).await;
     assert_eq!(
         response.status,
@@ -34,7 +28,7 @@ pub(crate) async fn send(
 }
 
 /// Sends a request without a body and asserts the status.
-pub(crate) async fn call(forge: &TestForge, user: &str, line: &str, status: u16) -> Response {
+pub async fn call(forge: &TestForge, user: &str, line: &str, status: u16) -> Response {
     let response = forge.send(request(user, line)).await;
     assert_eq!(
         response.status,
@@ -47,7 +41,7 @@ pub(crate) async fn call(forge: &TestForge, user: &str, line: &str, status: u16)
 
 /// Returns one field of each item of a list or search result, joined by spaces, and checks the
 /// total against it.
-pub(crate) async fn listed(forge: &TestForge, user: &str, path: &str, field: &str) -> String {
+pub async fn listed(forge: &TestForge, user: &str, path: &str, field: &str) -> String {
     let response = call(forge, user, &format!("GET {path}"), 200).await;
     let body = response.json();
     let items = body.get("data").unwrap_or(&body).as_array().unwrap();
