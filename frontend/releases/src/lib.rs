@@ -1,18 +1,94 @@
-//! Releases and their assets.
+//! Releases: a tag with a title, notes and files.
+//!
+//! A release is a row that names its tag. A draft is visible only to accounts that may write
+//! releases, and its tag is created when it is published. Assets are blobs. Source archives are the
+//! code module's archives of the tag.
+
+mod api;
+mod asset;
+mod change;
+mod context;
+mod details;
+mod downloads;
+mod error;
+mod limits;
+mod notes;
+mod pages;
+mod purge;
+mod release;
+mod schema;
+mod store;
+mod tag;
+mod upload;
 
 use std::sync::Arc;
 
-use frontend_core::{AppState, Module};
+use async_trait::async_trait;
+use axum::{Extension, Router};
+use domain::Unit;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
+use platform_db::Schema;
+use platform_jobs::Registry;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::store::ReleaseStore;
 
 /// The releases module.
 #[derive(Debug)]
-pub struct ReleasesModule;
+pub struct ReleasesModule {
+    state: Arc<AppState>,
+    store: ReleaseStore,
+}
 
 impl ReleasesModule {
     /// Creates the module.
-    pub fn new(_state: &Arc<AppState>) -> Self {
-        Self
+    pub fn new(state: &Arc<AppState>) -> Self {
+        Self {
+            state: Arc::clone(state),
+            store: ReleaseStore {
+                db: state.forge.db.clone(),
+                blobs: state.forge.blobs.clone(),
+                downloads: Arc::default(),
+            },
+        }
     }
 }
 
-impl Module for ReleasesModule {}
+#[async_trait]
+impl Module for ReleasesModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(schema::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(self.store.clone()))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(self.store.clone()))
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.subscribe("releases", Arc::clone(&self.state), tag::unpublish_untagged);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(self.store.clone())]
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let tab = NavigationEntry::new(NavigationArea::Repository, "Releases", "/releases");
+        let tab = tab.icon(icons::LuTag).order(40).unit(Unit::Releases);
+        vec![tab.count(|context| context.repository.map(|it| it.release_count))]
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(include_str!("pages/releases.css"))]
+    }
+
+    async fn flush(&self) {
+        self.store.downloads.flush(&self.store.db).await;
+    }
+}

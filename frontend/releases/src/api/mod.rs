@@ -1,0 +1,23 @@
+//! REST routes for releases and their assets, as in Gitea's API.
+
+mod assets;
+mod model;
+mod releases;
+
+use std::sync::Arc;
+
+use frontend_core::AppState;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
+    OpenApiRouter::new()
+        .routes(routes!(releases::list, releases::create))
+        .routes(routes!(releases::latest))
+        .routes(routes!(releases::generate_notes))
+        .routes(routes!(releases::get_by_tag, releases::delete_by_tag))
+        .routes(routes!(releases::get, releases::edit, releases::delete))
+        .routes(routes!(assets::list, assets::upload))
+        .routes(routes!(assets::get, assets::rename, assets::delete))
+        .routes(routes!(assets::settings))
+}

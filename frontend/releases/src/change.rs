@@ -1,0 +1,215 @@
+//! Creating, editing and deleting releases.
+
+use domain::audit::Event;
+use domain::social::ReleasePublished;
+use domain::{DbError, Repository, RepositoryKey};
+use git_store::{CommitWriter, View};
+use platform_db::{Batch, Guard, Statement, sql};
+use platform_jobs::Event as _;
+
+use crate::error::ReleaseError;
+use crate::limits::{NAME_BYTES, NOTES_BYTES, TITLE_CHARS};
+use crate::release::{Release, ReleaseId, Scope, Selector};
+use crate::store::ReleaseStore;
+use crate::tag::{ensure_tag, tag_ref};
+
+/// The fields to set. `None` keeps the current or default value.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ReleaseEdit<'a> {
+    pub(crate) tag: Option<&'a str>,
+    pub(crate) target: Option<&'a str>,
+    pub(crate) tag_message: Option<&'a str>,
+    pub(crate) title: Option<&'a str>,
+    pub(crate) notes: Option<&'a str>,
+    pub(crate) is_draft: Option<bool>,
+    pub(crate) is_prerelease: Option<bool>,
+}
+
+impl ReleaseEdit<'_> {
+    fn apply(self, release: &mut Release) -> Result<(), ReleaseError> {
+        for (field, new, value) in [
+            ("tag_name", self.tag, &mut release.tag),
+            ("target_commitish", self.target, &mut release.target),
+            ("name", self.title, &mut release.title),
+        ] {
+            let Some(new) = new.map(str::trim) else {
+                continue;
+            };
+            let (length, limit) = match field {
+                "name" => (new.chars().count(), TITLE_CHARS),
+                _ => (new.len(), NAME_BYTES),
+            };
+            if length > limit || new.contains(char::is_control) {
+                let message = format!("`{field}` is one line of at most {limit} characters");
+                return Err(ReleaseError::invalid(field, message));
+            }
+            new.clone_into(value);
+        }
+        for (field, new, value) in [
+            ("body", self.notes, &mut release.notes),
+            ("tag_message", self.tag_message, &mut release.tag_message),
+        ] {
+            let Some(new) = new else { continue };
+            if new.len() > NOTES_BYTES || new.contains('\0') {
+                let limit = NOTES_BYTES >> 10;
+                let message = format!("`{field}` has at most {limit} KiB and no NUL characters");
+                return Err(ReleaseError::invalid(field, message));
+            }
+            new.clone_into(value);
+        }
+        release.is_draft = self.is_draft.unwrap_or(release.is_draft);
+        release.is_prerelease = self.is_prerelease.unwrap_or(release.is_prerelease);
+        tag_ref(&release.tag).map(drop)
+    }
+}
+
+impl ReleaseStore {
+    /// Creates a release, or edits `old`. A release that is not a draft gets its tag first, so a
+    /// failure can leave a tag without a release but never the reverse.
+    pub(crate) async fn save(
+        &self,
+        writer: &CommitWriter,
+        old: Option<&Release>,
+        edit: ReleaseEdit<'_>,
+    ) -> Result<Release, ReleaseError> {
+        let (repository, now) = (&writer.repository, self.db.now());
+        let mut release = match old {
+            Some(old) => old.clone(),
+            None => self.new_release(writer).await?,
+        };
+        let edit = ReleaseEdit {
+            target: edit.target.filter(|target| !target.trim().is_empty()),
+            ..edit
+        };
+        edit.apply(&mut release)?;
+        let scope = Scope {
+            repository: repository.key,
+            with_drafts: true,
+        };
+        let other = self.find(scope, Selector::Tag(&release.tag)).await?;
+        if other.is_some_and(|other| other.id != release.id) {
+            return Err(ReleaseError::TagTaken(release.tag));
+        }
+        if !release.is_draft {
+            ensure_tag(writer, &release, now.seconds().cast_signed()).await?;
+        }
+        let is_publication = !release.is_draft && old.is_none_or(|old| old.is_draft);
+        if is_publication {
+            release.published = now;
+        }
+        release.revision += 1;
+        let action = match old {
+            _ if is_publication => "release.publish",
+            Some(_) => "release.edit",
+            None => "release.create",
+        };
+        let mut batch = Batch::new();
+        if old.is_none() {
+            batch.push(insert(repository.key, &release));
+        }
+        batch.push(update(&release).guarded(Guard::Rows(1)));
+        batch.push(recount(repository.key).guarded(Guard::Rows(1)));
+        batch.push(event(action, repository, &release).statement(&self.db));
+        if let Some(actor) = writer.viewer.account().filter(|_| is_publication) {
+            let published = ReleasePublished {
+                repository: repository.key,
+                actor,
+                tag: release.tag.clone(),
+                title: release.title.clone(),
+            };
+            published.publish(&self.db, &mut batch)?;
+        }
+        match self.db.execute(batch).await {
+            Ok(_) => Ok(release),
+            Err(error) if error.failed_guard().is_some() => Err(ReleaseError::Changed),
+            Err(error) if error.failed_constraint().is_some() => {
+                Err(ReleaseError::TagTaken(release.tag))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Returns an unsaved release that targets the default branch.
+    async fn new_release(&self, writer: &CommitWriter) -> Result<Release, ReleaseError> {
+        let view = View::open(&writer.store, &writer.repository).await?;
+        let branch = view.refs().head_target().and_then(|name| name.as_branch());
+        Ok(Release {
+            id: ReleaseId(self.db.new_id()),
+            tag: String::new(),
+            target: branch.unwrap_or_default().to_owned(),
+            tag_message: String::new(),
+            title: String::new(),
+            notes: String::new(),
+            is_draft: false,
+            is_prerelease: false,
+            author_id: writer.viewer.account().ok_or(ReleaseError::NotFound)?,
+            created: self.db.now(),
+            published: self.db.now(),
+            revision: 0,
+        })
+    }
+
+    /// Deletes a release and its assets. The tag stays.
+    pub(crate) async fn delete(
+        &self,
+        repository: &Repository,
+        release: &Release,
+    ) -> Result<(), DbError> {
+        let assets = sql!(
+            "SELECT id FROM release_assets WHERE release_id = $1",
+            release.id
+        );
+        let mut batch = Batch::from(self.delete_assets(&assets));
+        batch.push(sql!("DELETE FROM releases WHERE id = $1", release.id));
+        batch.push(recount(repository.key));
+        batch.push(event("release.delete", repository, release).statement(&self.db));
+        self.db.execute(batch).await.map(drop)
+    }
+}
+
+/// Returns an audit event about a release.
+pub(crate) fn event(action: &'static str, repository: &Repository, release: &Release) -> Event {
+    Event::for_repository(action, repository).detail("tag", &release.tag)
+}
+
+/// Returns the statement that updates a repository's number of published releases.
+pub(crate) fn recount(repository: RepositoryKey) -> Statement {
+    sql!(
+        "UPDATE repositories SET release_count = \
+         (SELECT count(*) FROM releases WHERE repository_id = $1 AND is_draft = 0) \
+         WHERE id = $1 AND state = 'active'",
+        repository
+    )
+}
+
+/// Returns the statement that inserts the row which [`update`] then fills.
+fn insert(repository: RepositoryKey, release: &Release) -> Statement {
+    sql!(
+        "INSERT INTO releases (id, repository_id, tag, target, tag_message, title, notes, is_draft, \
+         is_prerelease, author_id, created, published, revision) \
+         VALUES ($1, $2, $3, '', '', '', '', 1, 0, $4, $5, $5, 0)",
+        release.id,
+        repository,
+        release.tag,
+        release.author_id,
+        release.created,
+    )
+}
+
+fn update(release: &Release) -> Statement {
+    sql!(
+        "UPDATE releases SET tag = $2, target = $3, tag_message = $4, title = $5, notes = $6, \
+         is_draft = $7, is_prerelease = $8, published = $9, revision = $10 \
+         WHERE id = $1 AND revision + 1 = $10",
+        release.id,
+        release.tag,
+        release.target,
+        release.tag_message,
+        release.title,
+        release.notes,
+        release.is_draft,
+        release.is_prerelease,
+        release.published,
+        release.revision,
+    )
+}

@@ -1,0 +1,144 @@
+//! Release notes generated from the commit history.
+
+use std::fmt::Write as _;
+
+use domain::{Action, Slice, Unit};
+use frontend_core::permission::Write;
+use frontend_core::request::encode_path;
+use git_id::ObjectId;
+use git_pack::{Kind, ReadError};
+use git_services::{CachedServices, LogOptions, Services as _};
+use git_store::View;
+
+use crate::context::Context;
+use crate::error::ReleaseError;
+use crate::limits::{NOTES_COMMITS, PREVIOUS_CANDIDATES, SUBJECT_CHARS};
+use crate::release::Scope;
+use crate::tag::{resolve_target, tagged};
+
+/// Appends generated notes to those that a user wrote.
+pub(crate) fn append_notes(written: &str, generated: &str) -> String {
+    format!("{}\n\n{generated}", written.trim_end())
+        .trim_start()
+        .to_owned()
+}
+
+impl Context<Write> {
+    /// Lists in Markdown the commits of `tag`, or of `target` if the tag does not exist yet, since
+    /// the most recent release among their ancestors.
+    pub(crate) async fn generate_notes(
+        &self,
+        tag: &str,
+        target: &str,
+    ) -> Result<String, ReleaseError> {
+        let (repository, tag, target) = (&self.repo, tag.trim(), target.trim());
+        if !repository.allows(self.viewer(), Action::Read, Unit::Code) {
+            let message = "generating notes needs permission to read the code";
+            return Err(ReleaseError::invalid("body", message));
+        }
+        let view = &View::open(&self.state.git, repository).await?;
+        let tip = match tagged(view.refs(), tag) {
+            Some(_) => resolve_target(view, &format!("refs/tags/{tag}")).await?,
+            None => resolve_target(view, target).await?,
+        };
+        let scope = Scope {
+            repository: repository.key,
+            with_drafts: false,
+        };
+        let recent = Slice {
+            limit: PREVIOUS_CANDIDATES,
+            offset: 0,
+        };
+        let releases = self.store.list(scope, None, None, recent).await?.items;
+        let others = releases.into_iter().filter(|release| release.tag != tag);
+        let candidates: Vec<_> = others
+            .filter_map(|release| Some((tagged(view.refs(), &release.tag)?, release.tag)))
+            .collect();
+        let url = format!("{}/{}", self.base.as_str(), repository.full_name());
+        let head = match tag {
+            "" => tip.to_string(),
+            tag => encode_path(tag),
+        };
+        let notes = view.run(move |services| {
+            let previous = first_ancestor(services, &tip, candidates)?;
+            let since = previous.as_ref().map(|(id, _)| *id);
+            let mut notes = list_commits(services, &tip, since, &url)?;
+            if let Some((_, previous)) = previous {
+                let previous = encode_path(&previous);
+                let _ = writeln!(
+                    notes,
+                    "\n**Full changelog**: <{url}/compare/{previous}...{head}>"
+                );
+            }
+            Ok(notes)
+        });
+        Ok(notes.await?)
+    }
+}
+
+fn first_ancestor(
+    services: &CachedServices<'_>,
+    tip: &ObjectId,
+    candidates: Vec<(ObjectId, String)>,
+) -> Result<Option<(ObjectId, String)>, ReadError> {
+    for (id, tag) in candidates {
+        let header = services.objects.header(&id)?;
+        let is_commit = header.is_some_and(|header| header.kind == Kind::Commit);
+        if is_commit && services.merge_bases(&id, tip)?.contains(&id) {
+            return Ok(Some((id, tag)));
+        }
+    }
+    Ok(None)
+}
+
+fn list_commits(
+    services: &CachedServices<'_>,
+    tip: &ObjectId,
+    since: Option<ObjectId>,
+    url: &str,
+) -> Result<String, ReadError> {
+    let options = LogOptions {
+        not: Vec::from_iter(since),
+        limit: NOTES_COMMITS,
+        ..LogOptions::default()
+    };
+    let log = services.log(tip, &options)?;
+    let mut notes = "## Changes\n\n".to_owned();
+    for id in &log.commits {
+        let commit = services.objects.commit(id)?;
+        let Some(commit) = commit.filter(|commit| commit.parents.len() < 2) else {
+            continue;
+        };
+        let (subject, author) = (first_line(&commit.message), first_line(&commit.author.name));
+        let short = &id.to_string()[..7];
+        let _ = writeln!(
+            notes,
+            "- {subject} by {author} ([`{short}`]({url}/commit/{id}))"
+        );
+    }
+    if log.more {
+        notes.push_str("- and earlier commits\n");
+    } else if log.commits.is_empty() {
+        notes.push_str("No commits since the previous release.\n");
+    }
+    Ok(notes)
+}
+
+/// Returns the start of the first line, escaped so that Markdown shows it as it is.
+fn first_line(text: &[u8]) -> String {
+    let text = String::from_utf8_lossy(text);
+    let line = text.trim_start().lines().next().unwrap_or_default();
+    let mut escaped = String::new();
+    for (index, c) in line
+        .chars()
+        .filter(|c| !c.is_control())
+        .take(SUBJECT_CHARS)
+        .enumerate()
+    {
+        if "\\`*_[]<>&~".contains(c) || (index == 0 && "#+-".contains(c)) {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    escaped
+}

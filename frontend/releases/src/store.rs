@@ -1,0 +1,16 @@
+//! The handle through which releases are read and changed.
+
+use std::sync::Arc;
+
+use platform_blobs::Blobs;
+use platform_db::Db;
+
+use crate::downloads::PendingDownloads;
+
+/// The releases of all repositories. Cheap to clone. Callers check permissions.
+#[derive(Clone, Debug)]
+pub(crate) struct ReleaseStore {
+    pub(crate) db: Db,
+    pub(crate) blobs: Blobs,
+    pub(crate) downloads: Arc<PendingDownloads>,
+}

@@ -1,0 +1,94 @@
+//! Receiving assets.
+
+use std::fmt::Display;
+
+use bytes::Bytes;
+use domain::{Action, Unit};
+use frontend_core::admission::{AdmissionError, Cost, Permit, Tenant};
+use frontend_core::permission::Write;
+use frontend_ui::form::Upload;
+use futures_util::{Stream, stream};
+use platform_blobs::{Expected, StagedBlob, WriteOptions};
+use storage_node_api::ReadPoint;
+
+use crate::asset::{Asset, asset_name};
+use crate::context::Context;
+use crate::error::ReleaseError;
+use crate::limits::ASSET_BYTES;
+use crate::release::Release;
+
+/// An upload that is durable but belongs to no release yet. It is collected unless it is attached.
+#[derive(Debug)]
+pub(crate) struct StagedFile {
+    pub(crate) name: String,
+    blob: StagedBlob,
+}
+
+impl Context<Write> {
+    /// Waits for a permit to receive a body of this length.
+    pub(crate) async fn admit_upload(&self, length: Option<u64>) -> Result<Permit, AdmissionError> {
+        let tenant = Tenant::of(self.viewer(), self.committer.peer);
+        self.state.pushes.enter(tenant, Cost::of_push(length)).await
+    }
+
+    /// Streams a file to storage. `size` is its announced length.
+    pub(crate) async fn stage<E: Display>(
+        &self,
+        name: &str,
+        size: Option<u64>,
+        content: impl Stream<Item = Result<Bytes, E>>,
+    ) -> Result<StagedFile, ReleaseError> {
+        let name = asset_name(name)?.to_owned();
+        let options = WriteOptions {
+            max_size: ASSET_BYTES,
+            ..WriteOptions::new(self.state.dedup_domain(&self.repo.owner.name))
+        };
+        let expected = Expected {
+            size,
+            ..Expected::default()
+        };
+        let blob = Box::pin(self.store.blobs.put(&options, &expected, content)).await?;
+        Ok(StagedFile { name, blob })
+    }
+
+    /// Streams a file of a multipart form to storage, by default under its own name.
+    pub(crate) async fn stage_part(
+        &self,
+        name: Option<String>,
+        upload: Upload<'_>,
+    ) -> Result<StagedFile, ReleaseError> {
+        // Some clients send the file's whole path.
+        let file_name = upload
+            .file_name
+            .rsplit(['/', '\\'])
+            .next()
+            .unwrap_or_default();
+        let name = name.unwrap_or_else(|| file_name.to_owned());
+        let chunks = stream::unfold(upload, |mut upload| async move {
+            let chunk = upload.chunk().await.map_err(|error| error.message);
+            Some((chunk.transpose()?, upload))
+        });
+        self.stage(&name, None, chunks).await
+    }
+
+    /// Fails unless the viewer still has the permission, which may have ended during a long upload.
+    pub(crate) async fn recheck(&self) -> Result<(), ReleaseError> {
+        let (forge, point) = (&self.state.forge, ReadPoint::Linearizable);
+        let (viewer, repository) = forge.refresh(self.viewer(), self.repo.key, point).await?;
+        let is_allowed =
+            repository.is_some_and(|it| it.allows(&viewer, Action::Write, Unit::Releases));
+        is_allowed.then_some(()).ok_or(ReleaseError::NotFound)
+    }
+
+    /// Adds a staged file to a release.
+    pub(crate) async fn attach(
+        &self,
+        release: &Release,
+        file: &StagedFile,
+    ) -> Result<Asset, ReleaseError> {
+        self.recheck().await?;
+        self.store
+            .add_asset(&self.repo, release, &file.name, &file.blob)
+            .await
+    }
+}

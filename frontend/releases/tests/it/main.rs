@@ -1,0 +1,49 @@
+//! Tests of releases through REST and the pages.
+
+#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+mod assets;
+mod pages;
+mod rest;
+
+use frontend_releases::ReleasesModule;
+use platform_testkit::TestForge;
+use platform_testkit::api::send;
+use platform_testkit::git::{git, sample};
+use serde_json::{Value, json};
+
+const RELEASES: &str = "/repos/alice/project/releases";
+
+/// Starts a forge with the users alice and bob, and alice's public `project`, pushed from `work`.
+async fn start() -> TestForge {
+    let builder = TestForge::builder().modules(|state| vec![Box::new(ReleasesModule::new(state))]);
+    let forge = builder.start().await;
+    forge.user("alice").await;
+    forge.user("bob").await;
+    send(
+        &forge,
+        "alice",
+        "POST /user/repos",
+        json!({"name": "project"}),
+        201,
+    )
+    .await;
+    sample(&forge.path("work")).await;
+    push(&forge, &["main", "v1", "feature/x"]).await;
+    forge
+}
+
+async fn push(forge: &TestForge, refspecs: &[&str]) {
+    let url = forge.url("alice", "alice/project.git");
+    git(
+        &forge.path("work"),
+        &[&["push", "-q", &url], refspecs].concat(),
+    )
+    .await;
+}
+
+async fn create(forge: &TestForge, body: Value) -> Value {
+    send(forge, "alice", &format!("POST {RELEASES}"), body, 201)
+        .await
+        .json()
+}
