@@ -1,12 +1,48 @@
-//! Wikis, each stored as a git repository.
+//! Wikis: Markdown pages in a git repository of their own.
+//!
+//! The module has no tables. [`domain::Repository::wiki`] names the git repository, which the git
+//! module serves at `/{owner}/{repo}.wiki.git`, and every change here is a commit in it.
+
+mod api;
+mod change;
+mod context;
+mod error;
+mod index;
+mod limits;
+mod name;
+mod pages;
+mod wiki;
 
 use std::sync::Arc;
 
-use frontend_core::{AppState, Module};
+use axum::Router;
+use domain::Unit;
+use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
+use utoipa_axum::router::OpenApiRouter;
 
 /// The wiki module.
 #[derive(Debug)]
 pub struct WikiModule;
+
+impl Module for WikiModule {
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes()
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes()
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let tab = NavigationEntry::new(NavigationArea::Repository, "Wiki", "/wiki");
+        vec![tab.icon(icons::LuBookOpen).order(60).unit(Unit::Wiki)]
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(include_str!("pages/wiki.css"))]
+    }
+}
 
 impl WikiModule {
     /// Creates the module.
@@ -14,5 +50,3 @@ impl WikiModule {
         Self
     }
 }
-
-impl Module for WikiModule {}
