@@ -95,14 +95,25 @@ impl Repositories {
             filter,
         )
         .build();
+        let items = self.list_uncounted(viewer, filter, slice);
+        let (total, items) = tokio::try_join!(self.db.fetch_one(count), items)?;
+        Ok(Page { items, total })
+    }
+
+    /// Like [`list`](Self::list) without the total, for which every match must be read.
+    pub async fn list_uncounted(
+        &self,
+        viewer: &Viewer,
+        filter: &Filter<'_>,
+        slice: Slice,
+    ) -> Result<Vec<Repository>, DbError> {
         let direction = if filter.descending { "DESC" } else { "ASC" };
         let order = format!("ORDER BY {} {direction}, r.id", filter.sort.column());
         let query = select(select_rows(viewer.into()), viewer, filter)
             .push(sql!(order))
             .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
             .build();
-        let (total, items) = tokio::try_join!(self.db.fetch_one(count), self.fetch(viewer, query))?;
-        Ok(Page { items, total })
+        self.fetch(viewer, query).await
     }
 
     /// Returns those of the given repositories that the viewer may see.

@@ -18,7 +18,6 @@ const STYLE: &str = concat!(
     include_str!("../assets/css/controls.css"),
     include_str!("../assets/css/content.css"),
     include_str!("../assets/css/prose.css"),
-    include_str!("../assets/css/legacy.css"),
 );
 const SCRIPT: &str = include_str!("../assets/ui.js");
 pub(crate) const LOGO: &str = include_str!("../assets/logo.svg");

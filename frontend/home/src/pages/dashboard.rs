@@ -6,7 +6,7 @@ use domain::repositories::{Filter, Sort};
 use domain::social::Feed;
 use domain::{Repository, Slice, User};
 use frontend_ui::components::{
-    Avatar, Button, EmptyState, Heading, Pager, code_block, icon, repository_icon,
+    Avatar, Button, EmptyState, Heading, code_block, icon, repository_icon,
 };
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
@@ -46,13 +46,6 @@ fn recently_updated<'a>() -> Filter<'a> {
 }
 
 async fn welcome(visitor: &Visitor) -> Result<Markup, PageError> {
-    let (filter, slice) = (recently_updated(), Pager::new(visitor).slice());
-    let page = visitor
-        .state()
-        .forge
-        .repositories
-        .list(&visitor.viewer, &filter, slice)
-        .await?;
     let empty = EmptyState::new(
         icons::LuLock,
         "No public repositories",
@@ -69,7 +62,7 @@ async fn welcome(visitor: &Visitor) -> Result<Markup, PageError> {
         }
         div.home-explore {
             (Heading::section("Recently updated"))
-            (lists::repositories(visitor, &page, empty).await?)
+            (lists::all_repositories(visitor, &recently_updated(), empty).await?)
         }
     })
 }

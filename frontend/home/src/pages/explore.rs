@@ -26,7 +26,8 @@ pub(super) async fn repositories(visitor: Visitor) -> Result<Response, PageError
     let is_topic =
         matches!(visitor.query("topic").as_deref(), Some("1" | "true")) && !text.is_empty();
     let mut filter = Filter {
-        text: Some(&text),
+        text: (!is_topic).then_some(text.as_str()),
+        topic: is_topic.then_some(text.as_str()),
         in_description: true,
         granted_to: visitor
             .query("mine")
@@ -35,10 +36,6 @@ pub(super) async fn repositories(visitor: Visitor) -> Result<Response, PageError
         ..Filter::default()
     };
     let menu = sort_menu(&visitor, &mut filter);
-    let repositories = &visitor.state().forge.repositories;
-    let page = repositories
-        .list(&visitor.viewer, &filter, Pager::new(&visitor).slice())
-        .await?;
     let empty = match text.is_empty() {
         true => EmptyState::new(
             icons::LuBookMarked,
@@ -57,8 +54,7 @@ pub(super) async fn repositories(visitor: Visitor) -> Result<Response, PageError
             @if filter.granted_to.is_some() { (Button::link("Only yours", REPOSITORIES).icon(icons::LuX)) }
             (menu)
         }
-        p.faint { (plural(page.total, "repository", "repositories")) }
-        (lists::repositories(&visitor, &page, empty).await?)
+        (lists::all_repositories(&visitor, &filter, empty).await?)
     };
     Ok(render(&visitor, "Explore repositories", &content))
 }

@@ -1,13 +1,13 @@
 //! Activity as a timeline.
 
-use domain::social::{Activity, ActivityKind, Feed};
+use domain::social::{Activity, ActivityKind, Details, Feed};
 use frontend_core::request::encode_path;
 use frontend_core::time::parse_rfc3339;
 use frontend_ui::components::{Avatar, EmptyState, Pager, icon, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::format::plural;
-use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
+use frontend_ui::{Icon, icons};
 use maud::{Markup, html};
 use runtime::Timestamp;
 
@@ -43,20 +43,25 @@ pub(super) async fn render(
     })
 }
 
-fn item(visitor: &Visitor, activity: &Activity) -> Markup {
-    let (actor, details) = (&activity.actor, &activity.details);
+/// Returns the word before a number of commits at which counting stopped.
+fn qualifier(details: &Details) -> &'static str {
+    match details.has_more_commits {
+        true => "over ",
+        false => "",
+    }
+}
+
+/// Returns an activity's icon, and the sentence that follows the user's name.
+fn describe(activity: &Activity) -> (Icon, Markup) {
+    let details = &activity.details;
     let name = activity.repository.full_name();
     let repository = html! { a.name href={ "/" (name) } { (name) } };
     let reference = |kind: &str| {
         html! { a.home-ref href={ "/" (name) "/src/" (kind) "/" (encode_path(&activity.ref_name)) } { (activity.ref_name) } }
     };
     let deleted = html! { span.home-ref { (activity.ref_name) } };
-    let more = if details.has_more_commits {
-        "over "
-    } else {
-        ""
-    };
-    let (symbol, text) = match activity.kind {
+    let more = qualifier(details);
+    match activity.kind {
         ActivityKind::CreateRepository if activity.repository.fork_of.is_some() => {
             (icons::LuGitFork, html! { "created the fork " (repository) })
         }
@@ -94,7 +99,13 @@ fn item(visitor: &Visitor, activity: &Activity) -> Markup {
                 " of " (repository)
             },
         ),
-    };
+    }
+}
+
+fn item(visitor: &Visitor, activity: &Activity) -> Markup {
+    let (actor, details) = (&activity.actor, &activity.details);
+    let (name, more) = (activity.repository.full_name(), qualifier(details));
+    let (symbol, text) = describe(activity);
     let unlisted = details.commit_count.saturating_sub(SHOWN_COMMITS as u64);
     html! {
         li.entry.home-activity {

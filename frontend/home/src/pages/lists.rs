@@ -37,14 +37,26 @@ pub(super) fn sort_menu(visitor: &Visitor, filter: &mut Filter<'_>) -> Menu {
         .links(links)
 }
 
-/// Renders repositories as the rows of a card.
-pub(super) async fn repository_rows(
+/// Renders repositories as the rows of a card, or `empty`.
+async fn repository_rows(
     visitor: &Visitor,
     repositories: &[Repository],
+    empty: EmptyState,
 ) -> Result<Markup, PageError> {
+    if repositories.is_empty() {
+        return Ok(html! { (empty) });
+    }
+    let keys: Vec<_> = repositories
+        .iter()
+        .map(|repository| repository.key)
+        .collect();
+    let classes = visitor.state().forge.repositories.classify(&keys).await?;
     Ok(html! {
         div.card { ul.list {
-            @for repository in repositories { (repository_row(visitor, repository, &[], "")) }
+            @for repository in repositories {
+                @let topics = classes.get(&repository.key).map(|class| class.topics.as_slice());
+                (repository_row(visitor, repository, topics.unwrap_or_default(), ""))
+            }
         } }
     })
 }
@@ -55,11 +67,25 @@ pub(super) async fn repositories(
     page: &Page<Repository>,
     empty: EmptyState,
 ) -> Result<Markup, PageError> {
-    let list = match page.items.is_empty() {
-        true => html! { (empty) },
-        false => repository_rows(visitor, &page.items).await?,
-    };
+    let list = repository_rows(visitor, &page.items, empty).await?;
     Ok(html! { (list) (Pager::new(visitor).links(page.total)) })
+}
+
+/// Renders the requested page of a list across all owners, which is too long to count each time.
+pub(super) async fn all_repositories(
+    visitor: &Visitor,
+    filter: &Filter<'_>,
+    empty: EmptyState,
+) -> Result<Markup, PageError> {
+    let (pager, repositories) = (Pager::new(visitor), &visitor.state().forge.repositories);
+    let mut slice = pager.slice();
+    let rows = slice.limit as usize;
+    slice.limit += 1;
+    let items = repositories
+        .list_uncounted(&visitor.viewer, filter, slice)
+        .await?;
+    let list = repository_rows(visitor, &items[..items.len().min(rows)], empty).await?;
+    Ok(html! { (list) (pager.steps(items.len() > rows)) })
 }
 
 /// Renders a page of accounts with its paging links, or `empty`.

@@ -1,6 +1,6 @@
 //! The pages, as a browser without scripts sees them.
 
-use platform_testkit::Browser;
+use platform_testkit::{Browser, Request};
 
 use crate::harness::Harness;
 
@@ -32,6 +32,16 @@ async fn lists_show_and_find_only_what_the_visitor_may_see() {
             .page("/explore/repos?q=secret")
             .await
             .contains("No repositories match")
+    );
+    let topic = Request::new("PUT", "/api/v1/repos/alice/open/topics/rust").by("alice");
+    assert_eq!(h.forge.send(topic).await.status, 204);
+    let by_topic = alice.page("/explore/repos?q=Rust&topic=1").await;
+    assert!(by_topic.contains(">rust</a>") && !by_topic.contains("alice/secret"));
+    assert!(
+        !alice
+            .page("/explore/repos?q=open&topic=1")
+            .await
+            .contains("alice/open")
     );
     let users = visitor.page("/explore/users?q=car").await;
     assert!(users.contains("href=\"/carol\"") && !users.contains("href=\"/bob\""));
