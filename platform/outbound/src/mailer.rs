@@ -1,0 +1,245 @@
+//! Sending mail through an SMTP server.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::time::{Duration, SystemTime};
+
+use lettre::message::Mailbox;
+use lettre::message::header::{ContentType, HeaderName, HeaderValue};
+use lettre::transport::smtp::authentication::Credentials;
+use lettre::transport::smtp::client::{Certificate, Tls, TlsParameters};
+use lettre::transport::smtp::extension::ClientId;
+use lettre::{Address, AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
+use runtime::Runtime;
+
+use crate::{Encryption, MailConfig, MailConfigError};
+
+/// A plain-text message to one recipient.
+#[derive(Clone)]
+pub struct Mail {
+    /// The recipient's address.
+    pub to: String,
+    /// The subject. Control characters in it become spaces.
+    pub subject: String,
+    /// The text.
+    pub body: String,
+}
+
+/// An error from a delivery attempt.
+#[derive(Debug, thiserror::Error)]
+pub enum SendError {
+    /// SMTP cannot carry the recipient's address.
+    #[error("{0:?} is not an address to which mail can be sent")]
+    Recipient(String),
+    /// The message could not be assembled.
+    #[error("build a mail: {0}")]
+    Message(lettre::error::Error),
+    /// The attempt exceeded `mail.timeout`.
+    #[error("the mail server did not accept the mail within {0:?}")]
+    Timeout(Duration),
+    /// The connection failed or the server refused.
+    #[error("send mail: {0}")]
+    Smtp(lettre::transport::smtp::Error),
+}
+
+impl SendError {
+    /// Returns whether the recipient is the cause, so that a retry cannot help.
+    pub fn is_undeliverable(&self) -> bool {
+        match self {
+            Self::Recipient(_) | Self::Message(_) => true,
+            Self::Timeout(_) => false,
+            // RFC 3463: 5.1.1 to 5.1.3 mean a bad mailbox, system or syntax of the destination.
+            Self::Smtp(error) => {
+                let text = error.to_string();
+                let codes = [" 5.1.1 ", " 5.1.2 ", " 5.1.3 "];
+                error.is_permanent() && codes.iter().any(|code| text.contains(code))
+            }
+        }
+    }
+}
+
+/// A client of the configured SMTP server. It opens one connection per mail. Cheap to clone.
+#[derive(Clone)]
+pub struct Mailer {
+    transport: AsyncSmtpTransport<Tokio1Executor>,
+    from: Mailbox,
+    timeout: Duration,
+}
+
+impl Mailer {
+    /// Validates the settings without connecting. Returns `None` if mail is off.
+    pub fn new(config: &MailConfig) -> Result<Option<Self>, MailConfigError> {
+        let Some(host) = config.host.as_deref().map(str::trim) else {
+            let is_unused = config.from.is_none() && config.user.is_none() && config.port.is_none();
+            return is_unused.then_some(None).ok_or(MailConfigError::NoHost);
+        };
+        let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
+        if host.is_empty() || !(host.bytes().all(is_name) || host.parse::<IpAddr>().is_ok()) {
+            return Err(MailConfigError::Host(host.to_owned()));
+        }
+        if config.timeout.is_zero() {
+            return Err(MailConfigError::Timeout);
+        }
+        let from = config.from.as_deref().unwrap_or_default().trim();
+        let from: Mailbox = from.parse().map_err(|_| MailConfigError::Sender)?;
+        let tls = match config.encryption {
+            Encryption::Tls => Tls::Wrapper(tls_parameters(config, host)?),
+            Encryption::StartTls => Tls::Required(tls_parameters(config, host)?),
+            Encryption::None => Tls::None,
+        };
+        let builder = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(host)
+            .port(config.port.unwrap_or(config.encryption.default_port()))
+            .hello_name(ClientId::Domain(from.email.domain().to_owned()))
+            .timeout(Some(config.timeout))
+            .tls(tls);
+        let builder = match (&config.user, &config.password) {
+            (None, None) => builder,
+            (Some(user), Some(password)) => {
+                builder.credentials(Credentials::new(user.clone(), password.0.clone()))
+            }
+            _ => return Err(MailConfigError::Credentials),
+        };
+        Ok(Some(Self {
+            transport: builder.build(),
+            from,
+            timeout: config.timeout,
+        }))
+    }
+
+    /// Makes one attempt to hand a mail to the server.
+    pub async fn send(&self, runtime: &Runtime, mail: &Mail) -> Result<(), SendError> {
+        let sending = Box::pin(self.transport.send(self.message(runtime, mail)?));
+        // The transport's own timeout covers only connecting.
+        tokio::select! {
+            sent = sending => sent.map(drop).map_err(SendError::Smtp),
+            () = runtime.clock.sleep(self.timeout) => Err(SendError::Timeout(self.timeout)),
+        }
+    }
+
+    fn message(&self, runtime: &Runtime, mail: &Mail) -> Result<Message, SendError> {
+        let to = mail.to.parse::<Address>();
+        let to = to.map_err(|_| SendError::Recipient(mail.to.clone()))?;
+        let domain = self.from.email.domain();
+        let now = Duration::from_millis(runtime.clock.now().millis());
+        // RFC 3834: out-of-office responders do not answer such mail.
+        let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
+        Message::builder()
+            .from(self.from.clone())
+            .to(to.into())
+            .subject(mail.subject.replace(char::is_control, " "))
+            .date(SystemTime::UNIX_EPOCH + now)
+            .message_id(Some(format!("<{:032x}@{domain}>", runtime.random.id128())))
+            .raw_header(HeaderValue::new(automatic, "auto-generated".to_owned()))
+            .header(ContentType::TEXT_PLAIN)
+            .body(mail.body.clone())
+            .map_err(SendError::Message)
+    }
+}
+
+fn tls_parameters(config: &MailConfig, host: &str) -> Result<TlsParameters, MailConfigError> {
+    let refuse = |error: &dyn fmt::Display| MailConfigError::Authorities(error.to_string());
+    let mut builder = TlsParameters::builder(host.to_owned());
+    if let Some(file) = &config.ca_file {
+        let pem = std::fs::read(file).map_err(|error| refuse(&error))?;
+        let authorities = Certificate::from_pem(&pem).map_err(|error| refuse(&error))?;
+        builder = builder.add_root_certificate(authorities);
+    }
+    builder.build().map_err(|error| refuse(&error))
+}
+
+impl fmt::Debug for Mailer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut mailer = f.debug_struct("Mailer");
+        mailer.field("from", &self.from).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use runtime::Runtime;
+    use tokio::net::TcpListener;
+
+    use super::{Mail, Mailer, SendError};
+    use crate::{Encryption, MailConfig, MailConfigError, Password};
+
+    fn config() -> MailConfig {
+        MailConfig {
+            host: Some("127.0.0.1".to_owned()),
+            encryption: Encryption::None,
+            from: Some("Code <code@example.org>".to_owned()),
+            ..MailConfig::default()
+        }
+    }
+
+    fn mail(to: &str, subject: &str) -> Mail {
+        Mail {
+            to: to.to_owned(),
+            subject: subject.to_owned(),
+            body: "Hello".to_owned(),
+        }
+    }
+
+    #[test]
+    fn incomplete_settings_are_refused() {
+        assert!(Mailer::new(&MailConfig::default()).unwrap().is_none());
+        let refusal = |change: fn(&mut MailConfig)| {
+            let mut config = config();
+            change(&mut config);
+            Mailer::new(&config).unwrap_err()
+        };
+        assert_eq!(refusal(|it| it.host = None), MailConfigError::NoHost);
+        assert_eq!(refusal(|it| it.from = None), MailConfigError::Sender);
+        assert_eq!(
+            refusal(|it| it.user = Some("code".to_owned())),
+            MailConfigError::Credentials
+        );
+        assert_eq!(
+            refusal(|it| it.host = Some("smtp.example.org:587".to_owned())),
+            MailConfigError::Host("smtp.example.org:587".to_owned())
+        );
+    }
+
+    #[test]
+    fn the_password_is_not_printed() {
+        let config = MailConfig {
+            user: Some("code".to_owned()),
+            password: Some(Password("hunter2".to_owned())),
+            ..config()
+        };
+        let printed = format!("{config:?} {:?}", Mailer::new(&config).unwrap());
+        assert!(!printed.contains("hunter2"), "{printed}");
+    }
+
+    #[test]
+    fn text_cannot_add_headers() {
+        let (runtime, _) = Runtime::simulated(1);
+        let mailer = Mailer::new(&config()).unwrap().unwrap();
+        let injected = "\r\nBcc: other@example.org";
+        let message = mailer.message(&runtime, &mail("a@example.org", injected));
+        let text = String::from_utf8(message.unwrap().formatted()).unwrap();
+        assert!(!text.contains("\nBcc:"), "{text}");
+        let refused = mailer.message(&runtime, &mail(&format!("a@example.org{injected}"), ""));
+        assert!(refused.unwrap_err().is_undeliverable());
+    }
+
+    #[tokio::test]
+    async fn a_silent_server_times_out() {
+        let (runtime, clock) = Runtime::simulated(1);
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let config = MailConfig {
+            port: Some(listener.local_addr().unwrap().port()),
+            ..config()
+        };
+        let mailer = Mailer::new(&config).unwrap().unwrap();
+        let stall = async {
+            let connection = listener.accept().await;
+            clock.advance(Duration::from_secs(31));
+            connection
+        };
+        let mail = mail("a@example.org", "Hello");
+        let (sent, _connection) = tokio::join!(mailer.send(&runtime, &mail), stall);
+        assert!(matches!(sent, Err(SendError::Timeout(_))));
+    }
+}
