@@ -7,6 +7,7 @@ use runtime::Runtime;
 use storage_node_api::metadata::MigrateError;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
+use crate::avatars::PurgeAvatar;
 use crate::lfs::PurgeLfs;
 use crate::{
     Accounts, Commits, Keys, Leases, Lfs, Organizations, PasswordCost, PushCertificates,
@@ -49,7 +50,8 @@ impl Forge {
         let repositories = Repositories::new(db.clone(), commits, Arc::clone(&storage));
         repositories.add_purge_step(Arc::new(PurgeLfs(db.clone())));
         repositories.add_purge_step(Arc::new(social::PurgeSocial(db.clone())));
-        let accounts = Accounts::new(db.clone(), cost);
+        repositories.add_purge_step(Arc::new(PurgeAvatar(blobs.clone())));
+        let accounts = Accounts::new(db.clone(), blobs.clone(), cost);
         accounts.add_owned_data(social::OWNED_DATA);
         Self {
             organizations: Organizations::new(db.clone(), accounts.clone()),

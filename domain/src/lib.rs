@@ -15,6 +15,7 @@
 
 pub mod accounts;
 pub mod audit;
+pub mod avatars;
 mod forge;
 mod id;
 mod jobs;

@@ -17,6 +17,30 @@ pub const EMAIL: usize = 254;
 /// The longest full name of a person, in bytes.
 pub const FULL_NAME: usize = 100;
 
+/// The longest location in a profile, in characters.
+pub const LOCATION: usize = 50;
+
+/// The longest description and the longest website address in a profile, in characters.
+pub const PROFILE_TEXT: usize = 255;
+
+/// The most email addresses of one account.
+pub const EMAILS_PER_ACCOUNT: usize = 20;
+
+/// How long a password reset link works.
+pub const PASSWORD_RESET_LIFE: Duration = Duration::from_secs(3600);
+
+/// How long a link works that verifies an address or confirms a sign-up.
+pub const VERIFICATION_LIFE: Duration = Duration::from_secs(24 * 3600);
+
+/// How long an invitation works.
+pub const INVITATION_LIFE: Duration = Duration::from_secs(7 * 24 * 3600);
+
+/// The largest avatar, in bytes.
+pub const AVATAR_BYTES: usize = 1 << 20;
+
+/// The greatest width and height of an avatar, in pixels.
+pub const AVATAR_PIXELS: usize = 4096;
+
 /// The longest description of a repository, in bytes.
 pub const DESCRIPTION: usize = 2048;
 
@@ -48,7 +72,7 @@ pub const TOPIC: usize = 35;
 pub const TOPICS_PER_REPOSITORY: usize = 25;
 
 /// The most email addresses that one query looks up.
-pub const EMAILS_PER_QUERY: usize = 500;
+pub const EMAILS_PER_QUERY: usize = 400;
 
 /// The most comma-separated alternatives of a repository search.
 pub const SEARCH_ALTERNATIVES: usize = 8;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
+use frontend_core::permission::redirect_former_name;
 use frontend_core::{AppState, Module};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -38,6 +39,8 @@ pub(crate) fn build(
     }
     let navigation = modules.iter().flat_map(|module| module.navigation());
     let assets = modules.iter().flat_map(|module| module.assets());
+    let former_names = from_fn_with_state(Arc::clone(state), redirect_former_name);
+    let (api, pages) = (api.layer(former_names.clone()), pages.layer(former_names));
     let (api, description) = api.split_for_parts();
     frontend_ui::with_middleware(pages, state, navigation.collect(), assets.collect())
         .merge(protocols)

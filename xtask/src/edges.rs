@@ -59,6 +59,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "platform-blobs",
             "platform-db",
             "platform-jobs",
+            "platform-outbound",
             "runtime",
             "storage-node-api",
         ],

@@ -45,6 +45,11 @@ pub(crate) fn for_testing() -> Result<(), String> {
     let mut wanted = PACKAGES.to_vec();
     wanted.push(("shellcheck", "/usr/bin/shellcheck"));
     wanted.push(("postgresql", "/usr/bin/pg_ctlcluster"));
+    // The SMTP server of the mail tests.
+    wanted.push((
+        "python3-aiosmtpd",
+        "/usr/lib/python3/dist-packages/aiosmtpd",
+    ));
     // Go builds porcupine, the linearizability checker; skopeo is a registry client; npm installs the script linters.
     for (program, package, file) in [
         ("go", "golang-go", "/usr/bin/go"),

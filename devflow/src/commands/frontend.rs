@@ -95,6 +95,7 @@ pub(super) async fn serve(
     sockets: Sockets,
 ) -> anyhow::Result<()> {
     config.frontend.cache_directory = cache;
+    config.frontend.mail = config.read_mail()?;
     let checked = config.frontend.clone().validate()?;
     let state = AppState::new(checked, storage, runtime, &mut registry)?;
     let features = crate::modules::features(&state, &config)?;

@@ -12,7 +12,14 @@ use super::{parse_rate, parse_size, read_text};
 const PREFIX: &str = "DEVFLOW_";
 
 /// Settings whose variables are never parsed as quoted strings, lists or tables.
-const VERBATIM: [&str; 3] = ["admin.name", "admin.password", "metrics.token"];
+const VERBATIM: &[&str] = &[
+    "admin.name",
+    "admin.password",
+    "mail.from",
+    "mail.password",
+    "mail.user",
+    "metrics.token",
+];
 
 /// The settings of one source, with sizes converted to bytes.
 pub(super) struct Layer {

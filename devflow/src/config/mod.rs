@@ -4,6 +4,7 @@
 mod address;
 mod database;
 mod layer;
+mod mail;
 mod size;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,8 @@ pub(crate) struct Config {
     pub(crate) admin: AdminConfig,
     /// Access to `/metrics`.
     pub(crate) metrics: MetricsConfig,
+    /// Outgoing mail.
+    mail: platform_outbound::MailConfig,
     /// Logging.
     pub(crate) log: LogConfig,
     /// The storage node.
@@ -119,6 +122,7 @@ impl Default for Config {
             ssh: SshConfig::default(),
             admin: AdminConfig::default(),
             metrics: MetricsConfig::default(),
+            mail: platform_outbound::MailConfig::default(),
             log: LogConfig::default(),
             node: storage_node_server::Config::default(),
             frontend: frontend::Config::default(),

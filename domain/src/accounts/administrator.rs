@@ -1,7 +1,5 @@
-use platform_db::DbError;
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
+use platform_db::{DbError, sql};
 
-use crate::accounts::create::create_error;
 use crate::accounts::{Accounts, CreateUserError, NewUser};
 
 /// Random bytes of a generated password.
@@ -29,13 +27,7 @@ impl Accounts {
         name: &str,
         password: Option<&str>,
     ) -> Result<Option<String>, EnsureAdministratorError> {
-        let sql = "SELECT id FROM users WHERE is_admin = 1 LIMIT 1";
-        let rows = self
-            .db
-            .query(sql, [])
-            .await
-            .map_err(EnsureAdministratorError::Look)?;
-        if !rows.is_empty() {
+        if self.has_administrator().await? {
             return Ok(None);
         }
         let generated = if password.is_none() {
@@ -51,30 +43,26 @@ impl Accounts {
             ..NewUser::default()
         };
         let planned = self.plan_create(&new).await;
-        let (user, mut statements) = planned.map_err(EnsureAdministratorError::Create)?;
-        let alone = statements.len();
-        statements.push(
-            Statement::new("SELECT id FROM users WHERE is_admin = 1", []).guarded(Guard::Rows(1)),
+        let (user, mut change) = planned.map_err(EnsureAdministratorError::Create)?;
+        let other = "SELECT id FROM users WHERE is_admin = 1 AND id <> $1 LIMIT 1";
+        change.forbid(
+            sql!(other, user.id),
+            CreateUserError::NameTaken(user.name.clone()),
         );
-        match self.db.execute_raw(statements).await {
-            Ok(_) => Ok(generated),
-            Err(ExecuteError::Guard { statement, .. }) if statement == alone => Ok(None),
-            Err(error) => {
-                // Another process was faster, with the same name.
-                if self.is_administrator(name).await? {
-                    return Ok(None);
-                }
-                Err(EnsureAdministratorError::Create(create_error(error, &user)))
-            }
+        let Err(error) = self.commit_create(user, change).await else {
+            return Ok(generated);
+        };
+        match self.has_administrator().await? {
+            // Another process was faster.
+            true => Ok(None),
+            false => Err(EnsureAdministratorError::Create(error)),
         }
     }
 
-    async fn is_administrator(&self, name: &str) -> Result<bool, EnsureAdministratorError> {
-        let user = self
-            .by_name(name)
-            .await
-            .map_err(EnsureAdministratorError::Look)?;
-        Ok(user.is_some_and(|user| user.is_admin))
+    async fn has_administrator(&self) -> Result<bool, EnsureAdministratorError> {
+        let any = sql!("SELECT id FROM users WHERE is_admin = 1 LIMIT 1");
+        let found = self.db.fetch_optional::<i64>(any).await;
+        Ok(found.map_err(EnsureAdministratorError::Look)?.is_some())
     }
 
     /// Generates a random password.

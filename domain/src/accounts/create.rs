@@ -1,9 +1,13 @@
-use platform_db::{DbError, sql};
-use storage_node_api::metadata::{Constraint, ExecuteError, Guard, Statement, Value};
+use platform_db::{Constraint, DbError, sql};
+use platform_jobs::Job;
+use storage_node_api::metadata::ExecuteError;
 
+use crate::accounts::emails::verified_by_other;
 use crate::accounts::password::PasswordError;
-use crate::accounts::{Accounts, User, UserName, UserNameError, Visibility};
+use crate::accounts::{AccountMail, Accounts, User, UserNameError, Visibility};
+use crate::audit::{Actor, Event};
 use crate::limits::{EMAIL, FULL_NAME};
+use crate::organizations::Change;
 use crate::{AccountId, Failure};
 
 /// What a new account is to be.
@@ -25,9 +29,13 @@ pub struct NewUser<'a> {
     pub is_restricted: bool,
     /// Whether the password must be changed before the account is used.
     pub must_change_password: bool,
+    /// Whether nobody has confirmed the address, as in a sign-up without mail.
+    pub is_email_unverified: bool,
+    /// Whether to send a welcome mail, or a verification link to an unverified address.
+    pub send_mail: bool,
 }
 
-/// Why an account was not made.
+/// An error from creating or renaming an account.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CreateUserError {
     /// The name breaks a rule.
@@ -48,6 +56,12 @@ pub enum CreateUserError {
     /// Another account has the address.
     #[error("the email address \"{0}\" is already used")]
     EmailTaken(String),
+    /// The account no longer has this name.
+    #[error("\"{0}\" was renamed or deleted at the same time")]
+    Renamed(String),
+    /// The invitation is unknown, used, revoked or expired.
+    #[error("this invitation has expired, was revoked or was already used")]
+    InvalidInvitation,
     /// The database could not be written.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -60,104 +74,108 @@ impl CreateUserError {
         match self {
             Self::Name(_) | Self::Email(_) | Self::FullName => Failure::Invalid,
             Self::NameTaken(_) | Self::EmailTaken(_) => Failure::Invalid,
+            Self::Renamed(_) => Failure::Conflict,
+            Self::InvalidInvitation => Failure::NotFound,
             Self::Password(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }
 }
 
-/// Statements of the batch, by index.
-const NAME_IS_FREE: usize = 0;
-const EMAIL_IS_FREE: usize = 1;
-
 impl Accounts {
-    /// Makes an account. After a crash it is there or not, never half.
+    /// Creates an account atomically.
     pub async fn create(&self, new: NewUser<'_>) -> Result<User, CreateUserError> {
-        let (user, statements) = self.plan_create(&new).await?;
-        match self.db.execute_raw(statements).await {
-            Ok(_) => Ok(user),
-            Err(error) => Err(create_error(error, &user)),
-        }
+        let (user, change) = self.plan_create(&new).await?;
+        self.commit_create(user, change).await
     }
 
-    /// The account and the statements that make it, the two checks first.
-    pub(crate) async fn plan_create(
+    /// Returns the account and a batch that creates it.
+    pub(super) async fn plan_create(
         &self,
         new: &NewUser<'_>,
-    ) -> Result<(User, Vec<Statement>), CreateUserError> {
-        let name = UserName::new(new.name)?;
+    ) -> Result<(User, Change<CreateUserError>), CreateUserError> {
+        let (id, now) = (AccountId(self.db.new_id()), self.db.now());
+        let mut change = Change::new();
+        change.claim_name(id, new.name, std::convert::identity)?;
         check_email(new.email)?;
         check_full_name(new.full_name)?;
         let password = self.passwords.hash(new.password).await?;
-        let now = self.db.now();
         let user = User {
             email: new.email.to_owned(),
+            is_email_verified: !new.is_email_unverified,
             full_name: new.full_name.to_owned(),
             is_admin: new.is_admin,
             visibility: new.visibility,
             is_restricted: new.is_restricted,
             must_change_password: new.must_change_password,
-            ..User::new(AccountId(self.db.new_id()), name.to_string(), now)
+            ..User::new(id, new.name.to_owned(), now)
         };
-        let name_key = Value::from(user.name.to_ascii_lowercase());
-        let email_key = Value::from(user.email.to_lowercase());
-        let none = Guard::Rows(0);
-        let statements = vec![
-            Statement::new(
-                "SELECT id FROM users WHERE name_key = $1",
-                [name_key.clone()],
-            )
-            .guarded(none),
-            Statement::new(
-                "SELECT id FROM users WHERE email_key = $1",
-                [email_key.clone()],
-            )
-            .guarded(none),
-            sql!(
-                "INSERT INTO users (id, name, name_key, email, email_key, full_name, password, \
-                 is_admin, is_active, visibility, is_restricted, must_change_password, created, \
-                 updated) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 1, $9, $10, $11, $12, $12)",
-                user.id,
-                user.name,
-                name_key,
-                user.email,
-                email_key,
-                user.full_name,
-                password,
-                user.is_admin,
-                user.visibility,
-                user.is_restricted,
-                user.must_change_password,
-                now,
-            ),
-        ];
-        Ok((user, statements))
+        let email_key = match user.is_email_verified {
+            true => user.email.to_lowercase(),
+            false => format!("/{id}"),
+        };
+        let taken = CreateUserError::EmailTaken(user.email.clone());
+        change.forbid(verified_by_other(id, &user.email), taken);
+        change.batch.push(sql!(
+            "INSERT INTO users (id, name, name_key, email, email_key, full_name, password, \
+             is_admin, is_active, visibility, is_restricted, must_change_password, created, \
+             updated) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 1, $9, $10, $11, $12, $12)",
+            id,
+            user.name,
+            user.name.to_ascii_lowercase(),
+            user.email,
+            email_key,
+            user.full_name,
+            password,
+            user.is_admin,
+            user.visibility,
+            user.is_restricted,
+            user.must_change_password,
+            now,
+        ));
+        change.batch.push(creation_event(&user).statement(&self.db));
+        if new.send_mail {
+            let (account, email) = (id, user.email.clone());
+            let mail = match user.is_email_verified {
+                true => AccountMail::Welcome { account },
+                false => AccountMail::Verification { account, email },
+            };
+            mail.enqueue(&self.db, &mut change.batch)?;
+        }
+        Ok((user, change))
+    }
+
+    pub(super) async fn commit_create(
+        &self,
+        user: User,
+        change: Change<CreateUserError>,
+    ) -> Result<User, CreateUserError> {
+        match change.execute(&self.db, None).await {
+            Ok(()) => Ok(user),
+            // Another batch took the name or the address after the guards had passed.
+            Err(CreateUserError::Db(DbError::Execute(ExecuteError::Constraint {
+                kind: Constraint::Unique,
+                what,
+                ..
+            }))) => Err(match what.contains("email") {
+                true => CreateUserError::EmailTaken(user.email),
+                false => CreateUserError::NameTaken(user.name),
+            }),
+            Err(error) => Err(error),
+        }
     }
 }
 
-pub(crate) fn create_error(error: ExecuteError, user: &User) -> CreateUserError {
-    match error {
-        ExecuteError::Guard {
-            statement: NAME_IS_FREE,
-            ..
-        } => CreateUserError::NameTaken(user.name.clone()),
-        ExecuteError::Guard {
-            statement: EMAIL_IS_FREE,
-            ..
-        } => CreateUserError::EmailTaken(user.email.clone()),
-        // Two at once: whichever the database tells of first.
-        ExecuteError::Constraint {
-            kind: Constraint::Unique,
-            ref what,
-            ..
-        } => {
-            if what.contains("email") {
-                CreateUserError::EmailTaken(user.email.clone())
-            } else {
-                CreateUserError::NameTaken(user.name.clone())
-            }
-        }
-        other => CreateUserError::Db(other.into()),
+fn creation_event(user: &User) -> Event {
+    let event = Event::new("user.create", &user.name)
+        .owner(user.id)
+        .detail("email", &user.email)
+        .detail("admin", user.is_admin);
+    let actor = Actor::current();
+    // An anonymous client is the new user signing up.
+    match actor.account.is_none() && actor.address.is_some() {
+        true => event.by(user),
+        false => event,
     }
 }
 
@@ -168,8 +186,8 @@ pub(super) fn check_full_name(full_name: &str) -> Result<(), CreateUserError> {
     Ok(())
 }
 
-/// Refuses what is certainly no address; only a mail that arrives proves one.
-pub(crate) fn check_email(email: &str) -> Result<(), CreateUserError> {
+/// Refuses text that cannot be an email address.
+pub fn check_email(email: &str) -> Result<(), CreateUserError> {
     let well_formed = email.len() <= EMAIL
         && !email
             .chars()

@@ -11,6 +11,7 @@ use crate::Failure;
 use crate::accounts::edit::{an_administrator_remains, is_administrator};
 use crate::accounts::{Accounts, User};
 use crate::audit::Event;
+use crate::avatars::AvatarHolder;
 use crate::organizations::{forget_account, owns_none_alone};
 
 /// A kind of data that accounts own. In its statements `$1` is the account's id.
@@ -40,6 +41,14 @@ const PERSONAL: [&str; 3] = [
     "DELETE FROM tokens WHERE user_id = $1",
     "DELETE FROM keys WHERE user_id = $1 AND repository_id IS NULL",
     "DELETE FROM lfs_locks WHERE owner_id = $1",
+];
+
+/// The rows that lead to the account by an address, a link or a former name.
+const REFERENCES: [&str; 4] = [
+    "DELETE FROM user_emails WHERE user_id = $1",
+    "DELETE FROM user_redirects WHERE user_id = $1",
+    "DELETE FROM account_links WHERE user_id = $1",
+    "DELETE FROM invitations WHERE inviter_id = $1 OR organization_id = $1",
 ];
 
 /// An error from deleting an account.
@@ -94,6 +103,7 @@ impl Accounts {
         let anonymize = sql!(
             "UPDATE users SET name = 'Ghost', name_key = $1, email = '', email_key = $1, \
              full_name = '', password = '', is_admin = 0, is_active = 0, \
+             description = '', website = '', location = '', avatar = NULL, \
              is_deleted = 1 WHERE id = $2 AND updated = $3 AND is_deleted = 0",
             format!("/{}", user.id),
             user.id,
@@ -115,9 +125,16 @@ impl Accounts {
             DeleteUserError::LastOwner,
         ));
         batch.extend(forget_account(user.id));
-        if user.is_organization {
-            let event = Event::new("organization.delete", &user.name).owner(user.id);
-            batch.push(event.statement(&self.db));
+        let action = match user.is_organization {
+            true => "organization.delete",
+            false => "user.delete",
+        };
+        let event = Event::new(action, &user.name).detail("purge", purge);
+        batch.push(event.owner(user.id).statement(&self.db));
+        batch.extend(REFERENCES.map(|text| sql!(text, user.id)));
+        // Without an avatar, the blob tables may not exist yet.
+        if user.avatar.is_some() {
+            batch.extend(AvatarHolder::Account(&user.into()).release(&self.blobs));
         }
         for kind in kinds {
             if !purge {

@@ -1,16 +1,23 @@
-use platform_db::{Batch, DbError, Guard, Statement, sql};
+use platform_db::{DbError, Guard, Statement, sql};
 use storage_node_api::Timestamp;
 
 use crate::Failure;
 use crate::accounts::create::{check_email, check_full_name};
-use crate::accounts::{Accounts, CreateUserError, PasswordError, User, Visibility};
+use crate::accounts::emails::{remove, verified_by_other};
+use crate::accounts::link::{Purpose, revoke_links};
+use crate::accounts::{
+    Accounts, CreateUserError, PasswordError, Profile, ProfileError, User, Visibility,
+};
+use crate::audit::Event;
+use crate::organizations::Change;
 
 /// The changes to an account; `None` keeps a setting.
 #[derive(Clone, Copy, Default)]
 pub struct AccountEdit<'a> {
     /// Its password.
     pub password: Option<&'a str>,
-    /// Its email address.
+    /// Its primary address. A new one replaces the old one and counts as verified, so only
+    /// administrators may set it.
     pub email: Option<&'a str>,
     /// The person's name.
     pub full_name: Option<&'a str>,
@@ -24,12 +31,38 @@ pub struct AccountEdit<'a> {
     pub is_restricted: Option<bool>,
     /// Whether the password must be changed before the account is used.
     pub must_change_password: Option<bool>,
+    /// Its description, website and location.
+    pub profile: Profile<'a>,
+    /// Whether signed-in users see its primary address.
+    pub shows_email: Option<bool>,
+    /// The most repositories that it may own; negative for no limit.
+    pub max_repositories: Option<i64>,
+    /// Whether it may create organisations.
+    pub may_create_organizations: Option<bool>,
 }
 
 impl AccountEdit<'_> {
     fn apply(&self, user: &User) -> User {
+        let email = self.email.unwrap_or(&user.email);
+        let Profile {
+            description,
+            website,
+            location,
+        } = self.profile;
         User {
-            email: self.email.unwrap_or(&user.email).to_owned(),
+            email: email.to_owned(),
+            is_email_verified: user.is_email_verified || email != user.email,
+            description: description.unwrap_or(&user.description).to_owned(),
+            website: website.unwrap_or(&user.website).to_owned(),
+            location: location.unwrap_or(&user.location).to_owned(),
+            shows_email: self.shows_email.unwrap_or(user.shows_email),
+            max_repositories: self
+                .max_repositories
+                .unwrap_or(user.max_repositories)
+                .max(-1),
+            may_create_organizations: self
+                .may_create_organizations
+                .unwrap_or(user.may_create_organizations),
             full_name: self.full_name.unwrap_or(&user.full_name).to_owned(),
             is_active: self.is_active.unwrap_or(user.is_active),
             is_admin: self.is_admin.unwrap_or(user.is_admin),
@@ -52,6 +85,12 @@ pub enum EditAccountError {
     /// The email address or full name could not be given to a new account either.
     #[error(transparent)]
     Invalid(#[from] CreateUserError),
+    /// A field of the profile breaks a rule.
+    #[error(transparent)]
+    Profile(#[from] ProfileError),
+    /// The password reset link is unknown, used or expired.
+    #[error("this link has expired or was already used")]
+    InvalidLink,
     /// No administrator would remain.
     #[error(
         "\"{0}\" is the last active administrator: make another account an administrator first"
@@ -70,7 +109,8 @@ impl EditAccountError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::Password(error) => error.failure(),
-            Self::Invalid(_) | Self::LastAdministrator(_) => Failure::Invalid,
+            Self::Invalid(_) | Self::Profile(_) | Self::LastAdministrator(_) => Failure::Invalid,
+            Self::InvalidLink => Failure::NotFound,
             Self::Changed(_) => Failure::Conflict,
             Self::Db(error) => error.failure(),
         }
@@ -83,9 +123,30 @@ impl Accounts {
     /// A new password, and being disabled or enabled, end all its sessions. Its tokens and keys
     /// stay, and are refused while it is disabled.
     pub async fn edit(&self, user: &User, edit: AccountEdit<'_>) -> Result<User, EditAccountError> {
+        let mut change = Change::new();
+        let edited = self.plan_edit(user, edit, &mut change).await?;
+        if edited == *user {
+            return Ok(edited);
+        }
+        if edit.password.is_some() {
+            let event = Event::new("password.change", &user.name).owner(user.id);
+            change.batch.push(event.statement(&self.db));
+        }
+        change.execute(&self.db, None).await.map(|()| edited)
+    }
+
+    /// Adds the statements of an edit to `change`, and returns the edited account.
+    pub(super) async fn plan_edit(
+        &self,
+        user: &User,
+        edit: AccountEdit<'_>,
+        change: &mut Change<EditAccountError>,
+    ) -> Result<User, EditAccountError> {
         edit.email.map(check_email).transpose()?;
         edit.full_name.map(check_full_name).transpose()?;
+        edit.profile.check()?;
         let mut edited = edit.apply(user);
+        let event = edit_event(user, &edited);
         if edit.password.is_none() && edited == *user {
             return Ok(edited);
         }
@@ -95,27 +156,65 @@ impl Accounts {
             Some(password) => Some(self.passwords.hash(password).await?),
             None => None,
         };
-        let mut batch = Batch::new();
-        let is_unchanged = batch.push(update(user, &edited, password));
+        if edited.email != user.email {
+            let taken = CreateUserError::EmailTaken(edited.email.clone());
+            change.forbid(verified_by_other(user.id, &edited.email), taken.into());
+            change.batch.push(remove(user.id, &edited.email));
+            change.batch.push(revoke_links(user.id, &user.email));
+        }
+        let changed = EditAccountError::Changed(user.name.clone());
+        change.require(update(user, &edited, password), changed);
         if is_administrator(user) && !is_administrator(&edited) {
-            batch.push(an_administrator_remains());
+            let last = EditAccountError::LastAdministrator(user.name.clone());
+            change.require(an_administrator_remains(), last);
         }
         if edit.password.is_some() || edited.is_active != user.is_active {
             let sessions = "DELETE FROM tokens WHERE user_id = $1 AND kind = 'session'";
-            batch.push(sql!(sessions, user.id));
+            change.batch.push(sql!(sessions, user.id));
+            let links = "DELETE FROM account_links WHERE user_id = $1 AND purpose = $2";
+            change
+                .batch
+                .push(sql!(links, user.id, Purpose::PasswordReset));
         }
-        let Err(error) = self.db.execute(batch).await else {
-            return Ok(edited);
-        };
-        Err(match error.failed_guard() {
-            Some(guard) if guard == is_unchanged => EditAccountError::Changed(edited.name),
-            Some(_) => EditAccountError::LastAdministrator(edited.name),
-            None if error.failed_constraint().is_some() => {
-                CreateUserError::EmailTaken(edited.email).into()
-            }
-            None => error.into(),
-        })
+        change
+            .batch
+            .extend(event.map(|event| event.statement(&self.db)));
+        Ok(edited)
     }
+}
+
+/// Returns an event with the new values of the changed settings, if there are any.
+fn edit_event(user: &User, edited: &User) -> Option<Event> {
+    let settings = |user: &User| {
+        [
+            ("email", user.email.clone()),
+            ("full_name", user.full_name.clone()),
+            ("description", user.description.clone()),
+            ("website", user.website.clone()),
+            ("location", user.location.clone()),
+            ("visibility", user.visibility.as_str().to_owned()),
+            ("active", user.is_active.to_string()),
+            ("admin", user.is_admin.to_string()),
+            ("restricted", user.is_restricted.to_string()),
+            (
+                "must_change_password",
+                user.must_change_password.to_string(),
+            ),
+            ("hide_email", (!user.shows_email).to_string()),
+            ("max_repo_creation", user.max_repositories.to_string()),
+            (
+                "allow_create_organization",
+                user.may_create_organizations.to_string(),
+            ),
+        ]
+    };
+    let before = settings(user);
+    let changed = settings(edited).into_iter();
+    let changed = changed.filter(|setting| !before.contains(setting));
+    changed.fold(None, |event, (name, value)| {
+        let event = event.unwrap_or_else(|| Event::new("user.edit", &user.name).owner(user.id));
+        Some(event.detail(name, value))
+    })
 }
 
 pub(super) fn is_administrator(user: &User) -> bool {
@@ -128,25 +227,32 @@ pub(super) fn an_administrator_remains() -> Statement {
 }
 
 fn update(user: &User, edited: &User, password: Option<String>) -> Statement {
-    let update = sql!(
-        "UPDATE users SET password = COALESCE($1, password), email = $2, email_key = $3, \
-         full_name = $4, is_active = $5, \
-         is_admin = $6, visibility = $7, is_restricted = $8, must_change_password = $9, \
-         updated = $10 WHERE id = $11 AND updated = $12 AND is_deleted = 0",
+    sql!(
+        "UPDATE users SET password = COALESCE($1, password), email = $2, \
+         email_key = COALESCE($3, email_key), full_name = $4, is_active = $5, is_admin = $6, \
+         visibility = $7, is_restricted = $8, must_change_password = $9, description = $10, \
+         website = $11, location = $12, shows_email = $13, max_repositories = $14, \
+         may_create_organizations = $15, updated = $16 \
+         WHERE id = $17 AND updated = $18 AND is_deleted = 0",
         password,
         edited.email,
-        edited.email.to_lowercase(),
+        (edited.email != user.email).then(|| edited.email.to_lowercase()),
         edited.full_name,
         edited.is_active,
         edited.is_admin,
         edited.visibility,
         edited.is_restricted,
         edited.must_change_password,
+        edited.description,
+        edited.website,
+        edited.location,
+        edited.shows_email,
+        edited.max_repositories,
+        edited.may_create_organizations,
         edited.updated,
         user.id,
         user.updated,
-    );
-    update.guarded(Guard::Rows(1))
+    )
 }
 
 #[cfg(test)]
@@ -154,7 +260,7 @@ mod tests {
     use storage_node_api::ReadPoint;
 
     use super::{AccountEdit, EditAccountError};
-    use crate::accounts::{PasswordError, SignInError};
+    use crate::accounts::{PasswordError, Profile, SignInError};
     use crate::testing::{PASSWORD, forge, user};
     use crate::tokens::{NewToken, Scopes};
     use crate::{Forge, User, Viewer};
@@ -168,6 +274,14 @@ mod tests {
         visibility: None,
         is_restricted: None,
         must_change_password: None,
+        profile: Profile {
+            description: None,
+            website: None,
+            location: None,
+        },
+        shows_email: None,
+        max_repositories: None,
+        may_create_organizations: None,
     };
     const NEW: AccountEdit<'_> = AccountEdit {
         password: Some("battery staple"),

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 
-use crate::accounts::{Accounts, USER_COLUMNS, USER_IS_LISTED, User, read_user};
+use crate::accounts::{Accounts, USER_COLUMNS, USER_IS_LISTED, User, Visibility, read_user};
 use crate::limits::{EMAIL, EMAILS_PER_QUERY};
 use crate::permissions::visible_accounts;
 use crate::search::contains;
@@ -20,11 +20,49 @@ pub struct UserFilter<'a> {
     pub text: &'a str,
     /// Only the account with this id.
     pub id: Option<AccountId>,
+    /// Only accounts that may, or may not, sign in.
+    pub is_active: Option<bool>,
+    /// Only site administrators, or only other accounts.
+    pub is_admin: Option<bool>,
+    /// Only restricted accounts, or only other accounts.
+    pub is_restricted: Option<bool>,
+    /// Only accounts with this audience.
+    pub visibility: Option<Visibility>,
+    /// The order of the list.
+    pub sort: UserSort,
+    /// Whether to reverse the order.
+    pub is_descending: bool,
+}
+
+/// The order of a list of accounts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum UserSort {
+    /// By name.
+    #[default]
+    Name,
+    /// By the time of creation.
+    Created,
+    /// By the time of the last change.
+    Updated,
+    /// By id.
+    Id,
+}
+
+impl UserFilter<'_> {
+    fn order(&self) -> String {
+        let direction = if self.is_descending { "DESC" } else { "ASC" };
+        match self.sort {
+            UserSort::Name => format!("u.name_key {direction}"),
+            UserSort::Created => format!("u.created {direction}, u.id {direction}"),
+            UserSort::Updated => format!("u.updated {direction}, u.id {direction}"),
+            UserSort::Id => format!("u.id {direction}"),
+        }
+    }
 }
 
 impl Accounts {
-    /// Lists the matching accounts that the viewer may see, by name. Administrators also see
-    /// deactivated ones.
+    /// Lists the matching accounts that the viewer may see. Administrators also see deactivated
+    /// ones.
     pub async fn list(
         &self,
         viewer: &Viewer,
@@ -39,6 +77,18 @@ impl Accounts {
         if let Some(id) = filter.id {
             condition.push(sql!("AND u.id = $1", id));
         }
+        for (column, wanted) in [
+            ("is_active", filter.is_active),
+            ("is_admin", filter.is_admin),
+            ("is_restricted", filter.is_restricted),
+        ] {
+            if let Some(wanted) = wanted {
+                condition.push(sql!(format!("AND u.{column} = $1"), wanted));
+            }
+        }
+        if let Some(visibility) = filter.visibility {
+            condition.push(sql!("AND u.visibility = $1", visibility));
+        }
         if !filter.text.is_empty() {
             condition
                 .push(sql!("AND ("))
@@ -51,49 +101,48 @@ impl Accounts {
             }
             condition.push(sql!(")"));
         }
-        self.page(condition.build(), slice).await
+        self.page(condition.build(), &filter.order(), slice).await
     }
 
     /// Lists all accounts by name, for an operator.
     pub async fn list_all(&self, slice: Slice) -> Result<Page<User>, DbError> {
-        self.page(sql!("1 = 1"), slice).await
+        self.page(sql!("1 = 1"), "u.name_key", slice).await
     }
 
-    /// Finds the accounts with these email addresses, or placeholder addresses, that the viewer may
+    /// Finds the accounts with these verified or placeholder addresses that the viewer may
     /// see. The map's keys are the addresses in lower case.
     pub async fn by_emails<'a>(
         &self,
         viewer: &Viewer,
         emails: impl IntoIterator<Item = &'a str>,
     ) -> Result<HashMap<String, User>, DbError> {
-        let emails = emails.into_iter().filter(|email| is_storable(email));
+        let emails = emails
+            .into_iter()
+            .filter(|email| email.contains('@') && is_storable(email));
         let keys = Vec::from_iter(emails.map(str::to_lowercase).collect::<BTreeSet<_>>());
         let mut found = HashMap::new();
         for keys in keys.chunks(EMAILS_PER_QUERY) {
-            let names = keys
-                .iter()
-                .filter_map(|key| key.strip_suffix(NO_REPLY_SUFFIX));
-            let query = select(USER_COLUMNS, visible_accounts(viewer))
-                .push_in(&format!("AND {USER_IS_LISTED} AND (u.email_key"), keys)
-                .push_in("OR u.name_key", names)
-                .push(sql!(")"))
-                .build();
-            for user in self.fetch(query).await? {
-                let placeholder = format!("{}{NO_REPLY_SUFFIX}", user.name);
-                for key in [user.email.to_lowercase(), placeholder.to_lowercase()] {
-                    if keys.contains(&key) {
-                        found.insert(key, user.clone());
-                    }
-                }
+            let query = by_keys(viewer, keys);
+            for mut row in self.db.query(&query.sql, query.params).await? {
+                let (user, key) = (read_user(&mut row)?, row.text()?);
+                match key.contains('@') {
+                    true => found.insert(key, user),
+                    false => found.insert(key + NO_REPLY_SUFFIX, user),
+                };
             }
         }
         Ok(found)
     }
 
-    async fn page(&self, condition: Statement, slice: Slice) -> Result<Page<User>, DbError> {
+    async fn page(
+        &self,
+        condition: Statement,
+        order: &str,
+        slice: Slice,
+    ) -> Result<Page<User>, DbError> {
         let count = select("count(*)", condition.clone()).build();
         let order = sql!(
-            "ORDER BY u.name_key LIMIT $1 OFFSET $2",
+            format!("ORDER BY {order} LIMIT $1 OFFSET $2"),
             slice.limit,
             slice.offset
         );
@@ -117,8 +166,33 @@ fn select(columns: &str, condition: Statement) -> SqlBuilder {
     query
 }
 
+/// Returns a query for users, each with the address or the present or former name that matched.
+fn by_keys(viewer: &Viewer, keys: &[String]) -> Statement {
+    let names = keys
+        .iter()
+        .filter_map(|key| key.strip_suffix(NO_REPLY_SUFFIX));
+    SqlBuilder::new(sql!(format!("SELECT {USER_COLUMNS}, k.matched FROM (")))
+        .push_in(
+            "SELECT id, email_key AS matched FROM users WHERE email_key",
+            keys,
+        )
+        .push(sql!("UNION ALL SELECT user_id, email_key FROM user_emails"))
+        .push_in("WHERE is_verified = 1 AND email_key", keys)
+        .push(sql!("UNION ALL SELECT id, name_key FROM users"))
+        .push_in("WHERE name_key", names.clone())
+        .push(sql!(
+            "UNION ALL SELECT user_id, name_key FROM user_redirects"
+        ))
+        .push_in("WHERE name_key", names)
+        .push(sql!(
+            ") AS k CROSS JOIN users u WHERE u.id = k.id AND u.is_active = 1 AND"
+        ))
+        .push(visible_accounts(viewer))
+        .build()
+}
+
 /// Returns whether text can be an account's address, and so is safe as a parameter.
-fn is_storable(email: &str) -> bool {
+pub(super) fn is_storable(email: &str) -> bool {
     email.len() <= EMAIL && !email.chars().any(char::is_control)
 }
 

@@ -3,7 +3,7 @@ use std::fmt;
 use crate::limits::USER_NAME;
 
 /// First path segments that are, or may become, pages of the forge itself.
-const RESERVED: &[&str] = &[
+pub(super) const RESERVED: &[&str] = &[
     "-",
     ".",
     "..",
@@ -88,6 +88,15 @@ pub enum UserNameError {
     /// Needed for the forge's own pages.
     #[error("this user name is reserved; choose another")]
     Reserved,
+    /// Confusable with a reserved name.
+    #[error("this name looks too much like a reserved one; choose another")]
+    LooksReserved,
+    /// Confusable with the name of another account.
+    #[error(
+        "this name looks too much like an existing one: they differ only in 0 and o, 1, l and i, \
+         rn and m, or '-', '_' and '.'"
+    )]
+    LookAlike,
 }
 
 impl UserName {

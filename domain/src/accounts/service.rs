@@ -1,5 +1,6 @@
 use std::sync::{Arc, RwLock};
 
+use platform_blobs::Blobs;
 use platform_db::{Db, DbError};
 use storage_node_api::ReadPoint;
 
@@ -12,15 +13,17 @@ use crate::{AccountId, Viewer};
 #[derive(Clone, Debug)]
 pub struct Accounts {
     pub(crate) db: Db,
+    pub(super) blobs: Blobs,
     pub(crate) passwords: Passwords,
     pub(super) owned_data: Arc<RwLock<Vec<OwnedData>>>,
 }
 
 impl Accounts {
-    pub(crate) fn new(db: Db, cost: PasswordCost) -> Self {
+    pub(crate) fn new(db: Db, blobs: Blobs, cost: PasswordCost) -> Self {
         let passwords = Passwords::new(db.runtime().clone(), cost);
         Self {
             db,
+            blobs,
             passwords,
             owned_data: Arc::default(),
         }

@@ -64,6 +64,14 @@ pub struct User {
     pub location: String,
     /// Its numbers of followers, followed accounts and stars.
     pub social: SocialCounts,
+    /// Whether a link or an administrator has confirmed `email`.
+    pub is_email_verified: bool,
+    /// Whether signed-in users see `email` once it is verified.
+    pub shows_email: bool,
+    /// The most repositories that it may own; -1 for no limit.
+    pub max_repositories: i64,
+    /// Whether it may create organisations.
+    pub may_create_organizations: bool,
 }
 
 impl User {
@@ -87,7 +95,16 @@ impl User {
             website: String::new(),
             location: String::new(),
             social: SocialCounts::default(),
+            is_email_verified: false,
+            shows_email: false,
+            max_repositories: -1,
+            may_create_organizations: true,
         }
+    }
+
+    /// Returns the address that signed-in users may see.
+    pub fn public_email(&self) -> Option<&str> {
+        (self.shows_email && self.is_email_verified).then_some(self.email.as_str())
     }
 }
 
@@ -180,7 +197,8 @@ pub fn read_owner(row: &mut Columns) -> Result<Owner, DbError> {
 pub(crate) const USER_COLUMNS: &str = "u.id, u.name, u.email, u.full_name, u.is_admin, \
      u.is_active, u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated, \
      u.is_organization, u.avatar, u.description, u.website, u.location, \
-     u.follower_count, u.following_count, u.starred_count";
+     u.follower_count, u.following_count, u.starred_count, u.email_key, \
+     u.shows_email, u.max_repositories, u.may_create_organizations";
 
 pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
     Ok(User {
@@ -201,5 +219,9 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         website: row.text()?,
         location: row.text()?,
         social: SocialCounts::read(row)?,
+        is_email_verified: row.text()?.contains('@'),
+        shows_email: row.boolean()?,
+        max_repositories: row.integer()?,
+        may_create_organizations: row.boolean()?,
     })
 }

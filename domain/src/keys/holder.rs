@@ -11,7 +11,7 @@ pub enum Holder {
     /// An account.
     Account {
         /// Whose.
-        user: User,
+        user: Box<User>,
         /// The key.
         key: Box<Key>,
     },
@@ -62,7 +62,7 @@ impl Keys {
         self.last_used.note(key.id, key.last_used, self.db.now());
         Ok(Some(match key.owner {
             KeyOwner::Account(_) => Holder::Account {
-                user,
+                user: Box::new(user),
                 key: Box::new(key),
             },
             KeyOwner::Repository { repository, by } => Holder::Repository(DeployKey {

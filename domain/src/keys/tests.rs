@@ -60,8 +60,8 @@ async fn a_key_stands_for_its_account_until_it_is_removed() {
     let Holder::Account { user, key: found } = holder else {
         panic!("{holder:?}");
     };
-    assert_eq!((&user, &*found), (&alice, &key));
-    let viewer = Viewer::with_key(user, key.id);
+    assert_eq!((&*user, &*found), (&alice, &key));
+    let viewer = Viewer::with_key(*user, key.id);
     assert_eq!(present(&forge, &viewer).await, viewer);
     forge.keys.remove(owner, key.id).await.unwrap();
     assert_eq!(present(&forge, &viewer).await, Viewer::Anonymous);

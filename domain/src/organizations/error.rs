@@ -21,6 +21,9 @@ pub enum OrganizationError {
     /// The organisation, team, user or repository does not exist any more.
     #[error("the {0} does not exist")]
     NotFound(&'static str),
+    /// A site administrator has turned it off for the future owner.
+    #[error("this account may not create organisations; ask a site administrator")]
+    CreationDenied,
     /// No owner would remain.
     #[error("an organisation needs an owner: make another member an owner first")]
     LastOwner,
@@ -61,6 +64,7 @@ impl OrganizationError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::NotFound(_) => Failure::NotFound,
+            Self::CreationDenied => Failure::Forbidden,
             Self::Changed => Failure::Conflict,
             Self::Db(error) => error.failure(),
             _ => Failure::Invalid,

@@ -2,9 +2,7 @@
 
 use platform_db::{Statement, sql};
 
-use crate::accounts::{
-    CreateUserError, Owner, USER_COLUMNS, UserName, Visibility, check_email, read_user,
-};
+use crate::accounts::{CreateUserError, Owner, USER_COLUMNS, Visibility, check_email, read_user};
 use crate::audit::Event;
 use crate::limits::{FULL_NAME, ORGANIZATION_TEXT};
 use crate::organizations::error::{check, is_line};
@@ -133,11 +131,14 @@ impl Organizations {
         new: NewOrganization<'_>,
     ) -> Result<Namespace, OrganizationError> {
         let name = new.name.trim();
-        UserName::new(name).map_err(|error| OrganizationError::Name(error.into()))?;
         new.settings.validate()?;
         let id = AccountId(self.db.new_id());
         let mut change = Change::new();
         change.require(is_user(owner.id), OrganizationError::NotFound("user"));
+        let is_barred = "SELECT id FROM users \
+                         WHERE id = $1 AND may_create_organizations = 0 AND is_admin = 0";
+        change.forbid(sql!(is_barred, owner.id), OrganizationError::CreationDenied);
+        change.claim_name(id, name, OrganizationError::Name)?;
         // No address begins with a slash and lacks an at sign, so nothing finds it by `email_key`.
         let insert = sql!(
             "INSERT INTO users (id, name, name_key, email, email_key, full_name, password, is_admin, \

@@ -8,7 +8,7 @@ use crate::accounts::Owner;
 use crate::limits::DESCRIPTION;
 use crate::permissions::{Unit, Units, table};
 use crate::repositories::repository::{Row, State};
-use crate::repositories::service::{MAY_CREATE, creator_in, insert};
+use crate::repositories::service::{IS_BELOW_LIMIT, MAY_CREATE, creator_in, insert};
 use crate::repositories::{
     Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
 };
@@ -61,6 +61,9 @@ pub enum CreateRepositoryError {
     /// The owner was deleted, or the caller lost the permission meanwhile.
     #[error("you may no longer create repositories for this owner")]
     NotPermitted,
+    /// The owner has as many repositories as an administrator allows.
+    #[error("the owner has reached its limit of repositories")]
+    LimitReached,
     /// Its group could not be written. A try again finishes what was begun.
     #[error(transparent)]
     Commit(#[from] CommitError),
@@ -78,7 +81,7 @@ impl CreateRepositoryError {
         match self {
             Self::Name(_) | Self::Description | Self::Branch { .. } => Failure::Invalid,
             Self::NameTaken(_) => Failure::Conflict,
-            Self::NotPermitted => Failure::Forbidden,
+            Self::NotPermitted | Self::LimitReached => Failure::Forbidden,
             Self::Commit(error) => error.failure(),
             Self::Map(_) => Failure::Unavailable,
             Self::Db(error) => error.failure(),
@@ -160,6 +163,10 @@ impl Repositories {
             }) => {
                 return Err(CreateRepositoryError::NotPermitted);
             }
+            Err(ExecuteError::Guard {
+                statement: IS_BELOW_LIMIT,
+                ..
+            }) => return Err(CreateRepositoryError::LimitReached),
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 self.take_up(row, creator).await?
             }

@@ -7,7 +7,7 @@ use crate::CommitError;
 use crate::accounts::Visibility;
 use crate::repositories::content::ContentError;
 use crate::repositories::repository::{Row, State};
-use crate::repositories::service::{MAY_CREATE, NAME_IS_FREE, creator_in, insert};
+use crate::repositories::service::{IS_BELOW_LIMIT, MAY_CREATE, NAME_IS_FREE, creator_in, insert};
 use crate::repositories::visibility::narrower_origin;
 use crate::repositories::{
     Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
@@ -29,6 +29,9 @@ pub enum ForkRepositoryError {
     /// The owner of the original has blocked the caller.
     #[error("the owner of this repository has blocked you")]
     Blocked,
+    /// The owner has as many repositories as an administrator allows.
+    #[error("the owner has reached its limit of repositories")]
+    LimitReached,
     /// The original is gone.
     #[error("the repository to fork does not exist")]
     NotFound,
@@ -49,7 +52,7 @@ impl ForkRepositoryError {
         match self {
             Self::Name(_) => Failure::Invalid,
             Self::NameTaken(_) => Failure::Conflict,
-            Self::NotPermitted | Self::Blocked => Failure::Forbidden,
+            Self::NotPermitted | Self::Blocked | Self::LimitReached => Failure::Forbidden,
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
@@ -110,14 +113,12 @@ impl Repositories {
         ]);
         match self.db.execute_raw(statements).await {
             Ok(_) => {}
-            Err(ExecuteError::Guard {
-                statement: MAY_CREATE,
-                ..
-            }) => {
-                return Err(ForkRepositoryError::NotPermitted);
-            }
             Err(ExecuteError::Guard { statement, .. }) if statement != NAME_IS_FREE => {
-                return Err(ForkRepositoryError::NotFound);
+                return Err(match statement {
+                    MAY_CREATE => ForkRepositoryError::NotPermitted,
+                    IS_BELOW_LIMIT => ForkRepositoryError::LimitReached,
+                    _ => ForkRepositoryError::NotFound,
+                });
             }
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 return Err(ForkRepositoryError::NameTaken(row.repository.name));

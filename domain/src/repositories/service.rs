@@ -89,6 +89,7 @@ pub(super) fn insert(db: &Db, row: &Row, creator: Option<AccountId>) -> Vec<Stat
     let mut statements = vec![
         name_is_free(repository.owner.id, &repository.name),
         may_create(repository.owner.id, creator),
+        is_below_limit(repository.owner.id),
         sql!(
             "INSERT INTO repositories (id, owner_id, name, name_key, storage, object_format, \
              initial_head, is_private, is_internal, is_template, description, state, fork_of, \
@@ -127,6 +128,15 @@ pub(super) fn insert(db: &Db, row: &Row, creator: Option<AccountId>) -> Vec<Stat
 pub(super) const NAME_IS_FREE: usize = 0;
 /// The index of the statement of [`insert`] that fails if the owner or the permission is gone.
 pub(super) const MAY_CREATE: usize = 1;
+/// The index of the statement of [`insert`] that fails if the owner may have no more repositories.
+pub(super) const IS_BELOW_LIMIT: usize = 2;
+
+fn is_below_limit(owner: AccountId) -> Statement {
+    let reached = "SELECT id FROM users WHERE id = $1 AND is_admin = 0 AND CASE \
+         WHEN max_repositories < 0 THEN -2 ELSE (SELECT count(*) FROM repositories \
+         WHERE owner_id = $1 AND state = 'active') END >= max_repositories";
+    sql!(reached, owner).guarded(Guard::Rows(0))
+}
 
 /// Returns a guard that the owner has no repository of this name.
 pub(super) fn name_is_free(owner: AccountId, name: &str) -> Statement {

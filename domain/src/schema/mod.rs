@@ -25,6 +25,7 @@ const STEPS: &[(&str, &str)] = &[
     ("access", include_str!("access.sql")),
     ("social", include_str!("social.sql")),
     ("topics", include_str!("topics.sql")),
+    ("account_services", include_str!("account_services.sql")),
 ];
 
 /// All migrations, in order.

@@ -2,16 +2,20 @@
 
 pub mod api;
 mod jobs;
+mod limits;
+mod mail;
 mod pages;
+mod rate_limit;
 
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use axum::Router;
-use frontend_core::auth::PASSWORD_PATH;
+use axum::{Extension, Router};
 use frontend_core::error::error_chain;
-use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
+use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use utoipa_axum::router::OpenApiRouter;
+
+use crate::rate_limit::RateLimits;
 
 pub use jobs::JobsModule;
 
@@ -19,32 +23,38 @@ pub use jobs::JobsModule;
 #[derive(Debug)]
 pub struct AccountsModule {
     state: Arc<AppState>,
+    limits: Arc<RateLimits>,
 }
 
 impl AccountsModule {
     /// Creates the module.
     pub fn new(state: &Arc<AppState>) -> Self {
         let state = Arc::clone(state);
-        Self { state }
+        let limits = Arc::new(RateLimits::new());
+        Self { state, limits }
     }
 }
 
 #[async_trait]
 impl Module for AccountsModule {
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes()
+        api::routes().layer(Extension(Arc::clone(&self.limits)))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes()
+        pages::routes().layer(Extension(Arc::clone(&self.limits)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        let entry = |label, path| NavigationEntry::new(NavigationArea::UserSettings, label, path);
-        vec![
-            entry("Keys", pages::keys::KEYS_PATH),
-            entry("Password", PASSWORD_PATH),
-        ]
+        pages::navigation(&self.state)
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(include_str!("pages/accounts.css"))]
+    }
+
+    fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
+        mail::register(&self.state, registry);
     }
 
     async fn flush(&self) {

@@ -53,7 +53,7 @@ async fn a_person_changes_their_password_and_other_sessions_end() {
             401,
             "the old password is wrong",
         ),
-        ([PASSWORD, NEW, "battery", &token], 422, "typed in two ways"),
+        ([PASSWORD, NEW, "battery", &token], 422, "do not match"),
         ([PASSWORD, "short", "short", &token], 422, "at least"),
         (
             [PASSWORD, "12345678", "12345678", &token],

@@ -78,7 +78,7 @@ async fn a_field_that_cannot_be_obeyed_is_named_and_nothing_changes() {
             "PATCH /admin/users/boss",
             json!({"full_name": "New"}),
             json!({
-                "max_repo_creation": 0, "allow_git_hook": true, "location": "here", "email": "nowhere",
+                "max_repo_creation": "x", "allow_git_hook": true, "location": "a\nb", "email": "nowhere",
             }),
         ),
         (

@@ -1,9 +1,11 @@
 //! References, which keep blobs alive. All changes are statements for the caller's batch.
 
+use chunking::BlobId;
 use platform_db::{Batch, BatchResults, Guard, SqlBuilder, Statement, Value, sql};
 use runtime::Timestamp;
+use storage_node_api::DedupDomain;
 
-use crate::schema::{digest_value, domain_value};
+use crate::schema::{digest_value, domain_value, from_hex};
 use crate::session::close_session;
 use crate::{Blob, BlobError, Blobs, StagedBlob};
 
@@ -103,6 +105,26 @@ impl Blobs {
                 reference.holder,
             ),
         ]
+    }
+
+    /// Returns the blob of a holder that references at most one.
+    pub async fn find_referenced(&self, reference: &Reference) -> Result<Option<Blob>, BlobError> {
+        let query = sql!(
+            "SELECT b.domain, b.sha256, b.size FROM blob_references r \
+             JOIN blobs b ON b.id = r.blob_id WHERE r.kind = $1 AND r.holder = $2",
+            reference.kind,
+            reference.holder,
+        );
+        let row: Option<(i64, String, u64)> = self.0.db.fetch_optional(query).await?;
+        let Some((domain, digest, size)) = row else {
+            return Ok(None);
+        };
+        let digest = BlobId::from_bytes(from_hex(&digest)?);
+        Ok(Some(Blob::new(
+            DedupDomain(domain.cast_unsigned()),
+            digest,
+            size,
+        )))
     }
 
     /// Returns the statements that drop one reference, if it exists.

@@ -8,16 +8,18 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::Viewer;
-use domain::accounts::{AccountEdit, NewUser, UserFilter, Visibility};
+use domain::accounts::{AccountEdit, NewUser, Profile, UserFilter, UserSort, Visibility};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::user::User;
-use frontend_core::api::{ApiError, Query, SiteAdmin, Unsupported, lookup};
+use frontend_core::api::{ApiError, Query, SiteAdmin, Unsupported, lookup, require_one_of};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
+
+use crate::mail;
 
 /// Filters by authentication source, which cannot match because every account is local.
 #[derive(Debug, Default, Deserialize)]
@@ -27,13 +29,72 @@ pub(super) struct SourceQuery {
     login_name: Unsupported,
 }
 
-/// Lists all users.
+#[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
+#[serde(default)]
+#[into_params(parameter_in = Query)]
+pub(super) struct AdminUserQuery {
+    /// Text in the name or full name, or a whole email address.
+    q: String,
+    /// `name` (the default), `created`, `updated` or `id`.
+    sort: String,
+    /// `asc` (the default) or `desc`.
+    order: String,
+    /// `public`, `limited` or `private`.
+    visibility: String,
+    is_active: Option<bool>,
+    /// The opposite of `is_active`.
+    is_prohibit_login: Option<bool>,
+    is_admin: Option<bool>,
+    is_restricted: Option<bool>,
+    /// Not supported.
+    is_2fa_enabled: Option<bool>,
+}
+
+impl AdminUserQuery {
+    fn to_filter(&self) -> Result<UserFilter<'_>, ApiError> {
+        require_one_of(
+            "sort",
+            &self.sort,
+            &["", "name", "created", "updated", "id"],
+        )?;
+        require_one_of("order", &self.order, &["", "asc", "desc"])?;
+        if self.is_2fa_enabled.is_some() {
+            let message = "invalid field `is_2fa_enabled`: this server does not support it";
+            return Err(ApiError::invalid(message));
+        }
+        Ok(UserFilter {
+            text: self.q.trim(),
+            is_active: is_active(self.is_active, self.is_prohibit_login),
+            is_admin: self.is_admin,
+            is_restricted: self.is_restricted,
+            visibility: parse_visibility(&self.visibility)?,
+            sort: match self.sort.to_ascii_lowercase().as_str() {
+                "created" => UserSort::Created,
+                "updated" => UserSort::Updated,
+                "id" => UserSort::Id,
+                _ => UserSort::Name,
+            },
+            is_descending: self.order.eq_ignore_ascii_case("desc"),
+            ..UserFilter::default()
+        })
+    }
+}
+
+/// Combines Gitea's two switches. Either one can disable an account.
+fn is_active(active: Option<bool>, prohibit_login: Option<bool>) -> Option<bool> {
+    match (active, prohibit_login.map(|prohibit| !prohibit)) {
+        (Some(active), Some(allowed)) => Some(active && allowed),
+        (active, allowed) => active.or(allowed),
+    }
+}
+
+/// Lists and searches all users.
 #[utoipa::path(
     get,
     path = "/admin/users",
     tag = "admin",
     operation_id = "adminSearchUsers",
-    params(PageQuery),
+    params(AdminUserQuery, PageQuery),
     responses((status = 200, body = [User])),
 )]
 pub(super) async fn list_users(
@@ -42,11 +103,12 @@ pub(super) async fn list_users(
     Extension(base): Extension<BaseUrl>,
     _: SiteAdmin,
     _: Query<SourceQuery>,
+    Query(query): Query<AdminUserQuery>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
     let accounts = &state.forge.accounts;
     let page = accounts
-        .list(&viewer, UserFilter::default(), paging.slice())
+        .list(&viewer, query.to_filter()?, paging.slice())
         .await?;
     let users = page.items.iter().map(|user| User::of(user, &viewer, &base));
     Ok(paging.respond(&users.collect::<Vec<_>>(), page.total))
@@ -73,8 +135,9 @@ pub(super) struct CreateUserOption {
     must_change_password: bool,
     #[serde(default)]
     source_id: Unsupported,
+    /// Whether to send a welcome mail. It needs mail to be configured.
     #[serde(default)]
-    send_notify: Unsupported,
+    send_notify: bool,
     #[serde(default)]
     created_at: Unsupported,
 }
@@ -95,15 +158,20 @@ pub(super) async fn create_user(
     _: SiteAdmin,
     Body(body): Body<CreateUserOption>,
 ) -> Result<(StatusCode, Json<User>), ApiError> {
+    if body.send_notify && !mail::is_available(&state).await? {
+        let message = "invalid field `send_notify`: mail is not configured on this server";
+        return Err(ApiError::invalid(message));
+    }
     let new = NewUser {
         name: &body.username,
         email: &body.email,
         full_name: &body.full_name,
         password: &body.password,
-        is_admin: false,
         visibility: parse_visibility(&body.visibility)?.unwrap_or_default(),
         is_restricted: body.restricted,
         must_change_password: body.must_change_password,
+        send_mail: body.send_notify,
+        ..NewUser::default()
     };
     let user = state.forge.accounts.create(new).await?;
     Ok((StatusCode::CREATED, Json(User::of(&user, &viewer, &base))))
@@ -124,6 +192,7 @@ fn parse_visibility(name: &str) -> Result<Option<Visibility>, ApiError> {
 pub(super) struct EditUserOption {
     /// A new password; empty keeps the old one.
     password: String,
+    /// A new primary address, which counts as verified.
     email: Option<String>,
     full_name: Option<String>,
     /// False blocks sign-in and hides the account with its repositories and packages.
@@ -135,36 +204,36 @@ pub(super) struct EditUserOption {
     visibility: String,
     restricted: Option<bool>,
     must_change_password: Option<bool>,
-    /// Only -1, no limit, is supported.
+    /// The most repositories that the user may own; -1 for no limit.
     max_repo_creation: Option<i64>,
     source_id: Unsupported,
-    website: Unsupported,
-    location: Unsupported,
-    description: Unsupported,
+    website: Option<String>,
+    location: Option<String>,
+    description: Option<String>,
     allow_git_hook: Unsupported,
     allow_import_local: Unsupported,
-    allow_create_organization: Unsupported,
+    allow_create_organization: Option<bool>,
 }
 
 impl EditUserOption {
     fn to_edit(&self) -> Result<AccountEdit<'_>, ApiError> {
-        if self.max_repo_creation.is_some_and(|limit| limit >= 0) {
-            let message =
-                "invalid field `max_repo_creation`: this server supports only -1, no limit";
-            return Err(ApiError::invalid(message));
-        }
         Ok(AccountEdit {
             password: Some(self.password.as_str()).filter(|text| !text.is_empty()),
             email: self.email.as_deref(),
             full_name: self.full_name.as_deref(),
-            is_active: match (self.active, self.prohibit_login.map(|prohibit| !prohibit)) {
-                (Some(active), Some(allowed)) => Some(active && allowed),
-                (active, allowed) => active.or(allowed),
-            },
+            is_active: is_active(self.active, self.prohibit_login),
             is_admin: self.admin,
             visibility: parse_visibility(&self.visibility)?,
             is_restricted: self.restricted,
             must_change_password: self.must_change_password,
+            profile: Profile {
+                description: self.description.as_deref(),
+                website: self.website.as_deref().map(str::trim),
+                location: self.location.as_deref(),
+            },
+            max_repositories: self.max_repo_creation,
+            may_create_organizations: self.allow_create_organization,
+            shows_email: None,
         })
     }
 }

@@ -1,8 +1,12 @@
 //! REST routes for users, access tokens and SSH keys.
 
 mod admin;
+mod avatars;
+mod emails;
 pub mod keys;
 mod model;
+mod rename;
+mod settings;
 mod tokens;
 mod users;
 
@@ -18,6 +22,21 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(users::get))
         .routes(routes!(users::search))
         .routes(routes!(users::organizations))
+        .routes(routes!(settings::get, settings::update))
+        .routes(routes!(emails::list, emails::add, emails::remove))
+        .routes(routes!(emails::list_all))
+        .routes(routes!(emails::search))
+        .routes(routes!(avatars::set_for_user, avatars::remove_for_user))
+        .routes(routes!(
+            avatars::set_for_organization,
+            avatars::remove_for_organization
+        ))
+        .routes(routes!(
+            avatars::set_for_repository,
+            avatars::remove_for_repository
+        ))
+        .routes(routes!(rename::user))
+        .routes(routes!(rename::organization))
         .routes(routes!(tokens::list, tokens::create))
         .routes(routes!(tokens::revoke))
         .routes(routes!(keys::list_own, keys::add_own))

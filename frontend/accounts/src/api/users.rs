@@ -89,6 +89,7 @@ pub(super) async fn search(
     let filter = UserFilter {
         text: query.q.trim(),
         id: (query.uid != 0).then_some(AccountId(query.uid)),
+        ..UserFilter::default()
     };
     let page = state
         .forge

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use domain::avatars::AvatarHolder;
 use domain::lfs::LfsObject;
 use domain::limits::LFS_BATCH;
 use domain::repositories::{NewRepository, TopicSet};
@@ -82,12 +83,16 @@ pub(crate) async fn generate(
             let topics = TopicSet::new(topics.iter().map(String::as_str))?;
             repositories.set_topics(&repository, &topics).await?;
         }
-        if items.avatar && template.avatar.is_some() {
-            return Err(ApiError::invalid(
-                "invalid field `avatar`: it cannot be copied",
-            ));
+        if items.avatar
+            && let Some(avatar) = state
+                .forge
+                .avatar(AvatarHolder::Repository(template))
+                .await?
+        {
+            let holder = AvatarHolder::Repository(&repository);
+            state.forge.set_avatar(holder, avatar.bytes).await?;
         }
-        Ok(())
+        Ok::<_, ApiError>(())
     };
     let result = Box::pin(fill).await;
     remove_on_error(state, repository, result).await

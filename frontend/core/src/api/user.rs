@@ -69,6 +69,8 @@ impl User {
         if sees_all(viewer, user) {
             model.email.clone_from(&user.email);
             model.is_admin = user.is_admin;
+        } else if let Some(email) = viewer.user().and(user.public_email()) {
+            email.clone_into(&mut model.email);
         }
         model
     }

@@ -2,6 +2,7 @@
 
 mod fsck;
 mod proxies;
+mod sign_up;
 mod ssh;
 
 use std::collections::BTreeMap;
@@ -11,10 +12,12 @@ use std::time::Duration;
 use domain::PasswordCost;
 use frontend_ssh::{Authorities, AuthorityError};
 use http::uri::{Authority, Scheme, Uri};
+use platform_outbound::{MailConfig, MailConfigError, Mailer};
 use serde::Deserialize;
 
 pub use fsck::{FsckConfig, FsckConfigError};
 pub use proxies::Proxies;
+pub use sign_up::SignUpConfig;
 pub use ssh::SshConfig;
 
 /// A frontend's settings. The defaults are for production.
@@ -91,6 +94,11 @@ pub struct Config {
     pub blobs: platform_blobs::Config,
     /// Faults of pushed objects that are accepted.
     pub fsck: FsckConfig,
+    /// Self-registration.
+    pub sign_up: SignUpConfig,
+    /// Outgoing mail. Its settings are the top-level `[mail]` section.
+    #[serde(skip)]
+    pub mail: MailConfig,
     /// Git over SSH.
     pub ssh: SshConfig,
     /// The cost of password hashing.
@@ -130,6 +138,8 @@ impl Default for Config {
             domains: BTreeMap::new(),
             blobs: platform_blobs::Config::default(),
             fsck: FsckConfig::default(),
+            sign_up: SignUpConfig::default(),
+            mail: MailConfig::default(),
             ssh: SshConfig::default(),
             password_cost: PasswordCost::Production,
         }
@@ -146,6 +156,8 @@ pub struct CheckedConfig {
     pub public_url: Option<String>,
     /// The trusted SSH certificate authorities.
     pub authorities: Authorities,
+    /// The SMTP client, if mail is configured. Then there is also a public URL.
+    pub mailer: Option<Mailer>,
     /// The trusted proxies.
     pub proxies: Proxies,
 }
@@ -168,6 +180,15 @@ pub enum ConfigError {
     /// An invalid entry in `[frontend.fsck]`.
     #[error(transparent)]
     Fsck(#[from] FsckConfigError),
+    /// An invalid entry in `[mail]`.
+    #[error(transparent)]
+    Mail(#[from] MailConfigError),
+    /// Links in mail must not depend on a request's `Host`.
+    #[error("mail needs frontend.public_url, with which the links in it begin")]
+    MailWithoutUrl,
+    /// Sign-ups cannot be confirmed.
+    #[error("frontend.sign_up.confirm_email needs mail: set mail.host and mail.from")]
+    ConfirmationWithoutMail,
     /// A limit is too small to work.
     #[error("{name} must be at least {least}")]
     TooSmall {
@@ -193,6 +214,14 @@ impl Config {
             max_connections: 256,
             password_cost: PasswordCost::Testing,
             ..Self::default()
+        }
+    }
+
+    fn mailer(&self) -> Result<Option<Mailer>, ConfigError> {
+        match Mailer::new(&self.mail)? {
+            Some(_) if self.public_url.is_none() => Err(ConfigError::MailWithoutUrl),
+            None if self.sign_up.confirm_email => Err(ConfigError::ConfirmationWithoutMail),
+            mailer => Ok(mailer),
         }
     }
 
@@ -241,6 +270,7 @@ impl Config {
             .transpose()?;
         Ok(CheckedConfig {
             fsck_policy: self.fsck.policy()?,
+            mailer: self.mailer()?,
             config: self,
             public_url,
             authorities,

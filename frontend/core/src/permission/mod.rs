@@ -2,6 +2,7 @@
 //! permission, so a route cannot forget the check.
 
 mod downloadable;
+mod former_name;
 mod organization;
 
 use std::marker::PhantomData;
@@ -12,6 +13,7 @@ use axum::extract::{FromRequestParts, OriginalUri, Path};
 use domain::permissions::authorize_unit;
 use domain::{Action, Repository, Unit, Viewer};
 pub use downloadable::{Downloadable, authenticate_download};
+pub use former_name::redirect_former_name;
 use http::StatusCode;
 use http::request::Parts;
 pub use organization::{Anyone, Billing, Members, Org, OrgAudience, Owners};

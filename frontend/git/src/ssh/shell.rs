@@ -43,7 +43,7 @@ impl Shell for ForgeShell {
                 let matches_login = login == LOGIN || user.name.eq_ignore_ascii_case(login);
                 matches_login.then(|| Caller {
                     name: user.name.clone(),
-                    viewer: Viewer::with_key(user, key.id),
+                    viewer: Viewer::with_key(*user, key.id),
                 })
             }
             Holder::Repository(key) => (login == LOGIN).then(|| Caller {

@@ -1,6 +1,6 @@
 use axum::response::Response;
-use domain::Namespace;
 use domain::accounts::{Owner, Visibility};
+use domain::{Namespace, User};
 use frontend_core::{NavigationArea, NavigationContext};
 use maud::{Markup, html};
 
@@ -31,9 +31,14 @@ impl Page<'_> {
             add_settings_tab(&mut sections, &menu, false);
         }
         let actions = social::profile_actions(visitor, owner).await?;
+        let mut user = None;
+        if !owner.is_organization && visitor.user().is_some() {
+            user = visitor.state().forge.accounts.by_name(&owner.name).await?;
+        }
+        let email = user.as_ref().and_then(User::public_email);
         let content = html! {
             div.with-sidebar {
-                (profile(owner, &actions))
+                (profile(owner, email, &actions))
                 div { (tabs("Sections", sections)) (self.content) }
             }
         };
@@ -41,7 +46,7 @@ impl Page<'_> {
     }
 }
 
-fn profile(owner: &Owner, actions: &Markup) -> Markup {
+fn profile(owner: &Owner, email: Option<&str>, actions: &Markup) -> Markup {
     let has_full_name = !owner.full_name.is_empty();
     html! {
         section.profile aria-label="Profile" {
@@ -60,6 +65,7 @@ fn profile(owner: &Owner, actions: &Markup) -> Markup {
             (actions)
             ul.details {
                 @if !owner.location.is_empty() { li { (icon(icons::LuMapPin)) (owner.location) } }
+                @if let Some(email) = email { li { (icon(icons::LuMail)) (email) } }
                 @if !owner.website.is_empty() { li { (icon(icons::LuLink)) (external_link(&owner.website)) } }
                 li {
                     (icon(icons::LuCalendar))

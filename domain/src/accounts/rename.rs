@@ -1,0 +1,46 @@
+//! Renaming users and organisations. A former name redirects to the account until another account
+//! takes it.
+
+use platform_db::sql;
+
+use crate::accounts::{Accounts, CreateUserError, Owner};
+use crate::audit::Event;
+use crate::organizations::Change;
+
+impl Accounts {
+    /// Renames a user or an organisation, unless it was renamed or deleted since it was read.
+    pub async fn rename(&self, account: &Owner, name: &str) -> Result<(), CreateUserError> {
+        if name == account.name {
+            return Ok(());
+        }
+        let mut change = Change::new();
+        // A change of case keeps the name, which may be older than the rule against look-alikes.
+        if !name.eq_ignore_ascii_case(&account.name) {
+            change.claim_name(account.id, name, std::convert::identity)?;
+            change.batch.push(sql!(
+                "INSERT INTO user_redirects (name_key, user_id) VALUES ($1, $2) \
+                 ON CONFLICT (name_key) DO UPDATE SET user_id = excluded.user_id",
+                account.name.to_ascii_lowercase(),
+                account.id,
+            ));
+        }
+        let update = sql!(
+            "UPDATE users SET name = $1, name_key = $2, updated = updated + 1 \
+             WHERE id = $3 AND name = $4 AND is_deleted = 0",
+            name,
+            name.to_ascii_lowercase(),
+            account.id,
+            account.name,
+        );
+        change.require(update, CreateUserError::Renamed(account.name.clone()));
+        let action = match account.is_organization {
+            true => "organization.rename",
+            false => "user.rename",
+        };
+        let event = Event::new(action, name).detail("from", &account.name);
+        change
+            .batch
+            .push(event.owner(account.id).statement(&self.db));
+        change.execute(&self.db, None).await
+    }
+}

@@ -1,0 +1,24 @@
+//! Limits on the requests that send mail or create accounts. Each frontend counts by itself.
+
+use std::time::Duration;
+
+/// The period in which requests are counted.
+pub(crate) const RATE_WINDOW: Duration = Duration::from_secs(3600);
+
+/// The clients or recipients whose requests are remembered.
+pub(crate) const RATE_KEYS: usize = 20_000;
+
+/// Sign-ups per client address or IPv6 network.
+pub(crate) const SIGN_UPS_PER_CLIENT: u32 = 30;
+
+/// Password reset requests per client address or IPv6 network.
+pub(crate) const RESETS_PER_CLIENT: u32 = 30;
+
+/// Password reset and sign-up mails per recipient.
+pub(crate) const MAILS_PER_RECIPIENT: u32 = 5;
+
+/// Verification mails and invitations per user. Site administrators have no limit.
+pub(crate) const MAILS_PER_USER: u32 = 50;
+
+/// The size limit of a REST request with an avatar: the image in Base64, with room to spare.
+pub(crate) const AVATAR_JSON_BYTES: usize = 4 * domain::limits::AVATAR_BYTES;

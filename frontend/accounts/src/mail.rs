@@ -1,0 +1,186 @@
+//! The job that writes and sends mail about accounts.
+//!
+//! Links are created here, so neither the job's payload nor its error holds one. They begin with the
+//! configured public URL.
+
+use std::time::Duration;
+
+use domain::accounts::{AccountMail, Invitation, LinkSecret};
+use domain::limits::{PASSWORD_RESET_LIFE, VERIFICATION_LIFE};
+use domain::{AccountId, Accounts, DbError};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::time::rfc3339;
+use http::StatusCode;
+use platform_db::ReadPoint;
+use platform_jobs::{JobError, Progress, Registry};
+use platform_outbound::{Mail, Mailer};
+use runtime::Runtime;
+
+use crate::pages::paths::{FORGOT_PASSWORD, INVITATION, RESET_PASSWORD, VERIFY_EMAIL};
+
+/// Returns whether mail can be enqueued: it is configured, and the job tables exist.
+pub(crate) async fn is_available(state: &AppState) -> Result<bool, ApiError> {
+    if state.config.mailer.is_none() {
+        return Ok(false);
+    }
+    // The blob tables are created after the job tables.
+    if !state.forge.blobs.is_ready().await? {
+        let message = "mail can be sent once all storage nodes are upgraded";
+        return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message));
+    }
+    Ok(true)
+}
+
+/// Registers the job's handler, if this frontend can send mail.
+pub(crate) fn register(state: &AppState, registry: &mut Registry) {
+    if let (Some(mailer), Some(url)) = (&state.config.mailer, &state.config.public_url) {
+        let sender = Sender {
+            accounts: state.forge.accounts.clone(),
+            mailer: mailer.clone(),
+            runtime: state.runtime.clone(),
+            url: url.clone(),
+        };
+        registry.register(sender, Sender::run);
+    }
+}
+
+#[derive(Clone)]
+struct Sender {
+    accounts: Accounts,
+    mailer: Mailer,
+    runtime: Runtime,
+    url: String,
+}
+
+impl Sender {
+    async fn run(self, job: AccountMail) -> Result<Progress, JobError> {
+        let mail = match job {
+            AccountMail::PasswordReset { email } => self.password_reset(email).await?,
+            AccountMail::Verification { account, email } => {
+                self.verification(account, email).await?
+            }
+            AccountMail::Invitation { id } => match self.accounts.issue_invitation(id).await? {
+                Some((invitation, secret)) => Some(self.invitation(invitation, &secret).await?),
+                None => None,
+            },
+            AccountMail::Welcome { account } => self.welcome(account).await?,
+        };
+        if let Some(mail) = mail {
+            match self.mailer.send(&self.runtime, &mail).await {
+                Err(error) if error.is_undeliverable() => {
+                    tracing::warn!(%error, "dropping a mail that cannot be delivered");
+                }
+                sent => sent?,
+            }
+        }
+        Ok(Progress::Done)
+    }
+
+    async fn password_reset(&self, email: String) -> Result<Option<Mail>, DbError> {
+        let Some((user, secret)) = self.accounts.issue_password_reset(&email).await? else {
+            return Ok(None);
+        };
+        // The stored spelling: Unicode has distinct addresses that are equal in lower case.
+        let addresses = self.accounts.emails(user.id).await?.into_iter();
+        let mut addresses = addresses.map(|address| address.email);
+        let to = addresses.find(|known| known.to_lowercase() == email.to_lowercase());
+        let text = format!(
+            "Someone asked to reset the password of the account {}. To choose a new one, open:\n\n\
+             {}\n\nThe link works once, for {}. If you did not ask for it, ignore this mail; \
+             your password stays the same.",
+            user.name,
+            self.link(RESET_PASSWORD, &secret),
+            hours(PASSWORD_RESET_LIFE),
+        );
+        Ok(to.map(|to| self.mail(to, "Reset your password", &text)))
+    }
+
+    async fn verification(
+        &self,
+        account: AccountId,
+        email: String,
+    ) -> Result<Option<Mail>, DbError> {
+        let user = self
+            .accounts
+            .by_id(account, ReadPoint::Linearizable)
+            .await?;
+        let secret = self.accounts.issue_verification(account, &email).await?;
+        Ok(user.zip(secret).map(|(user, secret)| {
+            let text = format!(
+                "This address was added to the account {0}. To verify it, sign in as {0} and \
+                 open:\n\n{1}\n\nThe link works once, for {2}. If the account is not yours, ignore \
+                 this mail.",
+                user.name,
+                self.link(VERIFY_EMAIL, &secret),
+                hours(VERIFICATION_LIFE),
+            );
+            self.mail(email, "Verify your email address", &text)
+        }))
+    }
+
+    async fn invitation(
+        &self,
+        invitation: Invitation,
+        secret: &LinkSecret,
+    ) -> Result<Mail, DbError> {
+        let link = format!(
+            "{}\n\nThe link works once, until {}. If you did not expect this mail, ignore it.",
+            self.link(INVITATION, secret),
+            rfc3339(invitation.expires)
+                .replace('T', " ")
+                .replace('Z', " UTC"),
+        );
+        let Some(inviter) = &invitation.inviter else {
+            let text = match self.accounts.by_verified_email(&invitation.email).await? {
+                Some(user) => format!(
+                    "Someone tried to sign up with this address, but it already belongs to the \
+                     account {}. If you forgot its password, reset it:\n\n{}{FORGOT_PASSWORD}",
+                    user.name, self.url,
+                ),
+                None => format!("To choose your user name and password, open:\n\n{link}"),
+            };
+            return Ok(self.mail(invitation.email, "Finish signing up", &text));
+        };
+        let subject = match &invitation.organization {
+            Some(organization) => format!("{inviter} invited you to join {organization}"),
+            None => format!("{inviter} invited you to DevFlow Code"),
+        };
+        let text = format!("{subject}. To accept, open:\n\n{link}");
+        Ok(self.mail(invitation.email, &subject, &text))
+    }
+
+    async fn welcome(&self, account: AccountId) -> Result<Option<Mail>, DbError> {
+        let user = self
+            .accounts
+            .by_id(account, ReadPoint::Linearizable)
+            .await?;
+        Ok(user.map(|user| {
+            let text = format!(
+                "An administrator created the account {0} for you. Sign in at:\n\n{1}/login\n\n\
+                 If you were not given a password, choose one:\n\n{1}{FORGOT_PASSWORD}",
+                user.name, self.url,
+            );
+            self.mail(user.email, "Welcome to DevFlow Code", &text)
+        }))
+    }
+
+    fn link(&self, path: &str, secret: &LinkSecret) -> String {
+        format!("{}{path}?code={}", self.url, secret.reveal())
+    }
+
+    fn mail(&self, to: String, subject: &str, text: &str) -> Mail {
+        Mail {
+            to,
+            subject: subject.to_owned(),
+            body: format!("Hello,\n\n{text}\n\n-- \nDevFlow Code, {}\n", self.url),
+        }
+    }
+}
+
+fn hours(life: Duration) -> String {
+    match life.as_secs() / 3600 {
+        1 => "one hour".to_owned(),
+        hours => format!("{hours} hours"),
+    }
+}

@@ -1,0 +1,263 @@
+//! The settings page for access tokens.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use axum::response::{IntoResponse, Response};
+use domain::User;
+use domain::limits::TOKEN_NAME;
+use domain::tokens::{Category, NewToken, ScopeError, Scopes, Token, TokenSecret};
+use frontend_ui::components::{
+    Alert, Button, EmptyState, Heading, Pager, Tone, badge, code_block, copy_field, relative_time,
+};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
+use frontend_ui::icons;
+use frontend_ui::layout::Page;
+use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::visitor::{CurrentUser, Visitor};
+use maud::{Markup, html};
+use serde::Deserialize;
+
+use crate::pages::paths::{REVOKE_TOKEN, TOKENS};
+
+/// The lifetimes on offer, in days.
+const LIFETIMES: [(&str, &str); 5] = [
+    ("7", "In 7 days"),
+    ("30", "In 30 days"),
+    ("90", "In 90 days"),
+    ("365", "In a year"),
+    ("never", "Never"),
+];
+
+/// The categories of scopes, the most used first.
+const CATEGORIES: [(Category, &str); Category::ALL.len()] = [
+    (Category::Repository, "Repositories"),
+    (Category::Package, "Packages"),
+    (Category::Organization, "Organisations"),
+    (Category::User, "Your account"),
+    (Category::Issue, "Issues"),
+    (Category::Notification, "Notifications"),
+    (Category::Misc, "Miscellaneous"),
+    (Category::ActivityPub, "ActivityPub"),
+    (Category::Admin, "Site administration"),
+];
+
+/// The fields `name`, `expires` and `public_only`, and a level under each category's name.
+#[derive(Deserialize)]
+#[serde(transparent)]
+pub(super) struct TokenForm(BTreeMap<String, String>);
+
+#[derive(Deserialize)]
+pub(super) struct RevokeForm {
+    id: i64,
+}
+
+impl TokenForm {
+    fn initial() -> Self {
+        let fields = [("expires", "90"), ("repository", "write")];
+        Self(
+            fields
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .into(),
+        )
+    }
+
+    fn get(&self, name: &str) -> &str {
+        self.0.get(name).map_or("", String::as_str)
+    }
+
+    fn is_public_only(&self) -> bool {
+        self.get("public_only") == "true"
+    }
+
+    fn to_new(&self, visitor: &Visitor) -> Result<NewToken<'_>, Errors> {
+        let levels = Category::ALL.map(|category| (self.get(category.name()), category.name()));
+        let levels = levels.into_iter().filter(|(level, _)| !level.is_empty());
+        let mut names: Vec<_> = levels
+            .map(|(level, name)| format!("{level}:{name}"))
+            .collect();
+        names.extend(self.is_public_only().then(|| "public-only".to_owned()));
+        let scopes =
+            Scopes::parse(names.iter().map(String::as_str)).map_err(|error| match error {
+                ScopeError::None => {
+                    Errors::of("", "give the token access to at least one category")
+                }
+                ScopeError::Unknown(_) => Errors::of("", error.to_string()),
+            })?;
+        let expires = match (self.get("expires"), self.get("expires").parse::<u16>()) {
+            ("never", _) => None,
+            (_, Ok(days @ 1..)) => Some(Duration::from_secs(u64::from(days) * 24 * 3600)),
+            _ => return Err(Errors::of("expires", "choose when the token expires")),
+        };
+        Ok(NewToken {
+            name: self.get("name"),
+            scopes,
+            expires: expires.map(|life| visitor.now().plus(life)),
+        })
+    }
+}
+
+pub(super) async fn show(
+    visitor: Visitor,
+    CurrentUser(user): CurrentUser,
+) -> Result<Response, PageError> {
+    page(&visitor, &user, &TokenForm::initial(), &Errors::new(), None).await
+}
+
+/// Creates a token. The response itself shows the secret, so that no cookie or address carries it.
+pub(super) async fn create(
+    visitor: Visitor,
+    CurrentUser(user): CurrentUser,
+    CsrfForm(form): CsrfForm<TokenForm>,
+) -> Result<Response, PageError> {
+    let created = async {
+        let tokens = &visitor.state().forge.tokens;
+        let created = tokens.create(user.id, form.to_new(&visitor)?).await;
+        created.map_err(|error| Errors::from_failure("name", &error))
+    };
+    match created.await {
+        Ok((_, secret)) => {
+            page(
+                &visitor,
+                &user,
+                &TokenForm::initial(),
+                &Errors::new(),
+                Some(&secret),
+            )
+            .await
+        }
+        Err(errors) => page(&visitor, &user, &form, &errors, None).await,
+    }
+}
+
+pub(super) async fn revoke(
+    visitor: Visitor,
+    CurrentUser(user): CurrentUser,
+    CsrfForm(form): CsrfForm<RevokeForm>,
+) -> Result<Redirect, PageError> {
+    let tokens = &visitor.state().forge.tokens;
+    tokens.revoke(user.id, &form.id.to_string()).await?;
+    Ok(redirect(TOKENS).success("The token was revoked."))
+}
+
+async fn page(
+    visitor: &Visitor,
+    user: &User,
+    values: &TokenForm,
+    errors: &Errors,
+    secret: Option<&TokenSecret>,
+) -> Result<Response, PageError> {
+    let (pager, title) = (Pager::new(visitor), "Access tokens");
+    let tokens = visitor
+        .state()
+        .forge
+        .tokens
+        .list(user.id, pager.slice())
+        .await?;
+    let content = html! {
+        (Heading::page(title).description(
+            "A token takes the place of your password for git over HTTP, packages and the REST API.",
+        ))
+        @if let Some(secret) = secret { (new_secret(visitor, user, secret)) }
+        div.card {
+            @if tokens.items.is_empty() {
+                (EmptyState::new(icons::LuKeyRound, "No access tokens yet", "Create one below."))
+            } @else {
+                ul.list { @for token in &tokens.items { (row(visitor, token)) } }
+            }
+        }
+        (pager.links(tokens.total))
+        (Heading::section("New token"))
+        (form(visitor, user, values).errors(errors))
+    };
+    Ok((
+        errors.status(),
+        Page { title, content }.in_user_settings(visitor),
+    )
+        .into_response())
+}
+
+fn new_secret(visitor: &Visitor, user: &User, secret: &TokenSecret) -> Alert {
+    let clone = format!(
+        "git clone {}/{}/REPOSITORY.git",
+        visitor.base().as_str(),
+        user.name
+    );
+    Alert::success(html! {
+        div.stack {
+            strong { "Copy your new token now. It is not shown again." }
+            (copy_field("New access token", secret.reveal()))
+            span { "When git asks, enter " strong { (user.name) } " as the user name and the token as the password:" }
+            (code_block(&clone))
+        }
+    })
+}
+
+fn row(visitor: &Visitor, token: &Token) -> Markup {
+    let is_expired = token.expires.is_some_and(|time| time <= visitor.now());
+    let trigger = Button::plain("Revoke").small().danger();
+    let revoke = Confirm::new(visitor, REVOKE_TOKEN, "Revoke token")
+        .title(format!("Revoke “{}”?", token.name))
+        .message("Everything that uses this token loses access at once.")
+        .trigger(trigger.aria_label(format!("Revoke {}", token.name)))
+        .hidden("id", token.id);
+    html! {
+        li.row {
+            div.grow {
+                div.row {
+                    strong.wrap { (token.name) }
+                    @if is_expired { (badge(Tone::Danger, "Expired")) }
+                    @for scope in token.scopes.names() { (badge(Tone::Neutral, scope)) }
+                }
+                div.meta {
+                    span.mono { "…" (token.last_eight) }
+                    span { "Created " (relative_time(visitor, token.created)) }
+                    span { @match token.last_used {
+                        Some(time) => { "Last used " (relative_time(visitor, time)) }
+                        None => "Never used",
+                    } }
+                    span { @match token.expires {
+                        Some(time) => { @if is_expired { "Expired " } @else { "Expires " } (relative_time(visitor, time)) }
+                        None => "Does not expire",
+                    } }
+                }
+            }
+            (revoke)
+        }
+    }
+}
+
+fn form(visitor: &Visitor, user: &User, values: &TokenForm) -> Form {
+    let levels = [
+        ("", "No access"),
+        ("read", "Read"),
+        ("write", "Read and write"),
+    ];
+    let access = html! {
+        fieldset.field {
+            legend { "Access" }
+            div.token-scopes { @for (category, label) in CATEGORIES {
+                @if category != Category::Admin || user.is_admin {
+                    (Field::select(category.name(), label, levels).value(values.get(category.name())))
+                }
+            } }
+        }
+    };
+    let name = Field::text("name", "Name").value(values.get("name"));
+    let public_only = "Only public repositories, packages and accounts";
+    Form::post(visitor, TOKENS)
+        .field(
+            name.hint("What the token is for.")
+                .max_length(TOKEN_NAME)
+                .required(),
+        )
+        .field(Field::select("expires", "Expires", LIFETIMES).value(values.get("expires")))
+        .markup(access)
+        .field(Field::checkbox(
+            "public_only",
+            public_only,
+            values.is_public_only(),
+        ))
+        .submit("Create token")
+}

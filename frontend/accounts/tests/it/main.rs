@@ -1,0 +1,12 @@
+//! Accounts, tested through their pages and REST routes.
+
+#![allow(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+mod avatars;
+mod emails;
+mod mail;
+mod names;
+mod settings;
+mod sign_up;
+mod smtp;
+mod support;
