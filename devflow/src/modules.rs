@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use frontend::{AppState, Module};
-use frontend_admin::AdminModule;
+use frontend_admin::{AdminModule, ClusterSource};
 use frontend_code::LicenseModule;
 use frontend_home::ActivityModule;
 use frontend_orgs::OrgsModule;
@@ -18,6 +18,7 @@ use crate::config::Config;
 pub(crate) fn features(
     state: &Arc<AppState>,
     config: &Config,
+    cluster: Arc<dyn ClusterSource>,
 ) -> anyhow::Result<Vec<Box<dyn Module>>> {
     config.registry.validate()?;
     let registry = Registry::new(state, config.registry.clone());
@@ -27,7 +28,7 @@ pub(crate) fn features(
         Box::new(LicenseModule::new(state)),
         Box::new(ReleasesModule::new(state)),
         Box::new(WikiModule::new(state)),
-        Box::new(AdminModule::new(state)),
+        Box::new(AdminModule::new(state).with_cluster(cluster)),
         Box::new(RegistryModule::new(&registry)),
         Box::new(OciModule::new(state, &registry)),
     ])

@@ -9,6 +9,7 @@ use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
 use crate::avatars::PurgeAvatar;
 use crate::lfs::PurgeLfs;
+use crate::quotas::{QuotaDefaults, Quotas};
 use crate::{
     Accounts, Commits, Keys, Leases, Lfs, Organizations, PasswordCost, PushCertificates,
     Repositories, Tokens, migrations, social,
@@ -31,6 +32,8 @@ pub struct Forge {
     pub keys: Keys,
     /// Large files of repositories.
     pub lfs: Lfs,
+    /// Storage limits of users and organisations.
+    pub quotas: Quotas,
     /// Their repositories.
     pub repositories: Repositories,
     /// What people signed when they pushed.
@@ -59,6 +62,7 @@ impl Forge {
             tokens: Tokens::new(db.clone()),
             keys: Keys::new(db.clone()),
             lfs: Lfs::new(db.clone(), blobs.clone()),
+            quotas: Quotas::new(db.clone()),
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
             repositories,
@@ -85,6 +89,13 @@ impl Forge {
     #[must_use]
     pub fn with_domains(mut self, domains: BTreeMap<String, DedupDomain>) -> Self {
         self.repositories.domains = Arc::new(domains);
+        self
+    }
+
+    /// Sets the quotas of accounts that have no override.
+    #[must_use]
+    pub fn with_quota_defaults(mut self, defaults: QuotaDefaults) -> Self {
+        self.quotas.defaults = defaults;
         self
     }
 

@@ -27,6 +27,7 @@ pub mod limits;
 pub mod organizations;
 pub mod permissions;
 mod push_certificates;
+pub mod quotas;
 pub mod repositories;
 mod schema;
 mod search;

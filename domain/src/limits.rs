@@ -163,6 +163,24 @@ pub const RECONCILED: u32 = 256;
 /// The most rows of one table that a purge or a sweep changes in one batch.
 pub const DELETE_BATCH: u64 = 1000;
 
+/// Rows of one index range that a page of an audit log search examines.
+pub const AUDIT_SCAN_ROWS: usize = 20_000;
+
+/// How long an estimate of an account's storage may admit writes before it is measured again.
+pub const QUOTA_ESTIMATE_LIFE: Duration = Duration::from_secs(60);
+
+/// The age at which the recorded size of a repository is measured again even without a push.
+pub const SIZE_LIFE: Duration = Duration::from_secs(24 * 3600);
+
+/// Repositories whose sizes are measured at once.
+pub const SIZE_BATCH: usize = 64;
+
+/// Repositories that one periodic sweep measures.
+pub const SIZE_SWEEP: usize = 2048;
+
+/// Accounts whose storage one query of a survey adds up.
+pub const SURVEY_ACCOUNTS: u32 = 200;
+
 /// How often the reconciler runs.
 pub const RECONCILE_INTERVAL: Duration = Duration::from_secs(60);
 

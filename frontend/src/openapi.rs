@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::routing::get;
 use axum::{Extension, Router};
 use frontend_core::AppState;
-use frontend_core::api::ErrorBody;
+use frontend_core::api::{ApiDescription, ErrorBody};
 use frontend_core::request::BaseUrl;
 use http::{StatusCode, header};
 use utoipa::openapi::path::{Operation, Parameter, ParameterIn, PathItem};
@@ -32,13 +32,19 @@ const ERRORS: [(&str, &str, &str); 5] = [
     ("default", "Error", "Any other error, such as 429 or 503"),
 ];
 
-/// Returns the route that serves the description.
-pub(crate) fn routes(description: OpenApi) -> Router<Arc<AppState>> {
+/// Completes and serializes the description that the modules' routes gave.
+pub(crate) fn describe(description: OpenApi) -> ApiDescription {
     let json = complete(description).to_json();
-    let json: Arc<str> = json.expect("an OpenAPI description is plain data").into();
+    ApiDescription::new(json.expect("an OpenAPI description is plain data"))
+}
+
+/// Returns the route that serves the description.
+pub(crate) fn routes(description: ApiDescription) -> Router<Arc<AppState>> {
     let serve = async move |Extension(base): Extension<BaseUrl>| {
         let server = |sub_path| format!(r#""url":"{sub_path}{API_PREFIX}""#);
-        let json = json.replacen(&server(""), &server(base.sub_path()), 1);
+        let json = description
+            .text()
+            .replacen(&server(""), &server(base.sub_path()), 1);
         ([(header::CONTENT_TYPE, "application/json")], json)
     };
     Router::new().route("/api/openapi.json", get(serve))

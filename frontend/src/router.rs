@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
+use axum::{Extension, Router};
 use frontend_core::permission::redirect_former_name;
 use frontend_core::{AppState, Module};
 use utoipa_axum::router::OpenApiRouter;
@@ -42,6 +42,8 @@ pub(crate) fn build(
     let former_names = from_fn_with_state(Arc::clone(state), redirect_former_name);
     let (api, pages) = (api.layer(former_names.clone()), pages.layer(former_names));
     let (api, description) = api.split_for_parts();
+    let description = openapi::describe(description);
+    let pages = pages.layer(Extension(description.clone()));
     frontend_ui::with_middleware(pages, state, navigation.collect(), assets.collect())
         .merge(protocols)
         .nest(

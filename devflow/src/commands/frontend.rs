@@ -8,10 +8,11 @@ use frontend::{AppState, Frontend};
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::Storage;
-use storage_node_client::tier::Client;
+use storage_node_client::tier::{Client, Links};
 use storage_node_server::directory::DataDirectory;
 
 use super::cluster::{routed, warn_if_unresolved};
+use super::cluster_source::LinkedCluster;
 use super::identity::follow_nodes;
 use super::sockets::Sockets;
 use super::{block_on, database, stop_signal};
@@ -38,7 +39,7 @@ async fn connect(config: Config, seeds: &[Address]) -> anyhow::Result<()> {
     let links = routed(&config.data, &runtime, route, seeds, &mut registry)?;
     let directory = DataDirectory::open(&config.data)?;
     let sockets = Sockets::bind(&config).await?;
-    let storage = Arc::new(Client::new(links, runtime.clone(), client_config));
+    let storage = Arc::new(Client::new(links.clone(), runtime.clone(), client_config));
     let storage = database::open(&config, storage, &runtime).await?;
     storage.share().await;
     let cache = directory.below("cache")?;
@@ -56,6 +57,7 @@ async fn connect(config: Config, seeds: &[Address]) -> anyhow::Result<()> {
         config,
         cache,
         storage.clone(),
+        links,
         runtime.clone(),
         registry,
         sockets,
@@ -90,6 +92,7 @@ pub(super) async fn serve(
     mut config: Config,
     cache: PathBuf,
     storage: Arc<dyn Storage>,
+    links: Arc<dyn Links>,
     runtime: Runtime,
     mut registry: Registry,
     sockets: Sockets,
@@ -98,7 +101,8 @@ pub(super) async fn serve(
     config.frontend.mail = config.read_mail()?;
     let checked = config.frontend.clone().validate()?;
     let state = AppState::new(checked, storage, runtime, &mut registry)?;
-    let features = crate::modules::features(&state, &config)?;
+    let cluster = Arc::new(LinkedCluster::new(&state, links));
+    let features = crate::modules::features(&state, &config, cluster)?;
     let frontend =
         Frontend::with_metrics_access(state, features, registry, sockets.metrics_access());
     frontend.migrate().await?;

@@ -4,6 +4,7 @@ pub(crate) mod admin;
 mod alone;
 pub(crate) mod bench;
 pub(crate) mod cluster;
+mod cluster_source;
 mod collect;
 mod database;
 pub(crate) mod frontend;

@@ -40,6 +40,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
             config,
             cache,
             alone.storage.clone(),
+            alone.links.clone(),
             runtime,
             registry,
             sockets,

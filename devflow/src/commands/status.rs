@@ -103,9 +103,9 @@ fn without_quorum(statuses: &[&NodeStatus]) -> Vec<(GroupId, usize, usize)> {
 }
 
 /// The reports of one node; each is missing if the node did not respond.
-struct NodeReport<'a> {
+pub(super) struct NodeReport<'a> {
     node: &'a Node,
-    status: Option<NodeStatus>,
+    pub(super) status: Option<NodeStatus>,
     /// Whether `status` holds the hash of the SQL state.
     has_sql_hash: bool,
     scrub: Option<ScrubReport>,
@@ -115,7 +115,7 @@ struct NodeReport<'a> {
 }
 
 impl<'a> NodeReport<'a> {
-    async fn fetch(links: &dyn Links, node: &'a Node) -> Self {
+    pub(super) async fn fetch(links: &dyn Links, node: &'a Node) -> Self {
         let link = links.node(node);
         let (status, scrub, collected, health, rebuild) = futures_util::join!(
             link.status(),
@@ -146,7 +146,7 @@ impl<'a> NodeReport<'a> {
     }
 
     /// Returns the faults that the node reports besides its status.
-    fn problems(&self) -> Vec<String> {
+    pub(super) fn problems(&self) -> Vec<String> {
         let scrub = self.scrub.as_ref();
         let faults = [
             (scrub.is_some_and(|scrub| scrub.lost > 0), "has lost chunks"),

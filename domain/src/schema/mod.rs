@@ -26,6 +26,7 @@ const STEPS: &[(&str, &str)] = &[
     ("social", include_str!("social.sql")),
     ("topics", include_str!("topics.sql")),
     ("account_services", include_str!("account_services.sql")),
+    ("quotas", include_str!("quotas.sql")),
 ];
 
 /// All migrations, in order.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::response::Response;
+use domain::audit::Event;
 use frontend_core::api::paging::Paging;
 use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::time::rfc3339;
@@ -104,7 +105,9 @@ async fn retry_dead_job(
     _: SiteAdmin,
     Path(id): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    no_content(DeadJobs(&state.forge.db).retry(parse_id(&id)?).await?)
+    let (db, id) = (&state.forge.db, parse_id(&id)?);
+    let event = Event::new("job.retry", id).statement(db);
+    no_content(DeadJobs(db).retry(id, event).await?)
 }
 
 /// Deletes a dead job.
@@ -124,7 +127,9 @@ async fn delete_dead_job(
     _: SiteAdmin,
     Path(id): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    no_content(DeadJobs(&state.forge.db).delete(parse_id(&id)?).await?)
+    let (db, id) = (&state.forge.db, parse_id(&id)?);
+    let event = Event::new("job.discard", id).statement(db);
+    no_content(DeadJobs(db).delete(id, event).await?)
 }
 
 fn parse_id(text: &str) -> Result<JobId, ApiError> {

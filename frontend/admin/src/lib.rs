@@ -1,18 +1,16 @@
-//! Site administration: users, repositories, the audit log, quotas and cluster health.
+//! Site administration: users, repositories, jobs, the audit log, quotas, cluster health and storage,
+//! and the API reference.
 
-use std::sync::Arc;
+mod api;
+mod audit;
+mod cluster;
+mod limits;
+mod module;
+mod pages;
+mod quotas;
+mod reference;
+mod schema;
+mod storage;
 
-use frontend_core::{AppState, Module};
-
-/// The admin module.
-#[derive(Debug)]
-pub struct AdminModule;
-
-impl AdminModule {
-    /// Creates the module.
-    pub fn new(_state: &Arc<AppState>) -> Self {
-        Self
-    }
-}
-
-impl Module for AdminModule {}
+pub use cluster::{ClusterError, ClusterReport, ClusterSource, Group, Health, Node, NodeUsage};
+pub use module::AdminModule;

@@ -44,6 +44,7 @@ failing! {
     domain::lfs::StoreError,
     domain::lfs::UnlockError,
     domain::organizations::OrganizationError,
+    domain::quotas::QuotaError,
     domain::repositories::ContentError,
     domain::repositories::CreateRepositoryError,
     domain::repositories::CreateWikiError,

@@ -73,7 +73,7 @@ impl AppState {
             .with_domains(domains.collect());
         let blob_metrics = platform_blobs::Metrics::register(registry);
         let blobs = Blobs::new(forge.db.clone(), config.blob_service(), blob_metrics);
-        let forge = forge.with_blobs(blobs);
+        let forge = forge.with_blobs(blobs).with_quota_defaults(config.quotas);
         let git = GitStore::open(
             config.git_store(),
             forge.clone(),

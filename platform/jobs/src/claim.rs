@@ -25,7 +25,8 @@ impl Claim {
     pub(crate) async fn acquire(db: &Db, id: JobId) -> Result<Option<Self>, DbError> {
         let now = db.now();
         let claim = sql!(
-            "UPDATE jobs SET state = 'running', run_at = $3, rerun_at = NULL, fence = fence + 1, \
+            "UPDATE jobs SET started = $2, \
+             state = 'running', run_at = $3, rerun_at = NULL, fence = fence + 1, \
              attempts = attempts + 1 WHERE id = $1 AND run_at <= $2 \
              RETURNING id, fence, attempts, schedule IS NOT NULL AS is_cron, payload",
             id,

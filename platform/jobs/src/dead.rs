@@ -1,4 +1,4 @@
-use platform_db::{Batch, Db, DbError, Page, Slice, sql};
+use platform_db::{Batch, Db, DbError, Guard, Page, Slice, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
@@ -37,21 +37,37 @@ impl DeadJobs<'_> {
         self.0.fetch_page(select, slice).await
     }
 
-    /// Queues a dead job again with all its attempts. Returns whether there was such a dead job.
-    pub async fn retry(self, id: JobId) -> Result<bool, DbError> {
-        let mut batch = Batch::from(sql!(
+    /// Queues a dead job again with all its attempts, and commits `batch` with that. Returns whether
+    /// there was such a dead job.
+    pub async fn retry(self, id: JobId, batch: impl Into<Batch>) -> Result<bool, DbError> {
+        let update = sql!(
             "UPDATE jobs SET state = 'queued', run_at = $2, attempts = 0 \
              WHERE id = $1 AND state = 'dead'",
             id,
             self.0.now()
-        ));
-        batch.notify(TOPIC);
-        Ok(self.0.execute(batch).await?.changed(0) == 1)
+        );
+        execute_if_found(self.0, update, batch.into()).await
     }
 
-    /// Deletes a dead job. Returns whether there was such a dead job.
-    pub async fn delete(self, id: JobId) -> Result<bool, DbError> {
+    /// Deletes a dead job, and commits `batch` with that. Returns whether there was such a dead job.
+    pub async fn delete(self, id: JobId, batch: impl Into<Batch>) -> Result<bool, DbError> {
         let delete = sql!("DELETE FROM jobs WHERE id = $1 AND state = 'dead'", id);
-        Ok(self.0.execute(delete).await?.changed(0) == 1)
+        execute_if_found(self.0, delete, batch.into()).await
+    }
+}
+
+/// Commits `batch` with a change of one job, and wakes the workers. Returns `false` and commits
+/// nothing if the change matches no job.
+pub(crate) async fn execute_if_found(
+    db: &Db,
+    change: Statement,
+    mut batch: Batch,
+) -> Result<bool, DbError> {
+    let index = batch.push(change.guarded(Guard::Rows(1)));
+    batch.notify(TOPIC);
+    match db.execute(batch).await {
+        Ok(_) => Ok(true),
+        Err(error) if error.failed_guard() == Some(index) => Ok(false),
+        Err(error) => Err(error),
     }
 }

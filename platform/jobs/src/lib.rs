@@ -16,6 +16,7 @@ mod registry;
 mod relay;
 mod schedule;
 mod schema;
+mod status;
 mod worker;
 
 pub use dead::{DeadJob, DeadJobs};
@@ -25,6 +26,7 @@ pub use job::{Job, JobError, JobId, Progress};
 pub use registry::Registry;
 pub use schedule::{Schedule, ScheduleError};
 pub use schema::SCHEMA;
+pub use status::{CronStatus, Queue, QueueDepth};
 pub use worker::{Config, InstallError, Worker};
 
 /// The topic that wakes workers.

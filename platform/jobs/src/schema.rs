@@ -3,7 +3,10 @@ use platform_db::Schema;
 /// The tables of the queue and the relay.
 pub const SCHEMA: Schema = Schema {
     module: "jobs",
-    migrations: &[("jobs", JOBS)],
+    migrations: &[
+        ("jobs", JOBS),
+        ("start times", "ALTER TABLE jobs ADD COLUMN started BIGINT"),
+    ],
 };
 
 /// `jobs.state` is `queued`, `running` or `dead`. `run_at` is when a queued job is due or a running

@@ -197,6 +197,7 @@ impl Registry {
         target: &Authorized<Write>,
         staged: &StagedBlob,
     ) -> Result<(), RegistryError> {
+        self.charge_quota(target, staged.blob.size).await?;
         let (id, insert) = self.insert_blob(target, &staged.blob, &staged.hashes);
         let reference = Reference::new(REFERENCE_KIND, id);
         self.blobs.commit(staged, &reference, vec![insert]).await?;
@@ -216,6 +217,9 @@ impl Registry {
             self.add_blob(target, &self.blobs.copy(&blob, options).await?)
                 .await?;
             return Ok(true);
+        }
+        if source.owner_id != target.owner.id.0 {
+            self.charge_quota(target, blob.size).await?;
         }
         let hashes = Hashes {
             sha512: source

@@ -57,9 +57,13 @@ impl Registry {
     ) -> Result<(), RegistryError> {
         for _ in 0..MAX_ATTEMPTS {
             let version = self.version(&target, name).await?;
-            let batch = self
+            let mut batch = self
                 .plan_delete(target.package()?, version, cascade)
                 .await?;
+            let event = target
+                .event("package.delete_version")
+                .detail("version", name);
+            batch.push(event.statement(&self.db));
             if self.try_execute(batch).await? {
                 return Ok(());
             }
@@ -127,10 +131,14 @@ impl Registry {
             self.expand(&mut versions, DELETED_PARTS, |_| true).await?;
             let ids = ids_of(&versions)?;
             let revive = "UPDATE registry_versions SET deletion = NULL, purge_after = NULL WHERE id IN ({ids})";
+            let event = target
+                .event("package.restore_version")
+                .detail("version", name);
             let batch = vec![
                 self.still_restorable(&root),
                 with_ids(revive, ids.iter().copied()).guarded(Guard::Rows(ids.len() as u64)),
                 no_broken_edges("parent_id", &ids),
+                event.statement(&self.db),
             ];
             if self.try_execute(batch.into()).await? {
                 return Ok(());
@@ -155,6 +163,10 @@ impl Registry {
             self.still_restorable(&root),
             with_ids(expire, ids_of(&versions)?),
         ]);
+        let event = target
+            .event("package.purge_version")
+            .detail("version", name);
+        batch.push(event.statement(&self.db));
         Purge.enqueue(&self.db, &mut batch)?;
         match self.try_execute(batch).await? {
             true => Ok(()),

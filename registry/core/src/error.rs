@@ -59,6 +59,9 @@ pub enum RegistryError {
     /// Concurrent writes invalidated every attempt.
     #[error("the package is being changed by other requests; try again")]
     Contended,
+    /// The owner's quota is exceeded, or could not be checked.
+    #[error(transparent)]
+    Quota(#[from] domain::quotas::QuotaError),
     /// The database failed.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -103,6 +106,7 @@ impl frontend_core::error::ToFailure for RegistryError {
             | Self::ImmutableTag(_)
             | Self::ImmutablePackage => Failure::Conflict,
             Self::Contended => Failure::Unavailable,
+            Self::Quota(error) => error.failure(),
             Self::Db(error) => error.failure(),
             Self::Blob(error) => error.failure(),
         }

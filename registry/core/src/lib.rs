@@ -7,6 +7,7 @@
 
 mod access;
 mod api;
+mod audit;
 mod config;
 mod content;
 mod delete;
@@ -20,6 +21,7 @@ pub mod pages;
 mod permission;
 mod publish;
 mod purge;
+mod quota;
 mod registry;
 mod schema;
 mod settings;

@@ -127,6 +127,7 @@ impl Registry {
             attempt.write_version(&staged);
             attempt.write_link();
             new.tags.iter().for_each(|tag| attempt.write_tag(tag));
+            attempt.write_event();
             if self.try_execute(attempt.batch).await? {
                 return Ok(());
             }
@@ -148,6 +149,7 @@ impl Registry {
         let mut staged = Vec::new();
         for (name, content) in &new.files {
             if let FileContent::Inline(bytes) = content {
+                self.charge_quota(target, bytes.len() as u64).await?;
                 let expected = Expected::default();
                 let blob = self
                     .blobs
@@ -247,6 +249,15 @@ impl<'a> Attempt<'a> {
             .account()
             .unwrap_or(self.target.owner.id)
             .0
+    }
+
+    fn write_event(&mut self) {
+        let tags: Vec<_> = self.new.tags.iter().map(|tag| tag.name.as_str()).collect();
+        let event = self.target.event("package.publish");
+        let event = event
+            .detail("version", &self.new.name)
+            .detail("tags", tags.join(" "));
+        self.batch.push(event.statement(&self.registry.db));
     }
 
     fn write_package(&mut self) {

@@ -22,6 +22,7 @@ pub struct Registry {
 impl Registry {
     /// Creates the service. It reads nothing from storage.
     pub fn new(state: &Arc<AppState>, config: Config) -> Arc<Self> {
+        state.forge.quotas.add_source(crate::quota::USAGE);
         Arc::new(Self {
             state: Arc::clone(state),
             config,

@@ -1,6 +1,7 @@
 //! Changes to a package as a whole: visibility, link, tag rules, version states, deletion.
 
 use domain::Repository;
+use domain::audit::Event;
 use domain::permissions::{AccessLevel, Reason};
 use frontend_core::permission::{Administer, Write};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
@@ -34,7 +35,15 @@ impl Registry {
         let select = SqlBuilder::new(select_packages())
             .push(sql!("WHERE p.id = $1 AND p.tombstone = 0", id))
             .build();
-        let changed = self.db.execute(vec![update, select]).await?.optional(1)?;
+        let mut event = target.event("package.update");
+        if let Some(visibility) = visibility {
+            event = event.detail("visibility", visibility.as_str());
+        }
+        if let Some(patterns) = immutable_tags {
+            event = event.detail("immutable_tags", patterns.as_str());
+        }
+        self.update_package(update, event).await?;
+        let changed = self.db.fetch_optional(select).await?;
         changed.ok_or(RegistryError::PackageNotFound)
     }
 
@@ -86,7 +95,11 @@ impl Registry {
         let link = "UPDATE registry_packages SET repository_id = $1, auto_link = 0, \
              visibility = CASE WHEN $3 = 1 THEN 'private' ELSE visibility END \
              WHERE id = $2 AND tombstone = 0";
-        self.update_package(sql!(link, id, package.id, stays_private))
+        let event = match repository {
+            Some(name) => target.event("package.link").detail("repository", name),
+            None => target.event("package.unlink"),
+        };
+        self.update_package(sql!(link, id, package.id, stays_private), event)
             .await
     }
 
@@ -119,9 +132,13 @@ impl Registry {
             target.package()?.id,
             search_text(version),
         );
-        match self.db.execute(update).await?.changed(0) {
-            0 => Err(RegistryError::VersionNotFound),
-            _ => Ok(()),
+        let event = target.event("package.set_state").detail("version", version);
+        match self
+            .try_update(update, event.detail("state", state.as_str()))
+            .await?
+        {
+            true => Ok(()),
+            false => Err(RegistryError::VersionNotFound),
         }
     }
 
@@ -131,14 +148,15 @@ impl Registry {
         if !package.immutable_tags.as_str().is_empty() {
             return Err(RegistryError::ImmutablePackage);
         }
-        self.update_package(sql!(
+        let delete = sql!(
             "UPDATE registry_packages SET tombstone = id, deleted = $1, purge_after = $2 \
              WHERE id = $3 AND tombstone = 0 AND immutable_tags = ''",
             self.db.now(),
             self.db.now().plus(self.config.undelete_window),
             package.id,
-        ))
-        .await
+        );
+        self.update_package(delete, target.event("package.delete"))
+            .await
     }
 
     /// Restores a deleted package under its old name.
@@ -148,7 +166,9 @@ impl Registry {
         id: PackageId,
     ) -> Result<(), RegistryError> {
         let set = "tombstone = 0, deleted = NULL, purge_after = NULL";
-        match self.db.execute(self.update_deleted(set, owner, id)).await {
+        let event = self.deleted_event("package.restore", owner, id).await?;
+        let batch = vec![self.update_deleted(set, owner, id), event];
+        match self.db.execute(batch).await {
             Ok(_) => Ok(()),
             Err(error) if error.failed_constraint().is_some() => Err(RegistryError::NameTaken),
             Err(error) if error.failed_guard().is_some() => Err(RegistryError::PackageNotFound),
@@ -163,6 +183,7 @@ impl Registry {
         id: PackageId,
     ) -> Result<(), RegistryError> {
         let mut batch = Batch::from(self.update_deleted("purge_after = 0", owner, id));
+        batch.push(self.deleted_event("package.purge", owner, id).await?);
         Purge.enqueue(&self.db, &mut batch)?;
         match self.try_execute(batch).await? {
             true => Ok(()),
@@ -177,10 +198,31 @@ impl Registry {
         sql!(update, id, owner.owner.id.0, self.db.now()).guarded(Guard::Rows(1))
     }
 
-    async fn update_package(&self, update: Statement) -> Result<(), RegistryError> {
-        match self.db.execute(update).await?.changed(0) {
-            0 => Err(RegistryError::PackageNotFound),
-            _ => Ok(()),
+    /// Returns the statement that records an operation on a deleted package.
+    async fn deleted_event<P>(
+        &self,
+        action: &'static str,
+        access: &OwnerAccess<P>,
+        id: PackageId,
+    ) -> Result<Statement, RegistryError> {
+        let select = sql!("SELECT type, name FROM registry_packages WHERE id = $1", id);
+        let found: Option<(String, String)> = self.db.fetch_optional(select).await?;
+        let (package_type, name) = found.ok_or(RegistryError::PackageNotFound)?;
+        let event = Event::new(action, format!("{}/{name}", access.owner.name));
+        let event = event.owner(access.owner.id).detail("type", package_type);
+        Ok(event.statement(&self.db))
+    }
+
+    async fn update_package(&self, update: Statement, event: Event) -> Result<(), RegistryError> {
+        match self.try_update(update, event).await? {
+            true => Ok(()),
+            false => Err(RegistryError::PackageNotFound),
         }
+    }
+
+    /// Updates one row and records the event. Returns `false` if there is no such row.
+    async fn try_update(&self, update: Statement, event: Event) -> Result<bool, RegistryError> {
+        let batch = vec![update.guarded(Guard::Rows(1)), event.statement(&self.db)];
+        self.try_execute(batch.into()).await
     }
 }

@@ -45,6 +45,7 @@ impl Push<'_> {
                 return Ok(created(self.image, "blobs", &digest));
             }
         } else if let Some(digest) = query.get("digest").map(str::parse).transpose()? {
+            self.check_quota(0).await?;
             let expected = expect(&digest, context.content_length());
             let staged = blobs
                 .put(
@@ -116,6 +117,7 @@ impl Push<'_> {
             },
             Err(error) => return Ok(self.refuse_chunk(error, &session)),
         };
+        self.check_quota(session.size).await?;
         let (blobs, options) = (&context.state.forge.blobs, self.options(None));
         let session = blobs
             .append(
@@ -142,6 +144,7 @@ impl Push<'_> {
             ),
             Err(error) => return Ok(self.refuse_chunk(error, &session)),
         };
+        self.check_quota(session.size).await?;
         let (blobs, options) = (&context.state.forge.blobs, self.options(Some(&digest)));
         let staged = blobs
             .complete(&session, &options, &expected, context.stream_body())
@@ -159,6 +162,13 @@ impl Push<'_> {
             .cancel(&self.session(id).await?)
             .await?;
         Ok(StatusCode::NO_CONTENT.into_response())
+    }
+
+    /// Refuses early if the bytes received so far and this request's body exceed the quota.
+    async fn check_quota(&self, received: u64) -> Result<(), OciError> {
+        let bytes = received.saturating_add(self.context.content_length().unwrap_or(0));
+        let registry = &self.context.registry;
+        Ok(registry.check_quota(&self.target, bytes).await?)
     }
 
     /// Checks that the body continues the session, and returns its length if that is announced.

@@ -4,6 +4,7 @@
 //! the query, never from a browser's cookie.
 
 pub mod caller;
+mod description;
 mod error;
 pub mod json;
 mod lenient;
@@ -16,6 +17,7 @@ mod site_admin;
 mod unsupported;
 pub mod user;
 
+pub use description::ApiDescription;
 pub use error::{ApiError, ErrorBody};
 pub use middleware::with_middleware;
 pub use query::Query;

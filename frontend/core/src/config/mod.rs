@@ -92,6 +92,8 @@ pub struct Config {
     pub domains: BTreeMap<String, u64>,
     /// Stored files: LFS objects, image layers and packages.
     pub blobs: platform_blobs::Config,
+    /// The storage limits of accounts without an override.
+    pub quotas: domain::quotas::QuotaDefaults,
     /// Faults of pushed objects that are accepted.
     pub fsck: FsckConfig,
     /// Self-registration.
@@ -137,6 +139,7 @@ impl Default for Config {
             fetch_staleness_seconds: 0,
             domains: BTreeMap::new(),
             blobs: platform_blobs::Config::default(),
+            quotas: Default::default(),
             fsck: FsckConfig::default(),
             sign_up: SignUpConfig::default(),
             mail: MailConfig::default(),

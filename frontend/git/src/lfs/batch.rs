@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use super::context::LfsContext;
 use super::error::json_response;
 use super::json::read_json;
-use super::upload::check_size;
+use super::upload::{check_quota, check_size};
 use super::{LfsError, multipart, no_object};
 use crate::GitState;
 use crate::limits::LFS_GRANT_LIFE;
@@ -88,6 +88,10 @@ pub(super) async fn batch(
     };
     let objects: Vec<_> = batch.objects.iter().filter_map(parse_object).collect();
     let ids: Vec<_> = objects.iter().map(|object| object.id).collect();
+    let stored = forge.lfs.find(repository.key, &ids).await?;
+    if operation == Operation::Upload {
+        check_quota(&state, repository, &objects, &stored).await?;
+    }
     let received = match transfer {
         Transfer::Multipart => {
             let key = |object| context.upload_key(object, ResumableTransfer::Multipart);
@@ -101,7 +105,7 @@ pub(super) async fn batch(
     let plan = Plan {
         state: &state,
         operation,
-        stored: forge.lfs.find(repository.key, &ids).await?,
+        stored,
         received,
         links: Links {
             root: format!("{}/{owner}/{name}.git/info/lfs", base.as_str()),

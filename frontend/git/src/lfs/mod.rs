@@ -23,4 +23,4 @@ pub(crate) use error::{LfsError, no_object};
 pub(crate) use locks::LockPage;
 pub(crate) use routes::routes;
 pub(crate) use token::Grant;
-pub(crate) use upload::{finish_object, open_writer};
+pub(crate) use upload::{check_quota, finish_object, open_writer};

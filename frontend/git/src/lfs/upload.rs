@@ -5,13 +5,14 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::Path;
 use domain::lfs::{LfsObject, ResumableTransfer, UploadKey};
+use domain::quotas::QuotaKind;
 use domain::{Access, Action, Repository, Viewer, authorize};
 use frontend_core::admission::{Cost, Permit, Tenant};
 use frontend_core::request::{BodyError, BodyStream, drain_body};
 use frontend_ssh::Operation;
 use futures_util::StreamExt;
 use http::request::Parts;
-use http::{HeaderMap, StatusCode};
+use http::{HeaderMap, Method, StatusCode};
 use platform_blobs::{BlobError, BlobWriter, Expected, UploadSession, WriteOptions};
 use storage_node_api::ReadPoint;
 use tokio::sync::oneshot;
@@ -42,6 +43,11 @@ impl UploadRequest {
         let id = parse_id(oid).ok_or_else(no_object)?;
         let context = LfsContext::authorize(state, head, (owner, name), Operation::Upload).await?;
         check_size(state, *size)?;
+        // Parts take space too. The other methods finish, query or cancel an upload.
+        if matches!(head.method, Method::PUT | Method::PATCH) {
+            let object = LfsObject { id, size: *size };
+            check_quota(state, &context.repository, &[object], &[]).await?;
+        }
         let options = state.forge.lfs.write_options(&context.repository).await?;
         Ok(Self {
             key: context.upload_key(LfsObject { id, size: *size }, transfer)?,
@@ -69,6 +75,7 @@ impl UploadRequest {
             .await
             .map_err(content_error)?;
         check_write_access(state, &self.context.viewer, &self.context.repository).await?;
+        charge_quota(state, &self.context.repository, self.key.object.size).await?;
         Ok(lfs.attach(self.key.repository, &staged).await?)
     }
 }
@@ -80,6 +87,7 @@ pub(crate) async fn open_writer(
     object: LfsObject,
 ) -> Result<BlobWriter, LfsError> {
     check_size(state, object.size)?;
+    check_quota(state, repository, &[object], &[]).await?;
     let options = state.forge.lfs.write_options(repository).await?;
     let expected = Expected::from(object);
     Ok(state.forge.blobs.writer(&options, &expected).await?)
@@ -94,6 +102,7 @@ pub(crate) async fn finish_object(
 ) -> Result<(), LfsError> {
     let content = writer.finish().await.map_err(content_error)?;
     check_write_access(state, viewer, repository).await?;
+    charge_quota(state, repository, content.size()).await?;
     Ok(state.forge.lfs.store(repository, &content).await?)
 }
 
@@ -121,6 +130,32 @@ pub(super) async fn check_write_access(
         return Err(LfsError::new(StatusCode::FORBIDDEN, message));
     }
     Ok(())
+}
+
+/// Fails if the `objects` that are not `stored` yet do not fit into the owner's quota.
+pub(crate) async fn check_quota(
+    state: &GitState,
+    repository: &Repository,
+    objects: &[LfsObject],
+    stored: &[LfsObject],
+) -> Result<(), LfsError> {
+    let new = objects.iter().filter(|object| !stored.contains(object));
+    let bytes = new.map(|object| object.size).fold(0, u64::saturating_add);
+    let quotas = &state.forge.quotas;
+    Ok(quotas
+        .check(&repository.owner, QuotaKind::Lfs, bytes)
+        .await?)
+}
+
+async fn charge_quota(
+    state: &GitState,
+    repository: &Repository,
+    bytes: u64,
+) -> Result<(), LfsError> {
+    let quotas = &state.forge.quotas;
+    Ok(quotas
+        .charge(&repository.owner, QuotaKind::Lfs, bytes)
+        .await?)
 }
 
 pub(super) fn check_size(state: &GitState, size: u64) -> Result<(), LfsError> {

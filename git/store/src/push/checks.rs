@@ -108,6 +108,10 @@ impl PushContext {
         } else {
             let mut is_allowed = rejections.iter().map(Option::is_none);
             push.commands.retain(|_| is_allowed.next() == Some(true));
+            // The objects came for rejected updates, and would otherwise bypass the checks.
+            if rejected > 0 && push.commands.iter().all(|command| command.new.is_null()) {
+                push.pack = None;
+            }
             self.commit(push, upload).await?.into_iter()
         };
         let outcome = |rejection: Option<RefRejection>| match rejection {

@@ -96,8 +96,8 @@ async fn failures_back_off_until_the_job_is_dead_and_it_can_be_retried() {
         assert!(text.contains(line), "{text}");
     }
 
-    assert_eq!(dead.retry(job.id).await, Ok(true));
-    assert_eq!(dead.delete(job.id).await, Ok(false), "it is queued");
+    assert_eq!(dead.retry(job.id, vec![]).await, Ok(true));
+    assert_eq!(dead.delete(job.id, vec![]).await, Ok(false), "it is queued");
     assert_eq!(worker.run_until_idle().await.unwrap(), 1);
     assert!(world.states().await.is_empty());
 }

@@ -74,7 +74,7 @@ async fn a_job_that_keeps_killing_its_worker_ends_up_dead() {
     let dead = DeadJobs(&world.db);
     let job = &dead.list(Slice { limit, offset }).await.unwrap().items[0];
     assert!(job.last_error.contains("worker stopped"), "{job:?}");
-    assert_eq!(dead.delete(job.id).await, Ok(true));
+    assert_eq!(dead.delete(job.id, vec![]).await, Ok(true));
     assert!(world.states().await.is_empty());
 }
 

@@ -9,7 +9,7 @@ use http::StatusCode;
 
 use super::request::Request;
 use super::session::{Response, Session, SessionError, refused};
-use crate::lfs::{LfsError, finish_object, no_object, open_writer, parse_id};
+use crate::lfs::{LfsError, check_quota, finish_object, no_object, open_writer, parse_id};
 use frontend_core::admission::Cost;
 
 /// Object bytes per packet: just under the pkt-line limit.
@@ -43,6 +43,9 @@ impl Session<'_> {
         let ids: Vec<BlobId> = wanted.iter().map(|object| object.id).collect();
         let permit = self.state.requests.enter(self.tenant, Cost::ONE).await?;
         let present = self.state.forge.lfs.find(self.repository.key, &ids).await?;
+        if self.operation == Operation::Upload {
+            check_quota(self.state, &self.repository, &wanted, &present).await?;
+        }
         drop(permit);
         let mut response = Response::status(StatusCode::OK);
         response.line(format_args!("hash-algo=sha256"));

@@ -1,0 +1,186 @@
+//! Admitting and refusing writes.
+
+use platform_db::{Batch, DbError, ReadPoint, sql};
+use runtime::Timestamp;
+
+use crate::accounts::Owner;
+use crate::limits::QUOTA_ESTIMATE_LIFE;
+use crate::quotas::{Limit, QuotaKind, Quotas, format_size};
+use crate::{Failure, Repository, RepositoryKey};
+
+/// The condition that `$3` more bytes fit below the limit `$4` by an estimate made after `$5`.
+const FITS: &str =
+    "owner_id = $1 AND kind = $2 AND bytes <= $4 - CAST($3 AS BIGINT) AND measured > $5";
+
+/// An error from checking a quota.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum QuotaError {
+    /// The write does not fit.
+    #[error(
+        "{} quota exceeded: {owner} uses {} of {}, and this needs {} more; {}, or ask an administrator to raise the quota",
+        .kind.noun(), format_size(*.used), format_size(*.limit), format_size(*.needed), .kind.remedy()
+    )]
+    Exceeded {
+        /// The name of the user or organisation.
+        owner: String,
+        /// The kind of storage.
+        kind: QuotaKind,
+        /// The bytes in use.
+        used: u64,
+        /// The limit in bytes.
+        limit: u64,
+        /// The size of the write.
+        needed: u64,
+    },
+    /// The database failed.
+    #[error(transparent)]
+    Db(#[from] DbError),
+}
+
+impl QuotaError {
+    /// Classifies the error.
+    pub fn failure(&self) -> Failure {
+        match self {
+            Self::Exceeded { .. } => Failure::Forbidden,
+            Self::Db(error) => error.failure(),
+        }
+    }
+}
+
+impl QuotaKind {
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Git => "git",
+            Self::Lfs => "LFS",
+            Self::Packages => "package",
+        }
+    }
+
+    fn remedy(self) -> &'static str {
+        match self {
+            Self::Git => "delete repositories that you no longer need",
+            Self::Lfs => "delete repositories with large files",
+            Self::Packages => "delete old package versions or release assets",
+        }
+    }
+}
+
+impl Quotas {
+    /// Fails if `bytes` more would exceed the owner's quota. Call it before receiving an upload.
+    pub async fn check(
+        &self,
+        owner: &Owner,
+        kind: QuotaKind,
+        bytes: u64,
+    ) -> Result<(), QuotaError> {
+        let Some(limit) = self.limit_for_write(owner, kind, bytes).await? else {
+            return Ok(());
+        };
+        let select = format!("SELECT bytes FROM quota_usage WHERE {FITS}");
+        let select = sql!(select, owner.id, kind, bytes, limit, self.oldest_estimate());
+        match self.db.fetch_optional::<u64>(select).await? {
+            Some(_) => Ok(()),
+            None => self.measure_and_admit(owner, kind, bytes, limit, 0).await,
+        }
+    }
+
+    /// Like [`check`](Self::check), and counts the bytes. Call it just before they become visible.
+    pub async fn charge(
+        &self,
+        owner: &Owner,
+        kind: QuotaKind,
+        bytes: u64,
+    ) -> Result<(), QuotaError> {
+        self.charge_for(owner, kind, bytes, None).await
+    }
+
+    /// Charges a pushed pack to the repository's owner.
+    pub async fn charge_push(&self, repository: &Repository, bytes: u64) -> Result<(), QuotaError> {
+        let (owner, key) = (&repository.owner, Some(repository.key));
+        self.charge_for(owner, QuotaKind::Git, bytes, key).await
+    }
+
+    async fn charge_for(
+        &self,
+        owner: &Owner,
+        kind: QuotaKind,
+        bytes: u64,
+        pushed: Option<RepositoryKey>,
+    ) -> Result<(), QuotaError> {
+        let Some(limit) = self.limit_for_write(owner, kind, bytes).await? else {
+            return Ok(());
+        };
+        let add = format!("UPDATE quota_usage SET bytes = bytes + $3 WHERE {FITS}");
+        let add = sql!(add, owner.id, kind, bytes, limit, self.oldest_estimate());
+        let outdate = "UPDATE repository_sizes SET measured = 0 WHERE repository_id = $1";
+        let outdate = pushed.map(|key| sql!(outdate, key));
+        let mut batch = Batch::from(add);
+        batch.extend(outdate.clone());
+        if self.db.execute(batch).await?.changed(0) == 0 {
+            self.measure_and_admit(owner, kind, bytes, limit, bytes)
+                .await?;
+            // The measurement has just renewed the size that this push is about to change.
+            if let Some(outdate) = outdate {
+                self.db.execute(outdate).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the limit that applies to a write, if any.
+    async fn limit_for_write(
+        &self,
+        owner: &Owner,
+        kind: QuotaKind,
+        bytes: u64,
+    ) -> Result<Option<u64>, DbError> {
+        if bytes == 0 {
+            return Ok(None);
+        }
+        let default = self.defaults.of(kind);
+        let nearby = Limit::read(&self.db.at(ReadPoint::Stale), owner.id, kind).await;
+        if nearby.is_ok_and(|limit| limit.resolve(default).is_none()) {
+            return Ok(None);
+        }
+        Ok(Limit::read(&self.db, owner.id, kind)
+            .await?
+            .resolve(default))
+    }
+
+    /// Measures the usage and, if `needed` bytes fit, stores it plus `charged` as the new estimate.
+    async fn measure_and_admit(
+        &self,
+        owner: &Owner,
+        kind: QuotaKind,
+        needed: u64,
+        limit: u64,
+        charged: u64,
+    ) -> Result<(), QuotaError> {
+        let used = self.measure(owner.id, kind).await?;
+        if used.saturating_add(needed) > limit {
+            return Err(QuotaError::Exceeded {
+                owner: owner.name.clone(),
+                kind,
+                used,
+                limit,
+                needed,
+            });
+        }
+        let store = sql!(
+            "INSERT INTO quota_usage (owner_id, kind, bytes, measured) VALUES ($1, $2, $3, $4) \
+             ON CONFLICT (owner_id, kind) DO UPDATE \
+             SET bytes = excluded.bytes, measured = excluded.measured",
+            owner.id,
+            kind,
+            used.saturating_add(charged),
+            self.db.now()
+        );
+        self.db.execute(store).await?;
+        Ok(())
+    }
+
+    pub(super) fn oldest_estimate(&self) -> Timestamp {
+        let life = QUOTA_ESTIMATE_LIFE.as_secs() * 1000;
+        Timestamp(self.db.now().millis().saturating_sub(life))
+    }
+}

@@ -1,0 +1,145 @@
+//! Measuring what accounts store.
+
+use std::collections::HashMap;
+use std::sync::PoisonError;
+
+use platform_db::{DbError, SqlBuilder, sql};
+
+use crate::AccountId;
+use crate::limits::SURVEY_ACCOUNTS;
+use crate::quotas::{Limit, QuotaKind, Quotas};
+
+/// Stored data that counts towards a quota.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct UsageSource {
+    /// The quota that it counts towards.
+    pub kind: QuotaKind,
+    /// A query with the columns `owner_id` and `size`, which an index can filter by `owner_id`.
+    pub rows: &'static str,
+}
+
+/// The concatenation keeps the planner off the index on `state`.
+pub(super) const BUILT_IN: [UsageSource; 2] = [
+    UsageSource {
+        kind: QuotaKind::Git,
+        rows: "SELECT r.owner_id, s.git_bytes AS size FROM repositories r \
+               JOIN repository_sizes s ON s.repository_id = r.id WHERE r.state || '' = 'active'",
+    },
+    UsageSource {
+        kind: QuotaKind::Lfs,
+        rows: "SELECT r.owner_id, o.size FROM repositories r \
+               JOIN lfs_objects o ON o.repository_id = r.id WHERE r.state || '' = 'active'",
+    },
+];
+
+/// The state of one of an account's quotas.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Quota {
+    /// The kind of storage.
+    pub kind: QuotaKind,
+    /// The bytes in use.
+    pub used: u64,
+    /// The limit that applies; `None` is unlimited.
+    pub limit: Option<u64>,
+    /// The account's own setting.
+    pub setting: Limit,
+}
+
+impl Quotas {
+    /// Registers a module's data, for all clones of this service.
+    pub fn add_source(&self, source: UsageSource) {
+        let mut sources = self.sources.write().unwrap_or_else(PoisonError::into_inner);
+        if !sources.contains(&source) {
+            sources.push(source);
+        }
+    }
+
+    /// Measures an account's usage and returns it with the limits, in the order of
+    /// [`QuotaKind::ALL`].
+    pub async fn of(&self, owner: AccountId) -> Result<[Quota; 3], DbError> {
+        let [git, lfs, packages] = QuotaKind::ALL.map(|kind| self.quota(owner, kind));
+        Ok(tokio::try_join!(git, lfs, packages)?.into())
+    }
+
+    async fn quota(&self, owner: AccountId, kind: QuotaKind) -> Result<Quota, DbError> {
+        let setting = Limit::read(&self.db, owner, kind).await?;
+        Ok(Quota {
+            kind,
+            used: self.measure(owner, kind).await?,
+            limit: setting.resolve(self.defaults.of(kind)),
+            setting,
+        })
+    }
+
+    /// Returns the bytes that each account stores, in the order of [`QuotaKind::ALL`]. It reads all
+    /// usage rows, a range of accounts at a time.
+    pub async fn survey(&self) -> Result<HashMap<AccountId, [u64; 3]>, DbError> {
+        let mut usage: HashMap<AccountId, [u64; 3]> = HashMap::new();
+        let mut after = AccountId(0);
+        loop {
+            let next = "SELECT id FROM users WHERE id > $1 ORDER BY id LIMIT $2";
+            let ids: Vec<AccountId> = self
+                .db
+                .fetch_all(sql!(next, after, SURVEY_ACCOUNTS))
+                .await?;
+            let Some(&last) = ids.last() else {
+                return Ok(usage);
+            };
+            for (index, kind) in QuotaKind::ALL.into_iter().enumerate() {
+                for (owner, bytes) in self.sum(kind, &ids).await? {
+                    usage.entry(owner).or_default()[index] += bytes;
+                }
+            }
+            after = last;
+        }
+    }
+
+    pub(super) async fn measure(&self, owner: AccountId, kind: QuotaKind) -> Result<u64, DbError> {
+        if kind == QuotaKind::Git {
+            self.refresh_sizes_of(owner).await?;
+        }
+        let sums = self.sum(kind, &[owner]).await?;
+        Ok(sums.into_iter().map(|(_, bytes)| bytes).sum())
+    }
+
+    /// Returns one sum per source and owner.
+    async fn sum(
+        &self,
+        kind: QuotaKind,
+        owners: &[AccountId],
+    ) -> Result<Vec<(AccountId, u64)>, DbError> {
+        let sources = self
+            .sources
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        let mut sums = Vec::new();
+        for UsageSource { rows, .. } in sources.iter().filter(|source| source.kind == kind) {
+            let select = format!(
+                "SELECT owner_id, CAST(sum(size) AS BIGINT) AS bytes FROM ({rows}) AS stored_rows"
+            );
+            let query = SqlBuilder::new(sql!(select))
+                .push_in("WHERE owner_id", owners)
+                .push(sql!("GROUP BY owner_id"))
+                .build();
+            sums.extend(self.db.fetch_all::<(AccountId, u64)>(query).await?);
+        }
+        Ok(sums)
+    }
+}
+
+/// Formats a size in binary units, such as `1.5 MiB`.
+pub fn format_size(bytes: u64) -> String {
+    const UNITS: [&str; 6] = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+    if bytes < 1024 {
+        return format!("{bytes} B");
+    }
+    let power = bytes.ilog2() / 10;
+    let tenths = (u128::from(bytes) * 10) >> (power * 10);
+    format!(
+        "{}.{} {}",
+        tenths / 10,
+        tenths % 10,
+        UNITS[power as usize - 1]
+    )
+}

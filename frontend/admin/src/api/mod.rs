@@ -1,0 +1,36 @@
+//! Gitea's routes for cron jobs, badges and the server's settings.
+
+mod badges;
+mod cron;
+mod settings;
+
+use std::sync::Arc;
+
+use domain::permissions::Reason;
+use domain::tokens::{Category, Level};
+use domain::{User, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::{ApiError, lookup};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(crate) use cron::run_now;
+
+pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
+    OpenApiRouter::new()
+        .routes(routes!(cron::list))
+        .routes(routes!(cron::run))
+        .routes(routes!(badges::list, badges::add, badges::remove))
+        .routes(routes!(settings::repository))
+        .routes(routes!(settings::ui))
+        .routes(routes!(settings::node_info))
+}
+
+/// Returns the viewer's account for reading data that covers its private repositories.
+pub(crate) fn own_account(viewer: &Viewer) -> Result<&User, ApiError> {
+    let user = lookup::signed_in(viewer, Level::Read, Category::User)?;
+    match viewer.signed_in().is_some_and(|it| it.scopes.public_only()) {
+        true => Err(ApiError::forbidden(Reason::PublicOnly)),
+        false => Ok(user),
+    }
+}

@@ -1,0 +1,7 @@
+//! Searching and exporting the audit log, in REST and on pages.
+
+pub(crate) mod api;
+mod export;
+mod model;
+pub(crate) mod page;
+mod query;

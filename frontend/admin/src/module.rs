@@ -1,0 +1,188 @@
+//! The module: routes, jobs, the quota check and navigation.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use axum::{Extension, Router};
+use domain::accounts::OwnedData;
+use domain::permissions::Audience;
+use domain::quotas::QUOTA_ROWS;
+use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
+use git_store::PushCheck;
+use platform_db::Schema;
+use platform_jobs::{Registry, Schedule};
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::cluster::{Cluster, ClusterSource};
+use crate::limits::{SAMPLE_INTERVAL, SIZE_SWEEP_INTERVAL};
+use crate::quotas::push::{GitQuota, MeasureSizes};
+use crate::schema::{ACCOUNT_ROWS, SCHEMA};
+use crate::storage::sample::TakeSample;
+use crate::{api, audit, pages, quotas, reference, storage};
+
+/// The administration module.
+#[derive(Debug)]
+pub struct AdminModule {
+    state: Arc<AppState>,
+    cluster: Cluster,
+    git_quota: Arc<GitQuota>,
+}
+
+impl AdminModule {
+    /// Creates the module, without a source for the cluster's state.
+    pub fn new(state: &Arc<AppState>) -> Self {
+        Self {
+            state: Arc::clone(state),
+            cluster: Cluster::default(),
+            git_quota: Arc::new(GitQuota::new(state.forge.quotas.clone())),
+        }
+    }
+
+    /// Sets the source of the cluster's state.
+    #[must_use]
+    pub fn with_cluster(mut self, source: Arc<dyn ClusterSource>) -> Self {
+        self.cluster = Cluster(Some(source));
+        self
+    }
+}
+
+#[async_trait]
+impl Module for AdminModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes()
+            .merge(audit::api::routes())
+            .merge(quotas::api::routes())
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes()
+            .merge(audit::page::routes())
+            .merge(quotas::page::routes())
+            .merge(storage::page::routes())
+            .merge(reference::routes())
+            .layer(Extension(self.cluster.clone()))
+    }
+
+    fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
+        vec![self.git_quota.clone()]
+    }
+
+    fn register_jobs(&self, jobs: &mut Registry) {
+        let forge = &self.state.forge;
+        jobs.schedule(
+            Schedule::every(SIZE_SWEEP_INTERVAL),
+            forge.quotas.clone(),
+            MeasureSizes::run,
+        );
+        let context = (forge.clone(), self.cluster.clone());
+        jobs.schedule(Schedule::every(SAMPLE_INTERVAL), context, TakeSample::run);
+    }
+
+    fn owned_data(&self) -> Vec<OwnedData> {
+        vec![QUOTA_ROWS, ACCOUNT_ROWS]
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        use NavigationArea::{Administration, Footer, OrganizationSettings, UserSettings};
+        let entry = |area, order, label, path, icon| {
+            NavigationEntry::new(area, label, path)
+                .order(order)
+                .icon(icon)
+        };
+        vec![
+            entry(Administration, 10, "Overview", "/-/admin", icons::LuGauge),
+            entry(
+                Administration,
+                20,
+                "Users",
+                "/-/admin/users",
+                icons::LuUsers,
+            ),
+            entry(
+                Administration,
+                30,
+                "Organisations",
+                "/-/admin/orgs",
+                icons::LuBuilding2,
+            ),
+            entry(
+                Administration,
+                40,
+                "Repositories",
+                "/-/admin/repos",
+                icons::LuBookMarked,
+            ),
+            entry(
+                Administration,
+                70,
+                "Audit log",
+                "/-/admin/audit",
+                icons::LuScrollText,
+            ),
+            entry(
+                Administration,
+                75,
+                "Jobs",
+                "/-/admin/jobs",
+                icons::LuListChecks,
+            ),
+            entry(
+                Administration,
+                80,
+                "Cluster",
+                "/-/admin/cluster",
+                icons::LuServer,
+            ),
+            entry(
+                Administration,
+                85,
+                "Storage",
+                "/-/admin/storage",
+                icons::LuHardDrive,
+            ),
+            entry(
+                UserSettings,
+                80,
+                "Storage",
+                "/user/settings/usage",
+                icons::LuHardDrive,
+            ),
+            entry(
+                UserSettings,
+                85,
+                "Security log",
+                "/user/settings/audit",
+                icons::LuScrollText,
+            ),
+            entry(
+                OrganizationSettings,
+                80,
+                "Storage",
+                "/settings/usage",
+                icons::LuHardDrive,
+            )
+            .audience(Audience::Billing),
+            entry(
+                OrganizationSettings,
+                85,
+                "Audit log",
+                "/settings/audit",
+                icons::LuScrollText,
+            ),
+            NavigationEntry::new(Footer, "API", reference::PATH),
+        ]
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(include_str!("admin.css"))]
+    }
+
+    async fn flush(&self) {
+        self.git_quota.measure_pushed().await;
+    }
+}

@@ -1,0 +1,46 @@
+//! The administration pages for accounts, repositories, jobs and the cluster.
+
+mod cluster;
+mod jobs;
+mod new_user;
+mod organizations;
+mod overview;
+pub(crate) mod repositories;
+mod user;
+mod users;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::{get, post};
+use frontend_core::AppState;
+use frontend_ui::visitor::Visitor;
+
+pub(crate) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/-/admin", get(overview::show))
+        .route("/-/admin/users", get(users::list))
+        .route(
+            "/-/admin/users/new",
+            get(new_user::show).post(new_user::create),
+        )
+        .route("/-/admin/users/{name}", get(user::show))
+        .route(
+            "/-/admin/users/{name}/edit",
+            get(user::show).post(user::edit),
+        )
+        .route("/-/admin/users/{name}/password", post(user::reset_password))
+        .route("/-/admin/users/{name}/delete", post(user::delete))
+        .route("/-/admin/orgs", get(organizations::list))
+        .route("/-/admin/repos", get(repositories::list))
+        .route("/-/admin/jobs", get(jobs::show))
+        .route("/-/admin/jobs/run", post(jobs::run))
+        .route("/-/admin/jobs/retry", post(jobs::retry))
+        .route("/-/admin/jobs/discard", post(jobs::discard))
+        .route("/-/admin/cluster", get(cluster::show))
+}
+
+/// Returns the text of the page's search box.
+fn search_text(visitor: &Visitor) -> String {
+    visitor.query("q").unwrap_or_default().trim().to_owned()
+}

@@ -1,0 +1,98 @@
+use std::collections::HashMap;
+
+use axum::response::Response;
+use domain::AccountId;
+use domain::accounts::Visibility;
+use domain::organizations::OrganizationFilter;
+use frontend_ui::components::{
+    Avatar, Button, EmptyState, Heading, Pager, Tone, badge, date, search_form,
+};
+use frontend_ui::error::PageError;
+use frontend_ui::format::{number, plural};
+use frontend_ui::icons;
+use frontend_ui::layout::Page;
+use frontend_ui::visitor::{AdminUser, Visitor};
+use maud::html;
+use platform_db::{Db, DbError, SqlBuilder, sql};
+
+use super::search_text;
+use crate::quotas::page::limits_path;
+
+/// Counts the rows of `table` per account in `column`.
+pub(super) async fn count_by(
+    db: &Db,
+    (table, column): (&str, &str),
+    accounts: &[AccountId],
+) -> Result<HashMap<AccountId, u64>, DbError> {
+    let select = SqlBuilder::new(sql!(format!("SELECT {column}, count(*) FROM {table}")))
+        .push_in(&format!("WHERE {column}"), accounts)
+        .push(sql!(format!("GROUP BY {column}")))
+        .build();
+    Ok(db
+        .fetch_all::<(AccountId, u64)>(select)
+        .await?
+        .into_iter()
+        .collect())
+}
+
+pub(super) async fn list(_: AdminUser, visitor: Visitor) -> Result<Response, PageError> {
+    let (forge, pager, text) = (
+        &visitor.state().forge,
+        Pager::new(&visitor),
+        search_text(&visitor),
+    );
+    let filter = OrganizationFilter {
+        text: &text,
+        member: None,
+    };
+    let page = forge
+        .organizations
+        .list(&visitor.viewer, &filter, pager.slice())
+        .await?;
+    let ids: Vec<_> = page
+        .items
+        .iter()
+        .map(|organization| organization.owner.id)
+        .collect();
+    let members = count_by(&forge.db, ("organization_members", "organization_id"), &ids).await?;
+    let repositories = count_by(&forge.db, ("repositories", "owner_id"), &ids).await?;
+    let content = html! {
+        (Heading::page("Organisations").description(plural(page.total, "organisation", "organisations"))
+            .action(Button::link("New organisation", "/org/create").icon(icons::LuPlus).primary()))
+        div.tools { (search_form(&visitor, "Search organisations")) }
+        @if page.items.is_empty() {
+            (EmptyState::new(icons::LuBuilding2, "No organisations found", "An organisation lets a team share repositories and packages."))
+        } @else {
+            div.card.scroll { table.data {
+                thead { tr {
+                    th { "Organisation" } th.number.optional { "Members" } th.number.optional { "Repositories" } th.optional { "Created" }
+                    th { span.visually-hidden { "Actions" } }
+                } }
+                tbody {
+                    @for owner in page.items.iter().map(|organization| &organization.owner) {
+                        @let count = |counts: &HashMap<AccountId, u64>| number(counts.get(&owner.id).copied().unwrap_or(0));
+                        tr {
+                            td { div.row {
+                                (Avatar::from(owner)) a.name href={ "/" (owner.name) } { (owner.name) }
+                                @if owner.visibility != Visibility::Public { (badge(Tone::Neutral, owner.visibility.as_str())) }
+                            } }
+                            td.number.optional { (count(&members)) }
+                            td.number.optional { a href={ "/-/admin/repos?owner=" (owner.name) } { (count(&repositories)) } }
+                            td.optional.faint { (date(owner.created)) }
+                            td.number {
+                                (Button::link("Quotas", limits_path(&owner.name)).small()) " "
+                                (Button::link("Settings", format!("/org/{}/settings", owner.name)).small())
+                            }
+                        }
+                    }
+                }
+            } }
+        }
+        (pager.links(page.total))
+    };
+    Ok(Page {
+        title: "Organisations",
+        content,
+    }
+    .in_administration(&visitor))
+}

@@ -1,0 +1,104 @@
+use axum::Extension;
+use axum::response::Response;
+use domain::audit::{AuditLog, Filter, Scope};
+use domain::quotas::QuotaKind;
+use frontend_ui::components::{Button, Heading, Stat, Tone};
+use frontend_ui::error::PageError;
+use frontend_ui::format::{byte_size, number, plural};
+use frontend_ui::icons;
+use frontend_ui::layout::Page;
+use frontend_ui::visitor::{AdminUser, Visitor};
+use maud::{Markup, html};
+use platform_db::sql;
+use platform_jobs::Queue;
+
+use super::cluster::describe;
+use crate::audit::page::event_list;
+use crate::cluster::Cluster;
+use crate::storage::history::History;
+
+const RECENT_EVENTS: usize = 6;
+
+pub(super) async fn show(
+    _: AdminUser,
+    visitor: Visitor,
+    Extension(cluster): Extension<Cluster>,
+) -> Result<Response, PageError> {
+    let db = &visitor.state().forge.db;
+    let counts = sql!(
+        "SELECT (SELECT count(*) FROM users WHERE is_organization = 0 AND is_deleted = 0), \
+         (SELECT count(*) FROM users WHERE is_organization = 1 AND is_deleted = 0), \
+         (SELECT count(*) FROM repositories WHERE state = 'active')"
+    );
+    let (users, organizations, repositories): (u64, u64, u64) = db.fetch_one(counts).await?;
+    let depths = Queue(db).depths().await?;
+    let dead: u64 = depths.iter().map(|depth| depth.dead).sum();
+    let waiting: u64 = depths.iter().map(|depth| depth.queued).sum();
+    let events = AuditLog(db)
+        .search(Scope::Site, &Filter::default(), None, RECENT_EVENTS)
+        .await?;
+    let report = cluster.report().await.ok();
+    let latest = History::read(&visitor, report.as_ref()).await?.latest();
+    let (health, tone) = report
+        .as_ref()
+        .map_or(("Unknown", Tone::Warning), |report| describe(report.health));
+    let nodes = report.map_or("The nodes cannot be read".to_owned(), |report| {
+        format!(
+            "{} of {} up",
+            report.nodes_up(),
+            plural(report.nodes.len() as u64, "node", "nodes")
+        )
+    });
+    let jobs_tone = if dead > 0 {
+        Tone::Danger
+    } else {
+        Tone::Neutral
+    };
+    let content = html! {
+        (Heading::page("Overview"))
+        div.grid {
+            (Stat::new("Users", number(users)).icon(icons::LuUsers).href("/-/admin/users"))
+            (Stat::new("Organisations", number(organizations)).icon(icons::LuBuilding2).href("/-/admin/orgs"))
+            (Stat::new("Repositories", number(repositories)).icon(icons::LuBookMarked).href("/-/admin/repos"))
+        }
+        div.grid {
+            (Stat::new("Cluster", health).icon(icons::LuServer).href("/-/admin/cluster").tone(tone).note(nodes))
+            (Stat::new("Storage", byte_size(latest.logical_bytes())).icon(icons::LuHardDrive).href("/-/admin/storage")
+                .note("Logical size, measured hourly"))
+            (Stat::new("Dead jobs", number(dead)).icon(icons::LuListChecks).href("/-/admin/jobs").tone(jobs_tone)
+                .note(html! { (plural(waiting, "job", "jobs")) " waiting" }))
+        }
+        @if !events.entries.is_empty() {
+            (Heading::section("Recent events").action(Button::link("Audit log", "/-/admin/audit").small()))
+            (event_list(&visitor, &events.entries, "/-/admin/audit"))
+        }
+        (Heading::section("This frontend"))
+        (configuration(&visitor))
+    };
+    Ok(Page {
+        title: "Administration",
+        content,
+    }
+    .in_administration(&visitor))
+}
+
+fn configuration(visitor: &Visitor) -> Markup {
+    let config = &visitor.state().config;
+    let quota = |kind| {
+        config
+            .quotas
+            .of(kind)
+            .map_or("unlimited".to_owned(), byte_size)
+    };
+    html! {
+        div.card { div.inside { dl.properties {
+            dt { "Version" } dd { (env!("CARGO_PKG_VERSION")) }
+            dt { "Address" } dd { (visitor.base().as_str()) }
+            dt { "Default quotas" }
+            dd { "git " (quota(QuotaKind::Git)) ", LFS " (quota(QuotaKind::Lfs)) ", packages " (quota(QuotaKind::Packages)) }
+            dt { "Largest push" } dd { (byte_size(config.max_push_bytes)) }
+            dt { "Largest LFS file" } dd { (byte_size(config.lfs_max_object_bytes)) }
+            dt { "Deleted repositories" } dd { "Kept for " (plural(config.undelete_hours.into(), "hour", "hours")) }
+        } } }
+    }
+}

@@ -1,0 +1,283 @@
+//! One user's page, and its forms.
+
+use axum::extract::Path;
+use axum::response::{IntoResponse, Response};
+use domain::User;
+use domain::accounts::{AccountEdit, EditAccountError, Visibility};
+use frontend_core::error::public_message;
+use frontend_ui::components::{Button, DangerZone, Heading, date};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form, check_confirmation};
+use frontend_ui::layout::Page;
+use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::visitor::{AdminUser, Visitor};
+use maud::{Markup, html};
+use serde::Deserialize;
+
+use super::new_user::field_of;
+use super::users::badges;
+use crate::quotas::page::{limits_path, tiles};
+
+/// Returns the address of a user's page. The suffix keeps it apart from `/-/admin/users/new`.
+pub(super) fn user_path(user: &User) -> String {
+    action_path(user, "edit")
+}
+
+fn action_path(user: &User, action: &str) -> String {
+    format!("/-/admin/users/{}/{action}", user.name)
+}
+
+async fn find(visitor: &Visitor, name: &str) -> Result<User, PageError> {
+    let found = visitor
+        .state()
+        .forge
+        .accounts
+        .find_visible(&visitor.viewer, name)
+        .await?;
+    found.ok_or_else(PageError::not_found)
+}
+
+#[derive(Deserialize)]
+pub(super) struct AccountForm {
+    email: String,
+    full_name: String,
+    visibility: Visibility,
+    #[serde(default)]
+    active: bool,
+    #[serde(default)]
+    admin: bool,
+    #[serde(default)]
+    restricted: bool,
+}
+
+impl From<&User> for AccountForm {
+    fn from(user: &User) -> Self {
+        Self {
+            email: user.email.clone(),
+            full_name: user.full_name.clone(),
+            visibility: user.visibility,
+            active: user.is_active,
+            admin: user.is_admin,
+            restricted: user.is_restricted,
+        }
+    }
+}
+
+pub(super) async fn show(
+    _: AdminUser,
+    visitor: Visitor,
+    Path(name): Path<String>,
+) -> Result<Response, PageError> {
+    let user = find(&visitor, &name).await?;
+    page(
+        &visitor,
+        &user,
+        &(&user).into(),
+        [Errors::new(), Errors::new()],
+    )
+    .await
+}
+
+pub(super) async fn edit(
+    _: AdminUser,
+    visitor: Visitor,
+    Path(name): Path<String>,
+    CsrfForm(form): CsrfForm<AccountForm>,
+) -> Result<Response, PageError> {
+    let user = find(&visitor, &name).await?;
+    let edit = AccountEdit {
+        email: Some(form.email.trim()),
+        full_name: Some(form.full_name.trim()),
+        visibility: Some(form.visibility),
+        is_active: Some(form.active),
+        is_admin: Some(form.admin),
+        is_restricted: Some(form.restricted),
+        ..AccountEdit::default()
+    };
+    let Err(error) = visitor.state().forge.accounts.edit(&user, edit).await else {
+        return Ok(redirect(user_path(&user))
+            .success("The account was saved.")
+            .into_response());
+    };
+    let field = match &error {
+        EditAccountError::Invalid(cause) => field_of(cause),
+        _ => "",
+    };
+    page(
+        &visitor,
+        &user,
+        &form,
+        [Errors::from_failure(field, &error), Errors::new()],
+    )
+    .await
+}
+
+#[derive(Deserialize)]
+pub(super) struct PasswordForm {
+    password: String,
+    #[serde(default)]
+    must_change_password: bool,
+}
+
+pub(super) async fn reset_password(
+    _: AdminUser,
+    visitor: Visitor,
+    Path(name): Path<String>,
+    CsrfForm(form): CsrfForm<PasswordForm>,
+) -> Result<Response, PageError> {
+    let user = find(&visitor, &name).await?;
+    let edit = AccountEdit {
+        password: Some(&form.password),
+        must_change_password: Some(form.must_change_password),
+        ..AccountEdit::default()
+    };
+    let Err(error) = visitor.state().forge.accounts.edit(&user, edit).await else {
+        let message = "The password was changed, and the user was signed out everywhere.";
+        return Ok(redirect(user_path(&user)).success(message).into_response());
+    };
+    page(
+        &visitor,
+        &user,
+        &(&user).into(),
+        [Errors::new(), Errors::from_failure("password", &error)],
+    )
+    .await
+}
+
+#[derive(Deserialize)]
+pub(super) struct DeleteForm {
+    confirm: String,
+    #[serde(default)]
+    purge: bool,
+}
+
+pub(super) async fn delete(
+    AdminUser(admin): AdminUser,
+    visitor: Visitor,
+    Path(name): Path<String>,
+    CsrfForm(form): CsrfForm<DeleteForm>,
+) -> Result<Redirect, PageError> {
+    let user = find(&visitor, &name).await?;
+    let back = redirect(user_path(&user));
+    if user.id == admin.id {
+        return Ok(back.error("You cannot delete yourself here."));
+    }
+    if let Err(error) = check_confirmation(&user.name, &form.confirm) {
+        return Ok(back.error(error.message));
+    }
+    Ok(
+        match visitor
+            .state()
+            .forge
+            .accounts
+            .delete(&user, form.purge)
+            .await
+        {
+            Ok(()) => {
+                redirect("/-/admin/users").success(format!("The user {} was deleted.", user.name))
+            }
+            Err(error) => back.error(public_message(&error)),
+        },
+    )
+}
+
+async fn page(
+    visitor: &Visitor,
+    user: &User,
+    values: &AccountForm,
+    [account_errors, password_errors]: [Errors; 2],
+) -> Result<Response, PageError> {
+    let forge = &visitor.state().forge;
+    let quotas = forge.quotas.of(user.id).await?;
+    let heading = Heading::page(html! { (user.name) " " (badges(user)) })
+        .description(html! { "Joined " (date(user.created)) })
+        .action(Button::link("Profile", format!("/{}", user.name)))
+        .action(Button::link(
+            "Audit log",
+            format!("/-/admin/audit?owner={}", user.name),
+        ));
+    let password = Form::post(visitor, action_path(user, "password"))
+        .errors(&password_errors)
+        .field(
+            Field::password("password", "New password")
+                .autocomplete("new-password")
+                .required(),
+        )
+        .field(Field::checkbox(
+            "must_change_password",
+            "Require a new password at the next sign-in",
+            true,
+        ))
+        .button(Button::submit("Reset password"));
+    let content = html! {
+        (heading)
+        (account_form(visitor, user, values).errors(&account_errors))
+        (Heading::section("Storage").action(Button::link("Change quotas", limits_path(&user.name)).small()))
+        (tiles(&quotas))
+        (Heading::section("Password").description("A reset ends the user's sessions. Tokens and keys stay valid."))
+        (password)
+        (danger_zone(visitor, user))
+    };
+    let status = account_errors.status().max(password_errors.status());
+    Ok((
+        status,
+        Page {
+            title: &user.name,
+            content,
+        }
+        .in_administration(visitor),
+    )
+        .into_response())
+}
+
+fn account_form(visitor: &Visitor, user: &User, values: &AccountForm) -> Form {
+    let audiences = [
+        ("public", "Public: everyone"),
+        ("limited", "Limited: signed-in users"),
+        ("private", "Private: only administrators"),
+    ];
+    Form::post(visitor, user_path(user))
+        .field(
+            Field::email("email", "E-mail address")
+                .value(&values.email)
+                .required(),
+        )
+        .field(Field::text("full_name", "Full name").value(&values.full_name))
+        .field(
+            Field::select("visibility", "Visibility", audiences).value(values.visibility.as_str()),
+        )
+        .field(
+            Field::checkbox("active", "Active", values.active)
+                .hint("A disabled user cannot sign in, and what they own is hidden."),
+        )
+        .field(
+            Field::checkbox("admin", "Site administrator", values.admin)
+                .hint("May read and change everything."),
+        )
+        .field(
+            Field::checkbox("restricted", "Restricted", values.restricted)
+                .hint("Sees only repositories that they own or were given access to."),
+        )
+        .submit("Save account")
+}
+
+fn danger_zone(visitor: &Visitor, user: &User) -> Markup {
+    let mut zone = DangerZone::new();
+    if visitor.viewer.account() != Some(user.id) {
+        let delete = Confirm::new(visitor, action_path(user, "delete"), "Delete user")
+            .title(format!("Delete {}?", user.name))
+            .message("The account, its keys and its tokens are deleted for good.")
+            .field(Field::checkbox(
+                "purge",
+                "Also erase the user's repositories and packages",
+                false,
+            ))
+            .type_name(&user.name);
+        zone = zone.row(
+            "Delete this user",
+            "This cannot be undone. To only block sign-in, clear “Active”.",
+            delete,
+        );
+    }
+    html! { (zone) }
+}

@@ -1,0 +1,9 @@
+//! Administration, the audit log and quotas, tested over HTTP on in-memory storage.
+
+#![allow(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+mod audit;
+mod harness;
+mod pages;
+mod quotas;
+mod rest;

@@ -1,0 +1,42 @@
+//! The registry's part in the package quota.
+
+use domain::quotas::{QuotaKind, UsageSource};
+use frontend_core::permission::Write;
+
+use crate::{Authorized, Registry, RegistryError};
+
+/// The blobs that a live version uses or that wait for one. Content that several packages of an
+/// owner share counts once.
+pub(crate) const USAGE: UsageSource = UsageSource {
+    kind: QuotaKind::Packages,
+    rows: "SELECT DISTINCT b.owner_id, b.sha256, b.size FROM registry_blobs b \
+           WHERE b.expires + 0 > 0 OR EXISTS (SELECT 1 FROM registry_files f \
+           JOIN registry_versions v ON v.id = f.version_id \
+           JOIN registry_packages p ON p.id = v.package_id \
+           WHERE f.blob_id = b.id AND v.deletion IS NULL AND p.tombstone = 0)",
+};
+
+impl Registry {
+    /// Fails if `bytes` more would exceed the owner's quota. Call it before receiving an upload.
+    pub async fn check_quota(
+        &self,
+        target: &Authorized<Write>,
+        bytes: u64,
+    ) -> Result<(), RegistryError> {
+        let quotas = &self.state.forge.quotas;
+        Ok(quotas
+            .check(&target.owner, QuotaKind::Packages, bytes)
+            .await?)
+    }
+
+    pub(crate) async fn charge_quota(
+        &self,
+        target: &Authorized<Write>,
+        bytes: u64,
+    ) -> Result<(), RegistryError> {
+        let quotas = &self.state.forge.quotas;
+        Ok(quotas
+            .charge(&target.owner, QuotaKind::Packages, bytes)
+            .await?)
+    }
+}
