@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use jepsen::chaos::Bug;
+use jepsen::chaos::{Bug, Report};
 
 use crate::chaos::{judge, judge_seed};
 
@@ -12,19 +12,27 @@ const LENGTH: Duration = Duration::from_secs(6);
 /// forgets, the others know.
 const BLACKOUT: u64 = 1;
 
+/// Returns a run in which all of `checkers` report the bug. It shows only when calls overlap, and
+/// a busy machine makes few calls, so the run is repeated with greater lengths.
+fn detect(bug: Bug, checkers: &[&str]) -> Report {
+    let mut reports = [1, 4, 16]
+        .into_iter()
+        .map(|factor| judge(&["clock"], LENGTH * factor, Some(bug)));
+    let is_broken = |report: &Report, checker| report.verdict(checker).unwrap().kept == Some(false);
+    let found = reports.find(|report| checkers.iter().all(|checker| is_broken(report, checker)));
+    found.unwrap_or_else(|| panic!("{checkers:?} did not all detect {bug:?}"))
+}
+
 #[test]
 #[ignore = "long: real processes"]
 fn a_frontend_that_answers_from_a_stale_cache_is_seen() {
-    let report = judge(&["clock"], LENGTH, Some(Bug::StaleReads));
-    assert_eq!(report.verdict("refs").unwrap().kept, Some(false));
+    detect(Bug::StaleReads, &["refs"]);
 }
 
 #[test]
 #[ignore = "long: real processes"]
 fn pushes_that_move_refs_one_by_one_are_seen() {
-    let report = judge(&["clock"], LENGTH, Some(Bug::SplitPushes));
-    assert_eq!(report.verdict("atomicity").unwrap().kept, Some(false));
-    assert_eq!(report.verdict("groups").unwrap().kept, Some(false));
+    let report = detect(Bug::SplitPushes, &["atomicity", "groups"]);
     assert_eq!(report.verdict("refs").unwrap().kept, Some(true));
 }
 

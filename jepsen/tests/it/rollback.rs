@@ -96,7 +96,7 @@ fn a_node_that_was_put_back_to_a_snapshot_costs_no_push_and_can_be_recovered_fro
     ]);
     cluster.nodes[old].restart().unwrap();
     let log = last_words(&mut cluster.frontends[0]);
-    assert!(log.contains("recovered with loss"), "{log}");
+    assert!(log.contains("recovered with data loss"), "{log}");
     cluster.frontends[0].restart().unwrap();
     is_at(&first);
     is_at(&push("after the recovery"));
