@@ -1,0 +1,182 @@
+// From the first start to a teammate's push, with only a browser and git; then every page that this has made.
+
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import test from 'node:test';
+
+import { chromium } from 'playwright-core';
+
+import { crawl } from './pages.js';
+import { serve } from './server.js';
+
+const CHROMIUM = process.env.E2E_CHROMIUM ?? '/usr/bin/chromium';
+const PASSWORD = 'a long test password';
+const SCRIPT = '<img src=x onerror=alert(1)>';
+
+const FILES = {
+  'README.md': `# Rocket
+
+Plans burns for small launch vehicles. See the [guide](docs/guide.md) and the [engines](engines.csv).
+
+> [!NOTE]
+> All units are SI.
+
+\`\`\`rust
+let speed = rocket::delta_v(311.0, 549.0, 25.6);
+\`\`\`
+`,
+  'docs/guide.md': `# Guide\n\n- [x] Fuel\n- [ ] Launch[^1]\n\n[^1]: Weather permitting.\n\n<script>alert(1)</script>\n`,
+  'engines.csv': 'engine,thrust\nsmall,24\nlarge,845\n',
+  'src/lib.rs': `//! Orbital mechanics.
+
+const GRAVITY: f64 = 9.81;
+
+/// Returns the change of velocity from burning all fuel.
+pub fn delta_v(impulse: f64, wet: f64, dry: f64) -> f64 {
+    assert!(dry > 0.0, "the dry mass must be positive");
+    impulse * GRAVITY * (wet / dry).ln()
+}
+`,
+};
+
+/** Opens a browser profile. Script errors, policy violations and alerts go to `errors`. */
+async function open(browser, baseURL, errors) {
+  const page = await browser.newPage({ baseURL, viewport: { width: 1280, height: 800 }, reducedMotion: 'reduce' });
+  page.on('pageerror', (error) => errors.push(`${page.url()}: ${error}`));
+  page.on('dialog', (dialog) => (errors.push(`${page.url()}: an injected script ran`), dialog.dismiss()));
+  page.on('console', (message) => {
+    const isPageStatus = message.location().url === page.url() && message.text().includes('status of 4');
+    if (message.type() === 'error' && !isPageStatus) errors.push(`${page.url()}: ${message.text()}`);
+  });
+  const visible = (locator) => locator.filter({ visible: true }).first();
+  const field = (label) => visible(page.getByRole('main').getByLabel(label));
+  return {
+    page,
+    field,
+    follow: (name) => visible(page.getByRole('link', { name })).click(),
+    press: (name) => visible(page.getByRole('button', { name })).click(),
+    sees: (text) => visible(page.getByText(text)).waitFor(),
+    async menu(label, name) {
+      await page.getByRole('banner').getByLabel(label, { exact: true }).click();
+      await page.getByRole('banner').getByRole('link', { name, exact: true }).click();
+    },
+    async submit(button, values = {}) {
+      for (const [label, value] of Object.entries(values)) await field(new RegExp(`^${label}`)).fill(value);
+      await visible(page.getByRole('main').getByRole('button', { name: button, exact: true })).click();
+      await page.waitForLoadState();
+    },
+  };
+}
+
+test('a team starts working', { skip: !fs.existsSync(CHROMIUM) && 'Chromium is not installed' }, async (t) => {
+  const { url, password, directory, git } = await serve(t);
+  const browser = await chromium.launch({ executablePath: CHROMIUM });
+  t.after(() => browser.close());
+  const errors = [];
+  const [admin, alice, guest] = await Promise.all([1, 2, 3].map(() => open(browser, url, errors)));
+
+  await admin.page.goto('/');
+  await admin.follow('Sign in');
+  await admin.submit('Sign in', { 'User name': 'admin', Password: password });
+  await admin.menu('Create', 'New organisation');
+  await admin.submit('Create organisation', { Name: 'api', 'Display name': 'Acme' });
+  await admin.sees('reserved');
+  await admin.submit('Create organisation', { Name: 'acme' });
+
+  await admin.menu('Create', 'New repository');
+  await admin.field('Owner').selectOption('acme');
+  await admin.field('Private').check();
+  await admin.field('Add a README file').check();
+  await admin.field('Licence').selectOption('MIT');
+  await admin.submit('Create repository', { 'Repository name': 'rocket', Description: 'Launch planning' });
+  assert.equal(admin.page.url(), `${url}/acme/rocket`);
+
+  await admin.menu('Your account', 'Site administration');
+  await admin.follow('Invitations');
+  await admin.submit('Invite', { Email: 'alice@example.org' });
+  await alice.page.goto(await admin.field('Invitation link').inputValue());
+  await alice.page.locator('input[type=password]').last().fill(PASSWORD);
+  await alice.submit('Create account', { 'User name': 'alice', Password: PASSWORD });
+  await alice.sees('Your account is ready');
+  assert.equal((await alice.page.goto('/acme/rocket')).status(), 404);
+
+  await admin.page.goto('/acme');
+  await admin.follow('Teams');
+  await admin.follow('New team');
+  await admin.field(/^Write/).check();
+  await admin.field(/all repositories/i).check();
+  await admin.submit('Create team', { Name: 'engineers', Description: SCRIPT });
+  await admin.submit('Add member', { 'User name': 'alice' });
+  await admin.sees(SCRIPT);
+
+  await alice.menu('Your account', 'Settings');
+  await alice.follow(/tokens/i);
+  await alice.page.locator('select[name=repository]').selectOption('write');
+  await alice.submit('Create token', { Name: 'laptop' });
+  const token = await alice.field('New access token').inputValue();
+
+  await alice.page.goto('/acme/rocket');
+  const remote = new URL(await alice.page.locator('input[readonly][value^=http]').first().inputValue());
+  Object.assign(remote, { username: 'alice', password: token });
+  git('.', 'clone', remote.href, 'rocket');
+  const push = (message, files, branch = 'main') => {
+    for (const [name, text] of Object.entries(files)) {
+      fs.mkdirSync(path.dirname(path.join(directory, 'rocket', name)), { recursive: true });
+      fs.writeFileSync(path.join(directory, 'rocket', name), text);
+    }
+    git('rocket', 'add', '.');
+    git('rocket', '-c', 'user.name=alice', '-c', 'user.email=alice@example.org', 'commit', '-m', message);
+    git('rocket', 'push', 'origin', `HEAD:${branch}`);
+  };
+  push('Add the rocket equation', FILES);
+  push('Use standard gravity', { 'src/lib.rs': FILES['src/lib.rs'].replace('9.81', '9.80665') });
+  push('Add an engine', { 'engines.csv': `${FILES['engines.csv']}huge,2200\n` }, 'engines');
+  await admin.page.goto('/acme/rocket');
+  await admin.sees('Use standard gravity');
+
+  await t.test('the keyboard finds a file', async () => {
+    await alice.page.reload();
+    await alice.page.keyboard.press('t');
+    await alice.page.waitForURL(/\/find\//);
+    await alice.page.keyboard.type('librs');
+    await alice.page.getByRole('link', { name: 'guide.md' }).waitFor({ state: 'hidden' });
+    await alice.page.keyboard.press('Enter');
+    await alice.page.waitForURL(/src\/lib\.rs$/);
+  });
+
+  await t.test('a release, a wiki page and a star', async () => {
+    await alice.page.goto('/acme/rocket');
+    await alice.press(/^Star/);
+    await alice.follow('Releases');
+    await alice.follow('New release');
+    await alice.field('Attach files').setInputFiles({ name: 'rocket.zip', mimeType: '', buffer: Buffer.from('PK') });
+    await alice.submit('Publish release', { Tag: 'v1.0.0', Title: 'Lift-off', Notes: 'The **first** release.' });
+    await alice.sees('rocket.zip');
+    await alice.follow('Wiki');
+    await alice.follow(/first page/);
+    await alice.submit('Save page', { Content: 'Read this **before** a launch.' });
+    await alice.sees('Read this before a launch.');
+  });
+
+  await t.test('every page is accessible, in both themes and on a phone', async () => {
+    const isOwn = (route) => !/^\/(admin|-\/admin\/(users|storage)\/(admin|acme))\b/.test(route);
+    const signedIn = await crawl(admin.page, url, '', isOwn);
+    const signedOut = await crawl(guest.page, url, 'guest-', (route) => /^\/(login|user|explore$)/.test(route));
+    assert.deepEqual([...signedIn.problems, ...signedOut.problems], []);
+    for (const kind of ['acme-rocket-src-rs', 'acme-rocket-commit-id', 'admin-audit', 'api-swagger']) {
+      assert.ok(signedIn.kinds.has(kind), `no link leads to ${kind}`);
+    }
+  });
+
+  await t.test('removing the teammate ends access', async () => {
+    await admin.page.goto('/org/acme/teams/engineers');
+    await admin.press('Remove alice');
+    await admin.page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click();
+    await admin.page.getByRole('button', { name: 'Remove alice' }).waitFor({ state: 'detached' });
+    assert.equal((await alice.page.goto('/acme/rocket')).status(), 404);
+    assert.throws(() => git('rocket', 'fetch'), /not found/);
+  });
+
+  assert.deepEqual(errors, []);
+});
