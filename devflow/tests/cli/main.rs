@@ -6,6 +6,7 @@ mod cluster;
 mod collect;
 mod database;
 mod manuals;
+mod routes;
 mod serve;
 mod support;
 mod users;

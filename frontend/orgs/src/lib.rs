@@ -1,10 +1,19 @@
-//! Organisations, teams and collaborators over REST and as web pages.
+//! Organisations, teams, collaborators and the transfer of repositories, over REST and as web pages.
+//!
+//! The model and its tables are in `domain`, because git needs them on every request.
+
+mod api;
+mod pages;
+mod rules;
+mod transfer;
 
 use std::sync::Arc;
 
-use frontend_core::{AppState, Module};
+use axum::Router;
+use frontend_core::{AppState, Asset, Module, NavigationEntry};
+use utoipa_axum::router::OpenApiRouter;
 
-/// The orgs module.
+/// The routes and pages of organisations and of access to repositories.
 #[derive(Debug)]
 pub struct OrgsModule;
 
@@ -15,4 +24,20 @@ impl OrgsModule {
     }
 }
 
-impl Module for OrgsModule {}
+impl Module for OrgsModule {
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes()
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes()
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        pages::navigation()
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(pages::STYLE)]
+    }
+}

@@ -212,15 +212,12 @@ async fn sudo_runs_a_request_as_the_named_user() {
 }
 
 #[tokio::test]
-async fn clients_find_the_limits_and_no_organizations() {
+async fn clients_find_the_limits() {
     let forge = TestForge::start().await;
-    forge.user("alice").await;
     let settings = call(&forge, "", "GET /settings/api", 200).await.json();
     let page = call(&forge, "", "GET /repos/search?limit=9999", 200).await;
     assert_eq!(
         page.header("x-perpage"),
         Some(&*settings["max_response_items"].to_string())
     );
-    assert_eq!(listed(&forge, "alice", "/user/orgs", "name").await, "");
-    call(&forge, "", "GET /user/orgs", 401).await;
 }

@@ -21,7 +21,6 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(users::current))
         .routes(routes!(users::get))
         .routes(routes!(users::search))
-        .routes(routes!(users::organizations))
         .routes(routes!(settings::get, settings::update))
         .routes(routes!(emails::list, emails::add, emails::remove))
         .routes(routes!(emails::list_all))

@@ -103,22 +103,3 @@ pub(super) async fn search(
     };
     Ok(paging.respond(&results, page.total))
 }
-
-/// Lists the signed-in user's organizations.
-///
-/// The list is empty, because this server has no organizations.
-#[utoipa::path(
-    get,
-    path = "/user/orgs",
-    tag = "organization",
-    operation_id = "orgListCurrentUserOrgs",
-    params(PageQuery),
-    responses((status = 200, body = [Object])),
-)]
-pub(super) async fn organizations(
-    Extension(viewer): Extension<Viewer>,
-    paging: Paging,
-) -> Result<Response, ApiError> {
-    signed_in(&viewer, Level::Read, Category::Organization)?;
-    Ok(paging.respond(&[(); 0], 0))
-}

@@ -4,5 +4,6 @@
 
 mod deletion;
 mod harness;
+mod organizations;
 mod rest;
 mod visibility;

@@ -1,0 +1,183 @@
+//! A private organisation with a team, repositories and a package, set up over REST.
+
+use std::net::SocketAddr;
+
+use jepsen::harness::{ADMINISTRATOR, PASSWORD};
+use platform_testkit::{Request, Response};
+use serde_json::{Value, json};
+
+use crate::routes::Caller;
+
+/// The name of the organisation, and a part of every other private name.
+pub(super) const SECRET: &str = "classified";
+
+/// The digest of `{}`.
+const DIGEST: &str = "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
+
+pub(super) struct Fixture {
+    address: SocketAddr,
+    pub(super) tokens: Vec<(Caller, String)>,
+    /// The id that follows each of these path segments.
+    ids: Vec<(&'static str, Value)>,
+}
+
+impl Fixture {
+    pub(super) async fn create(address: SocketAddr) -> Self {
+        let mut fixture = Self {
+            address,
+            tokens: vec![(Caller::Anonymous, String::new())],
+            ids: Vec::new(),
+        };
+        let owner = fixture.token(ADMINISTRATOR, "all").await;
+        for name in ["reader", "outsider", "colleague", "heir"] {
+            let email = format!("{name}@example.org");
+            let user = json!({ "username": name, "email": email, "password": PASSWORD, "must_change_password": false });
+            fixture.call(&owner, "POST /admin/users", user).await;
+        }
+        let reading =
+            "admin issue misc notification organization package repository user".split(' ');
+        let reading: Vec<_> = reading.map(|category| format!("read:{category}")).collect();
+        for (caller, user, scopes) in [
+            (Caller::Outsider, "outsider", "all"),
+            (Caller::Reader, "reader", "all"),
+            (Caller::WrongScope, ADMINISTRATOR, "write:activitypub"),
+            (Caller::ReadOnly, ADMINISTRATOR, &reading.join(" ")),
+            (Caller::PublicOnly, ADMINISTRATOR, "all public-only"),
+        ] {
+            let token = fixture.token(user, scopes).await;
+            fixture.tokens.push((caller, token));
+        }
+        fixture.ids = fixture.create_organization(&owner).await;
+        fixture.push_image(&owner).await;
+        fixture
+    }
+
+    async fn create_organization(&self, owner: &str) -> Vec<(&'static str, Value)> {
+        let call = async |line: String, body| self.call(owner, &line, body).await;
+        call(
+            "POST /orgs".to_owned(),
+            json!({ "username": SECRET, "visibility": "private" }),
+        )
+        .await;
+        let team = json!({ "name": format!("{SECRET}-team"), "includes_all_repositories": true });
+        let team = call(format!("POST /orgs/{SECRET}/teams"), team).await["id"].take();
+        for member in ["reader", "colleague"] {
+            call(format!("PUT /teams/{team}/members/{member}"), json!({})).await;
+        }
+        let create = async |name: String| {
+            let repository = json!({ "name": name, "private": true, "auto_init": true });
+            call(format!("POST /orgs/{SECRET}/repos"), repository).await["id"].take()
+        };
+        let (repository, deleted) = (
+            create(format!("{SECRET}-app")).await,
+            create(format!("{SECRET}-old")).await,
+        );
+        call(format!("DELETE /repos/{SECRET}/{SECRET}-old"), json!({})).await;
+        let path = format!("/repos/{SECRET}/{SECRET}-app");
+        let release = json!({ "tag_name": "v1", "name": SECRET });
+        let release = call(format!("POST {path}/releases"), release).await["id"].take();
+        call(format!("PUT {path}/topics/{SECRET}"), json!({})).await;
+        call(format!("PUT {path}/collaborators/colleague"), json!({})).await;
+        call(
+            format!("PUT /user/starred/{SECRET}/{SECRET}-app"),
+            json!({}),
+        )
+        .await;
+        // A site administrator's transfer would be immediate, so another owner offers the repository.
+        call(
+            format!("PUT /orgs/{SECRET}/memberships/colleague"),
+            json!({ "role": "owner" }),
+        )
+        .await;
+        call(
+            format!("POST {path}/transfer?sudo=colleague"),
+            json!({ "new_owner": "heir" }),
+        )
+        .await;
+        vec![
+            ("/teams/", team),
+            ("/repositories/", repository),
+            ("/deleted/repos/", deleted),
+            ("/releases/", release),
+        ]
+    }
+
+    async fn push_image(&self, owner: &str) {
+        let image = format!("/v2/{SECRET}/{SECRET}-image");
+        let blob = Request::new("POST", &format!("{image}/blobs/uploads/?digest={DIGEST}"));
+        let media_type = "application/vnd.oci.image.manifest.v1+json";
+        let config = json!({ "mediaType": "application/vnd.oci.empty.v1+json", "digest": DIGEST, "size": 2 });
+        let manifest =
+            json!({ "schemaVersion": 2, "mediaType": media_type, "config": config, "layers": [] });
+        for request in [
+            blob.body("application/octet-stream", "{}"),
+            Request::new("PUT", &format!("{image}/manifests/v1"))
+                .body(media_type, manifest.to_string()),
+        ] {
+            let response = self.send(request, owner).await;
+            assert_eq!(response.status, 201, "{}", response.text());
+        }
+    }
+
+    /// Returns the value of a path parameter that names something of the fixture.
+    pub(super) fn parameter(&self, path: &str, name: &str) -> Option<String> {
+        let follows = |segment: &str| path.contains(&format!("{segment}{{{name}}}"));
+        if let Some((_, id)) = self
+            .ids
+            .iter()
+            .find(|(segment, _)| name == "id" && follows(segment))
+        {
+            return Some(id.to_string());
+        }
+        Some(match name {
+            "org" | "owner" => SECRET.to_owned(),
+            "repo" | "repo_name" => format!("{SECRET}-app"),
+            "team" => format!("{SECRET}-team"),
+            "type" => "container".to_owned(),
+            "name" if path.starts_with("/packages/") => format!("{SECRET}-image"),
+            "version" | "tag" => "v1".to_owned(),
+            "filepath" | "path" => "README.md".to_owned(),
+            _ if follows("/users/") => ADMINISTRATOR.to_owned(),
+            "username" | "collaborator" => "colleague".to_owned(),
+            _ => return None,
+        })
+    }
+
+    pub(super) async fn description(&self) -> Value {
+        self.send(Request::get("/api/openapi.json"), "")
+            .await
+            .json()
+    }
+
+    /// Sends a request, anonymously if the token is empty.
+    pub(super) async fn send(&self, request: Request, token: &str) -> Response {
+        match token {
+            "" => request.send(self.address).await,
+            token => request.token(token).send(self.address).await,
+        }
+    }
+
+    /// Sends a REST request that must succeed, and returns its body if there is one.
+    async fn call(&self, token: &str, line: &str, body: Value) -> Value {
+        let (method, path) = line.split_once(' ').unwrap();
+        let request = Request::new(method, &format!("/api/v1{path}")).json(&body);
+        let response = self.send(request, token).await;
+        assert!(
+            response.status < 300,
+            "{line}: {} {}",
+            response.status,
+            response.text()
+        );
+        serde_json::from_slice(&response.body).unwrap_or_default()
+    }
+
+    async fn token(&self, user: &str, scopes: &str) -> String {
+        let body = json!({ "name": scopes, "scopes": scopes.split(' ').collect::<Vec<_>>() });
+        let request = Request::new("POST", &format!("/api/v1/users/{user}/tokens"));
+        let response = self
+            .send(request.basic(user, PASSWORD).json(&body), "")
+            .await;
+        assert_eq!(response.status, 201, "{}", response.text());
+        response.json()["sha1"].as_str().unwrap().to_owned()
+    }
+}

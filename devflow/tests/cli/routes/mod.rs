@@ -1,0 +1,153 @@
+//! Walks every operation in the served OpenAPI file against a private organisation and repository.
+//!
+//! No route is listed here, so those of a new module are covered as soon as it is mounted. A request
+//! that must be refused has to get 401, 403 or 404: a 422 means that its input was examined first.
+//! Callers who may see the resource have to get exactly 403, so a route without a check cannot pass
+//! by not finding the made-up id of one of its parts.
+
+mod fixture;
+mod operation;
+
+use crate::routes::fixture::{Fixture, SECRET};
+use crate::routes::operation::Operation;
+use crate::support::{Sandbox, http_address};
+
+/// The changes that reading a repository permits.
+const CHANGES_BY_READERS: [&str; 4] = ["/forks", "/generate", "/subscription", "/user/starred/"];
+
+/// The tags of the operations that concern no account or repository.
+const PUBLIC_TAGS: [&str; 2] = ["miscellaneous", "settings"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Caller {
+    Anonymous,
+    /// A user with no part in the organisation.
+    Outsider,
+    /// A member of a team that reads everything.
+    Reader,
+    /// The owner, who is also a site administrator, with a token for a category that no route uses.
+    WrongScope,
+    /// The owner with a token that reads every category.
+    ReadOnly,
+    /// The owner with a `public-only` token.
+    PublicOnly,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Expected {
+    /// The caller may do this, or it concerns the caller's own account; it is not sent.
+    Permitted,
+    /// Any response that reveals nothing private.
+    NoSecret,
+    /// 401, 403 or 404, the same as for an organisation that does not exist.
+    Hidden,
+    /// 403.
+    Forbidden,
+}
+
+fn expected(caller: Caller, operation: &Operation<'_>) -> Expected {
+    let path = operation.path;
+    let is_admin = path.starts_with("/admin/");
+    let is_private = is_admin
+        || ["{org}", "{owner}", "{repo}"]
+            .iter()
+            .any(|name| path.contains(name))
+        || ["/teams/", "/repositories/", "/deleted/"]
+            .iter()
+            .any(|start| path.starts_with(start));
+    let is_public = !is_private && PUBLIC_TAGS.contains(&operation.tag());
+    let is_of_other_user = path.starts_with("/users/");
+    let is_change = operation.is_change() && !is_public;
+    match caller {
+        _ if is_public => Expected::NoSecret,
+        Caller::WrongScope => Expected::Forbidden,
+        Caller::ReadOnly if is_change => Expected::Forbidden,
+        Caller::Anonymous | Caller::Outsider | Caller::PublicOnly if is_private => Expected::Hidden,
+        Caller::Anonymous if is_change => Expected::Hidden,
+        Caller::Outsider | Caller::Reader if is_change && is_of_other_user => Expected::Hidden,
+        Caller::Anonymous | Caller::Outsider | Caller::PublicOnly if !is_change => {
+            Expected::NoSecret
+        }
+        Caller::Reader if CHANGES_BY_READERS.iter().any(|part| path.contains(part)) => {
+            Expected::Permitted
+        }
+        // Only its owners know of a deleted repository.
+        Caller::Reader if path.contains("/deleted/") && is_private => Expected::Hidden,
+        Caller::Reader if is_admin || (is_private && is_change) => Expected::Forbidden,
+        _ => Expected::Permitted,
+    }
+}
+
+/// Sends the operations with a token, and describes each response that `caller` must not get.
+async fn walk(
+    fixture: &Fixture,
+    operations: &[Operation<'_>],
+    caller: Caller,
+    token: &str,
+) -> Vec<String> {
+    let mut violations = Vec::new();
+    for operation in operations {
+        let expected = expected(caller, operation);
+        if expected == Expected::Permitted {
+            continue;
+        }
+        let url = operation.url(|name| fixture.parameter(operation.path, name));
+        let response = fixture.send(operation.request(&url), token).await;
+        let mut is_right = !response.text().contains(SECRET);
+        is_right &= match expected {
+            Expected::Forbidden => response.status == 403,
+            Expected::Hidden => [401, 403, 404].contains(&response.status),
+            _ => response.status < 500,
+        };
+        if expected == Expected::Hidden && caller != Caller::Reader && url.contains(SECRET) {
+            let missing = operation.request(&url.replace(SECRET, "missing"));
+            is_right &= fixture.send(missing, token).await.status == response.status;
+        }
+        if !is_right {
+            let body: String = response.text().chars().take(120).collect();
+            let (method, path, status) = (operation.method, operation.path, response.status);
+            violations.push(format!(
+                "{method} {path} as {caller:?}: {expected:?}, but {status} {body}"
+            ));
+        }
+    }
+    violations
+}
+
+#[tokio::test]
+async fn every_route_checks_its_permission_and_its_token_scope() {
+    let sandbox = Sandbox::new();
+    let server = sandbox.start(
+        "serve --data @/data --http localhost:0 --ssh localhost:0",
+        &[],
+        1,
+    );
+    let fixture = Fixture::create(http_address(&server)).await;
+    let description = fixture.description().await;
+    let mut operations = Operation::all(&description);
+    let mut violations = Vec::new();
+    for (caller, token) in &fixture.tokens {
+        violations.extend(walk(&fixture, &operations, *caller, token).await);
+    }
+    assert!(violations.is_empty(), "\n{}", violations.join("\n"));
+
+    // The walk reaches real resources and notices when they are served: given the token of a reader,
+    // an outsider is reported for many routes.
+    operations.retain(|operation| !operation.is_change());
+    let (_, token) = fixture
+        .tokens
+        .iter()
+        .find(|(caller, _)| *caller == Caller::Reader)
+        .unwrap();
+    let served = walk(&fixture, &operations, Caller::Outsider, token).await;
+    for path in [
+        "/repos/{owner}/{repo}",
+        "/repos/search",
+        "/teams/{id}",
+        "/packages/{owner}",
+    ] {
+        let start = format!("get {path} as");
+        assert!(served.iter().any(|line| line.starts_with(&start)), "{path}");
+    }
+    assert!(served.len() > 40, "{}", served.len());
+}

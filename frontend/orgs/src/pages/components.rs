@@ -1,0 +1,162 @@
+//! Parts that several pages share.
+
+use axum::response::{IntoResponse, Response};
+use domain::Unit;
+use domain::accounts::Owner;
+use domain::organizations::{OrganizationError, Team};
+use domain::permissions::AccessLevel;
+use frontend_core::error::public_message;
+use frontend_ui::components::{Button, Tone, badge, icon};
+use frontend_ui::form::{Confirm, Errors, Field, Form};
+use frontend_ui::format::plural;
+use frontend_ui::icons;
+use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::visitor::Visitor;
+use maud::{Markup, Render, html};
+use serde::Deserialize;
+
+/// The form that names a user, a team or a repository, and perhaps a role or a level for it.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct NameForm {
+    pub(super) name: String,
+    pub(super) level: String,
+}
+
+pub(super) fn team_path(organization: &Owner, team: &Team) -> String {
+    format!("/org/{}/teams/{}", organization.name, team.settings.name)
+}
+
+/// Puts an error beside the field that it is about, or else beside `fallback`.
+pub(super) fn form_errors(error: &OrganizationError, fallback: &str) -> Errors {
+    Errors::from_failure(error.field().unwrap_or(fallback), error)
+}
+
+pub(super) fn unknown_user() -> Errors {
+    Errors::of("name", "there is no user with this name")
+}
+
+/// Gives a page the status of its form.
+pub(super) fn with_status(errors: &Errors, page: Response) -> Response {
+    (errors.status(), page).into_response()
+}
+
+/// Redirects to a page that shows the outcome of a button.
+pub(super) fn report(
+    path: &str,
+    result: Result<(), OrganizationError>,
+    success: String,
+) -> Redirect {
+    match result {
+        Ok(()) => redirect(path).success(success),
+        Err(error) => redirect(path).error(public_message(&error)),
+    }
+}
+
+/// Renders a form with its fields in one line, above a list.
+pub(super) fn add_form(form: Form, label: &str) -> Markup {
+    html! { div.orgs-add { (form.button(Button::submit(label).primary().icon(icons::LuPlus))) } }
+}
+
+pub(super) fn user_field(form: &NameForm) -> Field {
+    Field::text("name", "User name")
+        .value(&form.name)
+        .autocomplete("off")
+        .required()
+}
+
+/// Renders the controls at the end of a row.
+pub(super) fn actions(content: impl Render) -> Markup {
+    html! { div.row.orgs-actions { (content) } }
+}
+
+/// Renders a small form in a row that changes the role or the level of `name`.
+pub(super) fn level_form(
+    visitor: &Visitor,
+    action: &str,
+    name: &str,
+    choices: &[(&str, &str)],
+    present: &str,
+) -> Markup {
+    Form::post(visitor, action)
+        .hidden("name", name)
+        .inline(html! {
+            select name="level" aria-label={ "Access of " (name) } {
+                @for (value, label) in choices {
+                    option value=(value) selected[*value == present] { (label) }
+                }
+            }
+            (Button::submit("Change").small().aria_label(format!("Change the access of {name}")))
+        })
+}
+
+/// Renders a small button in a row that removes `name` after a confirmation.
+pub(super) fn remove_button(
+    visitor: &Visitor,
+    action: String,
+    name: &str,
+    consequence: &str,
+) -> Confirm {
+    Confirm::new(visitor, action, "Remove")
+        .title(format!("Remove {name}?"))
+        .message(consequence)
+        .hidden("name", name)
+        .trigger(
+            Button::plain("Remove")
+                .danger()
+                .small()
+                .aria_label(format!("Remove {name}")),
+        )
+}
+
+pub(super) fn unit_label(unit: Unit) -> &'static str {
+    match unit {
+        Unit::Code => "Code",
+        Unit::Issues => "Issues",
+        Unit::Pulls => "Pull requests",
+        Unit::Releases => "Releases",
+        Unit::Packages => "Packages",
+        Unit::Actions => "Actions",
+        Unit::Wiki => "Wiki",
+        Unit::Projects => "Projects",
+    }
+}
+
+/// Renders a team's level, and whether it differs between units.
+pub(super) fn level_badge(team: &Team) -> Markup {
+    let rights = team.settings.rights;
+    let is_uniform = Unit::ALL
+        .iter()
+        .all(|unit| rights.level_on(*unit) == rights.level());
+    match rights.level() {
+        AccessLevel::None => badge(Tone::Neutral, "no access"),
+        level @ (AccessLevel::Admin | AccessLevel::Owner) => badge(Tone::Warning, level.as_str()),
+        level if is_uniform => badge(Tone::Info, level.as_str()),
+        level => badge(Tone::Info, format!("up to {}", level.as_str())),
+    }
+}
+
+/// Renders a team's name, level and counts, with `action` on the right.
+pub(super) fn team_entry(organization: &Owner, team: &Team, action: impl Render) -> Markup {
+    html! {
+        div.entry {
+            span.entry-icon { (icon(icons::LuUsers)) }
+            div.grow {
+                div.row {
+                    a.name href=(team_path(organization, team)) { (team.settings.name) }
+                    (level_badge(team))
+                }
+                @if !team.settings.description.is_empty() { p { (team.settings.description) } }
+                div.meta {
+                    span { (plural(team.member_count, "member", "members")) }
+                    @if team.settings.all_repositories {
+                        span { "All repositories" }
+                    } @else {
+                        span { (plural(team.repository_count, "repository", "repositories")) }
+                    }
+                }
+            }
+            (action)
+        }
+    }
+}

@@ -1,0 +1,9 @@
+//! Organisations, teams, collaborators and transfers through REST, git, LFS and the pages.
+
+#![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+mod harness;
+mod pages;
+mod protocols;
+mod rest;
+mod transfers;
