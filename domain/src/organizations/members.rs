@@ -245,10 +245,7 @@ pub(super) fn apply_role(organization: AccountId, account: AccountId) -> Vec<Sta
     let mut statements =
         Vec::from([leave_teams, join_owners].map(|text| sql!(text, organization, account)));
     statements.extend(table::sync_roles(organization, Some(account)));
-    statements.extend(table::sync_teams(
-        organization,
-        TeamRows::OfAccount(account),
-    ));
+    statements.extend(table::sync_teams(organization, TeamRows::Account(account)));
     statements
 }
 

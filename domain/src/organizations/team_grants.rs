@@ -114,7 +114,7 @@ impl Organizations {
         change.batch.push(sql!(delete, team.id, key));
         change
             .batch
-            .extend(sync_teams(owner, TeamRows::OfRepository(team.id, key)));
+            .extend(sync_teams(owner, TeamRows::Repository(team.id, key)));
         let event = Event::for_repository("team.remove_repository", repository);
         change
             .commit(&self.db, event.detail("team", &team.settings.name))
@@ -148,7 +148,7 @@ pub(crate) fn grant_repository(
     let mut statements = vec![sql!(insert, team, repository)];
     statements.extend(sync_teams(
         organization,
-        TeamRows::OfRepository(team, repository),
+        TeamRows::Repository(team, repository),
     ));
     statements
 }

@@ -156,11 +156,11 @@ impl Organizations {
             change.set_parent(organization.id, id, settings.parent);
             change
                 .batch
-                .extend(sync_teams(organization.id, TeamRows::OfMembers(id)));
+                .extend(sync_teams(organization.id, TeamRows::Members(id)));
         } else if grants(&settings) != grants(old) {
             change
                 .batch
-                .extend(sync_teams(organization.id, TeamRows::OfTeam(id)));
+                .extend(sync_teams(organization.id, TeamRows::Team(id)));
         }
         let event = settings.event("team.edit", organization);
         change.commit(&self.db, event).await?;
@@ -190,7 +190,7 @@ impl Organizations {
         batch.push(of_team(
             "DELETE FROM team_ancestors WHERE team_id = $1 AND distance > 0",
         ));
-        batch.extend(sync_teams(organization.id, TeamRows::OfMembers(team.id)));
+        batch.extend(sync_teams(organization.id, TeamRows::Members(team.id)));
         batch.extend(
             [
                 "DELETE FROM team_ancestors WHERE team_id = $1",

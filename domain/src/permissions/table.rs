@@ -49,13 +49,13 @@ pub(crate) fn sync_roles(organization: AccountId, account: Option<AccountId>) ->
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum TeamRows {
     /// Those of one account.
-    OfAccount(AccountId),
+    Account(AccountId),
     /// Those of the members of a team and of its descendants.
-    OfMembers(TeamId),
+    Members(TeamId),
     /// Those that one team grants.
-    OfTeam(TeamId),
+    Team(TeamId),
     /// Those that one team grants on one repository.
-    OfRepository(TeamId, RepositoryKey),
+    Repository(TeamId, RepositoryKey),
 }
 
 /// Rewrites rows from an organisation's teams.
@@ -65,10 +65,10 @@ pub(crate) fn sync_teams(organization: AccountId, rows: TeamRows) -> Vec<Stateme
     const JOIN: &str = "FROM team_members m JOIN team_ancestors c ON c.team_id = m.team_id \
          JOIN teams t ON t.id = c.ancestor_id";
     let filter = |account: &str, team: &str, repository: &str| match rows {
-        TeamRows::OfAccount(id) => sql!(format!("{account} = $2"), organization, id),
-        TeamRows::OfMembers(id) => sql!(format!("{account} IN {MEMBERS}"), organization, id),
-        TeamRows::OfTeam(id) => sql!(format!("{team} = $2"), organization, id),
-        TeamRows::OfRepository(id, key) => sql!(
+        TeamRows::Account(id) => sql!(format!("{account} = $2"), organization, id),
+        TeamRows::Members(id) => sql!(format!("{account} IN {MEMBERS}"), organization, id),
+        TeamRows::Team(id) => sql!(format!("{team} = $2"), organization, id),
+        TeamRows::Repository(id, key) => sql!(
             format!("{team} = $2 AND {repository} = $3"),
             organization,
             id,
@@ -94,7 +94,7 @@ pub(crate) fn sync_teams(organization: AccountId, rows: TeamRows) -> Vec<Stateme
         complete(delete, filter("account_id", "source_id", "repository_id")),
         complete(on_repositories, granted.clone()),
     ];
-    if !matches!(rows, TeamRows::OfRepository(..)) {
+    if !matches!(rows, TeamRows::Repository(..)) {
         statements.push(complete(on_organization, granted));
     }
     statements
