@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
+mod administration;
 mod cluster;
 mod collect;
 mod database;

@@ -8,6 +8,7 @@ use storage_node_api::order::{Answer, Query};
 
 use crate::limits::{DELETE_BATCH, SIZE_BATCH, SIZE_LIFE, SIZE_SWEEP};
 use crate::quotas::Quotas;
+use crate::repositories::wiki_counterpart;
 use crate::{AccountId, RepositoryKey};
 
 const SELECT: &str = "SELECT r.id, r.storage FROM repositories r \
@@ -85,8 +86,14 @@ impl Quotas {
         Ok(())
     }
 
+    /// Returns the size of a repository and its wiki.
     async fn git_bytes(&self, storage: &str) -> Option<u64> {
         let id: RepositoryId = storage.parse().ok()?;
+        let (code, wiki) = tokio::join!(self.pack_bytes(id), self.pack_bytes(wiki_counterpart(id)));
+        Some(code? + wiki?)
+    }
+
+    async fn pack_bytes(&self, id: RepositoryId) -> Option<u64> {
         let (point, query) = (ReadPoint::Linearizable, Query::Repository(id));
         match self.db.storage().read(id.slot(), point, query).await {
             Ok(Answer::Repository(record)) => Some(record.map_or(0, |record| record.bytes)),

@@ -72,4 +72,5 @@ pub use topics::{Topic, TopicError, TopicSet};
 pub use transfer::{PendingTransfer, TransferError};
 pub use unnamed::RemoveUnnamedError;
 pub use visibility::RepositoryVisibility;
+pub(crate) use wiki::wiki_counterpart;
 pub use wiki::{CreateWikiError, split_wiki_name};

@@ -8,7 +8,9 @@ use domain::accounts::OwnedData;
 use domain::permissions::Audience;
 use domain::quotas::QUOTA_ROWS;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
-use frontend_ui::icons;
+use frontend_ui::icons::{
+    LuBookMarked, LuBuilding2, LuGauge, LuHardDrive, LuListChecks, LuScrollText, LuServer, LuUsers,
+};
 use git_store::PushCheck;
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
@@ -89,93 +91,35 @@ impl Module for AdminModule {
 
     fn navigation(&self) -> Vec<NavigationEntry> {
         use NavigationArea::{Administration, Footer, OrganizationSettings, UserSettings};
-        let entry = |area, order, label, path, icon| {
+        let site = [
+            (10, "Overview", "/-/admin", LuGauge),
+            (20, "Users", "/-/admin/users", LuUsers),
+            (30, "Organisations", "/-/admin/orgs", LuBuilding2),
+            (40, "Repositories", "/-/admin/repos", LuBookMarked),
+            (70, "Audit log", "/-/admin/audit", LuScrollText),
+            (75, "Jobs", "/-/admin/jobs", LuListChecks),
+            (80, "Cluster", "/-/admin/cluster", LuServer),
+            (85, "Storage", "/-/admin/storage", LuHardDrive),
+        ];
+        let user = [
+            (80, "Storage", "/user/settings/usage", LuHardDrive),
+            (85, "Security log", "/user/settings/audit", LuScrollText),
+        ];
+        let usage = (80, "Storage", "/settings/usage", LuHardDrive);
+        let log = (85, "Audit log", "/settings/audit", LuScrollText);
+        let entry = |area, (order, label, path, icon)| {
             NavigationEntry::new(area, label, path)
                 .order(order)
                 .icon(icon)
         };
-        vec![
-            entry(Administration, 10, "Overview", "/-/admin", icons::LuGauge),
-            entry(
-                Administration,
-                20,
-                "Users",
-                "/-/admin/users",
-                icons::LuUsers,
-            ),
-            entry(
-                Administration,
-                30,
-                "Organisations",
-                "/-/admin/orgs",
-                icons::LuBuilding2,
-            ),
-            entry(
-                Administration,
-                40,
-                "Repositories",
-                "/-/admin/repos",
-                icons::LuBookMarked,
-            ),
-            entry(
-                Administration,
-                70,
-                "Audit log",
-                "/-/admin/audit",
-                icons::LuScrollText,
-            ),
-            entry(
-                Administration,
-                75,
-                "Jobs",
-                "/-/admin/jobs",
-                icons::LuListChecks,
-            ),
-            entry(
-                Administration,
-                80,
-                "Cluster",
-                "/-/admin/cluster",
-                icons::LuServer,
-            ),
-            entry(
-                Administration,
-                85,
-                "Storage",
-                "/-/admin/storage",
-                icons::LuHardDrive,
-            ),
-            entry(
-                UserSettings,
-                80,
-                "Storage",
-                "/user/settings/usage",
-                icons::LuHardDrive,
-            ),
-            entry(
-                UserSettings,
-                85,
-                "Security log",
-                "/user/settings/audit",
-                icons::LuScrollText,
-            ),
-            entry(
-                OrganizationSettings,
-                80,
-                "Storage",
-                "/settings/usage",
-                icons::LuHardDrive,
-            )
-            .audience(Audience::Billing),
-            entry(
-                OrganizationSettings,
-                85,
-                "Audit log",
-                "/settings/audit",
-                icons::LuScrollText,
-            ),
+        let mut entries = vec![
+            entry(OrganizationSettings, usage).audience(Audience::Billing),
+            entry(OrganizationSettings, log),
             NavigationEntry::new(Footer, "API", reference::PATH),
-        ]
+        ];
+        entries.extend(site.map(|link| entry(Administration, link)));
+        entries.extend(user.map(|link| entry(UserSettings, link)));
+        entries
     }
 
     fn assets(&self) -> Vec<Asset> {

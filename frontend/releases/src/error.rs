@@ -41,6 +41,8 @@ pub(crate) enum ReleaseError {
     #[error(transparent)]
     Blob(BlobError),
     #[error(transparent)]
+    Quota(#[from] domain::quotas::QuotaError),
+    #[error(transparent)]
     Db(#[from] DbError),
 }
 
@@ -81,6 +83,7 @@ impl ToFailure for ReleaseError {
             Self::View(error) => error.failure(),
             Self::Content(error) => error.failure(),
             Self::Blob(error) => error.failure(),
+            Self::Quota(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }

@@ -45,6 +45,7 @@ pub struct ReleasesModule {
 impl ReleasesModule {
     /// Creates the module.
     pub fn new(state: &Arc<AppState>) -> Self {
+        state.forge.quotas.add_source(upload::USAGE);
         Self {
             state: Arc::clone(state),
             store: ReleaseStore {

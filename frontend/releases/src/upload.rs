@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use bytes::Bytes;
+use domain::quotas::{QuotaKind, UsageSource};
 use domain::{Action, Unit};
 use frontend_core::admission::{AdmissionError, Cost, Permit, Tenant};
 use frontend_core::permission::Write;
@@ -16,6 +17,13 @@ use crate::context::Context;
 use crate::error::ReleaseError;
 use crate::limits::ASSET_BYTES;
 use crate::release::Release;
+
+/// Assets count towards the package quota of their repository's owner.
+pub(crate) const USAGE: UsageSource = UsageSource {
+    kind: QuotaKind::Packages,
+    rows: "SELECT r.owner_id, a.size FROM repositories r \
+           JOIN release_assets a ON a.repository_id = r.id WHERE r.state || '' = 'active'",
+};
 
 /// An upload that is durable but belongs to no release yet. It is collected unless it is attached.
 #[derive(Debug)]
@@ -39,6 +47,10 @@ impl Context<Write> {
         content: impl Stream<Item = Result<Bytes, E>>,
     ) -> Result<StagedFile, ReleaseError> {
         let name = asset_name(name)?.to_owned();
+        let (quotas, owner) = (&self.state.forge.quotas, &self.repo.owner);
+        quotas
+            .check(owner, QuotaKind::Packages, size.unwrap_or(1))
+            .await?;
         let options = WriteOptions {
             max_size: ASSET_BYTES,
             ..WriteOptions::new(self.state.dedup_domain(&self.repo.owner.name))
@@ -48,6 +60,9 @@ impl Context<Write> {
             ..Expected::default()
         };
         let blob = Box::pin(self.store.blobs.put(&options, &expected, content)).await?;
+        quotas
+            .charge(owner, QuotaKind::Packages, blob.blob.size)
+            .await?;
         Ok(StagedFile { name, blob })
     }
 

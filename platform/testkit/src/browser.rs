@@ -18,8 +18,13 @@ pub struct Browser {
 impl Browser {
     /// Creates a signed-out browser for the first frontend.
     pub fn new(forge: &TestForge) -> Self {
+        Self::connect(forge.address)
+    }
+
+    /// Creates a signed-out browser for the server at this address.
+    pub fn connect(address: SocketAddr) -> Self {
         Self {
-            address: forge.address,
+            address,
             cookies: Mutex::default(),
         }
     }

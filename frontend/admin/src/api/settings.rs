@@ -1,6 +1,10 @@
 //! Routes that describe what this server offers.
 
+use std::sync::Arc;
+
 use axum::Json;
+use axum::extract::State;
+use frontend_core::AppState;
 use serde::Serialize;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
@@ -70,13 +74,13 @@ pub(super) async fn ui() -> Json<GeneralUISettings> {
     operation_id = "getNodeInfo",
     responses((status = 200, body = Object)),
 )]
-pub(super) async fn node_info() -> Json<Value> {
+pub(super) async fn node_info(State(state): State<Arc<AppState>>) -> Json<Value> {
     Json(json!({
         "version": "2.1",
         "software": { "name": "devflow-code", "version": env!("CARGO_PKG_VERSION") },
         "protocols": [],
         "services": { "inbound": [], "outbound": [] },
-        "openRegistrations": false,
+        "openRegistrations": state.config.sign_up.enabled,
         "usage": { "users": {} },
         "metadata": {},
     }))

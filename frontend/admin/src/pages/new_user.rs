@@ -77,7 +77,7 @@ fn page(visitor: &Visitor, values: &NewUserForm, errors: &Errors) -> Response {
                 .autofocus(),
         )
         .field(
-            Field::email("email", "E-mail address")
+            Field::email("email", "Email address")
                 .value(&values.email)
                 .autocomplete("off")
                 .required(),

@@ -48,6 +48,8 @@ pub(super) struct AccountForm {
     admin: bool,
     #[serde(default)]
     restricted: bool,
+    #[serde(default)]
+    creates_organizations: bool,
 }
 
 impl From<&User> for AccountForm {
@@ -59,6 +61,7 @@ impl From<&User> for AccountForm {
             active: user.is_active,
             admin: user.is_admin,
             restricted: user.is_restricted,
+            creates_organizations: user.may_create_organizations,
         }
     }
 }
@@ -92,6 +95,7 @@ pub(super) async fn edit(
         is_active: Some(form.active),
         is_admin: Some(form.admin),
         is_restricted: Some(form.restricted),
+        may_create_organizations: Some(form.creates_organizations),
         ..AccountEdit::default()
     };
     let Err(error) = visitor.state().forge.accounts.edit(&user, edit).await else {
@@ -238,7 +242,7 @@ fn account_form(visitor: &Visitor, user: &User, values: &AccountForm) -> Form {
     ];
     Form::post(visitor, user_path(user))
         .field(
-            Field::email("email", "E-mail address")
+            Field::email("email", "Email address")
                 .value(&values.email)
                 .required(),
         )
@@ -258,6 +262,11 @@ fn account_form(visitor: &Visitor, user: &User, values: &AccountForm) -> Form {
             Field::checkbox("restricted", "Restricted", values.restricted)
                 .hint("Sees only repositories that they own or were given access to."),
         )
+        .field(Field::checkbox(
+            "creates_organizations",
+            "May create organisations",
+            values.creates_organizations,
+        ))
         .submit("Save account")
 }
 

@@ -15,14 +15,25 @@ use super::organizations::count_by;
 use super::search_text;
 use super::user::user_path;
 
+const KINDS: [(&str, &str); 4] = [
+    ("All", ""),
+    ("Admins", "administrators"),
+    ("Restricted", "restricted"),
+    ("Disabled", "disabled"),
+];
+
 pub(super) async fn list(_: AdminUser, visitor: Visitor) -> Result<Response, PageError> {
     let (forge, pager, text) = (
         &visitor.state().forge,
         Pager::new(&visitor),
         search_text(&visitor),
     );
+    let kind = visitor.query("kind").unwrap_or_default();
     let filter = UserFilter {
         text: &text,
+        is_admin: (kind == "administrators").then_some(true),
+        is_active: (kind == "disabled").then_some(false),
+        is_restricted: (kind == "restricted").then_some(true),
         ..UserFilter::default()
     };
     let page = forge
@@ -34,12 +45,17 @@ pub(super) async fn list(_: AdminUser, visitor: Visitor) -> Result<Response, Pag
     let content = html! {
         (Heading::page("Users").description(plural(page.total, "user", "users"))
             .action(Button::link("New user", "/-/admin/users/new").icon(icons::LuPlus).primary()))
-        div.tools { (search_form(&visitor, "Search by name or whole e-mail address")) }
+        div.tools {
+            (search_form(&visitor, "Search by name or whole email address"))
+            div.button-group {
+                @for (label, value) in KINDS { (Button::link(label, visitor.query_with("kind", value)).pressed(kind == value)) }
+            }
+        }
         @if page.items.is_empty() {
-            (EmptyState::new(icons::LuUsers, "No users found", "Search for a part of a name, or for a whole e-mail address."))
+            (EmptyState::new(icons::LuUsers, "No users found", "Search for a part of a name, or for a whole email address."))
         } @else {
             div.card.scroll { table.data {
-                thead { tr { th { "User" } th.optional { "E-mail address" } th.number { "Repositories" } th.optional { "Joined" } } }
+                thead { tr { th { "User" } th.optional { "Email address" } th.number { "Repositories" } th.optional { "Joined" } } }
                 tbody {
                     @for user in &page.items {
                         tr {

@@ -26,80 +26,42 @@ async fn read_all(forge: &TestForge, user: &str, path: &str) -> (Value, usize) {
     (events.into(), pages)
 }
 
+/// One search per line: user, path, and the targets found.
+const SEARCHES: &str = "
+root /admin/audit?action=repository.cr acme/shared alice/own bob/other
+root /admin/audit?action=Repository.*&actor=ALICE acme/shared alice/own
+root /admin/audit?action=repository&owner=acme acme/shared
+root /admin/audit?repository=bob/other bob/other
+root /admin/audit?q=+B/OTH+&since=2020-01-01 bob/other
+root /admin/audit?until=2020-01-01T00:00:00%2B01:00
+root /admin/audit?q=%25&action=%00&actor=%00&repository=%00/%00
+alice /user/audit?action=repository acme/shared alice/own
+alice /user/audit?repository=bob/other
+alice /user/audit?owner=bob
+alice /user/audit?action=quota alice
+alice /user/audit?action=quota&q=127.0.0.1
+alice /orgs/acme/audit?action=repository acme/shared
+alice /orgs/acme/audit?repository=alice/own
+";
+
 #[tokio::test]
 async fn each_viewer_searches_only_their_part_of_the_log() {
     let forge = start().await;
     create_acme(&forge).await;
-    ok(
-        &forge,
-        "alice",
-        "POST /user/repos",
-        json!({ "name": "own", "private": true }),
-    )
-    .await;
-    ok(
-        &forge,
-        "alice",
-        "POST /orgs/acme/repos",
-        json!({ "name": "shared" }),
-    )
-    .await;
-    ok(
-        &forge,
-        "bob",
-        "POST /user/repos",
-        json!({ "name": "other", "private": true }),
-    )
-    .await;
-    ok(
-        &forge,
-        "root",
-        "PATCH /admin/quotas/alice",
-        json!({ "git": "1 GB" }),
-    )
-    .await;
-    for (user, path, expected) in [
-        (
-            "root",
-            "/admin/audit?action=repository.cr",
-            "acme/shared alice/own bob/other",
-        ),
-        (
-            "root",
-            "/admin/audit?action=Repository.*&actor=ALICE",
-            "acme/shared alice/own",
-        ),
-        (
-            "root",
-            "/admin/audit?action=repository&owner=acme",
-            "acme/shared",
-        ),
-        ("root", "/admin/audit?repository=bob/other", "bob/other"),
-        (
-            "root",
-            "/admin/audit?q=+B/OTH+&since=2020-01-01",
-            "bob/other",
-        ),
-        ("root", "/admin/audit?until=2020-01-01T00:00:00%2B01:00", ""),
-        (
-            "root",
-            "/admin/audit?q=%25&action=%00&actor=%00&repository=%00/%00",
-            "",
-        ),
-        (
-            "alice",
-            "/user/audit?action=repository",
-            "acme/shared alice/own",
-        ),
-        ("alice", "/user/audit?repository=bob/other", ""),
-        ("alice", "/user/audit?owner=bob", ""),
-        ("alice", "/user/audit?action=quota&q=127.0.0.1", ""),
-        ("alice", "/orgs/acme/audit?action=repository", "acme/shared"),
-        ("alice", "/orgs/acme/audit?repository=alice/own", ""),
+    for (user, line, name) in [
+        ("alice", "POST /user/repos", "own"),
+        ("alice", "POST /orgs/acme/repos", "shared"),
+        ("bob", "POST /user/repos", "other"),
     ] {
-        let mut targets = column(&get(&forge, user, path).await, "target");
+        ok(&forge, user, line, json!({ "name": name, "private": true })).await;
+    }
+    let quota = json!({ "git": "1 GB" });
+    ok(&forge, "root", "PATCH /admin/quotas/alice", quota).await;
+    for line in SEARCHES.trim().lines() {
+        let words: Vec<_> = line.split(' ').collect();
+        let mut targets = column(&get(&forge, words[0], words[1]).await, "target");
         targets.sort();
-        assert_eq!(targets.join(" "), expected, "{path}");
+        assert_eq!(targets, words[2..], "{line}");
     }
     let address = async |user, path| column(&get(&forge, user, path).await, "address");
     assert_eq!(
@@ -107,6 +69,28 @@ async fn each_viewer_searches_only_their_part_of_the_log() {
         ["127.0.0.1"]
     );
     assert_eq!(address("alice", "/user/audit?action=quota").await, [""]);
+
+    // Events outlive their account and repository, and are found by the recorded names.
+    ok(
+        &forge,
+        "root",
+        "DELETE /admin/users/bob?purge=true",
+        Value::Null,
+    )
+    .await;
+    let events = get(
+        &forge,
+        "root",
+        "/admin/audit?actor=bob&repository=bob/other",
+    )
+    .await;
+    assert_eq!(column(&events, "action"), ["repository.create"]);
+}
+
+#[tokio::test]
+async fn other_viewers_and_invalid_parameters_are_refused() {
+    let forge = start().await;
+    create_acme(&forge).await;
     for (user, path, status) in [
         ("alice", "/admin/audit", 403),
         ("alice", "/admin/audit/export", 403),
@@ -140,22 +124,6 @@ async fn each_viewer_searches_only_their_part_of_the_log() {
             .status,
         403
     );
-
-    // Events outlive their account and repository, and are found by the recorded names.
-    ok(
-        &forge,
-        "root",
-        "DELETE /admin/users/bob?purge=true",
-        Value::Null,
-    )
-    .await;
-    let events = get(
-        &forge,
-        "root",
-        "/admin/audit?actor=bob&repository=bob/other",
-    )
-    .await;
-    assert_eq!(column(&events, "action"), ["repository.create"]);
 }
 
 #[tokio::test]

@@ -10,6 +10,7 @@ use frontend_admin::{
 };
 use frontend_core::config::Config;
 use frontend_orgs::OrgsModule;
+use frontend_releases::ReleasesModule;
 use platform_testkit::forge::Builder;
 use platform_testkit::{Request, Response, TestForge};
 use registry_core::{Registry, RegistryModule};
@@ -61,6 +62,7 @@ pub(crate) fn builder() -> Builder {
         let registry = Registry::new(state, registry_core::Config::default());
         vec![
             Box::new(OrgsModule::new(state)),
+            Box::new(ReleasesModule::new(state)),
             Box::new(AdminModule::new(state).with_cluster(Arc::new(DegradedCluster))),
             Box::new(RegistryModule::new(&registry)),
             Box::new(OciModule::new(state, &registry)),

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 mod audit;
+mod events;
 mod harness;
 mod pages;
 mod quotas;

@@ -72,7 +72,7 @@ async fn only_administrators_get_in_and_every_form_checks_its_token() {
 }
 
 #[tokio::test]
-async fn a_user_is_created_edited_reset_and_deleted() {
+async fn a_user_is_created_and_edited() {
     let forge = start().await;
     let (root, new) = (Browser::sign_in(&forge, "root").await, "/-/admin/users/new");
     let mut fields = [
@@ -108,14 +108,26 @@ async fn a_user_is_created_edited_reset_and_deleted() {
     .await;
     let edited = dave().await.unwrap();
     assert!(edited.is_restricted && !edited.is_admin && edited.visibility.as_str() == "limited");
-    let listed = root.page("/-/admin/users?q=DAV").await;
-    assert!(listed.contains("restricted") && !listed.contains("alice@"));
+    for query in ["q=DAV", "kind=restricted"] {
+        let listed = root.page(&format!("/-/admin/users?{query}")).await;
+        assert!(listed.contains("dave@") && !listed.contains("alice@"));
+    }
     let own = "/-/admin/users/root/edit";
     assert_has(
         &root.submit(own, own, &[("admin", "false")]).await.text(),
         &["last active administrator"],
     );
+}
 
+#[tokio::test]
+async fn a_password_is_reset_and_a_user_deleted() {
+    let forge = start().await;
+    forge.user("dave").await;
+    let dave = async || forge.forge.accounts.by_name("dave").await.unwrap();
+    let (root, page) = (
+        Browser::sign_in(&forge, "root").await,
+        "/-/admin/users/dave/edit",
+    );
     let reset = "/-/admin/users/dave/password";
     assert_eq!(
         root.submit(page, reset, &[("password", "short")])

@@ -23,6 +23,10 @@ async fn add_file(work: &Path, name: &str, content: &[u8]) {
     git(work, &["commit", "-q", "-m", name]).await;
 }
 
+async fn set_limits(forge: &TestForge, limits: Value) {
+    ok(forge, "root", "PATCH /admin/quotas/alice", limits).await;
+}
+
 async fn used(forge: &TestForge, kind: &str) -> usize {
     get(forge, "alice", "/user/quota").await[kind]["used"]
         .as_u64()
@@ -65,13 +69,7 @@ async fn a_push_over_the_git_quota_is_refused_until_space_is_freed() {
     );
 
     // Far over quota, refs can still be deleted, or created without new objects.
-    ok(
-        &forge,
-        "root",
-        "PATCH /admin/quotas/alice",
-        json!({ "git": 0 }),
-    )
-    .await;
+    set_limits(&forge, json!({ "git": 0 })).await;
     git(&first, &["push", &first_url, ":old", "main:new"]).await;
     add_file(&first, "c", &noise(3, 60 * KIB)).await;
     assert_has(
@@ -93,13 +91,7 @@ async fn a_push_over_the_git_quota_is_refused_until_space_is_freed() {
         "a refused pack is not kept"
     );
 
-    ok(
-        &forge,
-        "root",
-        "PATCH /admin/quotas/alice",
-        json!({ "git": "default" }),
-    )
-    .await;
+    set_limits(&forge, json!({ "git": "default" })).await;
     ok(&forge, "alice", "DELETE /repos/alice/first", Value::Null).await;
     assert_eq!(used(&forge, "git").await, 0);
     git(&second, &["push", &second_url, "main"]).await;
@@ -139,13 +131,7 @@ async fn ssh_setting(forge: &TestForge) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_lfs_upload_over_quota_is_refused_over_http_and_ssh() {
     let forge = start().await;
-    ok(
-        &forge,
-        "root",
-        "PATCH /admin/quotas/alice",
-        json!({ "lfs": " 100 kib " }),
-    )
-    .await;
+    set_limits(&forge, json!({ "lfs": " 100 kib " })).await;
     let work = init(&forge, "work").await;
     git(&work, &["lfs", "install", "--local"]).await;
     git(&work, &["lfs", "track", "*.bin"]).await;
@@ -192,13 +178,7 @@ async fn an_lfs_upload_over_quota_is_refused_over_http_and_ssh() {
         assert_eq!(response.status, 403);
         assert_has(&response.message(), &[message]);
     }
-    ok(
-        &forge,
-        "root",
-        "PATCH /admin/quotas/alice",
-        json!({ "lfs": 120 * KIB }),
-    )
-    .await;
+    set_limits(&forge, json!({ "lfs": 120 * KIB })).await;
     git(&work, &["-c", &setting, "push", &ssh, "main"]).await;
     assert_eq!(used(&forge, "lfs").await, 120 * KIB);
     ok(&forge, "alice", "DELETE /repos/alice/big", Value::Null).await;
@@ -261,7 +241,43 @@ async fn an_image_over_quota_is_denied_until_another_is_deleted() {
 }
 
 #[tokio::test]
-async fn administrators_set_limits_and_owners_and_billing_members_see_them() {
+async fn release_assets_count_towards_the_package_quota() {
+    let forge = start_with(builder(), |config| {
+        config.quotas.packages_bytes = Some(1000)
+    })
+    .await;
+    let repository = json!({ "name": "app", "auto_init": true });
+    ok(&forge, "alice", "POST /user/repos", repository).await;
+    let (releases, tag) = ("/repos/alice/app/releases", json!({ "tag_name": "v1" }));
+    let id = ok(&forge, "alice", &format!("POST {releases}"), tag).await["id"].take();
+    let upload = |name: &str| {
+        let request = Request::new(
+            "POST",
+            &format!("/api/v1{releases}/{id}/assets?name={name}"),
+        );
+        forge.send(
+            request
+                .by("alice")
+                .body("application/octet-stream", [7; 600]),
+        )
+    };
+    assert_eq!(upload("first").await.status, 201);
+    assert_has(
+        &upload("second").await.message(),
+        &["alice uses 600 B of 1000 B"],
+    );
+    ok(
+        &forge,
+        "alice",
+        &format!("DELETE {releases}/{id}"),
+        Value::Null,
+    )
+    .await;
+    assert_eq!(used(&forge, "packages").await, 0);
+}
+
+#[tokio::test]
+async fn limits_are_set_and_read_by_rest() {
     let forge = start_with(builder(), |config| config.quotas.lfs_bytes = Some(1 << 20)).await;
     create_acme(&forge).await;
     let changed = ok(
@@ -314,7 +330,14 @@ async fn administrators_set_limits_and_owners_and_billing_members_see_them() {
             422
         );
     }
+}
 
+#[tokio::test]
+async fn limits_are_set_on_a_page_and_owners_and_billing_members_see_them() {
+    let forge = start_with(builder(), |config| config.quotas.lfs_bytes = Some(1 << 20)).await;
+    create_acme(&forge).await;
+    let limits = json!({ "git": "1.5GB", "lfs": -1 });
+    ok(&forge, "root", "PATCH /admin/quotas/acme", limits).await;
     let (root, path) = (
         Browser::sign_in(&forge, "root").await,
         "/-/admin/storage/acme",

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use domain::avatars::AvatarHolder;
 use domain::lfs::LfsObject;
 use domain::limits::LFS_BATCH;
+use domain::quotas::QuotaKind;
 use domain::repositories::{NewRepository, TopicSet};
 use domain::{Namespace, Repository, Unit};
 use frontend_core::api::ApiError;
@@ -168,6 +169,9 @@ async fn write_content(
     ids.dedup();
     for ids in ids.chunks(LFS_BATCH) {
         let objects = lfs.find(template.key, ids).await?;
+        let bytes = objects.iter().map(|object| object.size).sum();
+        let (quotas, owner) = (&state.forge.quotas, &writer.repository.owner);
+        quotas.charge(owner, QuotaKind::Lfs, bytes).await?;
         lfs.copy(template, &writer.repository, &objects).await?;
     }
     let write = writer.write(move |context| {
