@@ -1,6 +1,7 @@
 use axum::extract::Path;
 use axum::response::Response;
 use domain::Repository;
+use frontend_core::permission::Downloadable;
 use frontend_ui::components::{Button, copy_button, relative_seconds};
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
