@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use domain::avatars::AvatarHolder;
+use domain::avatars::AvatarHolder;
 use domain::lfs::LfsObject;
 use domain::limits::LFS_BATCH;
 use domain::quotas::QuotaKind;
@@ -73,7 +74,7 @@ pub(crate) async fn generate(
     };
     let commit = initial_commit(state, committer)?;
     let repositories = &state.forge.repositories;
-    let repository = repositories.create(namespace, new).await?;
+    let mut repository = repositories.create(namespace, new).await?;
     let fill = async {
         if let Some(content) = content {
             let writer = committer.writer(state, repository.clone(), Unit::Code);

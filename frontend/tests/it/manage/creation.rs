@@ -276,8 +276,19 @@ async fn a_template_gives_one_commit_its_lfs_files_and_its_topics() {
     }
     git(&work, &["push", "-q"]).await;
     call(&forge, "alice", "PUT /repos/alice/starter/topics/rust", 204).await;
+    // The header of a GIF image of one pixel.
+    let image = json!({"image": "R0lGODlhAQABAAAAACwAAAAAAQABAAACAA=="});
+    send(
+        &forge,
+        "alice",
+        "POST /repos/alice/starter/avatar",
+        image,
+        204,
+    )
+    .await;
     let generate = "POST /repos/alice/starter/generate";
-    let options = json!({"owner": "bob", "name": "app", "git_content": true, "topics": true, "private": true});
+    let options = json!({"owner": "bob", "name": "app", "git_content": true, "topics": true,
+        "avatar": true, "private": true});
     assert!(
         send(&forge, "bob", generate, options.clone(), 422)
             .await
@@ -317,6 +328,7 @@ async fn a_template_gives_one_commit_its_lfs_files_and_its_topics() {
         (&json!(["rust"]), &json!("trunk"))
     );
     send(&forge, "bob", generate, options, 409).await;
+    assert!(app["avatar_url"].as_str().unwrap().contains("/bob/app?v="));
     check_independence(&forge, objects).await;
 }
 
