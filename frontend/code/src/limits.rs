@@ -59,6 +59,9 @@ pub(crate) const MAX_COMMIT_TEXT_BYTES: usize = 64 << 10;
 /// The longest symlink target that is returned, in bytes. No system follows a longer one.
 pub(crate) const MAX_SYMLINK_BYTES: u64 = 4096;
 
+/// The longest path that has a page, in bytes.
+pub(crate) const MAX_PAGE_PATH_BYTES: usize = 4096;
+
 /// The most symbolic links that are followed in one path.
 pub(crate) const MAX_SYMLINK_HOPS: usize = 8;
 

@@ -3,7 +3,7 @@
 /// The largest Markdown document that is rendered, in bytes.
 pub const MAX_MARKDOWN_BYTES: usize = 1 << 20;
 
-/// The most HTML that a document may expand to before it is sanitised, in bytes.
+/// The most HTML that a document may expand to, in bytes.
 pub const MAX_HTML_BYTES: usize = 8 << 20;
 
 /// The deepest nesting of elements in a document. Deeper tags are dropped and their text is kept.
@@ -11,6 +11,9 @@ pub const MAX_HTML_DEPTH: usize = 100;
 
 /// The most attributes that are read from one tag.
 pub const MAX_ATTRIBUTES: usize = 16;
+
+/// The most images in one `srcset`.
+pub const MAX_IMAGE_SOURCES: usize = 16;
 
 /// The work that one highlighter does, in bytes of ordinary lines. Further text stays plain.
 pub const MAX_HIGHLIGHT_WORK: usize = 768 << 10;

@@ -24,6 +24,8 @@ use runtime::run_blocking;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
+use crate::limits::MAX_PAGE_PATH_BYTES;
+
 /// The largest request body, in bytes. JSON escapes make a text longer.
 const BODY_BYTES: usize = 2 * MAX_MARKDOWN_BYTES;
 
@@ -158,6 +160,11 @@ fn render(option: &MarkupOption, base: &BaseUrl) -> Result<String, ApiError> {
     }
     if mode == "file" && !option.file_path.is_empty() && !is_markdown(&option.file_path) {
         return Err(ApiError::invalid("only Markdown files can be rendered"));
+    }
+    if option.context.len().max(option.file_path.len()) > MAX_PAGE_PATH_BYTES {
+        let limit = MAX_PAGE_PATH_BYTES;
+        let message = format!("the context and the file path may have {limit} bytes each");
+        return Err(ApiError::invalid(message));
     }
     let (links, directory) = parse_context(option, base).unzip();
     let resolver = |link: &Link| match &links {

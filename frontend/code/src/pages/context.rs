@@ -17,6 +17,7 @@ use maud::Markup;
 
 use crate::api::Accounts;
 use crate::content::RevisionError;
+use crate::limits::MAX_PAGE_PATH_BYTES;
 use crate::pages::location::Location;
 
 /// The context of a page about a repository's code. As an extractor it requires read access.
@@ -41,7 +42,12 @@ impl CodePage {
 
     /// Resolves the revision and path at the end of an address.
     pub(super) async fn locate(&self, text: &str) -> Result<Location, RevisionError> {
-        Location::find(&self.view, &self.repo, text).await
+        let location = Location::find(&self.view, &self.repo, text).await?;
+        // A page repeats its path in many links.
+        match location.path.len() <= MAX_PAGE_PATH_BYTES {
+            true => Ok(location),
+            false => Err(RevisionError::NotFound(location.name)),
+        }
     }
 
     /// Returns the name of the default branch, which may not exist yet.

@@ -119,6 +119,9 @@ fn rate(path: &str, pattern: &str) -> Option<Rating> {
     if pattern.is_empty() {
         return Some(Rating::default());
     }
+    if pattern.len() > path.len() {
+        return None;
+    }
     let path = path.to_ascii_lowercase();
     let name_start = path.rfind('/').map_or(0, |slash| slash + 1);
     if let Some(start) = path.rfind(pattern) {

@@ -9,13 +9,15 @@ use super::Options;
 use super::links::{self, LinkKind};
 use super::tokens::{Tag, Token, tokenize, unescape};
 use crate::highlight::{Highlighter, Language};
+use crate::limits::{MAX_HTML_BYTES, MAX_IMAGE_SOURCES};
 
 const ID_PREFIX: &str = "user-content-";
 
 /// The most tokens of a heading from which its anchor is made.
 const MAX_HEADING_TOKENS: usize = 100;
 
-pub(super) fn finish(html: &str, options: &Options<'_>) -> String {
+/// Returns `None` if the result exceeds [`MAX_HTML_BYTES`], as many long links can make it.
+pub(super) fn finish(html: &str, options: &Options<'_>) -> Option<String> {
     let tokens: Vec<Token<'_>> = tokenize(html).collect();
     let mut writer = Writer {
         output: String::with_capacity(html.len() * 3 / 2),
@@ -51,8 +53,11 @@ pub(super) fn finish(html: &str, options: &Options<'_>) -> String {
             }
         }
         index += 1;
+        if writer.output.len() > MAX_HTML_BYTES {
+            return None;
+        }
     }
-    writer.output
+    Some(writer.output)
 }
 
 fn is_heading(tag: &Tag<'_>) -> bool {
@@ -179,7 +184,11 @@ impl Writer<'_> {
             let (url, size) = source.split_at(source.find(' ').unwrap_or(source.len()));
             self.media_url(url) + size
         };
-        let sources: Vec<String> = sources.split(", ").map(resolve).collect();
+        let sources: Vec<String> = sources
+            .split(", ")
+            .take(MAX_IMAGE_SOURCES)
+            .map(resolve)
+            .collect();
         sources.join(", ")
     }
 

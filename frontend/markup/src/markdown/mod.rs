@@ -95,7 +95,8 @@ pub fn render_fragment(text: &str, options: &Options<'_>) -> Result<Markup, Mark
         return Err(MarkdownError::TooComplex);
     }
     let html = sanitize::sanitize(&balance::balance(&html));
-    Ok(PreEscaped(finish::finish(&html, options)))
+    let html = finish::finish(&html, options);
+    html.map(PreEscaped).ok_or(MarkdownError::TooComplex)
 }
 
 fn comrak_options(options: &Options<'_>) -> comrak::Options<'static> {

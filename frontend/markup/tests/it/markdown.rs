@@ -245,3 +245,10 @@ fn oversized_and_pathological_documents_are_bounded() {
     let text = format!("<p>{open}{}", "<p>a".repeat(2_000));
     assert!(render(&text).len() < 2 * text.len());
 }
+
+#[test]
+fn resolved_links_count_towards_the_limit() {
+    let resolver = |_: &Link| "a".repeat(100_000);
+    let html = render_fragment(&"[a](b) ".repeat(100), &Options::new(&resolver));
+    assert_eq!(html.err(), Some(MarkdownError::TooComplex));
+}

@@ -2,6 +2,7 @@ use serde_json::json;
 
 use super::{API, GIF, PAGE, Project, assert_contains, utf16};
 use crate::clone_and_push::create;
+use crate::forge::TestForge;
 use crate::http::Request;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -262,4 +263,21 @@ async fn text_in_other_encodings_is_decoded_for_display() {
     assert_eq!(raw.body, LATIN);
     let patch = api("git/commits/main.diff").await.body;
     assert!(patch.windows(LATIN.len()).any(|line| line == LATIN));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_side_bar_names_topics_and_the_licence() {
+    let forge = TestForge::start().await;
+    forge.user("alice").await;
+    let options = json!({"name": "project", "auto_init": true, "license": "MIT"});
+    let create = Request::new("POST", "/api/v1/user/repos").json(&options);
+    assert_eq!(forge.send(create.by("alice")).await.status, 201);
+    let topic = Request::new("PUT", &format!("{API}/topics/tools"));
+    assert_eq!(forge.send(topic.by("alice")).await.status, 204);
+    let expected = [
+        "MIT license",
+        "/explore/repos?q=tools&amp;topic=1",
+        "0 stars",
+    ];
+    assert_contains(&forge.get(PAGE).await.text(), &expected);
 }

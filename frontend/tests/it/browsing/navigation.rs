@@ -63,6 +63,8 @@ async fn files_refs_and_text_can_be_found() {
             &["1 line in 1 file"],
         )
         .await;
+    let deep = format!("/search/branch/main{}", "/a".repeat(3000));
+    assert_eq!(project.status(&deep).await, 404);
     assert_eq!(project.status("/search?q=(&regex=true").await, 422);
     assert_eq!(
         project.status("/commits/branch/main?page=4294967295").await,

@@ -3,11 +3,14 @@ use serde_json::json;
 
 use super::{assert_contains, utf16};
 
+fn post(path: &str) -> Request {
+    Request::new("POST", &format!("/api/v1/{path}"))
+}
+
 #[tokio::test]
 async fn anonymous_clients_can_render_markdown() {
     const SITE: &str = "http://forge.example/alice/project";
     let forge = TestForge::start().await;
-    let post = |path: &str| Request::new("POST", &format!("/api/v1/{path}"));
     let text = "[a](../a.md) ![b](b.png)\n[[Page]] <img src=x onerror=a>";
     let context = "/alice/project/src/branch/fix/1/docs";
     for (option, expected) in [
@@ -52,7 +55,11 @@ async fn anonymous_clients_can_render_markdown() {
         .send(post("markdown/raw").body("text/plain", utf16("*é*")))
         .await;
     assert_eq!(raw.text(), "<p><em>é</em></p>\n");
+}
 
+#[tokio::test]
+async fn texts_that_cannot_be_rendered_are_refused_with_the_cause() {
+    let forge = TestForge::start().await;
     for (request, status, cause) in [
         (post("markup").json(&json!({"Mode": "other"})), 422, "mode"),
         (
@@ -69,6 +76,11 @@ async fn anonymous_clients_can_render_markdown() {
             post("markdown/raw").body("text/plain", "a".repeat(10_000_000)),
             413,
             "limit is 1 MiB",
+        ),
+        (
+            post("markup").json(&json!({"Context": "a/".repeat(3000)})),
+            422,
+            "4096 bytes",
         ),
         (post("user/repos").json(&json!({"name": "a"})), 401, ""),
     ] {

@@ -3,11 +3,12 @@
 use domain::{Action, Unit};
 use frontend_ui::components::{Button, external_link, icon};
 use frontend_ui::error::PageError;
-use frontend_ui::format::plural;
+use frontend_ui::format::{encode_query, plural};
 use frontend_ui::{Icon, icons};
 use git_services::LanguageSize;
 use maud::{Markup, html};
 
+use crate::manage::licenses;
 use crate::pages::context::CodePage;
 use crate::pages::location::Location;
 
@@ -40,11 +41,19 @@ const OTHER_COLOUR: &str = "#b4bcc8";
 
 pub(super) async fn render(
     page: &CodePage,
-    _location: &Location,
+    location: &Location,
     has_readme: bool,
     languages: &[LanguageSize],
 ) -> Result<Markup, PageError> {
     let (repo, viewer) = (&page.repo, &page.visitor.viewer);
+    let topics = page
+        .visitor
+        .state()
+        .forge
+        .repositories
+        .topics(repo.key)
+        .await?;
+    let licenses = licenses::detect(&page.view, location.tip).await?;
     let count = |symbol: Icon, count: u64, one: &str, many: &str| {
         let label = html! { (icon(symbol)) (plural(count, one, many)) };
         html! { li { @if count > 0 { a href={ (page.url) "/" (many) } { (label) } } @else { span { (label) } } } }
@@ -58,12 +67,18 @@ pub(super) async fn render(
             }
             @if !repo.description.is_empty() {
                 p.about-description { (repo.description) }
-            } @else if repo.website.is_empty() {
+            } @else if repo.website.is_empty() && topics.is_empty() {
                 p.faint { "No description, website or topics." }
             }
             @if !repo.website.is_empty() { div.about-website { (icon(icons::LuLink)) (external_link(&repo.website)) } }
+            @if !topics.is_empty() {
+                div.topics { @for topic in &topics { a.topic href={ "/explore/repos?q=" (encode_query(topic)) "&topic=1" } { (topic) } } }
+            }
             ul.about-links {
                 @if has_readme { li { a href="#readme" { (icon(icons::LuBookOpen)) "Readme" } } }
+                @for license in licenses.iter() {
+                    li { a href=(location.url("src", &license.path)) title=(license.name) { (icon(icons::LuScale)) (license.id) " license" } }
+                }
                 (count(icons::LuStar, repo.star_count, "star", "stars"))
                 (count(icons::LuEye, repo.watcher_count, "watcher", "watchers"))
                 @if repo.allows(viewer, Action::Read, Unit::Releases) { (count(icons::LuTag, repo.release_count, "release", "releases")) }
