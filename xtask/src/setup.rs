@@ -15,6 +15,9 @@ const PACKAGES: &[(&str, &str)] = &[
     ("openssh-client", "/usr/bin/ssh"),
     // For the tests of LFS.
     ("git-lfs", "/usr/bin/git-lfs"),
+    // For the tests of signatures.
+    ("gpg", "/usr/bin/gpg"),
+    ("gpg-agent", "/usr/bin/gpg-agent"),
     // For the tests in network namespaces.
     ("iproute2", "/bin/ip"),
     ("g++", "/usr/bin/g++"),
