@@ -8,8 +8,11 @@ use storage_node_api::metadata::MigrateError;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
 use crate::avatars::PurgeAvatar;
+use crate::gpg_keys::GpgKeys;
 use crate::lfs::PurgeLfs;
 use crate::quotas::{QuotaDefaults, Quotas};
+use crate::secrets::{Keyring, Secrets};
+use crate::two_factor::TwoFactor;
 use crate::{
     Accounts, Commits, Keys, Leases, Lfs, Organizations, PasswordCost, PushCertificates,
     Repositories, Tokens, migrations, social,
@@ -28,8 +31,14 @@ pub struct Forge {
     pub organizations: Organizations,
     /// Access tokens and sessions.
     pub tokens: Tokens,
-    /// Their keys, those of repositories, and the forge's own.
+    /// SSH keys of accounts and repositories.
     pub keys: Keys,
+    /// OpenPGP keys of accounts.
+    pub gpg_keys: GpgKeys,
+    /// Two-factor authentication.
+    pub two_factor: TwoFactor,
+    /// Encryption at rest, and the host keys.
+    pub secrets: Secrets,
     /// Large files of repositories.
     pub lfs: Lfs,
     /// Storage limits of users and organisations.
@@ -56,8 +65,12 @@ impl Forge {
         repositories.add_purge_step(Arc::new(PurgeAvatar(blobs.clone())));
         let accounts = Accounts::new(db.clone(), blobs.clone(), cost);
         accounts.add_owned_data(social::OWNED_DATA);
+        let secrets = Secrets::new(db.clone(), Keyring::default());
         Self {
             organizations: Organizations::new(db.clone(), accounts.clone()),
+            gpg_keys: GpgKeys::new(db.clone(), accounts.clone()),
+            two_factor: TwoFactor::new(db.clone(), secrets.clone()),
+            secrets,
             accounts,
             tokens: Tokens::new(db.clone()),
             keys: Keys::new(db.clone()),
@@ -104,6 +117,14 @@ impl Forge {
     pub fn with_blobs(mut self, blobs: Blobs) -> Self {
         self.lfs = Lfs::new(self.db.clone(), blobs.clone());
         self.blobs = blobs;
+        self
+    }
+
+    /// Sets the encryption keys, of which there are none by default.
+    #[must_use]
+    pub fn with_keyring(mut self, keyring: Keyring) -> Self {
+        self.secrets = Secrets::new(self.db.clone(), keyring);
+        self.two_factor = TwoFactor::new(self.db.clone(), self.secrets.clone());
         self
     }
 

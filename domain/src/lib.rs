@@ -17,6 +17,8 @@ pub mod accounts;
 pub mod audit;
 pub mod avatars;
 mod forge;
+pub mod gpg_keys;
+mod guarded;
 mod id;
 mod jobs;
 pub mod keys;
@@ -31,10 +33,12 @@ pub mod quotas;
 pub mod repositories;
 mod schema;
 mod search;
+pub mod secrets;
 pub mod social;
 #[cfg(test)]
 mod testing;
 pub mod tokens;
+pub mod two_factor;
 
 pub use accounts::{Accounts, PasswordCost, User};
 pub use forge::Forge;

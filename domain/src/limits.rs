@@ -117,6 +117,24 @@ pub const RSA_BITS_MAX: usize = 8192;
 /// Keys of one account, and of one repository.
 pub const KEYS_PER_OWNER: u64 = 200;
 
+/// OpenPGP keys of one account.
+pub const GPG_KEYS_PER_ACCOUNT: usize = 30;
+
+/// How often the token changes that proves possession of an OpenPGP key. The previous one stays valid.
+pub const GPG_TOKEN_PERIOD: Duration = Duration::from_secs(3600);
+
+/// Wrong two-factor codes of one account in a [`TWO_FACTOR_WINDOW`].
+pub const TWO_FACTOR_FAILURES: u32 = 5;
+
+/// How long wrong two-factor codes count.
+pub const TWO_FACTOR_WINDOW: Duration = Duration::from_secs(15 * 60);
+
+/// Recovery codes that an account gets at a time.
+pub const RECOVERY_CODES: usize = 10;
+
+/// The most characters kept of a session's `User-Agent` header.
+pub const USER_AGENT_CHARS: usize = 256;
+
 /// The longest certificate of a signed push that is kept, in bytes: about 200 refs.
 pub const CERTIFICATE_BYTES: usize = 32 << 10;
 

@@ -3,7 +3,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::Forge;
-use frontend_accounts::{AccountsModule, JobsModule};
+use frontend_accounts::{AccountsModule, JobsModule, SecurityModule};
 use frontend_code::CodeModule;
 use frontend_core::request::Scheme;
 use frontend_core::{AppState, Endpoints, Module};
@@ -83,6 +83,7 @@ impl Frontend {
             Box::new(CodeModule),
             Box::new(HomeModule),
             Box::new(AccountsModule::new(&state)),
+            Box::new(SecurityModule::new(&state)),
             Box::new(JobsModule),
         ];
         modules.extend(features);

@@ -37,6 +37,7 @@ pub(crate) fn build(
         pages = pages.merge(routes.1);
         protocols = protocols.merge(routes.2);
     }
+    let pages = pages.layer(from_fn(frontend_accounts::serve_public_keys));
     let navigation = modules.iter().flat_map(|module| module.navigation());
     let assets = modules.iter().flat_map(|module| module.assets());
     let former_names = from_fn_with_state(Arc::clone(state), redirect_former_name);

@@ -13,7 +13,7 @@ use frontend_core::error::error_chain;
 use frontend_core::request::drain_body;
 use frontend_core::{AppState, Module};
 use http::StatusCode;
-use platform_db::Schema;
+use platform_db::{DbError, Schema};
 use storage_node_api::metadata::MigrateError;
 use tokio::sync::watch;
 
@@ -26,12 +26,15 @@ const PLATFORM: &[Schema] = &[
     platform_blobs::SCHEMA,
 ];
 
-/// A failure to bring one module's tables up to date.
+/// A failure to prepare the database.
 #[derive(Debug, thiserror::Error)]
-#[error("migrate the tables of {module}")]
-pub struct SchemaError {
-    module: &'static str,
-    source: MigrateError,
+pub enum SchemaError {
+    /// A module's tables could not be brought up to date.
+    #[error("migrate the tables of {0}")]
+    Migrate(&'static str, #[source] MigrateError),
+    /// The encryption key of a new installation could not be recorded.
+    #[error("record the encryption key")]
+    EncryptionKey(#[from] DbError),
 }
 
 /// Applies migrations and tracks whether all are applied.
@@ -56,7 +59,8 @@ impl Migrator {
     pub(crate) async fn migrate(&self) -> Result<(), SchemaError> {
         let module = "accounts and repositories";
         let migrated = self.state.forge.migrate().await;
-        migrated.map_err(|source| SchemaError { module, source })?;
+        migrated.map_err(|source| SchemaError::Migrate(module, source))?;
+        self.state.forge.secrets.initialize().await?;
         self.migrate_modules().await?;
         if !*self.is_ready.borrow() {
             tracing::info!("packages and jobs start when all storage nodes are upgraded");
@@ -69,10 +73,7 @@ impl Migrator {
             match self.state.forge.db.migrate(schema).await {
                 Ok(()) => {}
                 Err(MigrateError::UpgradePending) => return Ok(()),
-                Err(source) => {
-                    let module = schema.module;
-                    return Err(SchemaError { module, source });
-                }
+                Err(source) => return Err(SchemaError::Migrate(schema.module, source)),
             }
         }
         self.is_ready.send_replace(true);

@@ -25,6 +25,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "platform-blobs",
             "platform-db",
             "platform-jobs",
+            "platform-openpgp",
             "platform-secrets",
             "runtime",
             "storage-node-api",

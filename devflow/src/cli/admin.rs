@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use backup::{BackupId, Location};
 use clap::{Args, Subcommand};
 
-use super::{Common, ForgeArguments, MigrateDatabaseArguments, UserCommand};
+use super::{Common, ForgeArguments, MigrateDatabaseArguments, SecretsCommand, UserCommand};
 use crate::config::parse_rate;
 
 #[derive(Debug, Subcommand)]
@@ -28,12 +28,18 @@ pub(crate) enum AdminCommand {
     Recover(RecoverArguments),
     /// List repositories and blobs with lost chunks, and what a recovery discarded
     Lost(LostArguments),
-    /// Create and list accounts, and reset passwords
+    /// Create and list accounts, and reset passwords and two-factor authentication
     ///
     /// No account's password is needed. --data is the directory of `devflow serve`, running or
     /// stopped, or of a node or frontend of a running cluster.
     #[command(subcommand)]
     User(UserCommand),
+    /// Show and rotate the key that encrypts SSH host keys and two-factor seeds
+    ///
+    /// --data is the directory of `devflow serve`, running or stopped, or of a frontend or the
+    /// first node of a running cluster.
+    #[command(subcommand)]
+    Secrets(SecretsCommand),
 }
 
 #[derive(Debug, Args)]

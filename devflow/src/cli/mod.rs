@@ -4,6 +4,7 @@ mod admin;
 mod cluster;
 mod database;
 mod order;
+mod secrets;
 mod slots;
 mod user;
 
@@ -23,6 +24,7 @@ pub(crate) use cluster::{
 };
 pub(crate) use database::{ForgeArguments, MigrateDatabaseArguments};
 pub(crate) use order::OrderCommand;
+pub(crate) use secrets::SecretsCommand;
 pub(crate) use slots::SlotsCommand;
 pub(crate) use user::{CredentialArguments, UserCommand};
 

@@ -14,6 +14,16 @@ pub(crate) enum UserCommand {
     List(ForgeArguments),
     /// Replace an account's password and end its sessions
     SetPassword(CredentialArguments),
+    /// Turn off an account's two-factor authentication, after its device and recovery codes are lost
+    ResetTwoFactor(NamedUserArguments),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NamedUserArguments {
+    #[command(flatten)]
+    pub(crate) common: ForgeArguments,
+    /// User name
+    pub(crate) name: String,
 }
 
 #[derive(Debug, Args)]

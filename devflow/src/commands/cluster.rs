@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use platform_secrets::{Key, append_keys, read_keys};
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::ClusterId;
@@ -16,6 +17,7 @@ use storage_node_client::identity::{Authority, Identity, Role as Party};
 use storage_node_client::remote::RemoteLinks;
 use storage_node_client::tier::{Links, NoPeers};
 
+use super::admin::secrets::generate_key;
 use super::identity::{
     INVITATION, Invitation, Place, check_certificate, directory, load, renew, save,
 };
@@ -23,7 +25,7 @@ use super::{block_on, collect, node, policy, progress, scrub, slots, status, ver
 use crate::cli::{
     ClusterCommand, InitArguments, InviteArguments, JoinArguments, NodeAddresses, Role,
 };
-use crate::config::{Address, Config, read_text_or_stdin};
+use crate::config::{Address, Config, default_key_file, read_text_or_stdin};
 
 /// How long an invitation waits for the map.
 const MAP_PATIENCE: Duration = Duration::from_secs(3);
@@ -127,6 +129,8 @@ fn init(arguments: &InitArguments) -> anyhow::Result<()> {
     let keys = directory(&data).join("authority");
     fs::create_dir_all(&keys)?;
     authority.save(&keys)?;
+    let key_file = default_key_file(&data);
+    generate_key(&key_file)?;
     println!("made cluster {}", authority.cluster());
     println!(
         "start its first node:  devflow storage-node --data {}",
@@ -139,6 +143,10 @@ fn init(arguments: &InitArguments) -> anyhow::Result<()> {
     println!(
         "keep {} safe: anyone who has it can add members to the cluster",
         keys.display()
+    );
+    println!(
+        "keep a copy of {}: it encrypts secrets, and backups need it",
+        key_file.display()
     );
     Ok(())
 }
@@ -167,6 +175,10 @@ fn invite(arguments: &InviteArguments) -> anyhow::Result<()> {
     seeds.extend(place.known_nodes());
     let mut known = std::collections::BTreeSet::new();
     seeds.retain(|seed| known.insert(seed.clone()));
+    let encryption_keys = match arguments.role {
+        Role::Node => Vec::new(),
+        Role::Frontend => read_keys(&default_key_file(&data))?,
+    };
     let invitation = Invitation {
         version: INVITATION,
         role: role.to_owned(),
@@ -174,6 +186,7 @@ fn invite(arguments: &InviteArguments) -> anyhow::Result<()> {
         authority: identity.authority_pem().to_owned(),
         certificate: identity.certificate_pem().to_owned(),
         key: identity.key_pem().to_owned(),
+        encryption_keys: encryption_keys.iter().map(Key::reveal).collect(),
     };
     let text = serde_json::to_string_pretty(&invitation)?;
     match &arguments.out {
@@ -202,12 +215,16 @@ fn join(arguments: &JoinArguments) -> anyhow::Result<()> {
         authority,
         certificate,
         key,
+        encryption_keys,
         ..
     } = invitation;
+    let encryption_keys =
+        Key::parse_list(&encryption_keys.join("\n")).context("read the invitation")?;
     let identity = Identity::from_pem(certificate, key, authority)?;
     let is_node = identity.peer().role == Party::Node;
     if arguments.renew {
         renew(&data, &identity, &role)?;
+        append_keys(&default_key_file(&data), &encryption_keys)?;
         println!(
             "{} has a new certificate: restart its process",
             data.display()
@@ -226,6 +243,7 @@ fn join(arguments: &JoinArguments) -> anyhow::Result<()> {
         },
     };
     save(&data, &identity, &place)?;
+    append_keys(&default_key_file(&data), &encryption_keys)?;
     let program = if is_node { "storage-node" } else { "frontend" };
     println!("start it:  devflow {program} --data {}", data.display());
     Ok(())

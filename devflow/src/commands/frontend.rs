@@ -11,6 +11,7 @@ use storage_node_api::Storage;
 use storage_node_client::tier::{Client, Links};
 use storage_node_server::directory::DataDirectory;
 
+use super::admin::secrets::encrypt_standalone;
 use super::cluster::{routed, warn_if_unresolved};
 use super::cluster_source::LinkedCluster;
 use super::identity::follow_nodes;
@@ -99,6 +100,7 @@ pub(super) async fn serve(
 ) -> anyhow::Result<()> {
     config.frontend.cache_directory = cache;
     config.frontend.mail = config.read_mail()?;
+    config.frontend.keyring = config.secrets.open(&config.data)?;
     let checked = config.frontend.clone().validate()?;
     let state = AppState::new(checked, storage, runtime, &mut registry)?;
     let cluster = Arc::new(LinkedCluster::new(&state, links));
@@ -106,6 +108,7 @@ pub(super) async fn serve(
     let frontend =
         Frontend::with_metrics_access(state, features, registry, sockets.metrics_access());
     frontend.migrate().await?;
+    encrypt_standalone(frontend.forge(), &config).await?;
     make_administrator(&frontend, &config.admin).await?;
     let stop = stop_signal()?;
     let listeners = sockets.open(&frontend).await?;

@@ -64,6 +64,9 @@ pub(super) struct Invitation {
     pub(super) certificate: String,
     /// Its key, in PEM.
     pub(super) key: String,
+    /// For a frontend, the keys that encrypt secrets at rest. Earlier releases neither write nor read it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) encryption_keys: Vec<String>,
 }
 
 /// The version of [`Invitation`] that this program writes and reads.

@@ -5,6 +5,7 @@ mod address;
 mod database;
 mod layer;
 mod mail;
+mod secrets;
 mod size;
 #[cfg(test)]
 mod tests;
@@ -22,6 +23,8 @@ pub(crate) use address::{Address, parse_host};
 use database::DatabaseConfig;
 pub(crate) use database::SecretUrl;
 use layer::Layer;
+use secrets::SecretsConfig;
+pub(crate) use secrets::default_key_file;
 pub(crate) use size::{parse_rate, parse_size};
 pub(crate) use text::{read_text, read_text_or_stdin};
 
@@ -46,6 +49,8 @@ pub(crate) struct Config {
     pub(crate) metrics: MetricsConfig,
     /// Outgoing mail.
     mail: platform_outbound::MailConfig,
+    /// The keys that encrypt secrets at rest.
+    pub(crate) secrets: SecretsConfig,
     /// Logging.
     pub(crate) log: LogConfig,
     /// The storage node.
@@ -123,6 +128,7 @@ impl Default for Config {
             admin: AdminConfig::default(),
             metrics: MetricsConfig::default(),
             mail: platform_outbound::MailConfig::default(),
+            secrets: SecretsConfig::default(),
             log: LogConfig::default(),
             node: storage_node_server::Config::default(),
             frontend: frontend::Config::default(),

@@ -8,6 +8,7 @@ mod collect;
 mod database;
 mod manuals;
 mod routes;
+mod secrets;
 mod serve;
 mod support;
 mod users;

@@ -37,7 +37,10 @@ const REPOSITORIES: OwnedData = OwnedData {
 };
 
 /// Deploy keys that the account added to other repositories belong to those, and stay.
-const PERSONAL: [&str; 3] = [
+const PERSONAL: [&str; 6] = [
+    "DELETE FROM two_factor WHERE user_id = $1",
+    "DELETE FROM recovery_codes WHERE user_id = $1",
+    "DELETE FROM gpg_keys WHERE user_id = $1",
     "DELETE FROM tokens WHERE user_id = $1",
     "DELETE FROM keys WHERE user_id = $1 AND repository_id IS NULL",
     "DELETE FROM lfs_locks WHERE owner_id = $1",

@@ -49,6 +49,12 @@ impl Event {
         self
     }
 
+    /// Puts the event into the log of a repository.
+    pub fn repository(mut self, repository: RepositoryKey) -> Self {
+        self.repository = Some(repository);
+        self
+    }
+
     /// Attributes the event to a user who has no session yet, as at sign-in.
     pub fn by(mut self, user: &User) -> Self {
         self.actor.account = Some(user.id);

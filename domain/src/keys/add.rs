@@ -1,6 +1,7 @@
 use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
+use crate::keys::event::Change;
 use crate::keys::{Key, KeyOwner, Keys, PublicKey, PublicKeyError};
 use crate::limits::{KEY_TITLE, KEYS_PER_OWNER};
 use crate::{Failure, KeyId};
@@ -85,6 +86,7 @@ impl Keys {
             Statement::new(is_title_free, [parameter, title.into()]).guarded(Guard::Rows(0)),
             Statement::new(is_key_free, [key.fingerprint.clone().into()]).guarded(Guard::Rows(0)),
             insert(&key),
+            self.audit(&key, Change::Create).await?,
         ];
         match self.db.execute_raw(statements).await {
             Ok(_) => Ok(key),

@@ -1,5 +1,4 @@
-//! Public keys that stand for an account or for one repository, and the keys by
-//! which the forge itself is known.
+//! SSH public keys that stand for an account or for one repository.
 //!
 //! A key stands for one thing in the whole forge: its fingerprint is unique over
 //! accounts and repositories. Last-used times are summed in memory and written
@@ -8,8 +7,8 @@
 //! Not here: SSH, signatures, and what a key may do (`permissions`).
 
 mod add;
+mod event;
 mod holder;
-mod host;
 mod key;
 mod key_text;
 mod list;

@@ -1,6 +1,7 @@
-use platform_db::DbError;
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
+use platform_db::{DbError, Guard, Statement, sql};
 
+use crate::guarded::try_execute;
+use crate::keys::event::Change;
 use crate::keys::{KeyOwner, Keys};
 use crate::{Failure, KeyId, RepositoryKey};
 
@@ -29,21 +30,14 @@ impl Keys {
     /// Removes the owner's key of that id. Nothing begins with it any more, and
     /// what was begun with it changes nothing any more.
     pub async fn remove(&self, owner: KeyOwner, id: KeyId) -> Result<(), RemoveKeyError> {
-        let (column, parameter) = match owner {
-            KeyOwner::Account(account) => ("repository_id IS NULL AND user_id", account.into()),
-            KeyOwner::Repository { repository, .. } => ("repository_id", repository.into()),
-        };
-        let sql = format!("DELETE FROM keys WHERE {column} = $1 AND id = $2");
-        let delete = Statement::new(sql, [parameter, id.into()]);
-        match self
-            .db
-            .execute_raw(vec![delete.guarded(Guard::Rows(1))])
-            .await
-        {
-            Ok(_) => Ok(()),
-            Err(ExecuteError::Guard { .. }) => Err(RemoveKeyError::NotFound),
-            Err(error) => Err(DbError::from(error).into()),
-        }
+        let key = self.get(owner, id).await?;
+        let key = key.ok_or(RemoveKeyError::NotFound)?;
+        let batch = vec![
+            sql!("DELETE FROM keys WHERE id = $1", id).guarded(Guard::Rows(1)),
+            self.audit(&key, Change::Delete).await?,
+        ];
+        let was_found = try_execute(&self.db, batch).await?;
+        was_found.then_some(()).ok_or(RemoveKeyError::NotFound)
     }
 }
 

@@ -1,6 +1,5 @@
 use std::time::Duration;
 
-use platform_db::DbError;
 use storage_node_api::ReadPoint;
 
 use crate::keys::{AddKeyError, Holder, KeyOwner, NewKey, RemoveKeyError};
@@ -193,23 +192,4 @@ async fn a_certificate_is_good_until_its_end() {
     assert_eq!(present(&forge, &viewer).await, Viewer::Anonymous);
     let endless = Viewer::with_certificate(alice, None);
     assert_eq!(present(&forge, &endless).await, endless);
-}
-
-#[tokio::test]
-async fn whoever_is_first_makes_the_host_key_for_all() {
-    let forge = forge().await;
-    let make = |text: &'static str| move || Ok::<_, DbError>(text.to_owned());
-    let (first, second) = tokio::join!(
-        forge.keys.host_key("ssh-ed25519", make("one")),
-        forge.keys.host_key("ssh-ed25519", make("two")),
-    );
-    let kept = first.unwrap();
-    assert_eq!(second.unwrap(), kept);
-    let never = || -> Result<String, DbError> { panic!("there is one") };
-    assert_eq!(
-        forge.keys.host_key("ssh-ed25519", never).await.unwrap(),
-        kept
-    );
-    let other = forge.keys.host_key("other", make("three")).await.unwrap();
-    assert_eq!(other, "three");
 }

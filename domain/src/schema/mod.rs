@@ -27,6 +27,7 @@ const STEPS: &[(&str, &str)] = &[
     ("topics", include_str!("topics.sql")),
     ("account_services", include_str!("account_services.sql")),
     ("quotas", include_str!("quotas.sql")),
+    ("security", include_str!("security.sql")),
 ];
 
 /// All migrations, in order.
@@ -142,8 +143,8 @@ CREATE INDEX removed_repositories_forks ON removed_repositories (fork_of, id)
 /// A key with a `repository_id` is that repository's, added by the account
 /// `user_id`; one without is the account's. `repository_id` is no reference: a
 /// removed repository takes its keys along and brings them back. `content` is
-/// the public key as one line. `host_keys` are what every frontend shows; their
-/// private halves are as secret as the storage's own disks.
+/// the public key as one line. `host_keys` are the secrets that all frontends
+/// share; `crate::secrets` encrypts them.
 const KEYS: &str = "
 CREATE TABLE keys (
     id BIGINT NOT NULL PRIMARY KEY,

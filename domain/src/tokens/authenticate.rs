@@ -50,11 +50,7 @@ impl Tokens {
         &self,
         secret: &TokenSecret,
     ) -> Result<Authenticated, AuthenticateError> {
-        let found = self.find(secret, ACCESS).await?;
-        let token = &found.token;
-        self.last_used
-            .note(token.id, token.last_used, self.db.now());
-        Ok(found)
+        self.find(secret, ACCESS).await
     }
 
     /// Whose session this is.
@@ -89,7 +85,12 @@ impl Tokens {
                 name: found.token.name,
                 at,
             }),
-            _ => Ok(found),
+            _ => {
+                let token = &found.token;
+                self.last_used
+                    .note(token.id, token.last_used, self.db.now());
+                Ok(found)
+            }
         }
     }
 }

@@ -2,6 +2,7 @@ use platform_db::DbError;
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
+use crate::audit::Event;
 use crate::limits::{TOKEN_NAME, TOKENS_PER_ACCOUNT};
 use crate::tokens::service::insert;
 use crate::tokens::token::ACCESS;
@@ -76,6 +77,10 @@ impl Tokens {
         let statements = vec![
             Statement::new(is_free, [account.into(), name.into()]).guarded(Guard::Rows(0)),
             insert(&token, ACCESS, &secret),
+            Event::new("token.create", name)
+                .owner(account)
+                .detail("scopes", token.scopes.to_text())
+                .statement(&self.db),
         ];
         match self.db.execute_raw(statements).await {
             Ok(_) => Ok((token, secret)),

@@ -22,4 +22,5 @@ pub use revoke::RevokeTokenError;
 pub use scope::{Category, Level, ScopeError, Scopes};
 pub use secret::TokenSecret;
 pub use service::Tokens;
+pub use session::SessionInfo;
 pub use token::Token;

@@ -1,8 +1,9 @@
-use platform_db::DbError;
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
+use platform_db::{DbError, Guard, sql};
 
+use crate::audit::Event;
+use crate::guarded::try_execute;
 use crate::tokens::Tokens;
-use crate::{AccountId, Failure};
+use crate::{AccountId, Failure, TokenId};
 
 /// Why a token was not revoked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,30 +30,26 @@ impl Tokens {
     /// Revokes the account's access token of that id or name; effective at once
     /// everywhere. A name that is a number is taken as the id first.
     pub async fn revoke(&self, account: AccountId, token: &str) -> Result<(), RevokeTokenError> {
-        if let Ok(id) = token.parse::<i64>() {
-            let sql = "DELETE FROM tokens WHERE user_id = $1 AND kind = 'access' AND id = $2";
-            let delete = Statement::new(sql, [account.into(), id.into()]);
-            if self.delete(delete).await? {
-                return Ok(());
-            }
+        let not_found = || RevokeTokenError::NotFound(token.to_owned());
+        if token.chars().any(char::is_control) {
+            return Err(not_found());
         }
-        let sql = "DELETE FROM tokens WHERE user_id = $1 AND kind = 'access' AND name = $2";
-        let delete = Statement::new(sql, [account.into(), token.into()]);
-        if self.delete(delete).await? {
-            return Ok(());
-        }
-        Err(RevokeTokenError::NotFound(token.to_owned()))
-    }
-
-    async fn delete(&self, statement: Statement) -> Result<bool, DbError> {
-        match self
-            .db
-            .execute_raw(vec![statement.guarded(Guard::Rows(1))])
-            .await
-        {
-            Ok(_) => Ok(true),
-            Err(ExecuteError::Guard { .. }) => Ok(false),
-            Err(error) => Err(error.into()),
-        }
+        let find = sql!(
+            "SELECT id, name FROM tokens \
+             WHERE user_id = $1 AND kind = 'access' AND (id = $2 OR name = $3) \
+             ORDER BY CASE WHEN id = $2 THEN 0 ELSE 1 END LIMIT 1",
+            account,
+            token.parse::<i64>().unwrap_or_default(),
+            token,
+        );
+        let found: Option<(TokenId, String)> = self.db.fetch_optional(find).await?;
+        let (id, name) = found.ok_or_else(not_found)?;
+        let event = Event::new("token.revoke", name).owner(account);
+        let batch = vec![
+            sql!("DELETE FROM tokens WHERE id = $1", id).guarded(Guard::Rows(1)),
+            event.statement(&self.db),
+        ];
+        let was_found = try_execute(&self.db, batch).await?;
+        was_found.then_some(()).ok_or_else(not_found)
     }
 }

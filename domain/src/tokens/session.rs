@@ -1,18 +1,47 @@
-use platform_db::{DbError, time};
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
+//! Sessions of the web pages.
+
+use platform_db::{DbError, Guard, sql};
+use serde::Deserialize;
+use storage_node_api::Timestamp;
 
 use crate::accounts::SignInError;
-use crate::limits::SESSION_LIFE;
+use crate::audit::{Actor, Event};
+use crate::guarded::try_execute;
+use crate::limits::{SESSION_LIFE, USER_AGENT_CHARS};
 use crate::tokens::service::insert;
 use crate::tokens::token::SESSION;
 use crate::tokens::{Scopes, Token, TokenSecret, Tokens};
-use crate::{TokenId, User};
+use crate::{AccountId, Page, Slice, TokenId, User};
+
+/// An open session, without its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct SessionInfo {
+    /// Its id.
+    pub id: TokenId,
+    /// The `User-Agent` header at sign-in; may be empty.
+    pub user_agent: String,
+    /// The client's address at sign-in; may be empty.
+    pub address: String,
+    /// The time of sign-in.
+    pub created: Timestamp,
+    /// The time of the last request, up to two minutes behind.
+    pub last_seen: Timestamp,
+}
 
 impl Tokens {
-    /// Opens a session for someone who has just signed in; the secret goes into
-    /// the browser's cookie. It lives for [`SESSION_LIFE`]. If the account was
-    /// changed since, the password may be another by now, and is wrong.
+    /// Like [`open_browser_session`](Self::open_browser_session), for an unknown browser.
     pub async fn open_session(&self, user: &User) -> Result<TokenSecret, SignInError> {
+        self.open_browser_session(user, "").await
+    }
+
+    /// Opens a session of [`SESSION_LIFE`] for a user who has passed every step of signing in, and
+    /// returns the secret for the cookie. Fails if the account has changed since it was read,
+    /// because its password may have.
+    pub async fn open_browser_session(
+        &self,
+        user: &User,
+        user_agent: &str,
+    ) -> Result<TokenSecret, SignInError> {
         let secret = TokenSecret::random(&*self.db.runtime().random);
         let id = TokenId::random(&*self.db.runtime().random);
         let now = self.db.now();
@@ -26,27 +55,81 @@ impl Tokens {
             expires: Some(now.plus(SESSION_LIFE)),
             last_used: None,
         };
-        let is_as_read = Statement::new(
-            "SELECT id FROM users WHERE id = $1 AND updated = $2 AND is_active = 1",
-            [user.id.into(), time(user.updated)],
-        );
-        let statements = vec![
-            is_as_read.guarded(Guard::Rows(1)),
+        let printable = user_agent.chars().filter(|c| !c.is_control());
+        let user_agent: String = printable.take(USER_AGENT_CHARS).collect();
+        let address = Actor::current().address;
+        let address = address.map_or_else(String::new, |it| it.to_canonical().to_string());
+        let is_unchanged = "SELECT id FROM users WHERE id = $1 AND updated = $2 AND is_active = 1";
+        let describe = "UPDATE tokens SET user_agent = $1, address = $2 WHERE id = $3";
+        let event = event("user.sign_in", user).by(user);
+        let batch = vec![
+            sql!(is_unchanged, user.id, user.updated).guarded(Guard::Rows(1)),
             insert(&session, SESSION, &secret),
+            sql!(describe, user_agent, address, id),
+            event.detail("user_agent", &user_agent).statement(&self.db),
         ];
-        match self.db.execute_raw(statements).await {
-            Ok(_) => Ok(secret),
-            Err(ExecuteError::Guard { .. }) => Err(SignInError::Wrong),
-            Err(error) => Err(DbError::from(error).into()),
-        }
+        let is_open = try_execute(&self.db, batch).await?;
+        is_open.then_some(secret).ok_or(SignInError::Wrong)
     }
 
-    /// Ends a session. No effect if it has ended.
+    /// Signs out. Does nothing if the session has ended.
     pub async fn close_session(&self, secret: &TokenSecret) -> Result<(), DbError> {
-        let sql = "DELETE FROM tokens WHERE hash = $1 AND kind = 'session'";
-        self.db
-            .execute_raw(vec![Statement::new(sql, [secret.hash().into()])])
-            .await?;
-        Ok(())
+        let actor = Actor::current();
+        let mut event = Event::new("user.sign_out", &actor.name);
+        if let Some(account) = actor.account {
+            event = event.owner(account);
+        }
+        let delete = "DELETE FROM tokens WHERE hash = $1 AND kind = 'session'";
+        let delete = sql!(delete, secret.hash()).guarded(Guard::Rows(1));
+        let batch = vec![delete, event.statement(&self.db)];
+        try_execute(&self.db, batch).await.map(drop)
     }
+
+    /// Lists an account's sessions: `current` first, then the most recently used.
+    pub async fn list_sessions(
+        &self,
+        account: AccountId,
+        current: TokenId,
+        slice: Slice,
+    ) -> Result<Page<SessionInfo>, DbError> {
+        let query = sql!(
+            "SELECT id, user_agent, address, created, COALESCE(last_used, created) AS last_seen \
+             FROM tokens WHERE user_id = $1 AND kind = 'session' AND expires > $2 \
+             ORDER BY CASE WHEN id = $3 THEN 0 ELSE 1 END, last_seen DESC, id",
+            account,
+            self.db.now(),
+            current,
+        );
+        self.db.fetch_page(query, slice).await
+    }
+
+    /// Ends one of a user's sessions. Returns whether it existed.
+    pub async fn end_session(&self, user: &User, id: TokenId) -> Result<bool, DbError> {
+        self.end_sessions("session.end", user, "=", id).await
+    }
+
+    /// Ends all of a user's sessions but one. Returns whether there were any.
+    pub async fn end_other_sessions(&self, user: &User, current: TokenId) -> Result<bool, DbError> {
+        self.end_sessions("session.end_others", user, "<>", current)
+            .await
+    }
+
+    async fn end_sessions(
+        &self,
+        action: &'static str,
+        user: &User,
+        operator: &str,
+        id: TokenId,
+    ) -> Result<bool, DbError> {
+        let delete = format!(
+            "DELETE FROM tokens WHERE user_id = $1 AND kind = 'session' AND id {operator} $2"
+        );
+        let delete = sql!(delete, user.id, id).guarded(Guard::AtLeast(1));
+        let batch = vec![delete, event(action, user).statement(&self.db)];
+        try_execute(&self.db, batch).await
+    }
+}
+
+fn event(action: &'static str, user: &User) -> Event {
+    Event::new(action, &user.name).owner(user.id)
 }

@@ -6,6 +6,7 @@ mod limits;
 mod mail;
 mod pages;
 mod rate_limit;
+mod security;
 
 use std::sync::Arc;
 
@@ -18,6 +19,7 @@ use utoipa_axum::router::OpenApiRouter;
 use crate::rate_limit::RateLimits;
 
 pub use jobs::JobsModule;
+pub use security::{SecurityModule, serve_public_keys};
 
 /// The accounts module.
 #[derive(Debug)]

@@ -63,6 +63,18 @@ pub const FAILED_SIGN_INS_OF_ADDRESS: u32 = 100;
 /// How long wrong passwords count.
 pub const THROTTLE_WINDOW: Duration = Duration::from_secs(300);
 
+/// Failed sign-ins that a frontend writes to the audit log in an [`AUDITED_FAILURES_WINDOW`].
+pub const AUDITED_FAILURES: usize = 100;
+
+/// The share of one address in [`AUDITED_FAILURES`].
+pub const AUDITED_FAILURES_OF_ADDRESS: usize = 10;
+
+/// The period in which audited failures are counted.
+pub const AUDITED_FAILURES_WINDOW: Duration = Duration::from_secs(3600);
+
+/// How long the two-factor code may follow the password.
+pub const PENDING_SIGN_IN_LIFE: Duration = Duration::from_secs(600);
+
 /// Addresses and accounts whose failed sign-ins are remembered.
 pub const THROTTLED: usize = 20_000;
 

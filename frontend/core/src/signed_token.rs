@@ -117,7 +117,7 @@ async fn read(state: &AppState) -> Result<[u8; 32], DbError> {
         state.runtime.random.fill(&mut bytes);
         Ok::<_, DbError>(blake3::Hash::from_bytes(bytes).to_hex().to_string())
     };
-    let text = state.forge.keys.host_key(SECRET, generate).await?;
+    let text = state.forge.secrets.host_key(SECRET, generate).await?;
     // Every frontend derives the same secret from the stored text.
     Ok(*blake3::hash(text.as_bytes()).as_bytes())
 }

@@ -10,7 +10,7 @@ use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
 use crate::Endpoints;
 use crate::admission::{Admission, Limits};
-use crate::auth::Throttle;
+use crate::auth::{FailureBudget, Throttle};
 use crate::config::CheckedConfig;
 use crate::limits::GIT_QUEUE_TIMEOUT;
 use crate::metrics::Metrics;
@@ -46,6 +46,7 @@ pub struct AppState {
     /// The addresses that the frontend listens on, once it serves.
     pub endpoints: OnceLock<Endpoints>,
     pub(crate) secret: SigningSecret,
+    pub(crate) failure_budget: FailureBudget,
 }
 
 /// Reads that may lag by a bounded time.
@@ -70,6 +71,7 @@ impl AppState {
         let domains =
             domains.map(|(owner, domain)| (owner.to_ascii_lowercase(), DedupDomain(*domain)));
         let forge = Forge::new(Arc::clone(&storage), runtime.clone(), config.password_cost)
+            .with_keyring(config.keyring.clone())
             .with_domains(domains.collect());
         let blob_metrics = platform_blobs::Metrics::register(registry);
         let blobs = Blobs::new(forge.db.clone(), config.blob_service(), blob_metrics);
@@ -106,6 +108,7 @@ impl AppState {
             throttle: Throttle::default(),
             endpoints: OnceLock::new(),
             secret: SigningSecret::default(),
+            failure_budget: FailureBudget::default(),
         }))
     }
 

@@ -39,6 +39,7 @@ mod rest_input;
 mod resumable;
 mod revisions;
 mod rounds;
+mod security;
 mod signed;
 mod ssh;
 mod sub_path;

@@ -9,6 +9,7 @@ mod prune;
 mod recover;
 mod recovery;
 mod restore;
+pub(super) mod secrets;
 pub(super) mod socket;
 pub(super) mod store;
 mod user;
@@ -23,13 +24,15 @@ pub(crate) fn run(command: &AdminCommand) -> anyhow::Result<()> {
         AdminCommand::Backup(arguments) => match &arguments.command {
             Some(BackupCommand::List(store)) => block_on(list::show(store)),
             Some(BackupCommand::Prune(arguments)) => block_on(prune::prune(arguments)),
-            None => block_on(backup::take(&arguments.take)),
+            None => block_on(backup::take(&arguments.take))
+                .inspect(|()| println!("{}", secrets::BACKUP_NOTE)),
         },
         AdminCommand::Cold(arguments) => block_on(cold::leftovers(arguments)),
         AdminCommand::Recover(arguments) => block_on(recover::recover(arguments)),
         AdminCommand::Lost(arguments) => block_on(lost::show(arguments)),
         AdminCommand::MigrateDatabase(arguments) => block_on(migrate_database::run(arguments)),
         AdminCommand::Restore(arguments) => block_on(restore::restore(arguments)),
+        AdminCommand::Secrets(command) => block_on(secrets::run(command)),
         AdminCommand::User(command) => block_on(user::run(command)),
         AdminCommand::Verify(arguments) => block_on(verify::verify(arguments)),
     }

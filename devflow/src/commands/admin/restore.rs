@@ -80,6 +80,7 @@ async fn bring_back(
         restored.id,
         totals(&restored.totals)
     );
+    super::secrets::print_needed_key(&forge).await?;
     if removed > 0 {
         println!("{removed} repositories that were being made during the backup are not");
     }

@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::Storage;
 use storage_node_client::tier::Client;
 
-use super::socket;
-use crate::cli::{CredentialArguments, UserCommand};
+use super::{secrets, socket};
+use crate::cli::{CredentialArguments, ForgeArguments, UserCommand};
 use crate::commands::alone::{Alone, open_existing};
 use crate::commands::cluster::links;
 use crate::commands::database;
@@ -21,7 +21,7 @@ use crate::config::{Config, read_text_or_stdin};
 /// Accounts that one query of a listing reads.
 const LIST_PAGE: u32 = 1000;
 
-/// An operation on accounts, in the form that the admin socket carries.
+/// An operation on accounts or secrets, in the form that the admin socket carries.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Request {
     CreateUser {
@@ -31,6 +31,8 @@ pub(super) enum Request {
     },
     ListUsers,
     SetPassword(Credentials),
+    ResetTwoFactor(String),
+    Secrets(secrets::Request),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -57,7 +59,16 @@ pub(super) async fn run(command: &UserCommand) -> anyhow::Result<()> {
             &arguments.common,
             Request::SetPassword(Credentials::read(arguments)?),
         ),
+        UserCommand::ResetTwoFactor(arguments) => (
+            &arguments.common,
+            Request::ResetTwoFactor(arguments.name.clone()),
+        ),
     };
+    send(common, request).await
+}
+
+/// Has the forge that the data directory belongs to carry out a request, and prints the result.
+pub(super) async fn send(common: &ForgeArguments, request: Request) -> anyhow::Result<()> {
     let (config, runtime) = (Config::load_forge(common, None)?, Runtime::real());
     let report = if config.data.join("identity").exists() {
         let (links, settings) = (
@@ -158,15 +169,25 @@ impl Request {
             }
             Self::ListUsers => list(accounts).await,
             Self::SetPassword(credentials) => set_password(accounts, &credentials).await,
+            Self::ResetTwoFactor(name) => {
+                let user = find(accounts, &name).await?;
+                Ok(match forge.two_factor.disable(&user).await? {
+                    true => format!("turned off two-factor authentication of {:?}", user.name),
+                    false => format!("{:?} has no two-factor authentication", user.name),
+                })
+            }
+            Self::Secrets(request) => request.execute(forge).await,
         }
     }
 }
 
-async fn set_password(accounts: &Accounts, credentials: &Credentials) -> anyhow::Result<String> {
-    let name = &credentials.name;
+async fn find(accounts: &Accounts, name: &str) -> anyhow::Result<User> {
     let user = accounts.by_name_even_disabled(name).await?;
-    let user = user
-        .with_context(|| format!("user {name:?} does not exist; see `devflow admin user list`"))?;
+    user.with_context(|| format!("user {name:?} does not exist; see `devflow admin user list`"))
+}
+
+async fn set_password(accounts: &Accounts, credentials: &Credentials) -> anyhow::Result<String> {
+    let user = find(accounts, &credentials.name).await?;
     let (password, shown) = credentials.password(accounts);
     let edit = AccountEdit {
         password: Some(&password),

@@ -6,12 +6,10 @@ mod avatar_settings;
 mod emails;
 mod fields;
 mod invitations;
-pub(crate) mod keys;
 pub(crate) mod paths;
 mod profile;
 mod rename;
 mod reset;
-mod sign_in;
 mod sign_up;
 mod tokens;
 
@@ -25,10 +23,6 @@ use frontend_ui::icons;
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     let invitations = || get(invitations::show).post(invitations::create);
     Router::new()
-        .route("/login", get(sign_in::form).post(sign_in::submit))
-        .route("/logout", post(sign_in::sign_out))
-        .route(keys::KEYS_PATH, get(keys::show).post(keys::add))
-        .route("/user/settings/keys/remove", post(keys::remove))
         .route(paths::PROFILE, get(profile::show).post(profile::save))
         .route(
             paths::ACCOUNT,
@@ -107,7 +101,6 @@ pub(crate) fn navigation(state: &AppState) -> Vec<NavigationEntry> {
             icons::LuUserCog,
             11,
         ),
-        (UserSettings, "Keys", keys::KEYS_PATH, icons::LuKeyRound, 30),
         (
             UserSettings,
             "Access tokens",

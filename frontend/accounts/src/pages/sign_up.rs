@@ -164,11 +164,14 @@ pub(super) async fn with_session(
     user: &User,
     next: Redirect,
 ) -> Response {
-    let _agent = headers
+    let agent = headers
         .get(header::USER_AGENT)
         .and_then(|value| value.to_str().ok());
     let tokens = &visitor.state().forge.tokens;
-    match tokens.open_session(user).await {
+    match tokens
+        .open_browser_session(user, agent.unwrap_or_default())
+        .await
+    {
         Ok(secret) => {
             let cookie = session_cookie(&secret, visitor.base().is_secure());
             ([(header::SET_COOKIE, cookie)], next).into_response()

@@ -1,8 +1,10 @@
 //! Links commits and tags to accounts by email address, and verifies their signatures against the
-//! SSH keys of those accounts.
+//! SSH and GPG keys of those accounts.
 
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 
+use domain::gpg_keys::GpgKey;
 use domain::keys::KeyOwner;
 use domain::{AccountId, DbError, User, Viewer};
 use frontend_core::AppState;
@@ -79,6 +81,7 @@ pub(crate) struct Accounts<'a> {
     by_email: HashMap<String, User>,
     /// Whether an account has the key with a fingerprint.
     has_key: HashMap<(AccountId, String), bool>,
+    gpg_keys: HashMap<AccountId, Vec<GpgKey>>,
 }
 
 impl<'a> Accounts<'a> {
@@ -91,6 +94,7 @@ impl<'a> Accounts<'a> {
             state,
             by_email: state.forge.accounts.by_emails(viewer, emails).await?,
             has_key: HashMap::new(),
+            gpg_keys: HashMap::new(),
         })
     }
 
@@ -104,6 +108,15 @@ impl<'a> Accounts<'a> {
         email: &str,
     ) -> Result<(), DbError> {
         let user = self.by_email.get(&email.to_lowercase());
+        if let Some(user) = user.filter(|_| verification.is_openpgp()) {
+            let forge = &self.state.forge;
+            let keys = match self.gpg_keys.entry(user.id) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => entry.insert(forge.gpg_keys.list(user.id).await?),
+            };
+            verification.check_openpgp(forge, user, email, keys);
+            return Ok(());
+        }
         let Some((user, fingerprint)) = user.zip(verification.fingerprint.clone()) else {
             return Ok(());
         };

@@ -21,9 +21,9 @@ struct PushCertificate {
     /// Whether the push is known to have happened.
     confirmed: bool,
     pusher: String,
-    /// The account whose SSH key signed, if it was known.
+    /// The account whose key signed, if it was known.
     signer: Option<String>,
-    /// The fingerprint of the SSH key. Null for other kinds of signature, which are not verified.
+    /// The fingerprint of the SSH key, or of the pusher's GPG key. Null if the signature is not verified.
     key_fingerprint: Option<String>,
     certificate: String,
 }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::AppState;
 use crate::api::{ApiError, Query};
-use crate::auth::{authenticate, authenticate_token};
+use crate::auth::{authenticate_api, authenticate_token};
 use crate::request::Peer;
 
 #[derive(Deserialize)]
@@ -30,7 +30,7 @@ pub async fn viewer(
         Some(token) if !headers.contains_key(header::AUTHORIZATION) => {
             authenticate_token(state, token.trim(), peer).await?
         }
-        _ => authenticate(state, headers, peer).await?,
+        _ => authenticate_api(state, headers, peer).await?,
     };
     let in_header = headers.get("sudo").filter(|name| !name.is_empty());
     let in_header = in_header.map(|name| String::from_utf8_lossy(name.as_bytes()).into_owned());

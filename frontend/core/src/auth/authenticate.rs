@@ -1,24 +1,35 @@
-use domain::accounts::SignInError;
 use domain::tokens::{AuthenticateError, TokenSecret};
 use domain::{Forge, Viewer};
 use http::HeaderMap;
 
 use crate::AppState;
-use crate::auth::AuthError;
 use crate::auth::credentials::Credentials;
+use crate::auth::{AuthError, check_password, check_second_factor};
 use crate::request::Peer;
 
+/// The header in which a REST client sends a two-factor code with its password, as in Gitea.
+const OTP_HEADER: &str = "x-gitea-otp";
+
 /// Returns the viewer of a request, anonymous if it has no credentials. Wrong credentials are an
-/// error even where none are needed, so that a missing permission is never a mystery.
+/// error even where none are needed, so that a missing permission is never a mystery. So is the
+/// password of an account with two-factor authentication.
 pub async fn authenticate(
     state: &AppState,
     headers: &HeaderMap,
     peer: Peer,
 ) -> Result<Viewer, AuthError> {
-    let Some(credentials) = Credentials::of(headers)? else {
-        return Ok(Viewer::Anonymous);
-    };
-    require_usable(verify(state, credentials, peer).await?)
+    verify(state, Credentials::of(headers)?, None, peer).await
+}
+
+/// Like [`authenticate`], but also accepts a password with a two-factor code.
+pub(crate) async fn authenticate_api(
+    state: &AppState,
+    headers: &HeaderMap,
+    peer: Peer,
+) -> Result<Viewer, AuthError> {
+    let code = headers.get(OTP_HEADER).and_then(|code| code.to_str().ok());
+    let code = code.filter(|code| !code.is_empty());
+    verify(state, Credentials::of(headers)?, code, peer).await
 }
 
 /// Returns the viewer of an access token that was sent outside the headers.
@@ -27,7 +38,7 @@ pub async fn authenticate_token(
     token: &str,
     peer: Peer,
 ) -> Result<Viewer, AuthError> {
-    require_usable(verify(state, Credentials::token(token), peer).await?)
+    verify(state, Some(Credentials::token(token)), None, peer).await
 }
 
 fn require_usable(viewer: Viewer) -> Result<Viewer, AuthError> {
@@ -54,63 +65,45 @@ pub fn presented_token(headers: &HeaderMap) -> Option<TokenSecret> {
     }
 }
 
-/// Signs in to the web pages with a user name and password, even one that must be changed.
+/// Confirms the password of a user who already has a session. It ignores the second factor, so it
+/// must not be the only check before a session is opened.
 pub async fn sign_in(
     state: &AppState,
     name: &str,
     password: &str,
     peer: Peer,
 ) -> Result<Viewer, AuthError> {
-    let (name, password) = (name.to_owned(), password.to_owned());
-    verify(state, Credentials::Password { name, password }, peer).await
+    let found = check_password(state, name, password, peer).await?;
+    Ok(Viewer::with_password(found.user))
 }
 
+/// Verifies credentials. Tokens cannot be guessed and are not throttled, so that a forgotten job
+/// with an old token does not lock out everyone behind its address.
 async fn verify(
     state: &AppState,
-    credentials: Credentials,
+    credentials: Option<Credentials>,
+    code: Option<&str>,
     peer: Peer,
 ) -> Result<Viewer, AuthError> {
-    let verified = match credentials {
-        Credentials::NoToken => Err(AuthError::Token(AuthenticateError::Unknown)),
-        Credentials::Token(secret) => match state.forge.tokens.authenticate(&secret).await {
-            Ok(found) => Ok(Viewer::with_token(found)),
-            Err(AuthenticateError::Db(error)) => Err(error.into()),
-            Err(error) => Err(AuthError::Token(error)),
-        },
-        Credentials::Password { name, password } => {
-            check_password(state, &name, &password, peer).await
+    let found = match credentials {
+        None => return Ok(Viewer::Anonymous),
+        Some(Credentials::NoToken) => Err(AuthenticateError::Unknown),
+        Some(Credentials::Token(secret)) => state.forge.tokens.authenticate(&secret).await,
+        Some(Credentials::Password { name, password }) => {
+            let found = check_password(state, &name, &password, peer).await?;
+            if found.needs_second_factor {
+                let code = code.ok_or(AuthError::TokenRequired)?;
+                check_second_factor(state, &found.user, code, peer).await?;
+            }
+            return require_usable(Viewer::with_password(found.user));
         }
     };
-    if let Err(AuthError::Wrong | AuthError::Token(_)) = verified {
-        state.metrics.failed_sign_ins.inc();
-    }
-    verified
-}
-
-/// Checks a password. Tokens cannot be guessed and are not throttled, so that a forgotten job with
-/// an old token does not lock out everyone behind its address.
-async fn check_password(
-    state: &AppState,
-    name: &str,
-    password: &str,
-    peer: Peer,
-) -> Result<Viewer, AuthError> {
-    let now = state.runtime.clock.monotonic();
-    if !state.throttle.allows(peer, name, now) {
-        return Err(AuthError::Throttled);
-    }
-    let found = state.forge.accounts.sign_in(name, password).await;
-    // Checked again, so that parallel guesses do not reveal which one was right.
-    if !state.throttle.allows(peer, name, now) {
-        return Err(AuthError::Throttled);
-    }
     match found {
-        Ok(user) => Ok(Viewer::with_password(user)),
-        Err(SignInError::Wrong) => {
-            state.throttle.failed(peer, name, now);
-            Err(AuthError::Wrong)
+        Ok(found) => require_usable(Viewer::with_token(found)),
+        Err(AuthenticateError::Db(error)) => Err(error.into()),
+        Err(error) => {
+            state.metrics.failed_sign_ins.inc();
+            Err(AuthError::Token(error))
         }
-        Err(SignInError::Password(error)) => Err(AuthError::Password(error)),
-        Err(SignInError::Db(error)) => Err(error.into()),
     }
 }

@@ -2,6 +2,7 @@ use domain::DbError;
 use domain::Failure;
 use domain::accounts::PasswordError;
 use domain::tokens::AuthenticateError;
+use domain::two_factor::TwoFactorError;
 
 /// The reason why credentials were rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -17,6 +18,14 @@ pub enum AuthError {
     /// The token is unknown or has expired.
     #[error(transparent)]
     Token(AuthenticateError),
+    /// The password is right, but the account has two-factor authentication.
+    #[error(
+        "this account has two-factor authentication: use an access token instead of the password (create one at /user/settings/applications); the REST API also takes a code in the X-Gitea-OTP header"
+    )]
+    TokenRequired,
+    /// The password is right, but the two-factor code was not accepted.
+    #[error(transparent)]
+    SecondFactor(TwoFactorError),
     /// The credentials are right, but the account's password must be changed first.
     #[error("you must change your password first: sign in to the web pages to do so")]
     PasswordChangeRequired,
@@ -35,7 +44,8 @@ impl AuthError {
     /// Returns the kind of failure.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::Malformed | Self::Wrong => Failure::Unauthenticated,
+            Self::Malformed | Self::Wrong | Self::TokenRequired => Failure::Unauthenticated,
+            Self::SecondFactor(error) => error.failure(),
             Self::Token(error) => error.failure(),
             Self::PasswordChangeRequired => Failure::Forbidden,
             Self::Throttled => Failure::Throttled,

@@ -7,14 +7,22 @@
 mod authenticate;
 mod credentials;
 mod error;
+mod failure_budget;
+mod password;
+mod pending;
 mod proof;
 mod session;
 mod throttle;
 
 pub use authenticate::{authenticate, authenticate_token, holder, presented_token, sign_in};
 pub use error::AuthError;
+pub use password::{PasswordMatch, check_password, check_second_factor};
+pub use pending::{clear_pending_cookie, pending_cookie, pending_user};
 pub use proof::Proof;
 pub use session::{
     PASSWORD_PATH, Session, clear_cookie, form_cookie, form_token, session_cookie, set_form_cookie,
 };
 pub use throttle::Throttle;
+
+pub(crate) use authenticate::authenticate_api;
+pub(crate) use failure_budget::FailureBudget;

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use domain::PasswordCost;
+use domain::secrets::{EncryptionKey, Keyring};
 use frontend_ssh::{Authorities, AuthorityError};
 use http::uri::{Authority, Scheme, Uri};
 use platform_outbound::{MailConfig, MailConfigError, Mailer};
@@ -106,6 +107,9 @@ pub struct Config {
     /// The cost of password hashing.
     #[serde(skip)]
     pub password_cost: PasswordCost,
+    /// The keys that encrypt secrets at rest. They come from the `[secrets]` settings.
+    #[serde(skip)]
+    pub keyring: Keyring,
 }
 
 impl Default for Config {
@@ -145,6 +149,7 @@ impl Default for Config {
             mail: MailConfig::default(),
             ssh: SshConfig::default(),
             password_cost: PasswordCost::Production,
+            keyring: Keyring::default(),
         }
     }
 }
@@ -203,7 +208,7 @@ pub enum ConfigError {
 }
 
 impl Config {
-    /// Small limits and cheap passwords.
+    /// Small limits, cheap passwords and a fixed encryption key.
     pub fn for_testing(cache_directory: PathBuf) -> Self {
         Self {
             cache_directory,
@@ -216,6 +221,7 @@ impl Config {
             linked_pack_bytes: 1,
             max_connections: 256,
             password_cost: PasswordCost::Testing,
+            keyring: Keyring::new(vec![EncryptionKey::from_bytes([0; 32])]),
             ..Self::default()
         }
     }

@@ -127,7 +127,7 @@ async fn host_key(state: &GitState, kind: &str) -> Result<HostKey, OpenSshError>
         let key = key.ok_or(OpenSshError::Server(ServerError::NoHostKey))??;
         Ok::<_, OpenSshError>(key.to_text()?)
     };
-    let text = state.forge.keys.host_key(kind, generate).await?;
+    let text = state.forge.secrets.host_key(kind, generate).await?;
     Ok(HostKey::parse(&text)?)
 }
 

@@ -1,5 +1,6 @@
 //! Verifying and recording the certificates of signed pushes.
 
+use domain::gpg_keys::{Signature, find_signer};
 use domain::keys::Holder;
 use domain::limits::CERTIFICATE_BYTES;
 use domain::{DbError, NewPushCertificate, PushCertificates};
@@ -48,7 +49,8 @@ impl PushContext {
     /// Verifies the push certificate, if there is one.
     ///
     /// SSH signatures are verified, and the key's owner is recorded; it need not be the pusher.
-    /// Other signatures are stored unverified, for those who have the keys.
+    /// OpenPGP signatures are verified against the pusher's keys. Other signatures are stored
+    /// unverified, for those who have the keys.
     pub(super) async fn verify_certificate(
         &self,
         signed: Option<&SignedPush>,
@@ -56,7 +58,7 @@ impl PushContext {
         let Some(signed) = signed else {
             return Ok(Ok(CertificateLog(None)));
         };
-        let (text, fingerprint) = match validate(signed) {
+        let (text, mut fingerprint) = match validate(signed) {
             Ok(valid) => valid,
             Err(invalid) => return Ok(Err(invalid)),
         };
@@ -65,13 +67,22 @@ impl PushContext {
             Some(fingerprint) => authorization.forge.keys.holder(fingerprint).await,
             None => Ok(None),
         };
-        let signer = match holder.map_err(not_stored)? {
+        let mut signer = match holder.map_err(not_stored)? {
             Some(Holder::Account { user, .. }) => Some(user.id),
             Some(Holder::Repository(_)) | None => None,
         };
         let Some(pusher) = authorization.viewer.account() else {
             return Ok(Ok(CertificateLog(None)));
         };
+        if let Some(signature) = Signature::parse(signed.certificate.signature()) {
+            let forge = &authorization.forge;
+            let keys = forge.gpg_keys.list(pusher).await.map_err(not_stored)?;
+            let (data, now) = (signed.certificate.signed(), forge.db.now());
+            if let Ok((key, _)) = find_signer(&keys, &signature, data, now) {
+                fingerprint = Some(key.public.primary().fingerprint.clone());
+                signer = Some(pusher);
+            }
+        }
         Ok(Ok(CertificateLog(Some(PendingCertificate {
             certificates: authorization.forge.push_certificates.clone(),
             certificate: NewPushCertificate {

@@ -1,5 +1,6 @@
 //! Token authentication and permissions.
 
+use domain::two_factor::TotpSeed;
 use platform_testkit::{PASSWORD, Request};
 use serde_json::json;
 
@@ -191,4 +192,25 @@ async fn a_registry_token_ends_with_its_credentials() {
         .await
         .ok(200);
     bob.get("/v2/").await.fails(401, "UNAUTHORIZED");
+}
+
+#[tokio::test]
+async fn two_factor_authentication_ends_logins_by_password() {
+    let h = Harness::start().await;
+    let by_password = || Request::get("/v2/token").by("alice");
+    let issued = h.anonymous.send(by_password()).await.ok(200).json();
+    let earlier = h.anonymous.with_token(issued["token"].as_str().unwrap());
+
+    let forge = h.forge.frontend().forge();
+    let seed = TotpSeed::generate(&*forge.db.runtime().random);
+    let code = seed.code_at(forge.db.now());
+    let enabled = forge
+        .two_factor
+        .enable(&h.alice_account, &seed, &code, None);
+    enabled.await.unwrap();
+
+    earlier.get("/v2/").await.fails(401, "UNAUTHORIZED");
+    let refused = h.anonymous.send(by_password()).await.ok(401);
+    assert!(refused.text().contains("use an access token"));
+    h.alice.login("").await.get("/v2/").await.ok(200);
 }

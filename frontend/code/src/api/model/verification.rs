@@ -1,4 +1,7 @@
-use domain::User;
+use std::sync::Arc;
+
+use domain::gpg_keys::{self, GpgKey, VerifyError, find_signer};
+use domain::{Forge, User};
 use frontend_ssh::{SignatureError, check_signature};
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError, Signature};
@@ -18,8 +21,8 @@ const MISMATCH: &str = "gpg.error.probable_bad_signature";
 /// The signature of a commit or tag.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct Verification {
-    /// Whether it is a valid SSH signature by a key of the committer's or tagger's account. OpenPGP
-    /// and X.509 signatures are not checked.
+    /// Whether it is a valid SSH or OpenPGP signature by a key of the account that has verified the
+    /// committer's or tagger's address. X.509 signatures are not checked.
     verified: bool,
     /// The account and key of a verified signature, or else an error code.
     reason: String,
@@ -30,6 +33,16 @@ pub(crate) struct Verification {
     /// The fingerprint of the key, if the signature is valid.
     #[serde(skip)]
     pub(crate) fingerprint: Option<String>,
+    /// An OpenPGP signature and the bytes that it covers. Unlike an SSH signature it does not
+    /// contain its key, so it is checked once the account is known.
+    #[serde(skip)]
+    openpgp: Option<Arc<OpenPgpSigned>>,
+}
+
+#[derive(Debug)]
+struct OpenPgpSigned {
+    signature: gpg_keys::Signature,
+    payload: Vec<u8>,
 }
 
 /// An author, committer or signer.
@@ -83,19 +96,24 @@ impl Verification {
             signer: None,
             payload: String::new(),
             fingerprint: None,
+            openpgp: None,
         }
     }
 
     fn check(Signed { signature, payload }: &Signed) -> Self {
         let is_ssh = signature.starts_with(b"-----BEGIN SSH SIGNATURE-----");
         let checked = is_ssh.then(|| check_signature("git", payload, signature));
+        let is_openpgp = signature.starts_with(b"-----BEGIN PGP SIGNATURE-----");
+        let is_small = signature.len() + payload.len() <= MAX_COMMIT_TEXT_BYTES;
+        let openpgp = gpg_keys::Signature::parse(signature);
         let reason = match checked {
+            None if is_openpgp && openpgp.is_none() => MALFORMED,
             Some(Err(SignatureError::Malformed)) => MALFORMED,
             Some(Err(SignatureError::Wrong)) => MISMATCH,
             None | Some(Ok(_) | Err(SignatureError::Weak)) => UNKNOWN_KEY,
         };
         // A truncated payload would be useless, so an oversized one is omitted entirely.
-        let text = |bytes| match signature.len() + payload.len() <= MAX_COMMIT_TEXT_BYTES {
+        let text = |bytes| match is_small {
             true => String::from_utf8_lossy(bytes).into_owned(),
             false => String::new(),
         };
@@ -104,7 +122,39 @@ impl Verification {
             signature: text(signature),
             payload: text(payload),
             fingerprint: checked.and_then(Result::ok),
+            openpgp: openpgp.filter(|_| is_small).map(|signature| {
+                Arc::new(OpenPgpSigned {
+                    signature,
+                    payload: payload.clone(),
+                })
+            }),
             ..Self::unsigned()
+        }
+    }
+
+    /// Returns whether the signature awaits [`Self::check_openpgp`].
+    pub(crate) fn is_openpgp(&self) -> bool {
+        self.openpgp.is_some()
+    }
+
+    /// Checks an OpenPGP signature against the keys of `user`, who has the signer's address.
+    pub(crate) fn check_openpgp(
+        &mut self,
+        forge: &Forge,
+        user: &User,
+        email: &str,
+        keys: &[GpgKey],
+    ) {
+        let Some(signed) = self.openpgp.take() else {
+            return;
+        };
+        match find_signer(keys, &signed.signature, &signed.payload, forge.db.now()) {
+            Ok((key, signer)) if key.covers(email) => {
+                self.fingerprint = Some(signer.key_id.clone());
+                self.confirm(user, email);
+            }
+            Ok(_) | Err(VerifyError::OtherKey) => {}
+            Err(_) => MISMATCH.clone_into(&mut self.reason),
         }
     }
 

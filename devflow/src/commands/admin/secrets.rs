@@ -1,0 +1,181 @@
+//! `devflow admin secrets`, and what other commands do with the encryption key.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::{bail, ensure};
+use domain::Forge;
+use domain::secrets::{RotateError, SecretError};
+use platform_secrets::{Key, Keyring, append_keys};
+use runtime::Runtime;
+use serde::{Deserialize, Serialize};
+
+use super::user;
+use crate::cli::SecretsCommand;
+use crate::config::Config;
+
+/// The reminder after a backup.
+pub(super) const BACKUP_NOTE: &str = "a backup does not contain the encryption key, which SSH host keys and two-factor codes need after a restore: keep a copy of the file that `devflow admin secrets status` names";
+
+/// An operation with the caller's keys, in the form that the admin socket carries.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Request {
+    file: PathBuf,
+    keys: String,
+    operation: Operation,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Operation {
+    Status,
+    Rotate { accept_loss: bool },
+}
+
+/// Runs a command on the forge that the data directory belongs to.
+pub(super) async fn run(command: &SecretsCommand) -> anyhow::Result<()> {
+    let (common, operation) = match command {
+        SecretsCommand::NewKey(common) => return new_key(&Config::load(common, None)?),
+        SecretsCommand::Status(common) => (common, Operation::Status),
+        SecretsCommand::Rotate(arguments) => {
+            let accept_loss = arguments.accept_loss;
+            (&arguments.common, Operation::Rotate { accept_loss })
+        }
+    };
+    let config = Config::load_forge(common, None)?;
+    let keys = config.secrets.open(&config.data)?.keys();
+    let request = Request {
+        file: config.secrets.file(&config.data),
+        keys: Vec::from_iter(keys.iter().map(Key::reveal)).join(","),
+        operation,
+    };
+    user::send(common, user::Request::Secrets(request)).await
+}
+
+fn new_key(config: &Config) -> anyhow::Result<()> {
+    ensure!(
+        config.secrets.key.is_none(),
+        "secrets.key is set: append a comma and the output of `openssl rand -base64 32` to it instead"
+    );
+    let is_member = config.data.join("identity").exists();
+    ensure!(
+        config.secrets.key_file.is_some() || is_member || config.data.join("state").exists(),
+        "there is no forge in {}; name its directory with --data",
+        config.data.display()
+    );
+    let file = config.secrets.file(&config.data);
+    let id = generate_key(&file)?;
+    println!("added key {id} to {}", file.display());
+    if is_member {
+        println!("copy this file to every frontend, and to the directory that issues invitations");
+    }
+    println!("keep a copy in a safe place, then run `devflow admin secrets rotate`");
+    Ok(())
+}
+
+/// Appends a new key to a file, and returns its id.
+pub(crate) fn generate_key(file: &Path) -> anyhow::Result<String> {
+    let key = Key::generate(&*Runtime::real().random);
+    append_keys(file, std::slice::from_ref(&key))?;
+    Ok(key.id())
+}
+
+/// Gives a standalone forge that has no key its first one, and encrypts its host keys. A cluster
+/// gets its key from `cluster init` or from the operator, so that all frontends have the same.
+pub(crate) async fn encrypt_standalone(forge: &Forge, config: &Config) -> anyhow::Result<()> {
+    if config.data.join("identity").exists() || forge.secrets.current_key_id().await?.is_some() {
+        return Ok(());
+    }
+    let open = || config.secrets.open(&config.data);
+    if open()?.keys().is_empty() {
+        let file = config.secrets.file(&config.data);
+        let key = generate_key(&file)?;
+        let file = file.display();
+        tracing::info!(key, %file, "created the encryption key; backups need a copy of this file");
+    }
+    let forge = forge.clone().with_keyring(open()?);
+    forge.secrets.rotate(false).await?;
+    Ok(())
+}
+
+/// Prints which key a restored backup needs, if it needs one.
+pub(super) async fn print_needed_key(forge: &Forge) -> anyhow::Result<()> {
+    if let Some(id) = forge.secrets.current_key_id().await? {
+        println!(
+            "its secrets need the encryption key {id}: copy the original secrets.key into the data directory (in a cluster, into identity/ of every frontend), or set secrets.key_file"
+        );
+        println!(
+            "without it, SSH presents temporary host keys and two-factor sign-in needs recovery codes; everything else works"
+        );
+    }
+    Ok(())
+}
+
+impl Request {
+    /// Carries out the request and returns the text to print.
+    pub(super) async fn execute(self, forge: Forge) -> anyhow::Result<String> {
+        let keys = Key::parse_list(&self.keys)?;
+        let ids: Vec<String> = keys.iter().map(Key::id).collect();
+        let forge = forge.with_keyring(Keyring::new(keys));
+        match self.operation {
+            Operation::Status => status(&forge, &self.file, &ids).await,
+            Operation::Rotate { accept_loss } => rotate(&forge, &self.file, accept_loss).await,
+        }
+    }
+}
+
+async fn status(forge: &Forge, file: &Path, held: &[String]) -> anyhow::Result<String> {
+    let mut text = format!("key file: {}", file.display());
+    let current = forge.secrets.current_key_id().await?;
+    let mut counts = forge.secrets.count_by_key().await?;
+    for id in held.iter().chain(&current) {
+        counts.entry(Some(id.clone())).or_default();
+    }
+    for (id, count) in counts {
+        let Some(id) = id else {
+            write!(text, "\nnot encrypted: {count} secrets")?;
+            continue;
+        };
+        let is_current = current.as_ref() == Some(&id);
+        let role = if is_current { ", current" } else { "" };
+        let place = if held.contains(&id) { "" } else { ", MISSING" };
+        write!(text, "\nkey {id}: {count} secrets{role}{place}")?;
+    }
+    match forge.secrets.check().await {
+        Ok(()) => {}
+        Err(SecretError::Db(error)) => return Err(error.into()),
+        Err(error) => write!(text, "\n{error}: {}", error.remedy())?,
+    }
+    Ok(text)
+}
+
+async fn rotate(forge: &Forge, file: &Path, accept_loss: bool) -> anyhow::Result<String> {
+    let file = file.display();
+    let rotation = match forge.secrets.rotate(accept_loss).await {
+        Err(RotateError::NoKey) => {
+            bail!("{file} has no key: run `devflow admin secrets new-key` first")
+        }
+        Err(RotateError::Decrypt(error)) => bail!(
+            "{error}, so nothing was changed: put the key at the top of {file}, or give up what it encrypts with --accept-loss"
+        ),
+        result => result?,
+    };
+    let mut text = format!("secrets are encrypted with key {}", rotation.key_id);
+    match &rotation.previous_key_id {
+        Some(id) if *id == rotation.key_id => {
+            text += ", as before; to replace it, run `devflow admin secrets new-key` first";
+        }
+        Some(id) => write!(text, "; older backups still need key {id}")?,
+        None => {}
+    }
+    if rotation.replaced_host_keys > 0 {
+        text += "\nthe host keys were replaced: restart the frontends, and publish the SSH fingerprints that they log";
+    }
+    if rotation.unreadable_seeds > 0 {
+        write!(
+            text,
+            "\n{} two-factor seeds cannot be decrypted: their users need a recovery code or `devflow admin user reset-two-factor`",
+            rotation.unreadable_seeds
+        )?;
+    }
+    Ok(text)
+}

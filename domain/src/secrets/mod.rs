@@ -1,0 +1,16 @@
+//! Encryption of secret columns: SSH host keys, the token-signing secret and TOTP seeds.
+//!
+//! The keys are outside the database, which records only the id of the current one. A process
+//! encrypts with that key or not at all, so frontends cannot diverge. Without a recorded key, as
+//! after an upgrade, host keys stay in plain text and nothing else is stored. A process that lacks a
+//! key never changes what the key encrypted.
+
+mod host_keys;
+mod rotate;
+mod service;
+#[cfg(test)]
+mod tests;
+
+pub use platform_secrets::{Key as EncryptionKey, Keyring};
+pub use rotate::{RotateError, Rotation};
+pub use service::{SecretError, Secrets};

@@ -1,0 +1,112 @@
+use platform_db::{Db, DbError, Guard, Statement, sql};
+use platform_secrets::{DecryptError, Key, Keyring};
+
+use crate::Failure;
+
+/// Encrypts and decrypts secrets with the installation's key. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Secrets {
+    pub(super) db: Db,
+    pub(super) keyring: Keyring,
+}
+
+/// An error from encrypting or decrypting a secret.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SecretError {
+    /// The installation has no key yet.
+    #[error("this installation has no encryption key yet")]
+    NoKey,
+    /// This process lacks the key, or the value is damaged.
+    #[error(transparent)]
+    Decrypt(#[from] DecryptError),
+    /// The database could not be read.
+    #[error(transparent)]
+    Db(#[from] DbError),
+}
+
+impl SecretError {
+    /// Returns what does not work, and what an operator can do about it.
+    pub fn remedy(&self) -> &'static str {
+        match self {
+            Self::NoKey => {
+                "host keys are stored in plain text and two-factor authentication is unavailable; \
+                 run `devflow admin secrets new-key`, copy the key file to every frontend, and run \
+                 `devflow admin secrets rotate`"
+            }
+            Self::Decrypt(_) => {
+                "two-factor sign-in needs recovery codes, and a frontend that starts without the \
+                 key presents temporary SSH host keys; add the key to the key file and restart, \
+                 or see `devflow admin secrets rotate --help` if it is lost"
+            }
+            Self::Db(_) => "try again",
+        }
+    }
+
+    /// Classifies the error.
+    pub fn failure(&self) -> Failure {
+        match self {
+            Self::NoKey | Self::Decrypt(_) => Failure::Conflict,
+            Self::Db(error) => error.failure(),
+        }
+    }
+}
+
+impl Secrets {
+    pub(crate) fn new(db: Db, keyring: Keyring) -> Self {
+        Self { db, keyring }
+    }
+
+    /// Returns the id of the key that encrypts new secrets, if the installation has one.
+    pub async fn current_key_id(&self) -> Result<Option<String>, DbError> {
+        let query = sql!("SELECT key_id FROM current_encryption_key WHERE id = 1");
+        self.db.fetch_optional(query).await
+    }
+
+    /// Makes this process's newest key current if the installation is new. An older installation
+    /// may have frontends without the key, so it waits for [`rotate`](Self::rotate).
+    pub async fn initialize(&self) -> Result<(), DbError> {
+        let Some(key) = self.keyring.keys().pop() else {
+            return Ok(());
+        };
+        if self.current_key_id().await?.is_some() {
+            return Ok(());
+        }
+        let is_new = sql!("SELECT kind FROM host_keys LIMIT 1").guarded(Guard::Rows(0));
+        match self.db.execute(vec![is_new, set_current(None, &key)]).await {
+            // The installation is not new, or another frontend was first.
+            Err(error) if error.failure() == Failure::Conflict => Ok(()),
+            result => result.map(drop),
+        }
+    }
+
+    /// Checks that this process holds the current key.
+    pub async fn check(&self) -> Result<(), SecretError> {
+        self.current_key().await.map(drop)
+    }
+
+    /// Encrypts a value with the current key. `purpose` names its table and row.
+    pub async fn encrypt(&self, purpose: &str, plaintext: &str) -> Result<String, SecretError> {
+        let key = self.current_key().await?;
+        Ok(key.encrypt(purpose, plaintext, &*self.db.runtime().random))
+    }
+
+    /// Decrypts a value that was encrypted for the same purpose.
+    pub fn decrypt(&self, purpose: &str, encrypted: &str) -> Result<String, DecryptError> {
+        self.keyring.decrypt(purpose, encrypted)
+    }
+
+    async fn current_key(&self) -> Result<Key, SecretError> {
+        let id = self.current_key_id().await?.ok_or(SecretError::NoKey)?;
+        Ok(self.keyring.find(&id)?)
+    }
+}
+
+/// Returns the statement that makes a key current. It fails unless `previous` still is.
+pub(super) fn set_current(previous: Option<&str>, key: &Key) -> Statement {
+    let Some(previous) = previous else {
+        let insert = "INSERT INTO current_encryption_key (id, key_id) VALUES (1, $1)";
+        return sql!(insert, key.id());
+    };
+    let update = "UPDATE current_encryption_key SET key_id = $1 WHERE id = 1 AND key_id = $2";
+    sql!(update, key.id(), previous).guarded(Guard::Rows(1))
+}

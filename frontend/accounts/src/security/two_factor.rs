@@ -1,0 +1,277 @@
+//! Setting up and turning off two-factor authentication. Every change needs the password.
+
+use axum::Extension;
+use axum::response::{IntoResponse, Response};
+use domain::User;
+use domain::two_factor::{TotpSeed, TwoFactorError, TwoFactorStatus};
+use frontend_core::auth::{AuthError, check_password};
+use frontend_core::request::Peer;
+use frontend_ui::components::{
+    Alert, Button, Heading, Tone, badge, code_block, copy_field, icon, relative_time,
+};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
+use frontend_ui::format::{encode_query, plural};
+use frontend_ui::icons;
+use frontend_ui::layout::Page;
+use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::visitor::{CurrentUser, Visitor};
+use http::StatusCode;
+use maud::{Markup, PreEscaped, html};
+use qrcode::QrCode;
+use qrcode::render::svg;
+use serde::Deserialize;
+
+use crate::security::SECURITY_PATH;
+use crate::security::sessions::current_session;
+
+pub(super) const ENROLL_PATH: &str = "/user/settings/security/two_factor/enroll";
+pub(super) const DISABLE_PATH: &str = "/user/settings/security/two_factor/disable";
+pub(super) const REGENERATE_PATH: &str = "/user/settings/security/two_factor/regenerate_scratch";
+
+/// The number of recovery codes at which the page advises new ones.
+const FEW_RECOVERY_CODES: u64 = 2;
+
+#[derive(Deserialize)]
+pub(super) struct EnrollForm {
+    /// The seed that the page showed. Nothing is stored before its code is confirmed.
+    seed: String,
+    code: String,
+    password: String,
+}
+
+#[derive(Deserialize)]
+pub(super) struct PasswordForm {
+    password: String,
+}
+
+/// Renders the section of the security page.
+pub(super) async fn section(visitor: &Visitor, user: &User) -> Result<Markup, PageError> {
+    let two_factor = &visitor.state().forge.two_factor;
+    let content = match two_factor.status(user.id).await? {
+        Some(status) => enabled_rows(visitor, status),
+        None => {
+            let action = match two_factor.check_available().await {
+                Ok(()) => html! { (Button::link("Set up", ENROLL_PATH).primary()) },
+                Err(_) => {
+                    html! { (badge(Tone::Warning, "Unavailable: ask an administrator for the encryption key")) }
+                }
+            };
+            let title = html! { strong { "Authenticator app" } (badge(Tone::Neutral, "Off")) };
+            let text = html! { "Your password alone is enough to sign in." };
+            row(icons::LuSmartphone, &title, &text, &action)
+        }
+    };
+    let heading = Heading::section("Two-factor authentication").description(
+        "Signing in also needs a code from your phone. Git and other clients then use an access token or an SSH key.",
+    );
+    Ok(html! { (heading) div.card { ul.list { (content) } } })
+}
+
+fn enabled_rows(visitor: &Visitor, status: TwoFactorStatus) -> Markup {
+    let disable = Confirm::new(visitor, DISABLE_PATH, "Turn off")
+        .title("Turn off two-factor authentication?")
+        .message(
+            "Your password alone will be enough to sign in, and your recovery codes are deleted.",
+        )
+        .field(password_field());
+    let regenerate = Confirm::new(visitor, REGENERATE_PATH, "Generate new codes")
+        .trigger(Button::plain("Generate new codes"))
+        .message("Your present recovery codes stop working.")
+        .field(password_field());
+    let is_low = status.recovery_codes <= FEW_RECOVERY_CODES;
+    let left = plural(status.recovery_codes, "code left", "codes left");
+    html! {
+        (row(
+            icons::LuSmartphone,
+            &html! { strong { "Authenticator app" } (badge(Tone::Success, "On")) },
+            &html! { span { "Set up " (relative_time(visitor, status.created)) } },
+            &html! { (disable) },
+        ))
+        (row(
+            icons::LuLifeBuoy,
+            &html! { strong { "Recovery codes" } (badge(if is_low { Tone::Warning } else { Tone::Neutral }, left)) },
+            &html! { "Each signs you in once if you lose your phone." },
+            &html! { (regenerate) },
+        ))
+    }
+}
+
+fn row(symbol: frontend_ui::Icon, title: &Markup, text: &Markup, action: &Markup) -> Markup {
+    html! {
+        li.entry {
+            span.entry-icon { (icon(symbol)) }
+            div.grow { div.row { (title) } div.meta { (text) } }
+            (action)
+        }
+    }
+}
+
+/// Shows a new seed as a QR code, with a form to confirm it.
+pub(super) async fn show_enroll(
+    visitor: Visitor,
+    CurrentUser(user): CurrentUser,
+) -> Result<Response, PageError> {
+    let state = visitor.state();
+    if state.forge.two_factor.is_enabled(user.id).await? {
+        return Ok(redirect(SECURITY_PATH).into_response());
+    }
+    state.forge.two_factor.check_available().await?;
+    let seed = TotpSeed::generate(&*state.runtime.random);
+    Ok(enroll_page(&visitor, &user, &seed, &Errors::new()))
+}
+
+/// Turns two-factor authentication on, and shows the recovery codes.
+pub(super) async fn enroll(
+    visitor: Visitor,
+    CurrentUser(user): CurrentUser,
+    Extension(peer): Extension<Peer>,
+    CsrfForm(form): CsrfForm<EnrollForm>,
+) -> Result<Response, PageError> {
+    let damaged = || {
+        PageError::new(
+            StatusCode::UNPROCESSABLE_ENTITY,
+            "The setup key is invalid.",
+        )
+    };
+    let seed = TotpSeed::from_base32(&form.seed).ok_or_else(damaged)?;
+    if let Err(error) = confirm_password(&visitor, &user, &form.password, peer).await {
+        let errors = Errors::from_page_error("password", error);
+        return Ok(enroll_page(&visitor, &user, &seed, &errors));
+    }
+    let (two_factor, session) = (
+        &visitor.state().forge.two_factor,
+        current_session(&visitor)?,
+    );
+    let errors = match two_factor
+        .enable(&user, &seed, &form.code, Some(session))
+        .await
+    {
+        Ok(codes) => {
+            let notice = "Two-factor authentication is on, and your other sessions have ended.";
+            return Ok(codes_page(&visitor, notice, &codes));
+        }
+        Err(TwoFactorError::WrongCode) => Errors::of(
+            "code",
+            "The code is wrong. Check the time on your phone, and enter the current one.",
+        ),
+        Err(error) => return Err(error.into()),
+    };
+    Ok(enroll_page(&visitor, &user, &seed, &errors))
+}
+
+/// Turns two-factor authentication off.
+pub(super) async fn disable(
+    visitor: Visitor,
+    CurrentUser(user): CurrentUser,
+    Extension(peer): Extension<Peer>,
+    CsrfForm(form): CsrfForm<PasswordForm>,
+) -> Result<Redirect, PageError> {
+    if let Err(error) = confirm_password(&visitor, &user, &form.password, peer).await {
+        return Ok(redirect(SECURITY_PATH).error(error.message));
+    }
+    visitor.state().forge.two_factor.disable(&user).await?;
+    Ok(redirect(SECURITY_PATH).success("Two-factor authentication is off."))
+}
+
+/// Replaces the recovery codes, and shows the new ones.
+pub(super) async fn regenerate(
+    visitor: Visitor,
+    CurrentUser(user): CurrentUser,
+    Extension(peer): Extension<Peer>,
+    CsrfForm(form): CsrfForm<PasswordForm>,
+) -> Result<Response, PageError> {
+    if let Err(error) = confirm_password(&visitor, &user, &form.password, peer).await {
+        return Ok(redirect(SECURITY_PATH).error(error.message).into_response());
+    }
+    let two_factor = &visitor.state().forge.two_factor;
+    let codes = two_factor.regenerate_recovery_codes(&user).await?;
+    let notice = "Your earlier recovery codes no longer work.";
+    Ok(codes_page(&visitor, notice, &codes))
+}
+
+async fn confirm_password(
+    visitor: &Visitor,
+    user: &User,
+    password: &str,
+    peer: Peer,
+) -> Result<(), PageError> {
+    match check_password(visitor.state(), &user.name, password, peer).await {
+        Ok(_) => Ok(()),
+        Err(AuthError::Wrong) => Err(PageError::new(
+            StatusCode::UNPROCESSABLE_ENTITY,
+            "The password is wrong, so nothing was changed.",
+        )),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn password_field() -> Field {
+    Field::password("password", "Your password")
+        .autocomplete("current-password")
+        .required()
+}
+
+fn enroll_page(visitor: &Visitor, user: &User, seed: &TotpSeed, errors: &Errors) -> Response {
+    let seed = seed.to_base32();
+    let code = Field::text("code", "Six-digit code from the app")
+        .autocomplete("one-time-code")
+        .input_mode("numeric")
+        .monospace()
+        .required();
+    let form = Form::post(visitor, ENROLL_PATH)
+        .errors(errors)
+        .hidden("seed", &seed)
+        .field(code)
+        .field(password_field())
+        .submit("Turn on")
+        .cancel(SECURITY_PATH);
+    let title = "Set up two-factor authentication";
+    let content = html! {
+        (Heading::page(title))
+        div.security-step {
+            (Heading::section("1. Scan the QR code")
+                .description("Use any authenticator app or password manager that supports TOTP."))
+            @if let Some(image) = qr_code(&provisioning_uri(visitor, user, &seed)) {
+                div.security-qr role="img" aria-label="QR code of the setup key" { (image) }
+            }
+            p { "If you cannot scan it, enter this setup key:" }
+            (copy_field("Setup key", &seed))
+        }
+        div.security-step { (Heading::section("2. Confirm")) (form) }
+    };
+    (
+        errors.status(),
+        Page { title, content }.in_user_settings(visitor),
+    )
+        .into_response()
+}
+
+/// Returns the URI that authenticator apps read. Its label names the server, without a port,
+/// because a colon separates the issuer.
+fn provisioning_uri(visitor: &Visitor, user: &User, seed: &str) -> String {
+    const ISSUER: &str = "DevFlow%20Code";
+    let authority = visitor.base().as_str().split('/').nth(2);
+    let host = authority.and_then(|authority| authority.split(':').next());
+    let account = encode_query(&format!("{}@{}", user.name, host.unwrap_or_default()));
+    format!("otpauth://totp/{ISSUER}:{account}?secret={seed}&issuer={ISSUER}")
+}
+
+/// Renders text as an inline SVG image, black on white in both themes.
+fn qr_code(text: &str) -> Option<Markup> {
+    let document = QrCode::new(text).ok()?.render::<svg::Color<'_>>().build();
+    Some(PreEscaped(document[document.find("<svg")?..].to_owned()))
+}
+
+fn codes_page(visitor: &Visitor, notice: &str, codes: &[String]) -> Response {
+    let title = "Save your recovery codes";
+    let content = html! {
+        (Alert::success(notice))
+        (Heading::page(title).description(
+            "Each code signs you in once if you lose your phone. They are shown only now, so keep them in a password manager or print them.",
+        ))
+        div.security-step { (code_block(&codes.join("\n"))) }
+        (Button::link("I have saved them", SECURITY_PATH).primary())
+    };
+    Page { title, content }.in_user_settings(visitor)
+}

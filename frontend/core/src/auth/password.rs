@@ -1,0 +1,90 @@
+//! Checks of passwords and second factors, with throttling and audit events.
+
+use domain::User;
+use domain::accounts::SignInError;
+use domain::audit::Actor;
+use domain::two_factor::TwoFactorError;
+
+use crate::AppState;
+use crate::auth::AuthError;
+use crate::error::error_chain;
+use crate::request::Peer;
+
+/// An account whose password was right.
+#[derive(Clone, Debug)]
+pub struct PasswordMatch {
+    /// The account.
+    pub user: User,
+    /// Whether [`check_second_factor`] must pass before the client is signed in.
+    pub needs_second_factor: bool,
+}
+
+/// Checks a password, even one that must be changed.
+pub async fn check_password(
+    state: &AppState,
+    name: &str,
+    password: &str,
+    peer: Peer,
+) -> Result<PasswordMatch, AuthError> {
+    let now = state.runtime.clock.monotonic();
+    if !state.throttle.allows(peer, name, now) {
+        return Err(AuthError::Throttled);
+    }
+    let found = state.forge.accounts.sign_in(name, password).await;
+    // Checked again, so that parallel guesses do not reveal which one was right.
+    if !state.throttle.allows(peer, name, now) {
+        return Err(AuthError::Throttled);
+    }
+    let (user, needs_second_factor) = match found {
+        Ok(user) => (user, false),
+        Err(SignInError::SecondFactorRequired(user)) => (*user, true),
+        Err(SignInError::Wrong) => {
+            state.throttle.failed(peer, name, now);
+            Box::pin(record_failure(state, name, "password", peer)).await;
+            return Err(AuthError::Wrong);
+        }
+        Err(SignInError::Password(error)) => return Err(AuthError::Password(error)),
+        Err(SignInError::Db(error)) => return Err(error.into()),
+    };
+    Ok(PasswordMatch {
+        user,
+        needs_second_factor,
+    })
+}
+
+/// Consumes a one-time password or a recovery code of a user whose password was right.
+pub async fn check_second_factor(
+    state: &AppState,
+    user: &User,
+    code: &str,
+    peer: Peer,
+) -> Result<(), AuthError> {
+    let verify = Box::pin(state.forge.two_factor.verify(user, code));
+    let verified = actor(peer).scope(verify).await;
+    if verified == Err(TwoFactorError::WrongCode) {
+        Box::pin(record_failure(state, &user.name, "two-factor code", peer)).await;
+    }
+    verified.map_err(AuthError::SecondFactor)
+}
+
+async fn record_failure(state: &AppState, name: &str, reason: &str, peer: Peer) {
+    state.metrics.failed_sign_ins.inc();
+    let now = state.runtime.clock.monotonic();
+    let Some(omitted) = state.failure_budget.take(peer, now) else {
+        return;
+    };
+    let accounts = &state.forge.accounts;
+    let record = accounts.record_failed_sign_in(name, reason, omitted);
+    if let Err(error) = actor(peer).scope(record).await {
+        tracing::warn!(error = %error_chain(&error), "cannot record a failed sign-in");
+    }
+}
+
+/// Returns the current actor with the client's address. Authentication runs before a protocol has
+/// set one.
+fn actor(peer: Peer) -> Actor {
+    Actor {
+        address: Some(peer.0),
+        ..Actor::current()
+    }
+}
