@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 
 use domain::avatars::AvatarHolder;
-use domain::avatars::AvatarHolder;
 use domain::lfs::LfsObject;
 use domain::limits::LFS_BATCH;
 use domain::quotas::QuotaKind;
@@ -74,7 +73,7 @@ pub(crate) async fn generate(
     };
     let commit = initial_commit(state, committer)?;
     let repositories = &state.forge.repositories;
-    let mut repository = repositories.create(namespace, new).await?;
+    let repository = repositories.create(namespace, new).await?;
     let fill = async {
         if let Some(content) = content {
             let writer = committer.writer(state, repository.clone(), Unit::Code);
