@@ -30,6 +30,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             get(user::show).post(user::edit),
         )
         .route("/-/admin/users/{name}/password", post(user::reset_password))
+        .route(
+            "/-/admin/users/{name}/two_factor",
+            post(user::reset_two_factor),
+        )
         .route("/-/admin/users/{name}/delete", post(user::delete))
         .route("/-/admin/orgs", get(organizations::list))
         .route("/-/admin/repos", get(repositories::list))

@@ -148,6 +148,22 @@ pub(super) async fn reset_password(
     .await
 }
 
+pub(super) async fn reset_two_factor(
+    _: AdminUser,
+    visitor: Visitor,
+    Path(name): Path<String>,
+    _: CsrfForm,
+) -> Result<Redirect, PageError> {
+    let user = find(&visitor, &name).await?;
+    let back = redirect(user_path(&user));
+    Ok(
+        match visitor.state().forge.two_factor.disable(&user).await? {
+            true => back.success("Two-factor authentication was turned off."),
+            false => back.info("Two-factor authentication was already off."),
+        },
+    )
+}
+
 #[derive(Deserialize)]
 pub(super) struct DeleteForm {
     confirm: String,
@@ -193,8 +209,10 @@ async fn page(
 ) -> Result<Response, PageError> {
     let forge = &visitor.state().forge;
     let quotas = forge.quotas.of(user.id).await?;
+    let has_two_factor = forge.two_factor.is_enabled(user.id).await?;
+    let two_factor = if has_two_factor { "on" } else { "off" };
     let heading = Heading::page(html! { (user.name) " " (badges(user)) })
-        .description(html! { "Joined " (date(user.created)) })
+        .description(html! { "Joined " (date(user.created)) ". Two-factor authentication is " (two_factor) "." })
         .action(Button::link("Profile", format!("/{}", user.name)))
         .action(Button::link(
             "Audit log",
@@ -220,7 +238,7 @@ async fn page(
         (tiles(&quotas))
         (Heading::section("Password").description("A reset ends the user's sessions. Tokens and keys stay valid."))
         (password)
-        (danger_zone(visitor, user))
+        (danger_zone(visitor, user, has_two_factor))
     };
     let status = account_errors.status().max(password_errors.status());
     Ok((
@@ -270,8 +288,14 @@ fn account_form(visitor: &Visitor, user: &User, values: &AccountForm) -> Form {
         .submit("Save account")
 }
 
-fn danger_zone(visitor: &Visitor, user: &User) -> Markup {
+fn danger_zone(visitor: &Visitor, user: &User, has_two_factor: bool) -> Markup {
     let mut zone = DangerZone::new();
+    if has_two_factor {
+        let reset = Confirm::new(visitor, action_path(user, "two_factor"), "Reset two-factor")
+            .message("The password alone will then sign in. Make sure that the request came from this user.");
+        let text = "For a user who has lost both the authenticator and the recovery codes.";
+        zone = zone.row("Reset two-factor authentication", text, reset);
+    }
     if visitor.viewer.account() != Some(user.id) {
         let delete = Confirm::new(visitor, action_path(user, "delete"), "Delete user")
             .title(format!("Delete {}?", user.name))

@@ -27,10 +27,11 @@ const PAGES: [&str; 13] = [
     "/storage/alice",
 ];
 
-const FORMS: [&str; 9] = [
+const FORMS: [&str; 10] = [
     "/users/new",
     "/users/alice/edit",
     "/users/alice/password",
+    "/users/alice/two_factor",
     "/users/alice/delete",
     "/jobs/run",
     "/jobs/retry",
@@ -170,6 +171,26 @@ async fn a_password_is_reset_and_a_user_deleted() {
         &["dave was deleted"],
     );
     assert_eq!(dave().await, None);
+}
+
+#[tokio::test]
+async fn two_factor_authentication_is_reset() {
+    let forge = start().await;
+    let enable = sql!(
+        "INSERT INTO two_factor (user_id, seed, last_step, failures, first_failure, created) \
+         SELECT id, '', 0, 0, 0, 0 FROM users WHERE name = 'alice'"
+    );
+    forge.forge.db.execute(enable).await.unwrap();
+    assert_eq!(
+        call(&forge, "alice", "GET /user", Value::Null).await.status,
+        401
+    );
+    let root = Browser::sign_in(&forge, "root").await;
+    let [page, action] = ["edit", "two_factor"].map(|end| format!("/-/admin/users/alice/{end}"));
+    let reset = root.submit(&page, &action, &[]).await;
+    assert_has(&root.follow(&reset).await, &["authentication is off"]);
+    let events = get(&forge, "alice", "/user/audit?action=two_factor.disable").await;
+    assert_eq!(column(&events, "actor"), ["root"]);
 }
 
 #[tokio::test]
