@@ -73,7 +73,7 @@ pub(crate) async fn generate(
     };
     let commit = initial_commit(state, committer)?;
     let repositories = &state.forge.repositories;
-    let repository = repositories.create(namespace, new).await?;
+    let mut repository = repositories.create(namespace, new).await?;
     let fill = async {
         if let Some(content) = content {
             let writer = committer.writer(state, repository.clone(), Unit::Code);
@@ -92,6 +92,7 @@ pub(crate) async fn generate(
         {
             let holder = AvatarHolder::Repository(&repository);
             state.forge.set_avatar(holder, avatar.bytes).await?;
+            repository.avatar.clone_from(&template.avatar);
         }
         Ok::<_, ApiError>(())
     };
