@@ -1,7 +1,7 @@
 //! `/{owner}`: the page of a user or an organisation.
 
 use axum::extract::Path;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use domain::permissions::authorize_namespace;
 use domain::repositories::Filter;
 use domain::social::{Feed, Mark};
@@ -11,7 +11,7 @@ use frontend_ui::error::PageError;
 use frontend_ui::form::CsrfForm;
 use frontend_ui::icons;
 use frontend_ui::layout::Page;
-use frontend_ui::redirect::{Redirect, redirect, redirect_back};
+use frontend_ui::redirect::{Redirect, redirect_back};
 use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -31,9 +31,7 @@ const KINDS: [(&str, &str); 6] = [
 
 async fn find(visitor: &Visitor, name: &str) -> Result<Namespace, PageError> {
     let organizations = &visitor.state().forge.organizations;
-    let found = organizations
-        .follow_namespace(&visitor.viewer, name)
-        .await?;
+    let found = organizations.namespace(&visitor.viewer, name).await?;
 
     found.ok_or_else(PageError::not_found)
 }
@@ -45,9 +43,6 @@ pub(super) async fn show(
 ) -> Result<Response, PageError> {
     let namespace = find(&visitor, &name).await?;
     let owner = &namespace.owner;
-    if !owner.name.eq_ignore_ascii_case(&name) {
-        return Ok(redirect(format!("/{}", owner.name)).into_response());
-    }
     let (social, viewer, slice) = (
         visitor.state().forge.social(),
         &visitor.viewer,
