@@ -26,6 +26,8 @@ pub struct UserFilter<'a> {
     pub is_admin: Option<bool>,
     /// Only restricted accounts, or only other accounts.
     pub is_restricted: Option<bool>,
+    /// Only accounts with, or without, two-factor sign-in.
+    pub has_two_factor: Option<bool>,
     /// Only accounts with this audience.
     pub visibility: Option<Visibility>,
     /// The order of the list.
@@ -85,6 +87,10 @@ impl Accounts {
             if let Some(wanted) = wanted {
                 condition.push(sql!(format!("AND u.{column} = $1"), wanted));
             }
+        }
+        if let Some(wanted) = filter.has_two_factor {
+            let count = "AND (SELECT count(*) FROM two_factor f WHERE f.user_id = u.id) = $1";
+            condition.push(sql!(count, wanted));
         }
         if let Some(visibility) = filter.visibility {
             condition.push(sql!("AND u.visibility = $1", visibility));

@@ -46,7 +46,6 @@ pub(super) struct AdminUserQuery {
     is_prohibit_login: Option<bool>,
     is_admin: Option<bool>,
     is_restricted: Option<bool>,
-    /// Not supported.
     is_2fa_enabled: Option<bool>,
 }
 
@@ -58,15 +57,12 @@ impl AdminUserQuery {
             &["", "name", "created", "updated", "id"],
         )?;
         require_one_of("order", &self.order, &["", "asc", "desc"])?;
-        if self.is_2fa_enabled.is_some() {
-            let message = "invalid field `is_2fa_enabled`: this server does not support it";
-            return Err(ApiError::invalid(message));
-        }
         Ok(UserFilter {
             text: self.q.trim(),
             is_active: is_active(self.is_active, self.is_prohibit_login),
             is_admin: self.is_admin,
             is_restricted: self.is_restricted,
+            has_two_factor: self.is_2fa_enabled,
             visibility: parse_visibility(&self.visibility)?,
             sort: match self.sort.to_ascii_lowercase().as_str() {
                 "created" => UserSort::Created,

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use domain::limits::PASSWORD_RESET_LIFE;
 use frontend_core::config::{Config, ConfigError};
+use platform_db::sql;
 use platform_outbound::{Encryption, Mail, MailConfig, Mailer, Password};
-use platform_testkit::api::send;
+use platform_testkit::api::{listed, send};
 use platform_testkit::{Browser, PASSWORD, Request, Response, TestForge};
 use runtime::Runtime;
 use serde_json::json;
@@ -190,6 +191,37 @@ async fn a_deferred_mail_is_sent_by_a_later_frontend_and_a_rejected_one_is_dropp
     assert_eq!(welcome.link(), "/login");
     assert!(!welcome.body.contains(PASSWORD));
     assert!(texts(&later, waiting).await.is_empty());
+}
+
+#[tokio::test]
+async fn a_reset_does_not_replace_the_second_factor() {
+    let forge = TestForge::start().await;
+    forge.account("boss", true).await;
+    let alice = forge.user("alice").await;
+    let enable = "INSERT INTO two_factor (user_id, seed, last_step, failures, first_failure, created) \
+                  VALUES ($1, '', 0, 0, 0, 0)";
+    forge
+        .forge
+        .db
+        .execute(sql!(enable, alice.id))
+        .await
+        .unwrap();
+    let issued = forge.forge.accounts.issue_password_reset(&alice.email);
+    let (_, secret) = issued.await.unwrap().unwrap();
+    let browser = Browser::new(&forge);
+    assert_eq!(reset(&browser, secret.reveal(), NEW).await.status, 303);
+    let fields = [("name", "alice"), ("password", NEW)];
+    let step = browser.submit("/login", "/login", &fields).await;
+    assert!(
+        step.header("location")
+            .unwrap()
+            .starts_with("/user/two_factor")
+    );
+    assert_eq!(browser.get(ACCOUNT).await.status, 303);
+    for (is_enabled, expected) in [(true, "alice"), (false, "boss")] {
+        let path = format!("/admin/users?is_2fa_enabled={is_enabled}");
+        assert_eq!(listed(&forge, "boss", &path, "login").await, expected);
+    }
 }
 
 #[tokio::test]
