@@ -320,7 +320,9 @@ async fn a_commit_says_what_it_changed() {
         page.contains("diff-added\"><span class=\"hl-h\"># Sample"),
         "{page}"
     );
-    assert!(page.contains("&lt;script&gt;") && !page.contains("<script>"));
+    assert!(
+        page.contains("&lt;<span class=\"hl-t\">script</span>&gt;") && !page.contains("<script>")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

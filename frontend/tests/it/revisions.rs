@@ -268,6 +268,7 @@ async fn tags_are_listed_newest_first() {
         assert_eq!(names, expected[range], "{query}");
     }
     let page = forge.get(&format!("{PAGE}/tags")).await.text();
+    let page = page + &forge.get(&format!("{PAGE}/tags?page=2")).await.text();
     let position = |name: &String| page.find(&format!(">{name}<")).unwrap();
     assert!(expected.iter().map(position).is_sorted());
 }

@@ -6,7 +6,7 @@ use frontend_core::AppState;
 
 use crate::pages::{
     aliases, archive, blame, branches, commit, commits, compare, diff, edit, find, raw, search,
-    source, tags,
+    source, tags, toolbar,
 };
 
 /// Returns the module's pages.
@@ -27,6 +27,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
         .route("/{owner}/{repo}/search", get(search::default_branch))
         .route("/{owner}/{repo}/find/{*rest}", get(find::show))
+        .route(
+            "/{owner}/{repo}/switch/{target}/{*rest}",
+            get(toolbar::switch),
+        )
         .route("/{owner}/{repo}/compare", get(compare::pick))
         .route("/{owner}/{repo}/compare/{*range}", get(compare::show))
         .route("/{owner}/{repo}/blob_excerpt/{*rest}", get(diff::excerpt))

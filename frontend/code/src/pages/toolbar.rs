@@ -2,12 +2,15 @@
 
 use std::cmp::Reverse;
 
+use axum::extract::Path;
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Button, Link, Menu, breadcrumbs, copy_button, copy_field, icon};
+use frontend_ui::error::PageError;
 use frontend_ui::icons;
+use frontend_ui::redirect::{Redirect, redirect};
 use maud::{Markup, Render, html};
 
-use crate::content::{RefKind, version_key};
+use crate::content::{RefKind, TreeNode, version_key};
 use crate::limits::MAX_MENU_REFS;
 use crate::pages::context::CodePage;
 use crate::pages::location::{Location, page_url};
@@ -44,6 +47,11 @@ pub(super) fn ref_switcher(page: &CodePage, location: &Location, target: &str) -
         .take(MAX_MENU_REFS)
         .collect();
     tags.sort_by_cached_key(|name| Reverse(version_key(name)));
+    // Another ref may lack the path, which only a request for that ref can tell.
+    let target = match location.path.is_empty() {
+        true => target.to_owned(),
+        false => format!("switch/{target}"),
+    };
     let is_partial = branches.len().max(tags.len()) == MAX_MENU_REFS;
     let symbol = match location.kind {
         RefKind::Branch => icons::LuGitBranch,
@@ -59,7 +67,7 @@ pub(super) fn ref_switcher(page: &CodePage, location: &Location, target: &str) -
     ] {
         let link = |name: &&str| {
             let revision = format!("{}/{}", kind.as_str(), encode_path(name));
-            let url = page_url(&page.url, target, &revision, &location.path);
+            let url = page_url(&page.url, &target, &revision, &location.path);
             Link::new(*name, url).current(revision == location.links.revision)
         };
         if !names.is_empty() {
@@ -68,6 +76,29 @@ pub(super) fn ref_switcher(page: &CodePage, location: &Location, target: &str) -
         }
     }
     html! { div.ref-switcher data-partial[is_partial] { (menu) } }
+}
+
+/// `GET /{owner}/{repo}/switch/{target}/{kind}/{ref}/{path}`: redirects to the page `target`, or to
+/// the root directory if the ref lacks the path.
+pub(super) async fn switch(
+    Path((_, _, target, rest)): Path<(String, String, String, String)>,
+    page: CodePage,
+) -> Result<Redirect, PageError> {
+    if !["blame", "commits", "find", "search", "src"].contains(&target.as_str()) {
+        return Err(PageError::not_found());
+    }
+    let location = page.locate(&rest).await?;
+    let (tip, path) = (location.tip, location.path.clone());
+    let node = page
+        .view
+        .read(move |objects| TreeNode::find(objects, &tip, &path));
+    Ok(match node.await? {
+        Some(_) => redirect(location.url_of(&target)),
+        None => {
+            let message = format!("{} has no {}.", location.label(), location.path);
+            redirect(location.url("src", "")).info(message)
+        }
+    })
 }
 
 /// Renders the switcher and the path, whose parts lead to the page `target`.

@@ -24,6 +24,7 @@ const CLASSES: &[(&str, Class)] = &[
     ("variable.annotation", Some("hl-e")),
     ("variable.language", Some("hl-n")),
     ("variable.parameter", Some("hl-v")),
+    ("support.function", Some("hl-e")),
     ("support", Some("hl-n")),
     ("meta.interpolation", None),
     ("meta.template.expression", None),

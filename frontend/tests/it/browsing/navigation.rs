@@ -31,7 +31,7 @@ async fn files_refs_and_text_can_be_found() {
         .shows("/find/branch/main?q=%C3%A9%00", &["No matching files"])
         .await;
 
-    let other = "href=\"/alice/project/blame/branch/a/b%23c/service.md\"";
+    let other = "href=\"/alice/project/switch/blame/branch/a/b%23c/service.md\"";
     let menu = project
         .shows("/blame/branch/main/service.md", &[other, "data-partial"])
         .await;
@@ -73,9 +73,13 @@ async fn files_refs_and_text_can_be_found() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn addresses_of_github_and_gitea_redirect() {
+async fn other_addresses_redirect_to_pages() {
     let project = Project::new().await;
+    project.write("a.txt", "");
+    project.publish("first").await;
     for (alias, expected) in [
+        ("switch/blame/branch/main/a.txt", "blame/branch/main/a.txt"),
+        ("switch/blame/branch/main/none", "src/branch/main"),
         (
             "blob/main/service.md?plain=1",
             "src/main/service.md?plain=1",
