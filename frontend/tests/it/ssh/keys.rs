@@ -135,7 +135,8 @@ async fn a_person_adds_and_removes_keys_on_a_page() {
     const PATH: &str = "/user/settings/keys";
     let forge = TestForge::start().await;
     let alice = forge.user("alice").await;
-    assert_eq!(forge.get(PATH).await.header("location"), Some("/login"));
+    let to_sign_in = Some("/login?redirect_to=%2Fuser%2Fsettings%2Fkeys");
+    assert_eq!(forge.get(PATH).await.header("location"), to_sign_in);
     let session = cookie(&sign_in(&forge, "alice", crate::forge::PASSWORD).await);
     let show = async || {
         forge
