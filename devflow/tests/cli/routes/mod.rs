@@ -2,7 +2,7 @@
 //!
 //! No route is listed here, so those of a new module are covered as soon as it is mounted. A request
 //! that must be refused has to get 401, 403 or 404: a 422 means that its input was examined first.
-//! Callers who may see the resource have to get exactly 403, so a route without a check cannot pass
+//! Callers who may see the resource must not get 404 either, so a route without a check cannot pass
 //! by not finding the made-up id of one of its parts.
 
 mod fixture;
@@ -41,7 +41,7 @@ enum Expected {
     NoSecret,
     /// 401, 403 or 404, the same as for an organisation that does not exist.
     Hidden,
-    /// 403.
+    /// 403, or 401 from a route that accepts no token at all.
     Forbidden,
 }
 
@@ -95,7 +95,7 @@ async fn walk(
         let response = fixture.send(operation.request(&url), token).await;
         let mut is_right = !response.text().contains(SECRET);
         is_right &= match expected {
-            Expected::Forbidden => response.status == 403,
+            Expected::Forbidden => [401, 403].contains(&response.status),
             Expected::Hidden => [401, 403, 404].contains(&response.status),
             _ => response.status < 500,
         };

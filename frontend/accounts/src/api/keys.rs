@@ -7,6 +7,7 @@ use axum::Json;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
 use domain::keys::{Key, KeyOwner, NewKey};
+use domain::permissions::authorize_browsing;
 use domain::tokens::{Category, Level};
 use domain::{KeyId, Page, User as Account, Viewer};
 use frontend_core::AppState;
@@ -186,6 +187,7 @@ pub(super) async fn list_of_user(
     Query(query): Query<KeyQuery>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
+    ApiError::require(authorize_browsing(&context.viewer, Category::User))?;
     let account = context.find_user(&name).await?;
     context.list(&account, &paging, &query).await
 }

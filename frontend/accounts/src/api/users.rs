@@ -4,6 +4,7 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::accounts::UserFilter;
+use domain::permissions::authorize_browsing;
 use domain::tokens::{Category, Level};
 use domain::{AccountId, Viewer};
 use frontend_core::AppState;
@@ -31,7 +32,7 @@ pub(super) async fn current(
     Ok(Json(User::of(user, &viewer, &base)))
 }
 
-/// Gets a user.
+/// Gets a user, or an organization in the form of one.
 #[utoipa::path(
     get,
     path = "/users/{name}",
@@ -46,8 +47,12 @@ pub(super) async fn get(
     Extension(base): Extension<BaseUrl>,
     Path(name): Path<String>,
 ) -> Result<Json<User>, ApiError> {
-    let user = lookup::user(&state, &viewer, &name).await?;
-    Ok(Json(User::of(&user, &viewer, &base)))
+    ApiError::require(authorize_browsing(&viewer, Category::User))?;
+    if let Some(user) = state.forge.accounts.find_visible(&viewer, &name).await? {
+        return Ok(Json(User::of(&user, &viewer, &base)));
+    }
+    let organization = lookup::namespace(&state, &viewer, &name).await?;
+    Ok(Json(User::owner(&organization.owner, &base)))
 }
 
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]

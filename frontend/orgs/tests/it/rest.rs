@@ -66,6 +66,9 @@ async fn organizations_are_created_changed_hidden_and_deleted() {
     h.call("", "GET /user/orgs", 401).await;
     h.call("alice", "GET /orgs/hidden", 404).await;
     h.call("alice", "GET /orgs/bob", 404).await;
+    h.call("alice", "GET /users/hidden", 404).await;
+    let as_user = h.call("bob", "GET /users/hidden", 200).await;
+    assert_eq!(as_user.json()["is_organization"], true);
     assert_eq!(
         h.listed("root", "/users/search", "login").await,
         "alice bob carol root"
