@@ -13,7 +13,10 @@ use platform_testkit::git::{git, inventory, sample};
 use crate::support::{Sandbox, http_address};
 
 const LISTEN: &str = "--http 127.0.0.1:0 --ssh 127.0.0.1:0";
-const ADMIN: &[(&str, &str)] = &[("DEVFLOW_ADMIN__PASSWORD", "correct-horse")];
+const ADMIN: &[(&str, &str)] = &[
+    ("DEVFLOW_ADMIN__NAME", "admin"),
+    ("DEVFLOW_ADMIN__PASSWORD", "correct-horse"),
+];
 
 fn start(sandbox: &Sandbox, line: &str) -> Process {
     sandbox.start(&format!("{line} {LISTEN}"), ADMIN, 2)
