@@ -33,7 +33,7 @@ deploy_key.create alice POST /repos/acme/app/keys {"title":"a","key":"$KEY"}
 deploy_key.delete alice DELETE /repos/acme/app/keys/$ID
 repository.fork bob POST /repos/acme/app/forks {}
 repository.change_visibility alice PATCH /repos/acme/app {"private":true}
-release.create alice POST /repos/acme/app/releases {"tag_name":"v1"}
+release.publish alice POST /repos/acme/app/releases {"tag_name":"v1"}
 release.delete alice DELETE /repos/acme/app/releases/$ID
 repository.rename alice PATCH /repos/acme/app {"name":"site"}
 repository.transfer alice POST /repos/acme/site/transfer {"new_owner":"alice"}

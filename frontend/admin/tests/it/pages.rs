@@ -326,9 +326,10 @@ async fn the_reference_shows_every_operation_and_its_models() {
         platform_testkit::openapi::description(&forge).await,
     );
     assert_has(
-        &browser.page("/api/swagger").await,
-        &["href=\"/api/swagger\">API<", "?tag=admin"],
+        &browser.page("/-/theme").await,
+        &["href=\"/api/swagger\">API<"],
     );
+    assert_has(&browser.page("/api/swagger").await, &["?tag=admin"]);
     // Every path contains a slash.
     let all = browser.page("/api/swagger?q=/").await;
     for item in document["paths"].as_object().unwrap().values() {
