@@ -109,7 +109,8 @@ async fn a_refused_parameter_is_named_in_json() {
         "archived=maybe",
         "mode=other",
         "sort=other",
-        "starredBy=1",
+        "starredBy=me",
+        "priority_owner_id=1",
     ] {
         let refused = call(&forge, "", &format!("GET /repos/search?{query}"), 422).await;
         assert!(refused.message().contains(query.split('=').next().unwrap()));
