@@ -75,6 +75,7 @@ fn calls_unknown_function(tokens: &[Token<'_>], index: usize) -> bool {
     let is_listed = |list: &str| list.split(' ').any(|word| tokens[index].is(&[word]));
     let before_table = ["into", "table", "references", "view", "exists"];
     let names_table = is_before(tokens, index, 1, &before_table)
+        || is_before(tokens, index, 1, &["as"]) && is_before(tokens, index, 3, &["into"])
         || is_before(tokens, index, 1, &["on"]) && is_at(tokens, 1, &["index", "unique"]);
     let after = skip(tokens, index + 1);
     let names_common_table =

@@ -72,7 +72,7 @@ async fn results_and_errors_equal_those_of_sqlite_in_a_database_with_a_linguisti
     for database in [&postgres as &dyn Metadata, &sqlite] {
         database.migrate(&schema(TABLES)).await.unwrap();
         write(database, ROWS).await.unwrap();
-        write(database, "INSERT INTO notes VALUES (1, 1)")
+        write(database, "INSERT INTO notes AS n (id, item) VALUES (1, 1)")
             .await
             .unwrap();
     }
