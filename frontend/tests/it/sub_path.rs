@@ -62,7 +62,10 @@ impl Proxy<'_> {
             .collect();
         let mut seen = BTreeSet::new();
         while let Some(path) = queue.pop() {
-            if !seen.insert(path.clone()) {
+            assert!(path.starts_with(SUB_PATH), "{path}");
+            // Pages that differ only in their commit have the same links, so one stands for all.
+            let shape: Vec<&str> = path.split('/').filter(|part| part.len() != 40).collect();
+            if !seen.insert(shape.join("/")) {
                 continue;
             }
             let response = self.get(&path).await;

@@ -206,7 +206,7 @@ impl Branch {
     fn render(&self, page: &CodePage, accounts: &Accounts<'_>) -> Markup {
         let (name, default) = (&self.name, page.default_branch());
         html! {
-            li.row {
+            li.row.ref-row {
                 div.grow {
                     div.row {
                         a.name.mono href={ (page.url) "/src/branch/" (encode_path(name)) } { (name) }

@@ -105,7 +105,7 @@ async fn details(
             (signature_badge(&verification))
             div.row.end.faint.small {
                 @for parent in &commit.parents { span { "parent " a.commit-id href={ (url) "/" (parent) } { (short_id(parent)) } } }
-                span { "commit " code title=(id) { (short_id(id)) } }
+                span { "commit " code.commit-id title=(id) { (short_id(id)) } }
                 (copy_button("Copy the commit id", &id.to_string()))
                 (Button::link("Patch", format!("{url}/{id}.patch")).small())
                 (Button::link("Diff", format!("{url}/{id}.diff")).small())

@@ -161,7 +161,7 @@ pub(super) async fn commit_list(
             div.card {
                 ul.list {
                     @for (commit, verification) in group {
-                        li.row {
+                        li.row.ref-row {
                             div.grow {
                                 strong { (commit.link(page)) }
                                 div.meta { span { (commit.author.render(&accounts)) " committed " (relative_seconds(&page.visitor, commit.time)) } }

@@ -130,7 +130,9 @@ pub(super) fn go_to_file(location: &Location, target: &str) -> Markup {
 
 /// Renders the button for a new file in a directory, if the visitor can add one there.
 pub(super) fn new_file(page: &CodePage, location: &Location) -> Markup {
-    let button = Button::link("New file", location.url_of("edit")).icon(icons::LuPlus);
+    let button = Button::link("New file", location.url_of("edit"))
+        .icon(icons::LuPlus)
+        .class("new-file");
     html! { @if location.kind == RefKind::Branch && page.can_write() { (button) } }
 }
 

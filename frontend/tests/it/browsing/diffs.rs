@@ -30,7 +30,7 @@ async fn a_commit_shows_marked_changes_and_expandable_context() {
         &format!("<img src=\"{PAGE}/media/commit/{id}/dot.gif\""),
     ];
     let page = project.shows(&format!("/commit/{id}"), &expected).await;
-    assert!(!page.contains("diff-split") && !page.contains("v56 ") && !page.contains("erified"));
+    assert!(!page.contains("diff-split") && !page.contains("R56") && !page.contains("erified"));
     let options = format!("/commit/{id}?style=split&whitespace=ignore-all");
     project
         .shows(&options, &["diff-split", "Only whitespace changed."])
