@@ -74,7 +74,7 @@ async fn a_lost_password_is_reset_while_the_server_runs_or_is_stopped() {
     assert_eq!(status(address, "admin", "battery staple").await, 200);
     assert_eq!(
         settings().send(address).await.header("location"),
-        Some("/login")
+        Some("/login?redirect_to=%2Fuser%2Fsettings%2Faccount")
     );
     drop(server);
 

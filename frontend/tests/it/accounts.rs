@@ -12,6 +12,7 @@ use crate::pages::{cookie, hidden, sign_in};
 use crate::ssh::client::{KeyFile, stderr};
 
 const PAGE: &str = "/user/settings/account";
+const SIGN_IN: &str = "/login?redirect_to=%2Fuser%2Fsettings%2Faccount";
 const NEW: &str = "battery staple";
 
 async fn edit(forge: &TestForge, by: &str, name: &str, asked: Value) -> Response {
@@ -42,7 +43,7 @@ async fn a_person_changes_their_password_and_other_sessions_end() {
     let forge = TestForge::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "secret", true).await;
-    assert_eq!(forge.get(PAGE).await.header("location"), Some("/login"));
+    assert_eq!(forge.get(PAGE).await.header("location"), Some(SIGN_IN));
     let mine = cookie(&sign_in(&forge, "alice", PASSWORD).await);
     let other = cookie(&sign_in(&forge, "alice", PASSWORD).await);
     let token = hidden(&show(&forge, &mine).await);
@@ -75,7 +76,7 @@ async fn a_person_changes_their_password_and_other_sessions_end() {
     assert_eq!(shown.status, 200);
     for ended in [mine, other] {
         let shown = show(&forge, &ended).await;
-        assert_eq!(shown.header("location"), Some("/login"));
+        assert_eq!(shown.header("location"), Some(SIGN_IN));
     }
     let refused = fails(forge.scratch.path(), &["ls-remote", &url]).await;
     assert!(refused.contains("Authentication failed"), "{refused}");
