@@ -124,8 +124,8 @@ if (signIn instanceof HTMLAnchorElement && home instanceof HTMLAnchorElement) {
   if (here.length > 1 && !isSignInPage) signIn.search = `redirect_to=${encodeURIComponent(here)}`;
 }
 
-// On a phone, the current tab may be outside its scrolling row.
-for (const tab of all(document, ":is(.tabs, .side-menu) > [aria-current]")) {
+// On a phone, the current settings page may be outside its scrolling row.
+for (const tab of all(document, ".side-menu > [aria-current]")) {
   const row = tab.parentElement;
   if (row && row.scrollWidth > row.clientWidth) row.scrollLeft = tab.offsetLeft - row.clientWidth / 3;
 }
