@@ -71,6 +71,31 @@ fn queues(depths: &[QueueDepth]) -> Markup {
     }
 }
 
+/// Writes an interval in its largest whole unit. A cron expression stays as it is.
+fn describe_schedule(schedule: &str) -> String {
+    const UNITS: [(u64, &str); 4] = [
+        (86_400, "day"),
+        (3600, "hour"),
+        (60, "minute"),
+        (1, "second"),
+    ];
+    let interval = || {
+        let seconds: u64 = schedule
+            .strip_prefix("@every ")?
+            .strip_suffix('s')?
+            .parse()
+            .ok()?;
+        let (length, unit) = UNITS
+            .into_iter()
+            .find(|(length, _)| seconds.is_multiple_of(*length))?;
+        Some(match seconds / length {
+            1 => format!("every {unit}"),
+            count => format!("every {count} {unit}s"),
+        })
+    };
+    interval().unwrap_or_else(|| schedule.to_owned())
+}
+
 fn schedule_table(visitor: &Visitor, jobs: &[CronStatus]) -> Markup {
     html! {
         div.card.scroll { table.data {
@@ -85,7 +110,7 @@ fn schedule_table(visitor: &Visitor, jobs: &[CronStatus]) -> Markup {
                             span.name { (job.name) }
                             @if let Some(error) = &job.error { " " (badge(Tone::Danger, "failing")) div.faint.small.wrap { (error) } }
                         }
-                        td.optional.nowrap { code { (job.schedule) } }
+                        td.optional.nowrap { (describe_schedule(&job.schedule)) }
                         td { @match job.started { Some(time) => (relative_time(visitor, time)), None => span.faint { "never" }, } }
                         td.optional {
                             @match job.next {

@@ -211,7 +211,7 @@ async fn dead_jobs_are_retried_and_discarded() {
             "&lt;i&gt;broken",
             "16 attempts",
             "storage.sample",
-            "@every 3600s",
+            "every 10 minutes",
         ],
     );
     root.submit(page, "/-/admin/jobs/retry", &[("id", "1")])
