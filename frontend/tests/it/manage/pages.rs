@@ -66,6 +66,7 @@ async fn repositories_are_created_generated_and_forked() {
         .await;
 
     let from_template = "/repo/create?template=alice/project";
+    assert!(bob.page("/alice/project").await.contains(from_template));
     assert_eq!(
         bob.submit(
             from_template,

@@ -74,6 +74,9 @@ pub(super) async fn render(
             @if !topics.is_empty() {
                 div.topics { @for topic in &topics { a.topic href={ "/explore/repos?q=" (encode_query(topic)) "&topic=1" } { (topic) } } }
             }
+            @if repo.is_template {
+                p { (Button::link("Use this template", format!("/repo/create?template={}", repo.full_name())).primary()) }
+            }
             ul.about-links {
                 @if has_readme { li { a href="#readme" { (icon(icons::LuBookOpen)) "Readme" } } }
                 @for license in licenses.iter() {
