@@ -59,10 +59,10 @@ async fn rename(visitor: &Visitor, account: &Owner, name: &str) -> Result<(), Er
 
 pub(super) fn section(visitor: &Visitor, action: &str, name: &str, errors: &Errors) -> Markup {
     let hint = "Links and git remotes with the old name keep working until someone else takes it. \
-                The addresses of container images change at once.";
+                The names of container images change at once.";
     let form = Form::post(visitor, action)
         .errors(errors)
-        .field(name_field("Name in addresses", name).hint(hint))
+        .field(name_field("Name in URLs", name).hint(hint))
         .button(Button::submit("Rename"));
     html! { (Heading::section("Name")) (form) }
 }
