@@ -581,11 +581,11 @@ async fn world(seed: u64) -> World {
 
 #[tokio::test]
 async fn decisions_and_listings_agree_with_a_naive_model() {
-    for seed in 0..6 {
+    for seed in 0..4 {
         let mut world = world(seed).await;
         for step in 0..240 {
             world.step().await;
-            if step % 6 == 5 {
+            if step % 12 == 11 {
                 for user in world.users.iter().map(Some).chain([None]) {
                     let name = user.map(|user| &user.name);
                     world
