@@ -1,5 +1,7 @@
 //! Applies random changes to a forge and to a naive model, and compares the decisions and listings.
 
+// tidy: long file, because it is one test with its model.
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
