@@ -124,8 +124,10 @@ if (signIn instanceof HTMLAnchorElement && home instanceof HTMLAnchorElement) {
   if (here.length > 1 && !isSignInPage) signIn.search = `redirect_to=${encodeURIComponent(here)}`;
 }
 
-// On a phone, the current settings page may be outside its scrolling row.
-for (const tab of all(document, ".side-menu > [aria-current]")) {
-  const row = tab.parentElement;
-  if (row && row.scrollWidth > row.clientWidth) row.scrollLeft = tab.offsetLeft - row.clientWidth / 3;
+// On a phone, the side menu is a scrolling row, and the current entry may be outside it.
+for (const menu of all(document, ".side-menu")) {
+  const [current] = all(menu, "[aria-current]");
+  if (!current) continue;
+  const center = () => (menu.scrollLeft = current.offsetLeft - (menu.clientWidth - current.offsetWidth) / 2);
+  new ResizeObserver(center).observe(menu);
 }
