@@ -104,7 +104,7 @@ impl Chart {
 impl Render for Chart {
     fn render(&self) -> Markup {
         let values = self.series.iter().flat_map(|(_, values)| values);
-        let step = grid_step(values.copied().max().unwrap_or(0));
+        let step = grid_step(values.copied().max().unwrap_or(0), self.format);
         let (top, slot) = (step as f64 * GRID_STEPS as f64, self.slot());
         let label_every = self.labels.len().div_ceil(MAX_AXIS_LABELS).max(1);
         let class = |index: usize| format!("series-{}", index % SERIES_COLOURS);
@@ -145,8 +145,12 @@ fn percent(value: f64) -> String {
 }
 
 /// Returns a round distance between grid lines, such that the top line is at or above `max`.
-fn grid_step(max: u64) -> u64 {
+/// Powers of two are round in a format with binary units.
+fn grid_step(max: u64, format: fn(u64) -> String) -> u64 {
     let least = max.div_ceil(GRID_STEPS).max(1);
+    if format(1024).contains("KiB") {
+        return least.next_power_of_two();
+    }
     let power = 10_u64.pow(least.ilog10());
     let mut steps = [1, 2, 5, 10].map(|factor| power * factor).into_iter();
     steps.find(|step| *step >= least).unwrap_or(least)
@@ -157,11 +161,14 @@ mod tests {
     use maud::Render;
 
     use super::{Chart, grid_step};
+    use crate::format::{byte_size, short_number};
 
     #[test]
     fn values_are_scaled_to_a_round_grid() {
-        assert_eq!([0, 4, 5, 21, 400].map(grid_step), [1, 1, 2, 10, 100]);
-        assert!(grid_step(u64::MAX) >= u64::MAX / 4);
+        let steps = [0, 4, 5, 21, 400].map(|max| grid_step(max, short_number));
+        assert_eq!(steps, [1, 1, 2, 10, 100]);
+        assert_eq!(grid_step(3000, byte_size), 1024);
+        assert!(grid_step(u64::MAX, short_number) >= u64::MAX / 4);
         let chart = Chart::line("Jobs", ["Mon", "Tue"]).series("<done>", [2, 4]);
         let html = chart.render().into_string();
         assert!(html.contains(r#"points="25.00,80.0 75.00,0.0 ""#), "{html}");
