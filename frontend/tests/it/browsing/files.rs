@@ -275,7 +275,7 @@ async fn the_side_bar_names_topics_and_the_licence() {
     let topic = Request::new("PUT", &format!("{API}/topics/tools"));
     assert_eq!(forge.send(topic.by("alice")).await.status, 204);
     let expected = [
-        "MIT license",
+        "MIT licence",
         "/explore/repos?q=tools&amp;topic=1",
         "0 stars",
     ];

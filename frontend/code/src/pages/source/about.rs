@@ -80,7 +80,7 @@ pub(super) async fn render(
             ul.about-links {
                 @if has_readme { li { a href="#readme" { (icon(icons::LuBookOpen)) "Readme" } } }
                 @for license in licenses.iter() {
-                    li { a href=(location.url("src", &license.path)) title=(license.name) { (icon(icons::LuScale)) (license.id) " license" } }
+                    li { a href=(location.url("src", &license.path)) title=(license.name) { (icon(icons::LuScale)) (license.id) " licence" } }
                 }
                 (count(icons::LuStar, repo.star_count, "star", "stars"))
                 (count(icons::LuEye, repo.watcher_count, "watcher", "watchers"))
