@@ -1,15 +1,13 @@
 //! The administration pages read real storage nodes, from `serve` and from a separate frontend.
 
-use jepsen::harness::{Process, free_address};
-use platform_testkit::{Browser, PASSWORD};
+use jepsen::harness::{ADMINISTRATOR, PASSWORD, Process, free_address};
+use platform_testkit::Browser;
 
 use crate::support::{Sandbox, http_address};
 
-const ADMIN: [(&str, &str); 1] = [("DEVFLOW_ADMIN__PASSWORD", PASSWORD)];
-
 async fn assert_shows_one_node(server: &Process, address: &str) {
     let browser = Browser::connect(http_address(server));
-    let fields = [("name", "admin"), ("password", PASSWORD)];
+    let fields = [("name", ADMINISTRATOR), ("password", PASSWORD)];
     assert_eq!(
         browser.submit("/login", "/login", &fields).await.status,
         303
@@ -28,7 +26,7 @@ async fn serve_shows_its_own_node() {
     let sandbox = Sandbox::new();
     let server = sandbox.start(
         "serve --data @/data --http localhost:0 --ssh localhost:0",
-        &ADMIN,
+        &[],
         2,
     );
     assert_shows_one_node(&server, "In this process").await;
@@ -46,7 +44,7 @@ async fn a_frontend_reads_the_nodes_with_its_own_certificate() {
     sandbox.run("cluster join --data @/web --invitation @/invitation");
     let server = sandbox.start(
         "frontend --data @/web --http localhost:0 --ssh localhost:0",
-        &ADMIN,
+        &[],
         2,
     );
     assert_shows_one_node(&server, &control.to_string()).await;
