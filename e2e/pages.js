@@ -15,7 +15,8 @@ const NOT_PAGES = /\/(raw|media|archive|download|export|blob_excerpt|avatars)(\/
 
 /** Returns a name that is the same for pages of one kind, such as all commits. */
 function kindOf(url) {
-  const tab = ['tab', 'action', 'style'].flatMap((name) => url.searchParams.get(name) ?? []);
+  const selectors = url.pathname.endsWith('/audit') ? [] : ['tab', 'action', 'style'];
+  const tab = selectors.flatMap((name) => url.searchParams.get(name) ?? []);
   const route = url.pathname
     .replace(/[0-9a-f]{40}/g, 'id')
     .replace(/\/(src|blame|commits|edit|_edit|_new|_delete|find|search)\/(branch|tag|commit)\/.*?(\.\w+)?$/, (...match) =>
@@ -62,6 +63,7 @@ export async function crawl(page, start, prefix, follows) {
   for (const url of queue) {
     const response = await page.goto(url.href);
     const found = response.ok() ? await inspect(page, prefix + kindOf(url)) : [`status ${response.status()}`];
+    if (found.length > 0) console.log(url.href, found);
     problems.push(...found.map((problem) => `${url.pathname}${url.search}: ${problem}`));
     for (const href of await page.evaluate('[...document.links].map((link) => link.href)')) {
       const link = new URL(href);

@@ -38,8 +38,8 @@ func TestOrganization(t *testing.T) {
 		equal(t, must(owner.CheckRepoTeam("acme", "secret", "backend")).ID, team.ID)
 	})
 	step(t, "membership", func(t *testing.T) {
-		equal(t, must(owner.CheckOrgMembership("acme", "org-member")), true)
-		equal(t, must(owner.CheckPublicOrgMembership("acme", "org-member")), false)
+		equal(t, check(owner.CheckOrgMembership("acme", "org-member")), true)
+		equal(t, check(owner.CheckPublicOrgMembership("acme", "org-member")), false)
 		do(member.SetPublicOrgMembership("acme", "org-member", true))
 		equal(t, names(must(connect(t).ListPublicOrgMembership("acme", gitea.ListOrgMembershipOption{}))), []string{"org-member"})
 		equal(t, len(must(owner.ListOrgMembership("acme", gitea.ListOrgMembershipOption{}))), 2)
@@ -70,7 +70,7 @@ func TestCollaboratorsAndTransfer(t *testing.T) {
 
 	step(t, "collaborator", func(t *testing.T) {
 		do(giver.AddCollaborator("giver", "gift", "taker", gitea.AddCollaboratorOption{Permission: new(gitea.AccessModeAdmin)}))
-		equal(t, must(giver.IsCollaborator("giver", "gift", "taker")), true)
+		equal(t, check(giver.IsCollaborator("giver", "gift", "taker")), true)
 		equal(t, must(giver.CollaboratorPermission("giver", "gift", "taker")).Permission, gitea.AccessModeAdmin)
 		equal(t, names(must(giver.ListCollaborators("giver", "gift", gitea.ListCollaboratorsOptions{}))), []string{"taker"})
 		equal(t, names(must(giver.GetAssignees("giver", "gift"))), []string{"giver", "taker"})

@@ -43,15 +43,15 @@ func TestRepository(t *testing.T) {
 	step(t, "stars and watchers", func(t *testing.T) {
 		do(fan.StarRepo("author", "tool"))
 		do(fan.WatchRepo("author", "tool"))
-		equal(t, must(fan.IsRepoStarring("author", "tool")), true)
-		equal(t, must(fan.CheckRepoWatch("author", "tool")), true)
+		equal(t, check(fan.IsRepoStarring("author", "tool")), true)
+		equal(t, check(fan.CheckRepoWatch("author", "tool")), true)
 		equal(t, names(must(author.ListRepoStargazers("author", "tool", gitea.ListStargazersOptions{}))), []string{"fan"})
 		equal(t, fullNames(must(fan.GetMyStarredRepos())), []string{"author/tool"})
 		equal(t, must(fan.GetRepo("author", "tool")).Stars, 1)
 		do(fan.UnStarRepo("author", "tool"))
 		do(fan.UnWatchRepo("author", "tool"))
 		equal(t, must(fan.GetRepo("author", "tool")).Stars, 0)
-		equal(t, must(fan.CheckRepoWatch("author", "tool")), false)
+		equal(t, check(fan.CheckRepoWatch("author", "tool")), false)
 	})
 	step(t, "compare", func(t *testing.T) {
 		must(author.CreateFile("author", "tool", "a.txt", gitea.CreateFileOptions{

@@ -32,6 +32,11 @@ func do(response *gitea.Response, err error) {
 	}
 }
 
+// check returns the result of a yes-or-no call, for which 404 means no.
+func check(yes bool, _ *gitea.Response, err error) bool {
+	return must(yes, nil, err)
+}
+
 // status returns the HTTP status of an SDK call that is expected to fail.
 func status[T any](_ T, response *gitea.Response, err error) int {
 	if response == nil {
