@@ -141,10 +141,12 @@ impl Writer<'_> {
         }
         for (name, value) in &tag.attributes {
             let value = unescape(value);
+            // Trimming other spaces could uncover a scheme that the sanitiser took for a path.
+            let url = value.trim_ascii();
             match *name {
                 "id" | "name" | "data-wikilink" => {}
-                "href" => self.link(tag, value.trim()),
-                "src" | "poster" => self.attribute(name, &self.media_url(value.trim())),
+                "href" => self.link(tag, url),
+                "src" | "poster" => self.attribute(name, &self.media_url(url)),
                 "srcset" => self.attribute(name, &self.source_set(&value)),
                 _ => self.attribute(name, &value),
             }

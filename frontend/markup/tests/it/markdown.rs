@@ -91,6 +91,7 @@ fn nothing_can_run_or_imitate_the_page() {
         "a <img src=x onerror=alert(1)> b",
         "[a](javascript:alert(1)) [b](JaVaScRiPt:alert(1)) <javascript:alert(1)>",
         "<a href=\"java&#9;script:alert(1)\">a</a> <a href=' javascript:alert(1)'>b</a>",
+        "<a href=\"&nbsp;javascript:alert(1)\">a</a> <img src=\"\u{2003}data:text/html,x\">",
         "[a](data:text/html,x) ![b](data:image/svg+xml,x) <img srcset=\"javascript:a\">",
         "<svg><a xlink:href=\"javascript:a\">a</a></svg><math><style><img onerror=a></style></math>",
         "<form action=/logout><input type=password name=a><button>b</button></form>",
