@@ -100,6 +100,30 @@ impl Quotas {
         self.charge_for(owner, QuotaKind::Git, bytes, key).await
     }
 
+    /// Charges a repository's packs and LFS objects to an owner who is about to get it by a fork, a
+    /// transfer or a restore.
+    pub async fn charge_repository(
+        &self,
+        owner: &Owner,
+        repository: &Repository,
+    ) -> Result<(), QuotaError> {
+        for kind in [QuotaKind::Git, QuotaKind::Lfs] {
+            if self.limit_for_write(owner, kind, 1).await?.is_none() {
+                continue;
+            }
+            let bytes = if kind == QuotaKind::Git {
+                let storage = repository.storage.to_string();
+                Box::pin(self.git_bytes(&storage)).await.unwrap_or(0)
+            } else {
+                let sum = "SELECT CAST(coalesce(sum(size), 0) AS BIGINT) AS bytes \
+                           FROM lfs_objects WHERE repository_id = $1";
+                self.db.fetch_one::<u64>(sql!(sum, repository.key)).await?
+            };
+            Box::pin(self.charge(owner, kind, bytes)).await?;
+        }
+        Ok(())
+    }
+
     async fn charge_for(
         &self,
         owner: &Owner,

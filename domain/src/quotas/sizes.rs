@@ -87,7 +87,7 @@ impl Quotas {
     }
 
     /// Returns the size of a repository and its wiki.
-    async fn git_bytes(&self, storage: &str) -> Option<u64> {
+    pub(super) async fn git_bytes(&self, storage: &str) -> Option<u64> {
         let id: RepositoryId = storage.parse().ok()?;
         let (code, wiki) = tokio::join!(self.pack_bytes(id), self.pack_bytes(wiki_counterpart(id)));
         Some(code? + wiki?)

@@ -45,6 +45,10 @@ pub(crate) async fn start(
     }
     let repositories = &state.forge.repositories;
     if is_direct {
+        if to.owner.id != repository.owner.id {
+            let quotas = &state.forge.quotas;
+            quotas.charge_repository(&to.owner, repository).await?;
+        }
         let moved = repositories.transfer(repository, &to, teams).await?;
         return Ok(Started::Moved(Box::new(moved)));
     }
@@ -100,6 +104,8 @@ impl Offer {
         let refusal = || ApiError::forbidden(Reason::NotPermitted);
         let to = self.recipient.as_ref().ok_or_else(refusal)?;
         ApiError::require(authorize_namespace(viewer, to))?;
+        let (quotas, repository) = (&state.forge.quotas, &self.repository);
+        quotas.charge_repository(&to.owner, repository).await?;
         Ok(state
             .forge
             .repositories

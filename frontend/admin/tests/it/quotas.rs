@@ -104,6 +104,29 @@ async fn a_push_over_the_git_quota_is_refused_until_space_is_freed() {
     .await;
 }
 
+#[tokio::test]
+async fn forks_transfers_and_restores_must_fit_into_the_quota() {
+    let forge = start().await;
+    create_acme(&forge).await;
+    let new = json!({ "name": "app", "auto_init": true, "private": false });
+    let id = ok(&forge, "alice", "POST /user/repos", new).await["id"].take();
+    let refused_until_raised = async |user: &str, line: &str, body: Value, owner: &str| {
+        let patch = format!("PATCH /admin/quotas/{owner}");
+        ok(&forge, "root", &patch, json!({ "git": 1, "lfs": 0 })).await;
+        let refused = call(&forge, user, line, body.clone()).await;
+        assert_eq!(refused.status, 403, "{line}");
+        assert_has(&refused.message(), &["git quota exceeded"]);
+        ok(&forge, "root", &patch, json!({ "git": "1 MiB" })).await;
+        ok(&forge, user, line, body).await;
+    };
+    refused_until_raised("bob", "POST /repos/alice/app/forks", json!({}), "bob").await;
+    let to = json!({ "new_owner": "acme" });
+    refused_until_raised("alice", "POST /repos/alice/app/transfer", to, "acme").await;
+    ok(&forge, "alice", "DELETE /repos/acme/app", Value::Null).await;
+    let restore = format!("POST /deleted/repos/{id}/restore");
+    refused_until_raised("alice", &restore, json!({}), "acme").await;
+}
+
 /// Gives alice an SSH key, and returns the git setting that uses it.
 async fn ssh_setting(forge: &TestForge) -> String {
     let key = forge.path("key");

@@ -124,6 +124,8 @@ pub(super) async fn restore(
     Body(body): Body<RestoreRepoOption>,
 ) -> Result<Json<Repository>, ApiError> {
     let removed = find(&state, &viewer, id).await?;
+    let (quotas, old) = (&state.forge.quotas, &removed.repository);
+    quotas.charge_repository(&old.owner, old).await?;
     let repositories = &state.forge.repositories;
     let repo = repositories.restore(&removed, body.name.as_deref()).await?;
     Ok(Json(describe(&state, &repo, &viewer, &base).await?))

@@ -55,6 +55,8 @@ pub(super) async fn create(
     let unknown = "invalid field `organization`: there is no such organization";
     let namespace = namespace.ok_or_else(|| ApiError::invalid(unknown))?;
     ApiError::require(authorize_namespace(&viewer, &namespace))?;
+    let quotas = &state.forge.quotas;
+    quotas.charge_repository(&namespace.owner, &repo).await?;
     let fork = state
         .forge
         .repositories

@@ -95,6 +95,8 @@ pub(super) async fn restore(
         find(&visitor, form.id).await?,
         form.name.as_deref().map(str::trim),
     );
+    let (quotas, old) = (&visitor.state().forge.quotas, &removed.repository);
+    quotas.charge_repository(&old.owner, old).await?;
     let errors = match visitor
         .state()
         .forge

@@ -49,6 +49,9 @@ pub(super) async fn submit(
     let fork = async {
         let namespace = find_owner(&visitor, &form.owner).await?;
         authorize_owner(&committer, &namespace)?;
+        let quotas = &visitor.state().forge.quotas;
+        let charged = quotas.charge_repository(&namespace.owner, &repo).await;
+        charged.map_err(|error| FieldError::of(Some("owner"), error))?;
         let repositories = &visitor.state().forge.repositories;
         Ok::<_, FieldError>(
             repositories
