@@ -3,7 +3,7 @@
 //! Only its row changes. Packs and LFS objects stay in the deduplication domain in which the
 //! repository was created, and the former address redirects.
 
-use platform_db::{DbError, SqlBuilder, sql};
+use platform_db::{DbError, SqlBuilder, Statement, sql};
 use serde::Deserialize;
 use storage_node_api::Timestamp;
 
@@ -53,6 +53,9 @@ pub enum TransferError {
     /// Another transfer is pending.
     #[error("a transfer of this repository is pending: cancel it first")]
     Pending,
+    /// The user who made the offer no longer owns the repository.
+    #[error("the user who made this offer no longer owns the repository: ask for a new offer")]
+    Lapsed,
     /// The repository, the new owner or the pending transfer does not exist any more.
     #[error("the {0} does not exist")]
     NotFound(&'static str),
@@ -67,7 +70,7 @@ impl TransferError {
         match self {
             Self::Blocked => Failure::Forbidden,
             Self::SameOwner | Self::NameTaken(_) | Self::Teams => Failure::Invalid,
-            Self::Pending => Failure::Conflict,
+            Self::Pending | Self::Lapsed => Failure::Conflict,
             Self::NotFound(_) => Failure::NotFound,
             Self::Db(error) => error.failure(),
         }
@@ -132,13 +135,15 @@ impl Repositories {
             .await
     }
 
-    /// Completes the pending transfer to `to` like [`transfer`](Self::transfer).
+    /// Completes the pending transfer to `to` like [`transfer`](Self::transfer), if its sender may
+    /// still transfer the repository.
     pub async fn accept_transfer(
         &self,
         repository: &Repository,
         to: &Namespace,
     ) -> Result<Repository, TransferError> {
         let mut change = begin(repository, &to.owner)?;
+        change.forbid(lapsed_offer(repository), TransferError::Lapsed);
         end_pending(&mut change, repository.key, to.owner.id);
         push_move(&mut change, repository, to);
         self.finish_move(change, repository, to).await
@@ -216,6 +221,15 @@ fn begin(repository: &Repository, to: &Owner) -> Result<Change<TransferError>, T
     let taken = TransferError::NameTaken(repository.name.clone());
     change.guard(name_is_free(to.id, &repository.name), taken);
     Ok(change)
+}
+
+/// Returns a query that has a row if the repository was offered by a user who no longer owns it.
+fn lapsed_offer(repository: &Repository) -> Statement {
+    let query = "SELECT t.sender_id FROM repository_transfers t WHERE t.repository_id = $1 \
+         AND NOT EXISTS (SELECT 1 FROM users s WHERE s.id = t.sender_id AND s.is_active = 1 \
+         AND (s.is_admin = 1 OR s.id = $2 OR s.id IN (SELECT m.account_id \
+         FROM organization_members m WHERE m.organization_id = $2 AND m.role = 'owner')))";
+    sql!(query, repository.key, repository.owner.id)
 }
 
 fn end_pending(change: &mut Change<TransferError>, key: RepositoryKey, recipient: AccountId) {

@@ -154,3 +154,19 @@ async fn a_transfer_gives_teams_and_never_widens_the_audience() {
     h.call("carol", "GET /repos/alice/alice", 200).await;
     h.call("carol", "GET /repos/alice/bob", 404).await;
 }
+
+#[tokio::test]
+async fn an_offer_lapses_when_its_sender_is_no_longer_an_owner() {
+    let h = Harness::with_acme().await;
+    let owner = json!({ "role": "owner" });
+    h.send("alice", "PUT /orgs/acme/memberships/bob", owner, 200)
+        .await;
+    let transfer = "POST /repos/acme/app/transfer";
+    h.send("bob", transfer, json!({ "new_owner": "carol" }), 201)
+        .await;
+    h.call("alice", "DELETE /orgs/acme/members/bob", 204).await;
+    let refused = h.call("carol", &format!("{transfer}/accept"), 409).await;
+    assert!(refused.text().contains("no longer owns"));
+    h.call("carol", "GET /repos/acme/app", 404).await;
+    h.call("alice", &format!("{transfer}/reject"), 200).await;
+}
