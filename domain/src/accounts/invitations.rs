@@ -15,7 +15,7 @@ use crate::audit::Event;
 use crate::limits::{INVITATION_LIFE, VERIFICATION_LIFE};
 use crate::organizations::Change;
 use crate::organizations::{Role, add_member};
-use crate::{AccountId, Page, Slice};
+use crate::{AccountId, Page, Slice, social};
 
 id_type! {
     /// The id of an invitation.
@@ -214,6 +214,8 @@ impl Accounts {
     ) {
         self.consume_invitation(invitation, change);
         if let Some(organization) = invitation.organization_id {
+            let is_blocked = social::is_blocked(organization, user.id);
+            change.forbid(is_blocked, CreateUserError::InvalidInvitation);
             change
                 .batch
                 .extend(add_member(organization, user.id, Role::Member));

@@ -226,6 +226,11 @@ async fn an_owner_invites_members_but_creates_no_accounts() {
         404
     );
     let link = format!("{ACCEPT}?code={code}");
+    let social = forge.forge.social();
+    social.block(&acme.owner, &bob, "").await.unwrap();
+    let blocked = invited.submit(&link, "/user/invitation/join", &[]).await;
+    assert_eq!(blocked.status, 404, "a blocked user cannot join");
+    assert!(social.unblock(acme.owner.id, &(&bob).into()).await.unwrap());
     let joined = invited.submit(&link, "/user/invitation/join", &[]).await;
     assert!(
         invited
