@@ -95,7 +95,7 @@ impl FromStr for Cursor {
 pub enum Scope {
     /// All events.
     Site,
-    /// The events of an organisation.
+    /// The events of an organisation. The addresses of all accounts are hidden.
     Organization(AccountId),
     /// The events of a user's account, and what the user did elsewhere. The addresses of other
     /// accounts are hidden.
@@ -170,9 +170,9 @@ impl AuditLog<'_> {
             self.scan(range.push(sql!(ORDER)).build(), &conditions, limit + 1)
         });
         let mut found = merge(try_join_all(scans).await?, limit);
-        if let Scope::User(user) = scope {
+        if let Scope::User(account) | Scope::Organization(account) = scope {
             let is_other = |entry: &&mut Entry| {
-                entry.actor_id.is_some_and(|actor| actor != user) || !entry.sudo_by.is_empty()
+                entry.actor_id.is_some_and(|actor| actor != account) || !entry.sudo_by.is_empty()
             };
             let others = found.entries.iter_mut().filter(is_other);
             others.for_each(|entry| entry.address.clear());
@@ -285,11 +285,11 @@ fn conditions(scope: Scope, filter: &Filter) -> Statement {
             let fields = "action || ' ' || actor_name || ' ' || target || ' ' || details";
             // Matching a hidden address would reveal it.
             let address = match scope {
-                Scope::User(user) => format!(
-                    "CASE WHEN coalesce(actor_id, {user}) = {user} AND sudo_by = '' \
+                Scope::User(account) | Scope::Organization(account) => format!(
+                    "CASE WHEN coalesce(actor_id, {account}) = {account} AND sudo_by = '' \
                      THEN address ELSE '' END"
                 ),
-                Scope::Site | Scope::Organization(_) => "address".to_owned(),
+                Scope::Site => "address".to_owned(),
             };
             contains(&format!("{fields} || ' ' || {address}"), text)
         }),

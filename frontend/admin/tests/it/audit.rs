@@ -42,6 +42,7 @@ alice /user/audit?action=quota alice
 alice /user/audit?action=quota&q=127.0.0.1
 alice /orgs/acme/audit?action=repository acme/shared
 alice /orgs/acme/audit?repository=alice/own
+alice /orgs/acme/audit?q=127.0.0.1
 ";
 
 #[tokio::test]
@@ -69,6 +70,8 @@ async fn each_viewer_searches_only_their_part_of_the_log() {
         ["127.0.0.1"]
     );
     assert_eq!(address("alice", "/user/audit?action=quota").await, [""]);
+    let of_acme = "/orgs/acme/audit?action=repository";
+    assert_eq!(address("alice", of_acme).await, [""]);
 
     // Events outlive their account and repository, and are found by the recorded names.
     ok(
