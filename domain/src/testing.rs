@@ -13,7 +13,6 @@ use storage_node_api::metadata::{
 };
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
 use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage};
-use storage_node_memory::MemoryStorage;
 
 use crate::Forge;
 use crate::accounts::{NewUser, PasswordCost, User};

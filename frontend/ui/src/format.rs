@@ -1,19 +1,6 @@
 //! Formatting of values for people.
 
-/// Formats a size in binary units, such as `1.5 MiB`.
-pub fn byte_size(size: u64) -> String {
-    const UNITS: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];
-    if size < 1024 {
-        return format!("{size} B");
-    }
-    let mut tenths = u128::from(size) * 10 / 1024;
-    let mut unit = 0;
-    while tenths >= 10_240 && unit + 1 < UNITS.len() {
-        tenths /= 1024;
-        unit += 1;
-    }
-    format!("{}.{} {}", tenths / 10, tenths % 10, UNITS[unit])
-}
+pub use domain::quotas::format_size as byte_size;
 
 /// Formats a number with thousands separators, such as `12,345`.
 pub fn number(value: u64) -> String {

@@ -11,7 +11,10 @@ use serde_json::Value;
 use crate::harness::Harness;
 
 #[tokio::test(flavor = "multi_thread")]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn pushes_appear_in_the_feeds_of_those_who_may_see_them() {
     let h = Harness::start().await;
     let work = h.forge.path("work");

@@ -19,7 +19,10 @@ async fn fill(browser: &Browser, page: &str, fields: &[(&str, &str)]) -> Respons
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn an_organization_is_run_from_the_browser() {
     let h = Harness::start().await;
     let (alice, bob) = (
@@ -193,7 +196,10 @@ async fn an_organization_is_run_from_the_browser() {
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn access_to_a_repository_is_managed_from_the_browser() {
     let h = Harness::with_acme().await;
     h.team(json!({ "name": "devs", "permission": "write" }))

@@ -4,7 +4,10 @@ use serde_json::{Value, json};
 use crate::harness::Harness;
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn organizations_are_created_changed_hidden_and_deleted() {
     let h = Harness::start().await;
     h.forge.account("root", true).await;
@@ -104,7 +107,10 @@ async fn organizations_are_created_changed_hidden_and_deleted() {
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn roles_decide_what_members_see() {
     let h = Harness::with_acme().await;
     h.send(
@@ -193,7 +199,10 @@ async fn roles_decide_what_members_see() {
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn teams_nest_and_have_a_level_per_unit() {
     let h = Harness::with_acme().await;
     let units = json!({ "repo.code": "write", "repo.wiki": "read", "repo.ext_wiki": "none" });
@@ -317,7 +326,10 @@ async fn teams_nest_and_have_a_level_per_unit() {
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn collaborators_share_a_private_repository() {
     let h = Harness::start().await;
     let created = h

@@ -5,7 +5,10 @@ use crate::harness::Harness;
 use crate::protocols::{download, upload};
 
 #[tokio::test(flavor = "multi_thread")]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn a_transfer_waits_for_its_recipient_and_the_old_address_keeps_working() {
     let h = Harness::with_acme().await;
     assert_eq!(upload(&h, "alice", "acme/app").await, 200);

@@ -20,7 +20,10 @@ async fn count(forge: &TestForge, table: &str) -> u64 {
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn assets_are_downloaded_safely_in_ranges_and_counted() {
     let mut forge = start().await;
     let assets = format!(

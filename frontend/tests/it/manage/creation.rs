@@ -85,7 +85,10 @@ async fn a_licence_is_filled_in_and_detected_again_after_a_push() {
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn repositories_are_created_in_organizations_with_their_visibility_and_units() {
     let forge = TestForge::start().await;
     let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
@@ -240,7 +243,10 @@ async fn check_visibility_changes(forge: &TestForge, created: &Value) {
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn a_template_gives_one_commit_its_lfs_files_and_its_topics() {
     let forge = TestForge::start().await;
     forge.user("alice").await;

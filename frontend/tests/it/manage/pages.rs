@@ -11,7 +11,10 @@ const CREATE: &str = "/repo/create";
 const SETTINGS: &str = "/alice/project/settings";
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn repositories_are_created_generated_and_forked() {
     let forge = TestForge::start().await;
     forge.user("alice").await;

@@ -36,7 +36,10 @@ async fn git_signing(gpg: &Gpg, key: &str, work: &Path, command: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn a_signature_is_verified_by_a_key_of_the_account_with_the_committers_address() {
     let Some(gpg) = Gpg::new() else { return };
     let (forge, work) = forge_with_sample(false).await;

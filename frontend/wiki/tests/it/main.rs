@@ -1,5 +1,7 @@
 //! Tests of wikis through git, REST and the pages.
 
+#![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
 mod git;
 mod pages;
 mod rest;

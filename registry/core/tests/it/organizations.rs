@@ -40,7 +40,10 @@ async fn level(h: &Harness, viewer: &Viewer) -> usize {
 }
 
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps build on each other")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "one scenario, whose steps build on each other"
+)]
 async fn teams_and_the_linked_repository_give_access_to_packages() {
     let h = Harness::start().await;
     let (forge, alice) = (&h.forge.forge, h.alice.user().unwrap());
