@@ -170,6 +170,11 @@ impl Organizations {
         change.require(has_owner(id), OrganizationError::LastOwner);
         change.batch.extend(end_collaborations(id, account));
         change.batch.extend(apply_role(id, account));
+        // An unused invitation would let the user join again.
+        let revoke = "DELETE FROM invitations WHERE organization_id = $1 AND email_key IN \
+             (SELECT email_key FROM users WHERE id = $2 \
+             UNION SELECT email_key FROM user_emails WHERE user_id = $2)";
+        change.batch.push(sql!(revoke, id, account));
         let event = member_event("member.remove", organization, user);
         change.commit(&self.db, event).await
     }

@@ -255,3 +255,28 @@ async fn an_owner_invites_members_but_creates_no_accounts() {
         .await;
     assert_eq!(lapsed.status, 404, "the inviter is no longer an owner");
 }
+
+#[tokio::test]
+async fn removing_a_member_revokes_their_unused_invitation() {
+    let forge = TestForge::start().await;
+    let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
+    let acme = organization(&forge, &alice, "acme").await.owner;
+    let code = invite(
+        &Browser::sign_in(&forge, "alice").await,
+        OF_TEAM,
+        "bob@example.org",
+    )
+    .await;
+    let (invited, link) = (
+        Browser::sign_in(&forge, "bob").await,
+        format!("{ACCEPT}?code={code}"),
+    );
+    assert_eq!(invited.get(&link).await.status, 200);
+    let organizations = &forge.forge.organizations;
+    organizations
+        .set_role(&acme, &bob, Role::Member)
+        .await
+        .unwrap();
+    organizations.remove_member(&acme, &bob).await.unwrap();
+    assert_eq!(invited.get(&link).await.status, 404);
+}
