@@ -152,6 +152,7 @@ pub(super) async fn of_team(
     let organization = organizations
         .namespace_by_id(&call.viewer, team.organization)
         .await?;
+    let organization = organization.filter(|it| it.includes(&call.viewer, Audience::Members));
     let organization = organization.ok_or_else(ApiError::not_found)?;
     ApiError::require(authorize_organization(
         &call.viewer,

@@ -1,6 +1,7 @@
 //! Activity from pushes and releases.
 
 use domain::limits::ACTIVITY_RETENTION;
+use domain::organizations::NewOrganization;
 use domain::social::ReleasePublished;
 use platform_db::Batch;
 use platform_jobs::Event;
@@ -124,4 +125,22 @@ async fn a_release_is_recorded_once_and_activity_expires() {
     clock.advance(ACTIVITY_RETENTION);
     h.forge.run_jobs().await;
     assert_eq!(h.count("activities").await, 0);
+}
+
+#[tokio::test]
+async fn a_teams_feed_exists_only_for_members() {
+    let h = Harness::start().await;
+    let organizations = &h.forge.forge.organizations;
+    let new = NewOrganization {
+        name: "acme",
+        ..NewOrganization::default()
+    };
+    let acme = organizations.create(&h.user("alice").await, new).await;
+    let owners = organizations.team_by_name(acme.unwrap().owner.id, "Owners");
+    let line = format!(
+        "GET /teams/{}/activities/feeds",
+        owners.await.unwrap().unwrap().id
+    );
+    h.call("alice", &line, 200).await;
+    h.call("bob", &line, 404).await;
 }
