@@ -11,4 +11,4 @@ mod search;
 
 pub use actor::Actor;
 pub use event::Event;
-pub use search::{ActorFilter, AuditLog, Cursor, Entry, Filter, Found, InvalidCursor, Scope};
+pub use search::{ActorFilter, AuditLog, Cursor, Entry, EntryPage, Filter, InvalidCursor, Scope};

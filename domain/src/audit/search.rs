@@ -134,7 +134,7 @@ pub enum ActorFilter {
 
 /// One page of a search.
 #[derive(Clone, Debug, Default)]
-pub struct Found {
+pub struct EntryPage {
     /// The events, newest first.
     pub entries: Vec<Entry>,
     /// The start of the next page, unless the search is complete.
@@ -153,7 +153,7 @@ impl AuditLog<'_> {
         filter: &Filter,
         cursor: Option<Cursor>,
         limit: usize,
-    ) -> Result<Found, DbError> {
+    ) -> Result<EntryPage, DbError> {
         let before = filter.before.map(|time| Cursor(time.millis(), 0));
         let start = cursor.into_iter().chain(before).min();
         let conditions = conditions(scope, filter);
@@ -221,7 +221,7 @@ impl AuditLog<'_> {
         range: Statement,
         conditions: &Statement,
         limit: usize,
-    ) -> Result<Found, DbError> {
+    ) -> Result<EntryPage, DbError> {
         let select = SqlBuilder::new(sql!(format!("SELECT {COLUMNS} FROM (SELECT {COLUMNS}")))
             .push(range.clone())
             .push(sql!(format!("LIMIT {AUDIT_SCAN_ROWS}) AS scanned WHERE")))
@@ -231,7 +231,7 @@ impl AuditLog<'_> {
         let entries: Vec<Entry> = self.0.fetch_all(select).await?;
         if entries.len() == limit {
             let next = entries.last().map(Entry::cursor);
-            return Ok(Found { entries, next });
+            return Ok(EntryPage { entries, next });
         }
         // Events recorded since the first query only move this position towards the present.
         let last = SqlBuilder::new(sql!("SELECT created, id"))
@@ -240,12 +240,12 @@ impl AuditLog<'_> {
             .build();
         let last: Option<(u64, i64)> = self.0.fetch_optional(last).await?;
         let next = last.map(|(time, id)| Cursor(time, id));
-        Ok(Found { entries, next })
+        Ok(EntryPage { entries, next })
     }
 }
 
 /// Merges scans as far as all of them have got.
-fn merge(scans: Vec<Found>, limit: usize) -> Found {
+fn merge(scans: Vec<EntryPage>, limit: usize) -> EntryPage {
     let mut next = scans.iter().filter_map(|scan| scan.next).max();
     let mut entries: Vec<_> = scans.into_iter().flat_map(|scan| scan.entries).collect();
     entries.retain(|entry| Some(entry.cursor()) >= next);
@@ -255,7 +255,7 @@ fn merge(scans: Vec<Found>, limit: usize) -> Found {
         entries.truncate(limit);
         next = entries.last().map(Entry::cursor);
     }
-    Found { entries, next }
+    EntryPage { entries, next }
 }
 
 /// Returns the scope and the filter, except for its times, as one condition.

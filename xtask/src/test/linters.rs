@@ -7,7 +7,7 @@ use crate::setup;
 /// A check, as shell commands.
 pub(super) struct Linter {
     pub(super) name: &'static str,
-    /// What it needs, for the message when it is skipped.
+    /// The required programs, for the message when it is skipped.
     pub(super) needs: &'static str,
     probe: &'static str,
     command: &'static str,

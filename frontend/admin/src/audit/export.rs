@@ -5,7 +5,7 @@ use std::io;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use domain::Viewer;
-use domain::audit::{AuditLog, Event, Found, Scope};
+use domain::audit::{AuditLog, EntryPage, Event, Scope};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use futures_util::stream;
@@ -79,7 +79,7 @@ pub(super) async fn respond(
             let found = AuditLog(&db)
                 .search(scope, &filter, cursor, EXPORT_BATCH)
                 .await;
-            let Found { entries, next } = found.map_err(|error| {
+            let EntryPage { entries, next } = found.map_err(|error| {
                 tracing::warn!(%error, "an export of the audit log failed midway");
                 io::Error::other(error)
             })?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use domain::audit::{AuditLog, Entry, Found, Scope};
+use domain::audit::{AuditLog, Entry, EntryPage, Scope};
 use frontend_core::AppState;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Org, Owners};
@@ -106,7 +106,11 @@ async fn export_user(
     export::respond(visitor.state(), &visitor.viewer, log, &query, format).await
 }
 
-async fn search(visitor: &Visitor, scope: Scope, query: &AuditQuery) -> Result<Found, QueryError> {
+async fn search(
+    visitor: &Visitor,
+    scope: Scope,
+    query: &AuditQuery,
+) -> Result<EntryPage, QueryError> {
     let cursor = parse_cursor(visitor.query("page").as_deref())?;
     let filter = query.resolve(visitor.state(), &visitor.viewer).await?;
     let found = AuditLog(&visitor.state().forge.db).search(scope, &filter, cursor, AUDIT_PAGE);
@@ -190,7 +194,7 @@ fn filters(
     }
 }
 
-fn results(visitor: &Visitor, found: &Found, conditions: &str) -> Markup {
+fn results(visitor: &Visitor, found: &EntryPage, conditions: &str) -> Markup {
     let newest = format!("{}?{conditions}", visitor.path());
     let is_first_page = visitor.query("page").is_none();
     html! {
