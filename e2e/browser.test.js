@@ -130,8 +130,10 @@ test('a team starts working', { skip: !fs.existsSync(CHROMIUM) && 'Chromium is n
     git('rocket', 'push', 'origin', `HEAD:${branch}`);
   };
   push('Add the rocket equation', FILES);
-  push('Use standard gravity', { 'src/lib.rs': FILES['src/lib.rs'].replace('9.81', '9.80665') });
-  push('Add an engine', { 'engines.csv': `${FILES['engines.csv']}huge,2200\n` }, 'engines');
+  const source = FILES['src/lib.rs'].replace('9.81', '9.80665');
+  push('Use standard gravity', { 'src/lib.rs': source });
+  const engines = `${FILES['engines.csv']}huge,2200\n`;
+  push('Support more engines', { 'engines.csv': engines, 'src/lib.rs': source.replaceAll('impulse', 'isp') }, 'engines');
   await admin.page.goto('/acme/rocket');
   await admin.sees('Use standard gravity');
 
