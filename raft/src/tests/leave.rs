@@ -31,12 +31,23 @@ where
     panic!("{what}: {last:?}");
 }
 
+/// Waits for the status to show these members. It is published just after a change returns.
+async fn wait_for_members(group: &Group, voters: &[u64], learners: &[u64]) {
+    let expected = [voters, learners].map(|nodes| members(nodes.iter().copied()));
+    eventually("status with the expected members", || {
+        let status = group.status();
+        ([status.voters, status.learners] == expected).then_some(())
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_learner_follows_without_a_vote_and_becomes_a_voter_and_a_learner_again() {
     let mut cluster = Cluster::of(1).await;
     let group = cluster.group(NodeId(1), GROUP);
     cluster.propose("before").await;
     group.add_learner(NodeId(2), peer(NodeId(2))).await.unwrap();
+    wait_for_members(&group, &[1], &[2]).await;
     // It is not there: a voter it cannot become, and nobody waits for it.
     let early = group.promote(NodeId(2)).await;
     assert!(
@@ -51,13 +62,12 @@ async fn a_learner_follows_without_a_vote_and_becomes_a_voter_and_a_learner_agai
         group.promote(NodeId(2)).await
     })
     .await;
-    assert_eq!(group.status().voters, members(1..=2));
+    wait_for_members(&group, &[1, 2], &[]).await;
     by_leader(&cluster, "demote", |group| async move {
         group.demote(NodeId(2)).await
     })
     .await;
-    assert_eq!(group.status().voters, members([1]));
-    assert_eq!(group.status().learners, members([2]));
+    wait_for_members(&group, &[1], &[2]).await;
     cluster.propose("as a learner").await;
     assert_eq!(cluster.converged().await.len(), 3);
     cluster.stop(NodeId(2)).await;
