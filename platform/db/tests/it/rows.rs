@@ -1,4 +1,4 @@
-use platform_db::{Failure, Slice, SqlBuilder, sql};
+use platform_db::{Failure, Slice, SqlBuilder, Value, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
@@ -97,7 +97,9 @@ async fn decoding_errors_name_the_cause() {
 async fn the_builder_renumbers_placeholders_outside_strings() {
     let db = db_with_items(1).await;
     let insert = SqlBuilder::new(sql!("INSERT INTO items (id, name)"))
-        .push_values([["2", "$1"], ["3", "c"], ["4", "d"]])
+        .push_values(
+            [(2_i64, "$1"), (3, "c"), (4, "d")].map(|(id, name)| [Value::from(id), name.into()]),
+        )
         .build();
     db.execute(insert).await.unwrap();
     let mut select = SqlBuilder::new(sql!("SELECT id FROM items WHERE id > $1", 1));

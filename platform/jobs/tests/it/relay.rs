@@ -140,7 +140,7 @@ async fn a_restarted_relay_resumes_at_the_cursor_when_the_lease_ends() {
 async fn overlapping_relays_publish_each_entry_once() {
     let world = World::new().await;
     let seen = Seen::default();
-    let storage = Observed::new(world.storage.inner.clone());
+    let storage = Observed::new(world.storage.inner.clone(), world.db.runtime().clone());
     let slow = subscriber(&Db::new(storage.clone(), world.db.runtime().clone()), &seen);
     slow.install().await.unwrap();
     push(&world, create(&world, 3).await, "a").await;

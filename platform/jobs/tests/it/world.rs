@@ -34,9 +34,8 @@ pub(crate) struct World {
 impl World {
     pub(crate) async fn new() -> Self {
         let (runtime, clock) = Runtime::simulated(1);
-        let storage = Observed::new(Arc::new(platform_postgres::testing::storage(
-            runtime.clone(),
-        )));
+        let inner = Arc::new(platform_postgres::testing::storage(runtime.clone()));
+        let storage = Observed::new(inner, runtime.clone());
         let db = Db::new(storage.clone(), runtime);
         db.migrate(&SCHEMA).await.unwrap();
         Self {
@@ -88,11 +87,19 @@ impl World {
     }
 }
 
-/// Lets the other tasks run. They share the test's only thread and wait for nothing but each other
-/// and the simulated clock, so the outcome does not depend on real time.
+thread_local! {
+    /// Has one more reference for each SQL call in progress. On PostgreSQL they take real time.
+    static SQL_CALLS: Arc<()> = Arc::new(());
+}
+
+/// Lets the other tasks run. They share the test's only thread and wait for nothing but each other,
+/// the database and the simulated clock, so the outcome does not depend on real time.
 pub(crate) async fn settle() {
     for _ in 0..100 {
         tokio::task::yield_now().await;
+        while SQL_CALLS.with(Arc::strong_count) > 1 {
+            tokio::task::yield_now().await;
+        }
     }
 }
 
@@ -174,15 +181,18 @@ pub(crate) struct Observed {
     pub(crate) group_wakes: AtomicUsize,
     /// SQL writes wait while this is locked for writing.
     pub(crate) stall: RwLock<()>,
+    /// Wakes watchers at the commit, which PostgreSQL's notifications follow only after a while.
+    hints: MemoryStorage,
 }
 
 impl Observed {
-    pub(crate) fn new(inner: Arc<MemoryStorage>) -> Arc<Self> {
+    pub(crate) fn new(inner: Arc<MemoryStorage>, runtime: Runtime) -> Arc<Self> {
         Arc::new(Self {
             inner,
             sql_writes: AtomicUsize::new(0),
             group_wakes: AtomicUsize::new(0),
             stall: RwLock::new(()),
+            hints: MemoryStorage::new(runtime),
         })
     }
 }
@@ -190,17 +200,23 @@ impl Observed {
 #[async_trait]
 impl Metadata for Observed {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
+        let _call = SQL_CALLS.with(Arc::clone);
         self.inner.query(point, statement).await
     }
 
     async fn execute(&self, batch: metadata::Batch) -> Result<Executed, ExecuteError> {
         drop(self.stall.read().await);
         self.sql_writes.fetch_add(1, Ordering::Relaxed);
-        self.inner.execute(batch).await
+        let _call = SQL_CALLS.with(Arc::clone);
+        let select = vec![sql!("SELECT 1")];
+        let hint = metadata::Batch::new(batch.id, select).with_topics(batch.topics.clone());
+        let executed = self.inner.execute(batch).await?;
+        self.hints.execute(hint).await?;
+        Ok(executed)
     }
 
     async fn watch(&self, topic: &str, after: WatchCursor, timeout: Duration) -> WatchCursor {
-        self.inner.watch(topic, after, timeout).await
+        self.hints.watch(topic, after, timeout).await
     }
 }
 
