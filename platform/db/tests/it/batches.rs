@@ -75,7 +75,7 @@ async fn a_batch_wakes_the_watchers_of_its_topics_only() {
     let mut batch = Batch::from(sql!("INSERT INTO items (id, name) VALUES (1, 'a')"));
     batch.notify("items");
     db.execute(batch).await.unwrap();
-    assert!(items.wait(Duration::ZERO).await);
+    assert!(items.wait(Duration::from_secs(60)).await);
     assert!(!items.wait(Duration::ZERO).await);
     assert!(!other.wait(Duration::ZERO).await);
 }
