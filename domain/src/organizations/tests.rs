@@ -212,6 +212,13 @@ async fn a_fork_gets_no_wider_audience_than_its_origin() {
     );
     let changes = "audit_events WHERE action = 'repository.change_visibility'";
     assert_eq!(count(&forge, changes).await, 3);
+
+    // A fork of one's own, unshared repository may be published.
+    let own = create(&forge, (&alice).into(), "own").await.unwrap();
+    let own = set(&own, Private).await.unwrap();
+    let copy = forge.repositories.fork(&own, (&alice).into(), Some("copy"));
+    let copy = set(&copy.await.unwrap(), Public).await.unwrap();
+    assert_eq!(copy.visibility, Public);
 }
 
 #[tokio::test]

@@ -15,6 +15,11 @@ use crate::repositories::{
     Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
 };
 
+/// The condition that people other than the owner `ou` may have been let into the origin `o`. Only then
+/// is a fork's visibility limited: users may publish a fork of their own private repository.
+const IS_SHARED: &str = "(ou.is_organization = 1 OR ou.visibility <> 'public' OR o.is_internal = 1 \
+     OR o.id IN (SELECT c.repository_id FROM collaborators c WHERE c.repository_id = o.id))";
+
 /// Which settings are to change; `None` leaves one as it is.
 #[derive(Clone, Debug, Default)]
 pub struct Edit<'a> {
@@ -22,7 +27,7 @@ pub struct Edit<'a> {
     pub name: Option<&'a str>,
     /// What it is about.
     pub description: Option<&'a str>,
-    /// Its audience. A fork cannot be given a wider one than its origin has.
+    /// Its audience. A fork cannot be given a wider one than a shared origin has.
     pub visibility: Option<RepositoryVisibility>,
     /// The branch that HEAD names.
     pub default_branch: Option<&'a str>,
@@ -218,7 +223,7 @@ impl Repositories {
                 rank_of("f")
             );
             let origin = sql!(
-                narrower_origin(&widened, "$2"),
+                format!("{} AND {IS_SHARED}", narrower_origin(&widened, "$2")),
                 repository.key,
                 visibility.rank()
             );
