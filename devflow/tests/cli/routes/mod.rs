@@ -15,6 +15,9 @@ use crate::support::{Sandbox, http_address};
 /// The changes that reading a repository permits.
 const CHANGES_BY_READERS: [&str; 4] = ["/forks", "/generate", "/subscription", "/user/starred/"];
 
+/// The routes on which a token of any scope reads public accounts.
+const PUBLIC_PROFILES: [&str; 2] = ["/users/{name}", "/users/{name}/keys"];
+
 /// The tags of the operations that concern no account or repository.
 const PUBLIC_TAGS: [&str; 2] = ["miscellaneous", "settings"];
 
@@ -60,6 +63,7 @@ fn expected(caller: Caller, operation: &Operation<'_>) -> Expected {
     let is_change = operation.is_change() && !is_public;
     match caller {
         _ if is_public => Expected::NoSecret,
+        Caller::WrongScope if PUBLIC_PROFILES.contains(&path) && !is_change => Expected::NoSecret,
         Caller::WrongScope => Expected::Forbidden,
         Caller::ReadOnly if is_change => Expected::Forbidden,
         Caller::Anonymous | Caller::Outsider | Caller::PublicOnly if is_private => Expected::Hidden,

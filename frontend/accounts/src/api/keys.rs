@@ -7,7 +7,6 @@ use axum::Json;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
 use domain::keys::{Key, KeyOwner, NewKey};
-use domain::permissions::authorize_browsing;
 use domain::tokens::{Category, Level};
 use domain::{KeyId, Page, User as Account, Viewer};
 use frontend_core::AppState;
@@ -187,8 +186,8 @@ pub(super) async fn list_of_user(
     Query(query): Query<KeyQuery>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    ApiError::require(authorize_browsing(&context.viewer, Category::User))?;
-    let account = context.find_user(&name).await?;
+    let reader = super::users::profile_reader(&context.viewer);
+    let account = lookup::user(&context.state, reader, &name).await?;
     context.list(&account, &paging, &query).await
 }
 

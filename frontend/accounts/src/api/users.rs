@@ -6,7 +6,7 @@ use axum::{Extension, Json};
 use domain::accounts::UserFilter;
 use domain::permissions::authorize_browsing;
 use domain::tokens::{Category, Level};
-use domain::{AccountId, Viewer};
+use domain::{Access, AccountId, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
@@ -47,12 +47,20 @@ pub(super) async fn get(
     Extension(base): Extension<BaseUrl>,
     Path(name): Path<String>,
 ) -> Result<Json<User>, ApiError> {
-    ApiError::require(authorize_browsing(&viewer, Category::User))?;
-    if let Some(user) = state.forge.accounts.find_visible(&viewer, &name).await? {
+    let reader = profile_reader(&viewer);
+    if let Some(user) = state.forge.accounts.find_visible(reader, &name).await? {
         return Ok(Json(User::of(&user, &viewer, &base)));
     }
-    let organization = lookup::namespace(&state, &viewer, &name).await?;
+    let organization = lookup::namespace(&state, reader, &name).await?;
     Ok(Json(User::owner(&organization.owner, &base)))
+}
+
+/// Returns the viewer for looking up a profile. Any token finds public ones; the others need `read:user`.
+pub(super) fn profile_reader(viewer: &Viewer) -> &Viewer {
+    match authorize_browsing(viewer, Category::User) {
+        Access::Granted => viewer,
+        _ => &Viewer::Anonymous,
+    }
 }
 
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]

@@ -305,3 +305,27 @@ async fn every_form_checks_its_token_and_every_route_is_described() {
     let operations = platform_testkit::openapi::check(&forge).await;
     assert!(operations.contains(&"adminSearchEmails".to_owned()));
 }
+
+#[tokio::test]
+async fn any_token_reads_public_users_and_only_a_user_token_the_others() {
+    let forge = TestForge::start().await;
+    let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
+    let edit = domain::accounts::AccountEdit {
+        visibility: Some(domain::accounts::Visibility::Limited),
+        ..Default::default()
+    };
+    forge.forge.accounts.edit(&bob, edit).await.unwrap();
+    for (scope, of_limited) in [("read:repository", 404), ("read:user", 200)] {
+        let token = format!("token {}", forge.token(&alice, &[scope]).await);
+        for (path, status) in [
+            ("alice", 200),
+            ("alice/keys", 200),
+            ("bob", of_limited),
+            ("bob/keys", of_limited),
+        ] {
+            let request = platform_testkit::Request::get(&format!("/api/v1/users/{path}"));
+            let response = forge.send(request.header("Authorization", &token)).await;
+            assert_eq!(response.status, status, "{scope} {path}");
+        }
+    }
+}
