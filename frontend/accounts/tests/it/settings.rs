@@ -323,7 +323,7 @@ async fn any_token_reads_public_users_and_only_a_user_token_the_others() {
             ("bob", of_limited),
             ("bob/keys", of_limited),
         ] {
-            let request = platform_testkit::Request::get(&format!("/api/v1/users/{path}"));
+            let request = Request::get(&format!("/api/v1/users/{path}"));
             let response = forge.send(request.header("Authorization", &token)).await;
             assert_eq!(response.status, status, "{scope} {path}");
         }
