@@ -9,8 +9,18 @@ use frontend_home::ActivityModule;
 use frontend_orgs::OrgsModule;
 use frontend_releases::ReleasesModule;
 use frontend_wiki::WikiModule;
+use integrations_webhooks::WebhooksModule;
 use registry_core::{Registry, RegistryModule};
 use registry_oci::OciModule;
+use review_merge::Merger;
+use review_pages::PullPagesModule;
+use review_protection::Protection;
+use review_pulls::Pulls;
+use review_reviews::Reviews;
+use tracker_api::IssueApiModule;
+use tracker_core::Tracker;
+use tracker_notifications::NotificationsModule;
+use tracker_pages::IssuePagesModule;
 
 use crate::config::Config;
 
@@ -22,6 +32,11 @@ pub(crate) fn features(
 ) -> anyhow::Result<Vec<Box<dyn Module>>> {
     config.registry.validate()?;
     let registry = Registry::new(state, config.registry.clone());
+    let tracker = Tracker::new(state);
+    let protection = Protection::new(state);
+    let pulls = Pulls::new(&tracker);
+    let reviews = Reviews::new(&pulls);
+    let merger = Merger::new(&reviews, &protection);
     Ok(vec![
         Box::new(ActivityModule::new(state)),
         Box::new(OrgsModule::new(state)),
@@ -31,5 +46,15 @@ pub(crate) fn features(
         Box::new(AdminModule::new(state).with_cluster(cluster)),
         Box::new(RegistryModule::new(&registry)),
         Box::new(OciModule::new(state, &registry)),
+        Box::new(tracker.clone()),
+        Box::new(IssueApiModule::new(&tracker)),
+        Box::new(IssuePagesModule::new(&tracker)),
+        Box::new(NotificationsModule::new(&tracker)),
+        Box::new(protection),
+        Box::new(pulls),
+        Box::new(reviews.clone()),
+        Box::new(merger.clone()),
+        Box::new(PullPagesModule::new(&merger)),
+        Box::new(WebhooksModule::new(&reviews)),
     ])
 }

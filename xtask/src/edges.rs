@@ -141,6 +141,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "storage-node-metadata",
         ],
     ),
+    ("platform-search", &[]),
     ("platform-secrets", &["runtime"]),
     ("platform-testkit", &["*"]),
     ("raft", &["kv", "rpc", "runtime"]),
@@ -201,6 +202,7 @@ const FEATURE_BASE: &[&str] = &[
     "platform-jobs",
     "platform-openpgp",
     "platform-outbound",
+    "platform-search",
     "platform-secrets",
     "runtime",
     "storage-node-api",
@@ -217,6 +219,46 @@ const FEATURES: &[(&str, &[&str])] = &[
     ("frontend-wiki", &[]),
     ("registry-core", &[]),
     ("registry-oci", &["registry-core"]),
+    (
+        "integrations-webhooks",
+        &[
+            "frontend-code",
+            "frontend-releases",
+            "review-pulls",
+            "review-reviews",
+            "tracker-core",
+        ],
+    ),
+    (
+        "review-merge",
+        &[
+            "review-protection",
+            "review-pulls",
+            "review-reviews",
+            "tracker-core",
+        ],
+    ),
+    (
+        "review-pages",
+        &[
+            "frontend-code",
+            "review-merge",
+            "review-protection",
+            "review-pulls",
+            "review-reviews",
+            "tracker-core",
+            "tracker-pages",
+            "tracker-templates",
+        ],
+    ),
+    ("review-protection", &[]),
+    ("review-pulls", &["tracker-core"]),
+    ("review-reviews", &["review-pulls", "tracker-core"]),
+    ("tracker-api", &["tracker-core", "tracker-templates"]),
+    ("tracker-core", &[]),
+    ("tracker-notifications", &["tracker-core"]),
+    ("tracker-pages", &["tracker-core", "tracker-templates"]),
+    ("tracker-templates", &[]),
 ];
 
 /// Stands for all of [`FEATURES`] in [`WALLS`].
@@ -228,7 +270,7 @@ const WALLS: &[(&str, &[&str])] = &[
     ("object_store", &["backup", "objects"]),
     ("openraft", &["raft"]),
     ("rocksdb", &["kv"]),
-    ("rusqlite", &["storage-node-metadata"]),
+    ("rusqlite", &["platform-search", "storage-node-metadata"]),
     (
         "tonic",
         &[

@@ -1,0 +1,17 @@
+//! Webhooks.
+
+use frontend_core::Module;
+use review_reviews::Reviews;
+
+/// Webhooks.
+#[derive(Clone, Debug)]
+pub struct WebhooksModule;
+
+impl WebhooksModule {
+    /// Creates the module.
+    pub fn new(_reviews: &Reviews) -> Self {
+        Self
+    }
+}
+
+impl Module for WebhooksModule {}

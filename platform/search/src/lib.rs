@@ -1,0 +1,1 @@
+//! Full-text search on a local SQLite FTS5 index.

@@ -1,0 +1,1 @@
+//! Issue and pull request templates.
