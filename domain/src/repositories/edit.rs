@@ -12,7 +12,8 @@ use crate::repositories::create::check_description;
 use crate::repositories::redirect::{forget_name, remember_name};
 use crate::repositories::visibility::{narrower_origin, rank_of};
 use crate::repositories::{
-    Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
+    MergeMethod, MergeOption, Repositories, Repository, RepositoryName, RepositoryNameError,
+    RepositoryVisibility,
 };
 
 /// The condition that people other than the owner `ou` may have been let into the origin `o`. Only then
@@ -41,9 +42,30 @@ pub struct Edit<'a> {
     pub enable: Units,
     /// The units to turn off.
     pub disable: Units,
+    /// The options for pull requests to turn on or off.
+    pub merge_options: Vec<(MergeOption, bool)>,
+    /// The merge method that is offered first.
+    pub merge_method: Option<MergeMethod>,
 }
 
 impl Edit<'_> {
+    fn has_merge_settings(&self) -> bool {
+        !self.merge_options.is_empty() || self.merge_method.is_some()
+    }
+
+    fn check_merge_settings(&self, repository: &Repository) -> Result<(), EditRepositoryError> {
+        let settings = repository.merge_settings.with(&self.merge_options);
+        if self.has_merge_settings() && settings.methods().next().is_none() {
+            return Err(EditRepositoryError::NoMergeMethod);
+        }
+        match self.merge_method {
+            Some(method) if !settings.allows(method) => {
+                Err(EditRepositoryError::MergeMethodOff(method))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Returns an audit event for each kind of change to the repository.
     fn events(&self, repository: &Repository) -> Vec<Event> {
         let event = |action| Event::for_repository(action, repository);
@@ -70,6 +92,7 @@ impl Edit<'_> {
                 .is_template
                 .is_some_and(|is| is != repository.is_template)
             || units != repository.disabled_units.0
+            || self.has_merge_settings()
         {
             events.push(event("repository.edit"));
         }
@@ -105,6 +128,12 @@ pub enum EditRepositoryError {
     /// The code unit was to be turned off.
     #[error("the code of a repository cannot be turned off")]
     CodeRequired,
+    /// Every merge method was to be turned off.
+    #[error("at least one merge method must be allowed")]
+    NoMergeMethod,
+    /// The default merge method is turned off.
+    #[error("the default merge method \"{}\" is not among the allowed ones", .0.as_str())]
+    MergeMethodOff(MergeMethod),
     /// A fork was to get a wider audience than its origin has.
     #[error("a fork cannot be more visible than the repository that it was forked from")]
     WiderThanOrigin,
@@ -133,6 +162,7 @@ impl EditRepositoryError {
             Self::Name(_) | Self::Description | Self::Branch { .. } => Failure::Invalid,
             Self::Website | Self::NoBranch(_) | Self::NameTaken(_) => Failure::Invalid,
             Self::CodeRequired | Self::WiderThanOrigin => Failure::Invalid,
+            Self::NoMergeMethod | Self::MergeMethodOff(_) => Failure::Invalid,
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
@@ -160,11 +190,13 @@ impl Repositories {
         if edit.disable.contains(Unit::Code) {
             return Err(EditRepositoryError::CodeRequired);
         }
+        edit.check_merge_settings(repository)?;
         if let Some(branch) = edit.default_branch {
             self.set_head(repository, branch).await?;
         }
         let has_text = edit.name.or(edit.description).or(edit.website).is_some();
-        let has_flags = edit.is_archived.or(edit.is_template).is_some();
+        let has_flags =
+            edit.is_archived.or(edit.is_template).is_some() || edit.has_merge_settings();
         let has_units = edit.enable.0 | edit.disable.0 != 0;
         if has_text || has_flags || has_units || edit.visibility.is_some() {
             let name = name.map(|name| name.to_string());
@@ -233,13 +265,17 @@ impl Repositories {
             batch.push(remember_name(repository.key));
             batch.push(forget_name(repository.owner.id, name));
         }
+        let named = edit.merge_options.iter();
+        let named = named.fold(0, |bits, (option, _)| bits | option.bit());
         let update = sql!(
             "UPDATE repositories SET name = COALESCE($1, name), \
              name_key = COALESCE($2, name_key), description = COALESCE($3, description), \
              is_private = COALESCE($4, is_private), website = COALESCE($5, website), \
              archived = CASE $6 WHEN 1 THEN COALESCE(archived, $7) WHEN 0 THEN NULL ELSE archived END, \
              is_internal = COALESCE($9, is_internal), is_template = COALESCE($10, is_template), \
-             disabled_units = (disabled_units & $11) | $12, updated = $7 WHERE id = $8 AND state = 'active'",
+             disabled_units = (disabled_units & $11) | $12, \
+             merge_options = (merge_options & $13) | $14, merge_method = COALESCE($15, merge_method), \
+             updated = $7 WHERE id = $8 AND state = 'active'",
             name,
             name.as_ref().map(|name| name.to_ascii_lowercase()),
             edit.description,
@@ -252,6 +288,9 @@ impl Repositories {
             edit.is_template,
             !edit.enable.0,
             edit.disable,
+            !named,
+            repository.merge_settings.with(&edit.merge_options).changed & named,
+            edit.merge_method,
         );
         batch.push(update.guarded(Guard::Rows(1)));
         let events = edit.events(repository).into_iter();

@@ -27,6 +27,7 @@ mod erase;
 mod find;
 mod fork;
 mod list;
+mod merge_settings;
 mod name;
 mod purge;
 #[cfg(test)]
@@ -59,6 +60,7 @@ pub(crate) use erase::PurgeRepository;
 pub use erase::PurgeStep;
 pub use fork::ForkRepositoryError;
 pub use list::{Filter, Sort};
+pub use merge_settings::{MergeMethod, MergeOption, MergeSettings};
 pub use name::{RepositoryName, RepositoryNameError};
 pub use purge::PurgeError;
 pub use reconcile::Reconciled;

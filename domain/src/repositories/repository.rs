@@ -5,7 +5,7 @@ use storage_node_api::{RepositoryId, Slot, Timestamp};
 use crate::RepositoryKey;
 use crate::accounts::{OWNER_COLUMNS, Owner, Visibility, read_owner};
 use crate::permissions::{Grant, Subject, Unit, Units};
-use crate::repositories::RepositoryVisibility;
+use crate::repositories::{MergeMethod, MergeSettings, RepositoryVisibility};
 
 /// A repository's metadata. Its content is in the storage tier.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +46,12 @@ pub struct Repository {
     pub watcher_count: u64,
     /// The number of its published releases.
     pub release_count: u64,
+    /// The number of its open issues.
+    pub open_issue_count: u64,
+    /// The number of its open pull requests.
+    pub open_pull_count: u64,
+    /// Its settings for pull requests.
+    pub merge_settings: MergeSettings,
     /// The time of the last push.
     pub pushed: Option<Timestamp>,
     /// The grant of the viewer for whom it was loaded.
@@ -80,6 +86,9 @@ impl Repository {
             star_count: 0,
             watcher_count: 0,
             release_count: 0,
+            open_issue_count: 0,
+            open_pull_count: 0,
+            merge_settings: MergeSettings::default(),
             pushed: None,
             grant: Grant::default(),
         }
@@ -163,7 +172,8 @@ pub(crate) struct Row {
 /// The columns that `repositories` and `removed_repositories` share and that move unchanged.
 pub(super) const MOVED_COLUMNS: &str = "id, owner_id, storage, object_format, initial_head, \
      is_private, description, fork_of, created, website, archived, is_internal, is_template, \
-     disabled_units, avatar, star_count, watcher_count, release_count, pushed";
+     disabled_units, avatar, star_count, watcher_count, release_count, pushed, \
+     open_issue_count, open_pull_count, merge_options, merge_method";
 
 /// Returns the start of a query for [`read_row`], from a repository `r` and its owner `u`.
 pub(super) fn select_columns(state: &str, subject: Subject<'_>) -> SqlBuilder {
@@ -171,7 +181,8 @@ pub(super) fn select_columns(state: &str, subject: Subject<'_>) -> SqlBuilder {
         "SELECT r.id, {OWNER_COLUMNS}, r.name, r.storage, r.object_format, r.is_private, \
          r.is_internal, r.description, r.website, r.archived, r.fork_of, r.created, r.updated, \
          r.is_template, r.disabled_units, r.avatar, r.star_count, r.watcher_count, \
-         r.release_count, r.pushed"
+         r.release_count, r.open_issue_count, r.open_pull_count, r.merge_options, \
+         r.merge_method, r.pushed"
     )));
     query
         .push(subject.grant_columns("r.id"))
@@ -209,6 +220,12 @@ pub(crate) fn read_row(row: &mut Columns) -> Result<Row, DbError> {
         star_count: count(row)?,
         watcher_count: count(row)?,
         release_count: count(row)?,
+        open_issue_count: count(row)?,
+        open_pull_count: count(row)?,
+        merge_settings: MergeSettings {
+            changed: row.integer()?,
+            preferred: row.parsed(MergeMethod::parse)?,
+        },
         pushed: row.optional_time()?,
         grant: Grant::read(row)?,
     };

@@ -28,6 +28,7 @@ const STEPS: &[(&str, &str)] = &[
     ("account_services", include_str!("account_services.sql")),
     ("quotas", include_str!("quotas.sql")),
     ("security", include_str!("security.sql")),
+    ("collaboration", include_str!("collaboration.sql")),
 ];
 
 /// All migrations, in order.

@@ -1,7 +1,7 @@
 //! The request bodies that create and change a repository.
 
 use domain::permissions::Units;
-use domain::repositories::{Edit, NewRepository, RepositoryVisibility};
+use domain::repositories::{Edit, MergeMethod, MergeOption, NewRepository, RepositoryVisibility};
 use domain::{Repository, Unit};
 use frontend_core::api::{ApiError, Unsupported, require_one_of};
 use git_id::HashKind;
@@ -45,6 +45,8 @@ pub(super) struct CreateRepoOption {
     /// Whether new repositories can be generated from it.
     #[serde(default)]
     template: bool,
+    has_issues: Option<bool>,
+    has_pull_requests: Option<bool>,
     has_wiki: Option<bool>,
     has_releases: Option<bool>,
     has_packages: Option<bool>,
@@ -58,13 +60,20 @@ impl CreateRepoOption {
             name => HashKind::from_name(name)
                 .ok_or_else(|| ApiError::invalid("object_format_name is \"sha1\" or \"sha256\""))?,
         };
+        let flags = [
+            self.has_issues,
+            self.has_pull_requests,
+            self.has_wiki,
+            self.has_releases,
+            self.has_packages,
+        ];
         Ok(NewRepository {
             name: &self.name,
             description: &self.description,
             visibility: visibility(self.private, self.visibility.as_deref())?
                 .unwrap_or(RepositoryVisibility::Public),
             is_template: self.template,
-            disabled_units: units([self.has_wiki, self.has_releases, self.has_packages], false),
+            disabled_units: units(flags, false),
             default_branch: Some(self.default_branch.as_str()).filter(|name| !name.is_empty()),
             hash,
         })
@@ -168,11 +177,18 @@ fn visibility(
     )))
 }
 
-/// Returns the units whose flag, for the wiki, releases and packages in that order, equals `value`.
-fn units(flags: [Option<bool>; 3], value: bool) -> Units {
-    let units = [Unit::Wiki, Unit::Releases, Unit::Packages]
-        .into_iter()
-        .zip(flags);
+/// Returns the units whose flag, for issues, pull requests, the wiki, releases and packages in that
+/// order, equals `value`.
+fn units(flags: [Option<bool>; 5], value: bool) -> Units {
+    let units = [
+        Unit::Issues,
+        Unit::Pulls,
+        Unit::Wiki,
+        Unit::Releases,
+        Unit::Packages,
+    ]
+    .into_iter()
+    .zip(flags);
     units
         .filter_map(|(unit, flag)| (flag == Some(value)).then_some(unit))
         .collect()
@@ -195,36 +211,43 @@ pub(super) struct EditRepoOption {
     /// Whether the repository is read-only.
     archived: Option<bool>,
     template: Option<bool>,
-    has_issues: Unsupported,
+    has_issues: Option<bool>,
     internal_tracker: Unsupported,
     external_tracker: Unsupported,
     has_wiki: Option<bool>,
     external_wiki: Unsupported,
-    has_pull_requests: Unsupported,
+    has_pull_requests: Option<bool>,
     has_projects: Unsupported,
     projects_mode: Unsupported,
     has_releases: Option<bool>,
     has_packages: Option<bool>,
     has_actions: Unsupported,
     ignore_whitespace_conflicts: Unsupported,
-    allow_merge_commits: Unsupported,
-    allow_rebase: Unsupported,
-    allow_rebase_explicit: Unsupported,
-    allow_squash_merge: Unsupported,
-    allow_fast_forward_only_merge: Unsupported,
-    allow_manual_merge: Unsupported,
-    autodetect_manual_merge: Unsupported,
-    allow_rebase_update: Unsupported,
-    default_delete_branch_after_merge: Unsupported,
-    default_merge_style: Unsupported,
-    default_allow_maintainer_edit: Unsupported,
+    allow_merge_commits: Option<bool>,
+    allow_rebase: Option<bool>,
+    allow_rebase_explicit: Option<bool>,
+    allow_squash_merge: Option<bool>,
+    allow_fast_forward_only_merge: Option<bool>,
+    allow_manual_merge: Option<bool>,
+    autodetect_manual_merge: Option<bool>,
+    allow_rebase_update: Option<bool>,
+    default_delete_branch_after_merge: Option<bool>,
+    /// `merge`, `rebase`, `rebase-merge`, `squash` or `fast-forward-only`.
+    default_merge_style: Option<String>,
+    default_allow_maintainer_edit: Option<bool>,
     mirror_interval: Unsupported,
     enable_prune: Unsupported,
 }
 
 impl EditRepoOption {
     pub(super) fn to_edit(&self, repository: &Repository) -> Result<Edit<'_>, ApiError> {
-        let flags = [self.has_wiki, self.has_releases, self.has_packages];
+        let flags = [
+            self.has_issues,
+            self.has_pull_requests,
+            self.has_wiki,
+            self.has_releases,
+            self.has_packages,
+        ];
         let mut visibility = visibility(self.private, self.visibility.as_deref())?;
         let is_named = self
             .visibility
@@ -243,6 +266,44 @@ impl EditRepoOption {
             website: self.website.as_deref(),
             is_archived: self.archived,
             is_template: self.template,
+            merge_options: self.merge_options(),
+            merge_method: self.merge_method()?,
         })
+    }
+
+    fn merge_options(&self) -> Vec<(MergeOption, bool)> {
+        use MergeOption::Method;
+        let options = [
+            (Method(MergeMethod::Merge), self.allow_merge_commits),
+            (Method(MergeMethod::Rebase), self.allow_rebase),
+            (Method(MergeMethod::RebaseMerge), self.allow_rebase_explicit),
+            (Method(MergeMethod::Squash), self.allow_squash_merge),
+            (
+                Method(MergeMethod::FastForward),
+                self.allow_fast_forward_only_merge,
+            ),
+            (MergeOption::RebaseUpdate, self.allow_rebase_update),
+            (MergeOption::ManualMerge, self.allow_manual_merge),
+            (MergeOption::DetectManualMerge, self.autodetect_manual_merge),
+            (
+                MergeOption::DeleteBranch,
+                self.default_delete_branch_after_merge,
+            ),
+            (
+                MergeOption::MaintainerEdit,
+                self.default_allow_maintainer_edit,
+            ),
+        ];
+        let given = |(option, is_on): (_, Option<bool>)| Some((option, is_on?));
+        options.into_iter().filter_map(given).collect()
+    }
+
+    fn merge_method(&self) -> Result<Option<MergeMethod>, ApiError> {
+        let name = self.default_merge_style.as_deref().unwrap_or_default();
+        let names = MergeMethod::ALL.map(MergeMethod::as_str);
+        if !name.is_empty() {
+            require_one_of("default_merge_style", name, &names)?;
+        }
+        Ok(MergeMethod::parse(name))
     }
 }

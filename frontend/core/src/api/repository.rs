@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use domain::permissions::{Access, authorize_unit};
-use domain::repositories::ContentError;
+use domain::repositories::{ContentError, MergeMethod, MergeOption, MergeSettings};
 use domain::{Action, Unit, Viewer};
 use futures_util::stream::{self, StreamExt};
 use serde::Serialize;
@@ -40,6 +40,40 @@ impl Permission {
     /// Returns whether the viewer may push.
     pub fn may_push(self) -> bool {
         self.push
+    }
+}
+
+/// A repository's settings for pull requests.
+#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+struct PullSettings {
+    allow_merge_commits: bool,
+    allow_rebase: bool,
+    allow_rebase_explicit: bool,
+    allow_squash_merge: bool,
+    allow_fast_forward_only_merge: bool,
+    allow_rebase_update: bool,
+    allow_manual_merge: bool,
+    autodetect_manual_merge: bool,
+    default_delete_branch_after_merge: bool,
+    default_allow_maintainer_edit: bool,
+    default_merge_style: &'static str,
+}
+
+impl From<MergeSettings> for PullSettings {
+    fn from(settings: MergeSettings) -> Self {
+        Self {
+            allow_merge_commits: settings.allows(MergeMethod::Merge),
+            allow_rebase: settings.allows(MergeMethod::Rebase),
+            allow_rebase_explicit: settings.allows(MergeMethod::RebaseMerge),
+            allow_squash_merge: settings.allows(MergeMethod::Squash),
+            allow_fast_forward_only_merge: settings.allows(MergeMethod::FastForward),
+            allow_rebase_update: settings.has(MergeOption::RebaseUpdate),
+            allow_manual_merge: settings.has(MergeOption::ManualMerge),
+            autodetect_manual_merge: settings.has(MergeOption::DetectManualMerge),
+            default_delete_branch_after_merge: settings.has(MergeOption::DeleteBranch),
+            default_allow_maintainer_edit: settings.has(MergeOption::MaintainerEdit),
+            default_merge_style: settings.default_method().as_str(),
+        }
     }
 }
 
@@ -91,6 +125,9 @@ pub struct Repository {
     has_releases: bool,
     has_packages: bool,
     has_actions: bool,
+    #[serde(flatten)]
+    #[schema(inline)]
+    pull_settings: PullSettings,
     /// Whether its audience is all signed-in accounts, by its own or by its owner's visibility.
     internal: bool,
     /// `public`, `internal` or `private`. Gitea has no such field.
@@ -124,6 +161,7 @@ impl Repository {
         let url = base.as_str();
         let html_url = format!("{url}/{full_name}");
         let api_url = format!("{url}/api/v1/repos/{full_name}");
+        let count = |unit, count| count * u64::from(repository.allows(viewer, Action::Read, unit));
         Self {
             id: repository.key.0,
             owner: User::owner(&repository.owner, base),
@@ -148,8 +186,8 @@ impl Repository {
             stars_count: repository.star_count,
             forks_count: 0,
             watchers_count: repository.watcher_count,
-            open_issues_count: 0,
-            open_pr_counter: 0,
+            open_issues_count: count(Unit::Issues, repository.open_issue_count),
+            open_pr_counter: count(Unit::Pulls, repository.open_pull_count),
             release_counter: repository.release_count,
             default_branch: record.head.as_branch().unwrap_or_default().to_owned(),
             archived: repository.archived.is_some(),
@@ -158,13 +196,14 @@ impl Repository {
             updated_at: rfc3339(repository.updated.max(record.changed)),
             permissions: Permission::of(viewer, repository),
             has_code: true,
-            has_issues: false,
+            has_issues: repository.has_unit(Unit::Issues),
             has_wiki: repository.has_unit(Unit::Wiki),
-            has_pull_requests: false,
+            has_pull_requests: repository.has_unit(Unit::Pulls),
             has_projects: false,
             has_releases: repository.has_unit(Unit::Releases),
             has_packages: repository.has_unit(Unit::Packages),
             has_actions: false,
+            pull_settings: repository.merge_settings.into(),
             internal: repository.audience().is_internal(),
             visibility: repository.visibility.as_str(),
             pushed_at: repository.pushed.map(rfc3339),

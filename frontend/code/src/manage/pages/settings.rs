@@ -16,7 +16,13 @@ use crate::manage::pages::fields::parse_visibility;
 use crate::manage::pages::settings_view::{Rejected, Section, page};
 
 /// The units that can be turned off, with their labels and descriptions.
-pub(super) const FEATURES: [(Unit, &str, &str); 3] = [
+pub(super) const FEATURES: [(Unit, &str, &str); 5] = [
+    (Unit::Issues, "Issues", "Bugs, tasks and ideas."),
+    (
+        Unit::Pulls,
+        "Pull requests",
+        "Proposed changes and their reviews.",
+    ),
     (Unit::Releases, "Releases", "Versions with notes and files."),
     (Unit::Wiki, "Wiki", "Documentation in Markdown."),
     (

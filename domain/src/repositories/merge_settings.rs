@@ -1,0 +1,138 @@
+//! A repository's settings for pull requests.
+
+use platform_db::text_enum;
+
+text_enum! {
+    /// A way to merge a pull request. The names are Gitea's.
+    pub enum MergeMethod {
+        /// A merge commit with the head as its second parent.
+        Merge = "merge",
+        /// The commits, replayed on the base.
+        Rebase = "rebase",
+        /// The commits, replayed on the base, and then a merge commit.
+        RebaseMerge = "rebase-merge",
+        /// One commit with all changes.
+        Squash = "squash",
+        /// The base moves to the head, which must contain it.
+        FastForward = "fast-forward-only",
+    }
+}
+
+impl MergeMethod {
+    /// Every method.
+    pub const ALL: [Self; 5] = [
+        Self::Merge,
+        Self::Rebase,
+        Self::RebaseMerge,
+        Self::Squash,
+        Self::FastForward,
+    ];
+
+    /// Finds a method by its name, in any case.
+    pub fn parse(name: &str) -> Option<Self> {
+        let mut all = Self::ALL.into_iter();
+        all.find(|method| method.as_str().eq_ignore_ascii_case(name))
+    }
+
+    /// Returns the label on pages.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Merge => "Create a merge commit",
+            Self::Rebase => "Rebase and merge",
+            Self::RebaseMerge => "Rebase, then create a merge commit",
+            Self::Squash => "Squash and merge",
+            Self::FastForward => "Fast-forward only",
+        }
+    }
+}
+
+/// A switch among the [`MergeSettings`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MergeOption {
+    /// The method may be used. On by default.
+    Method(MergeMethod),
+    /// A branch may be updated by rebasing it. On by default.
+    RebaseUpdate,
+    /// A pull request may be marked as merged by a commit that was pushed.
+    ManualMerge,
+    /// A pull request counts as merged once its head is pushed to its base. On by default.
+    DetectManualMerge,
+    /// The head branch is deleted after a merge, unless the merger chooses otherwise.
+    DeleteBranch,
+    /// New pull requests from forks let maintainers push to their branch.
+    MaintainerEdit,
+}
+
+impl MergeOption {
+    /// Returns its bit in the column `merge_options`, which is set if it differs from its default.
+    pub(super) const fn bit(self) -> i64 {
+        1 << match self {
+            Self::RebaseUpdate => 0,
+            Self::ManualMerge => 1,
+            Self::DetectManualMerge => 2,
+            Self::DeleteBranch => 3,
+            Self::MaintainerEdit => 4,
+            Self::Method(method) => 16 + method as u8,
+        }
+    }
+
+    const fn is_on_by_default(self) -> bool {
+        matches!(
+            self,
+            Self::Method(_) | Self::RebaseUpdate | Self::DetectManualMerge
+        )
+    }
+}
+
+/// A repository's settings for pull requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MergeSettings {
+    pub(super) changed: i64,
+    pub(super) preferred: MergeMethod,
+}
+
+impl Default for MergeSettings {
+    fn default() -> Self {
+        Self {
+            changed: 0,
+            preferred: MergeMethod::Merge,
+        }
+    }
+}
+
+impl MergeSettings {
+    /// Returns whether an option is on.
+    pub fn has(self, option: MergeOption) -> bool {
+        (self.changed & option.bit() != 0) != option.is_on_by_default()
+    }
+
+    /// Returns whether a method may be used.
+    pub fn allows(self, method: MergeMethod) -> bool {
+        self.has(MergeOption::Method(method))
+    }
+
+    /// Returns the methods that may be used.
+    pub fn methods(self) -> impl Iterator<Item = MergeMethod> {
+        MergeMethod::ALL
+            .into_iter()
+            .filter(move |method| self.allows(*method))
+    }
+
+    /// Returns the preferred method, or the first allowed one if that is turned off.
+    pub fn default_method(self) -> MergeMethod {
+        let preferred = Some(self.preferred).filter(|method| self.allows(*method));
+        preferred
+            .or(self.methods().next())
+            .unwrap_or(self.preferred)
+    }
+
+    /// Returns the settings with these options switched.
+    pub(super) fn with(mut self, options: &[(MergeOption, bool)]) -> Self {
+        for &(option, is_on) in options {
+            if self.has(option) != is_on {
+                self.changed ^= option.bit();
+            }
+        }
+        self
+    }
+}

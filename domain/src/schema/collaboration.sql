@@ -1,0 +1,8 @@
+ALTER TABLE repositories ADD COLUMN open_issue_count BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE repositories ADD COLUMN open_pull_count BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE repositories ADD COLUMN merge_options BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE repositories ADD COLUMN merge_method TEXT NOT NULL DEFAULT 'merge';
+ALTER TABLE removed_repositories ADD COLUMN open_issue_count BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE removed_repositories ADD COLUMN open_pull_count BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE removed_repositories ADD COLUMN merge_options BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE removed_repositories ADD COLUMN merge_method TEXT NOT NULL DEFAULT 'merge'
