@@ -102,6 +102,8 @@ impl Forge {
     #[must_use]
     pub fn with_domains(mut self, domains: BTreeMap<String, DedupDomain>) -> Self {
         self.repositories.domains = Arc::new(domains);
+        self.accounts.domains = Arc::clone(&self.repositories.domains);
+        self.organizations = Organizations::new(self.db.clone(), self.accounts.clone());
         self
     }
 

@@ -15,8 +15,12 @@ pub(crate) fn contains(column: &str, text: &str) -> Statement {
         .replace('%', "!%")
         .replace('_', "!_");
     let mut params = vec![Value::from(format!("%{escaped}%"))];
+    // Key columns are stored in lower case.
+    let mut folded = match column.ends_with(".name_key") {
+        true => column.to_owned(),
+        false => format!("lower({column})"),
+    };
     // SQLite's `lower` knows only ASCII, so the text's other letters are folded one by one.
-    let mut folded = format!("lower({column})");
     let others: BTreeSet<char> = text.chars().filter(|c| !c.is_ascii()).collect();
     let pairs = others.into_iter().filter_map(|lower| {
         let upper = lower.to_uppercase().to_string();

@@ -59,6 +59,11 @@ pub enum CreateUserError {
     /// The account no longer has this name.
     #[error("\"{0}\" was renamed or deleted at the same time")]
     Renamed(String),
+    /// The new name would take the account out of its storage policy.
+    #[error(
+        "this account has a storage policy: an operator must first add \"{0}\" to `frontend.domains`"
+    )]
+    LeavesDomain(String),
     /// The invitation is unknown, used, revoked or expired.
     #[error("this invitation has expired, was revoked or was already used")]
     InvalidInvitation,
@@ -73,7 +78,7 @@ impl CreateUserError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::Name(_) | Self::Email(_) | Self::FullName => Failure::Invalid,
-            Self::NameTaken(_) | Self::EmailTaken(_) => Failure::Invalid,
+            Self::NameTaken(_) | Self::EmailTaken(_) | Self::LeavesDomain(_) => Failure::Invalid,
             Self::Renamed(_) => Failure::Conflict,
             Self::InvalidInvitation => Failure::NotFound,
             Self::Password(error) => error.failure(),

@@ -13,6 +13,10 @@ impl Accounts {
         if name == account.name {
             return Ok(());
         }
+        let domain = |name: &str| self.domains.get(&name.to_ascii_lowercase());
+        if domain(&account.name).is_some_and(|old| domain(name) != Some(old)) {
+            return Err(CreateUserError::LeavesDomain(name.to_owned()));
+        }
         let mut change = Change::new();
         // A change of case keeps the name, which may be older than the rule against look-alikes.
         if !name.eq_ignore_ascii_case(&account.name) {

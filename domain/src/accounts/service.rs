@@ -1,8 +1,9 @@
+use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
 
 use platform_blobs::Blobs;
 use platform_db::{Db, DbError};
-use storage_node_api::ReadPoint;
+use storage_node_api::{DedupDomain, ReadPoint};
 
 use crate::accounts::password::Passwords;
 use crate::accounts::{OwnedData, PasswordCost, USER_COLUMNS, User, is_plain, read_user};
@@ -16,6 +17,8 @@ pub struct Accounts {
     pub(super) blobs: Blobs,
     pub(crate) passwords: Passwords,
     pub(super) owned_data: Arc<RwLock<Vec<OwnedData>>>,
+    /// The deduplication domains that are assigned to accounts, by name in lower case.
+    pub(crate) domains: Arc<BTreeMap<String, DedupDomain>>,
 }
 
 impl Accounts {
@@ -26,6 +29,7 @@ impl Accounts {
             blobs,
             passwords,
             owned_data: Arc::default(),
+            domains: Arc::default(),
         }
     }
 

@@ -89,14 +89,16 @@ impl Repositories {
         filter: &Filter<'_>,
         slice: Slice,
     ) -> Result<Page<Repository>, DbError> {
-        let count = select(
-            SqlBuilder::new(sql!(format!("SELECT count(*) {FROM}"))),
-            viewer,
-            filter,
-        )
-        .build();
-        let items = self.list_uncounted(viewer, filter, slice);
-        let (total, items) = tokio::try_join!(self.db.fetch_one(count), items)?;
+        let items = self.list_uncounted(viewer, filter, slice).await?;
+        let count = SqlBuilder::new(sql!(format!("SELECT count(*) {FROM}")));
+        let total = match slice.total_if_last(items.len()) {
+            Some(total) => total,
+            None => {
+                self.db
+                    .fetch_one(select(count, viewer, filter).build())
+                    .await?
+            }
+        };
         Ok(Page { items, total })
     }
 

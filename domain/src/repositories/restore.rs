@@ -6,6 +6,7 @@ use crate::audit::Event;
 use crate::repositories::redirect::forget_name;
 use crate::repositories::removed::KIND;
 use crate::repositories::repository::MOVED_COLUMNS;
+use crate::repositories::service::is_below_limit;
 use crate::repositories::{
     RemovedRepository, Repositories, Repository, RepositoryName, RepositoryNameError,
 };
@@ -19,6 +20,9 @@ pub enum RestoreError {
     /// The owner has another one of that name by now.
     #[error("restore the repository: its owner has a repository \"{0}\" by now; give a new name")]
     NameTaken(String),
+    /// The owner may have no more repositories.
+    #[error("the owner has reached its limit of repositories")]
+    LimitReached,
     /// It was restored or is being purged.
     #[error("the removed repository does not exist")]
     NotFound,
@@ -33,6 +37,7 @@ impl RestoreError {
         match self {
             Self::Name(_) => Failure::Invalid,
             Self::NameTaken(_) => Failure::Conflict,
+            Self::LimitReached => Failure::Forbidden,
             Self::NotFound => Failure::NotFound,
             Self::Db(error) => error.failure(),
         }
@@ -64,6 +69,7 @@ impl Repositories {
                 [KIND.into(), key.clone()],
             )
             .guarded(Guard::Rows(1)),
+            is_below_limit(restored.owner.id),
             Statement::new(
                 "SELECT id FROM repositories WHERE owner_id = $1 AND name_key = $2",
                 [restored.owner.id.into(), name_key.clone()],
@@ -86,6 +92,7 @@ impl Repositories {
         match self.db.execute_raw(statements).await {
             Ok(_) => Ok(restored),
             Err(ExecuteError::Guard { statement: 0, .. }) => Err(RestoreError::NotFound),
+            Err(ExecuteError::Guard { statement: 1, .. }) => Err(RestoreError::LimitReached),
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 Err(RestoreError::NameTaken(restored.name))
             }

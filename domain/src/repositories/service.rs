@@ -131,7 +131,8 @@ pub(super) const MAY_CREATE: usize = 1;
 /// The index of the statement of [`insert`] that fails if the owner may have no more repositories.
 pub(super) const IS_BELOW_LIMIT: usize = 2;
 
-fn is_below_limit(owner: AccountId) -> Statement {
+/// Returns a guard that the owner may have another repository.
+pub(super) fn is_below_limit(owner: AccountId) -> Statement {
     let reached = "SELECT id FROM users WHERE id = $1 AND is_admin = 0 AND CASE \
          WHEN max_repositories < 0 THEN -2 ELSE (SELECT count(*) FROM repositories \
          WHERE owner_id = $1 AND state = 'active') END >= max_repositories";

@@ -14,7 +14,9 @@ use crate::organizations::{Change, grant_repository, is_team};
 use crate::permissions::table::{self, COLLABORATION};
 use crate::permissions::{AccessLevel, Rights, granted_owners};
 use crate::repositories::redirect::{forget_name, remember_name};
-use crate::repositories::service::{creator_in, is_unmoved, may_create, name_is_free};
+use crate::repositories::service::{
+    creator_in, is_below_limit, is_unmoved, may_create, name_is_free,
+};
 use crate::repositories::{Repositories, Repository};
 use crate::{AccountId, Failure, Namespace, Page, RepositoryKey, Slice, TeamId, social};
 
@@ -47,6 +49,9 @@ pub enum TransferError {
     /// The new owner has a repository of this name.
     #[error("the new owner already has a repository named \"{0}\": rename one of them first")]
     NameTaken(String),
+    /// The new owner may have no more repositories.
+    #[error("the new owner has reached its limit of repositories")]
+    LimitReached,
     /// A team is not one of the new owner's, or there are too many.
     #[error("name at most {TRANSFER_TEAMS} teams, all of the new owner")]
     Teams,
@@ -68,7 +73,7 @@ impl TransferError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::Blocked => Failure::Forbidden,
+            Self::Blocked | Self::LimitReached => Failure::Forbidden,
             Self::SameOwner | Self::NameTaken(_) | Self::Teams => Failure::Invalid,
             Self::Pending | Self::Lapsed => Failure::Conflict,
             Self::NotFound(_) => Failure::NotFound,
@@ -220,6 +225,7 @@ fn begin(repository: &Repository, to: &Owner) -> Result<Change<TransferError>, T
     );
     let taken = TransferError::NameTaken(repository.name.clone());
     change.guard(name_is_free(to.id, &repository.name), taken);
+    change.guard(is_below_limit(to.id), TransferError::LimitReached);
     Ok(change)
 }
 

@@ -106,10 +106,8 @@ impl Db {
             .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
             .build();
         let items: Vec<T> = self.fetch_all(page).await?;
-        let count = items.len() as u64;
-        let is_last_page = count < slice.limit.into() && (count > 0 || slice.offset == 0);
-        let total = if is_last_page {
-            slice.offset + count
+        let total = if let Some(total) = slice.total_if_last(items.len()) {
+            total
         } else {
             let sql = format!("SELECT count(*) FROM ({}) AS listed", statement.sql);
             self.fetch_one(Statement::new(sql, statement.params))

@@ -25,4 +25,11 @@ impl Slice {
     pub fn params(self) -> [Value; 2] {
         [self.limit.to_value(), self.offset.to_value()]
     }
+
+    /// Returns the number of items on all pages, if a page with `count` items must be the last one.
+    pub fn total_if_last(self, count: usize) -> Option<u64> {
+        let count = count as u64;
+        let is_last = count < self.limit.into() && (count > 0 || self.offset == 0);
+        is_last.then_some(self.offset + count)
+    }
 }

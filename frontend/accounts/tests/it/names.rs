@@ -184,3 +184,31 @@ async fn a_redirect_ends_when_its_name_is_taken_and_reveals_no_hidden_account() 
         assert_eq!(forge.get(hidden).await.status, 404, "{hidden}");
     }
 }
+
+#[tokio::test]
+async fn a_rename_cannot_leave_the_storage_policy_of_the_account() {
+    let forge = TestForge::start_with(|config| {
+        config.domains = [("alice".to_owned(), 7), ("Alicia".to_owned(), 7)].into();
+    })
+    .await;
+    forge.account("boss", true).await;
+    forge.user("alice").await;
+    let rename = "POST /admin/users/alice/rename";
+    let refused = send(
+        &forge,
+        "boss",
+        rename,
+        json!({"new_username": "carol"}),
+        422,
+    )
+    .await;
+    assert!(refused.message().contains("frontend.domains"));
+    send(
+        &forge,
+        "boss",
+        rename,
+        json!({"new_username": "alicia"}),
+        204,
+    )
+    .await;
+}

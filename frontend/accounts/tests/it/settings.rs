@@ -329,3 +329,44 @@ async fn any_token_reads_public_users_and_only_a_user_token_the_others() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_limit_of_repositories_holds_for_restores_and_transfers() {
+    let forge = TestForge::start().await;
+    forge.account("boss", true).await;
+    let alice = forge.user("alice").await;
+    let create = async |user| {
+        let created = send(&forge, user, "POST /user/repos", json!({"name": user}), 201).await;
+        created.json()["id"].as_i64().unwrap()
+    };
+    let (deleted, kept) = (create("alice").await, create("boss").await);
+    call(&forge, "alice", "DELETE /repos/alice/alice", 204).await;
+    send(
+        &forge,
+        "boss",
+        "PATCH /admin/users/alice",
+        json!({"max_repo_creation": 0}),
+        200,
+    )
+    .await;
+    let restore = format!("POST /deleted/repos/{deleted}/restore");
+    assert!(
+        send(&forge, "alice", &restore, json!({}), 403)
+            .await
+            .message()
+            .contains("limit")
+    );
+    let repositories = &forge.forge.repositories;
+    let kept = repositories
+        .by_key(domain::RepositoryKey(kept))
+        .await
+        .unwrap()
+        .unwrap();
+    let offer = repositories
+        .offer_transfer(&kept, kept.owner.id, &(&alice).into())
+        .await;
+    assert_eq!(
+        offer,
+        Err(domain::repositories::TransferError::LimitReached)
+    );
+}
