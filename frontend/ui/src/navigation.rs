@@ -7,6 +7,14 @@ use crate::icons;
 use crate::visitor::Visitor;
 
 impl Visitor {
+    /// Returns the visitor for a page that belongs to the tab at `path` without being below it.
+    #[must_use]
+    pub fn under_tab(&self, path: String) -> Self {
+        let mut visitor = self.clone();
+        visitor.tab = Some(path);
+        visitor
+    }
+
     /// Returns whether a menu offers this path to the visitor. A page checks this before it links
     /// to the page of another module, which may be absent or turned off.
     pub fn has_link(&self, path: &str) -> bool {
@@ -50,7 +58,8 @@ impl Visitor {
             is_current: false,
         });
         let mut links: Vec<Link> = links.collect();
-        let (path, query) = (self.path(), self.context.uri.query().unwrap_or_default());
+        let path = self.tab.as_deref().unwrap_or(self.path());
+        let query = self.context.uri.query().unwrap_or_default();
         let matching = links.iter_mut();
         let matching = matching.filter(|link| leads_to(&link.href, path, query));
         if let Some(link) = matching.max_by_key(|link| link.href.len()) {

@@ -27,6 +27,8 @@ pub struct Visitor {
     pub viewer: Viewer,
     /// The CSRF token of the session; `None` without one. See [`csrf_token`](Self::csrf_token).
     pub form_token: Option<String>,
+    /// The path that selects the current tab, if it is not the request's.
+    pub(crate) tab: Option<String>,
     pub(crate) context: Arc<RequestContext>,
 }
 
@@ -65,6 +67,7 @@ impl Visitor {
         Self {
             viewer: Viewer::Anonymous,
             form_token: None,
+            tab: None,
             context: Arc::new(context),
         }
     }
