@@ -60,6 +60,7 @@ pub fn render_context(
     let rows = Rows {
         layout,
         anchor: &links.anchor,
+        has_comment_buttons: false,
     };
     Some(html! {
         @if rest.count > 0 && direction == Direction::Up { (gap_row(rest, total, "", layout, links)) }

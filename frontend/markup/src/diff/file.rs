@@ -6,7 +6,9 @@ use maud::{Markup, PreEscaped, html};
 
 use super::context::{Gap, gap_row};
 use super::rows::{Cell, Rows};
-use super::{Body, FileDiff, Hunk, Layout, LineKind, TextDiff, changed_words};
+use super::{
+    Annotations, Body, FileDiff, Hunk, Layout, LineKind, RenderedFile, TextDiff, changed_words,
+};
 use crate::highlight::{Highlighter, Language, Line};
 
 /// Renders the list of changed files, which links to their sections.
@@ -22,34 +24,36 @@ pub fn render_file_list<'a>(files: impl IntoIterator<Item = &'a FileDiff>) -> Ma
 
 /// Renders one file. Pass the same highlighter for all files of a page, to bound its work.
 pub fn render_file(file: &FileDiff, layout: Layout, highlighter: &mut Highlighter) -> Markup {
+    RenderedFile::new(file, layout, false, highlighter).render(&Annotations::default())
+}
+
+pub(super) fn summary(file: &FileDiff) -> Markup {
     let status = match (&file.old_path, &file.new_path) {
         (None, _) => Some("added"),
         (_, None) => Some("deleted"),
         (old, new) => (old != new).then_some("renamed"),
     };
     html! {
-        section.diff-file id=(file.links.anchor) {
-            details open {
-                summary {
-                    span.diff-path { (title(file)) }
-                    @for note in [status, file.note.as_deref()].into_iter().flatten() { span.diff-note { (note) } }
-                    (counts(file))
-                }
-                @match &file.body {
-                    Body::Text(diff) => { (table(file, diff, layout, highlighter)) }
-                    Body::Notice(notice) => { p.diff-notice { (notice) } }
-                    Body::Images(old, new) => {
-                        div.diff-images {
-                            @for (url, label) in [(old, "Before"), (new, "After")] {
-                                @if let Some(url) = url {
-                                    figure { figcaption { (label) } img src=(url) alt=(file.path()) loading="lazy"; }
-                                }
-                            }
+        span.diff-path { (title(file)) }
+        @for note in [status, file.note.as_deref()].into_iter().flatten() { span.diff-note { (note) } }
+        (counts(file))
+    }
+}
+
+pub(super) fn body(file: &FileDiff, rows: &Rows<'_>, highlighter: &mut Highlighter) -> Markup {
+    html! {
+        @match &file.body {
+            Body::Text(diff) => { (table(file, diff, rows, highlighter)) }
+            Body::Notice(notice) => { p.diff-notice { (notice) } }
+            Body::Images(old, new) => {
+                div.diff-images {
+                    @for (url, label) in [(old, "Before"), (new, "After")] {
+                        @if let Some(url) = url {
+                            figure { figcaption { (label) } img src=(url) alt=(file.path()) loading="lazy"; }
                         }
                     }
                 }
             }
-            a.diff-view-file href=(file.links.file) { "View file" }
         }
     }
 }
@@ -73,7 +77,7 @@ fn counts(file: &FileDiff) -> Markup {
 fn table(
     file: &FileDiff,
     diff: &TextDiff,
-    layout: Layout,
+    rows: &Rows<'_>,
     highlighter: &mut Highlighter,
 ) -> Markup {
     let sample = if diff.new.is_empty() {
@@ -95,10 +99,7 @@ fn table(
         language,
         highlighter,
     );
-    let rows = Rows {
-        layout,
-        anchor: &file.links.anchor,
-    };
+    let layout = rows.layout;
     let (total, mut body) = (new.raw.len(), String::new());
     let (mut old_end, mut new_end) = (0, 0);
     let gap = |old, new: usize, end: usize| Gap {
@@ -115,7 +116,7 @@ fn table(
         );
         let above = gap(old_end, new_end, hunk.new.start);
         body += &gap_row(above, total, &heading, layout, &file.links).0;
-        write_hunk(&mut body, hunk, &old, &new, &rows);
+        write_hunk(&mut body, hunk, &old, &new, rows);
         (old_end, new_end) = (hunk.old.end, hunk.new.end);
     }
     if new_end < total && file.links.context.is_some() {

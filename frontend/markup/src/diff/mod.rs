@@ -3,6 +3,7 @@
 //! The caller computes which lines changed; this module knows nothing about git. A page that shows a
 //! diff links [`SCRIPT`], which loads hidden lines in place. Without it, the same links open the file.
 
+mod annotated;
 mod context;
 mod file;
 mod rows;
@@ -10,6 +11,7 @@ mod words;
 
 use std::ops::Range;
 
+pub use annotated::{Annotations, RenderedFile, Side};
 pub use context::{Direction, Gap, render_context};
 pub use file::{render_file, render_file_list};
 pub use words::changed_words;

@@ -18,6 +18,7 @@ pub(super) struct Cell<'a> {
 pub(super) struct Rows<'a> {
     pub(super) layout: Layout,
     pub(super) anchor: &'a str,
+    pub(super) has_comment_buttons: bool,
 }
 
 impl Rows<'_> {
@@ -25,9 +26,9 @@ impl Rows<'_> {
         html! {
             tr {
                 (self.number('L', old_number, None))
-                @if self.layout == Layout::Split { td.diff-code { (new.line) } }
+                @if self.layout == Layout::Split { td.diff-code { (self.button('L', old_number)) (new.line) } }
                 (self.number('R', new.number, None))
-                td.diff-code { (new.line) }
+                td.diff-code { (self.button('R', new.number)) (new.line) }
             }
         }
     }
@@ -40,10 +41,10 @@ impl Rows<'_> {
             @match self.layout {
                 Layout::Unified => {
                     @for cell in removed {
-                        tr { (self.number('L', cell.number, Some(REMOVED))) td class=(REMOVED) {} (code(cell, REMOVED)) }
+                        tr { (self.number('L', cell.number, Some(REMOVED))) td class=(REMOVED) {} (self.code('L', cell, REMOVED)) }
                     }
                     @for cell in added {
-                        tr { td class=(ADDED) {} (self.number('R', cell.number, Some(ADDED))) (code(cell, ADDED)) }
+                        tr { td class=(ADDED) {} (self.number('R', cell.number, Some(ADDED))) (self.code('R', cell, ADDED)) }
                     }
                 }
                 Layout::Split => {
@@ -51,7 +52,7 @@ impl Rows<'_> {
                         tr {
                             @for (cells, side, class) in [(removed, 'L', REMOVED), (added, 'R', ADDED)] {
                                 @match cells.get(index) {
-                                    Some(cell) => { (self.number(side, cell.number, Some(class))) (code(cell, class)) }
+                                    Some(cell) => { (self.number(side, cell.number, Some(class))) (self.code(side, cell, class)) }
                                     None => { td.diff-empty colspan="2" {} }
                                 }
                             }
@@ -69,13 +70,23 @@ impl Rows<'_> {
             }
         }
     }
-}
 
-fn code(cell: &Cell<'_>, class: &str) -> Markup {
-    html! {
-        td class={ "diff-code " (class) } {
-            (cell.line)
-            @if let Some(ending) = cell.ending { span.diff-ending { (ending) } }
+    fn code(&self, side: char, cell: &Cell<'_>, class: &str) -> Markup {
+        html! {
+            td class={ "diff-code " (class) } {
+                (self.button(side, cell.number))
+                (cell.line)
+                @if let Some(ending) = cell.ending { span.diff-ending { (ending) } }
+            }
+        }
+    }
+
+    fn button(&self, side: char, number: usize) -> Markup {
+        html! {
+            @if self.has_comment_buttons {
+                button.diff-comment form={ (self.anchor) "-comment" } name="line" value={ (side) (number) }
+                    aria-label={ "Comment on " @if side == 'L' { "old " } "line " (number) } {}
+            }
         }
     }
 }

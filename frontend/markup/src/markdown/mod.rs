@@ -17,12 +17,14 @@ mod front_matter;
 mod links;
 mod sanitize;
 mod tokens;
+mod words;
 
 use comrak::nodes::NodeValue;
 use comrak::{Arena, format_html, parse_document};
 use maud::{Markup, PreEscaped, html};
 
 pub use links::{Link, LinkKind, RepositoryLinks, Resolver};
+pub use words::{WordLink, WordLinker};
 
 use crate::limits::{MAX_HTML_BYTES, MAX_MARKDOWN_BYTES};
 
@@ -40,6 +42,8 @@ pub struct Options<'a> {
     pub wiki_links: bool,
     /// Whether every line ending is a line break, as in comments and release notes.
     pub hard_breaks: bool,
+    /// Links words outside code and links, such as mentions.
+    pub word_linker: Option<&'a WordLinker<'a>>,
 }
 
 impl<'a> Options<'a> {
@@ -50,6 +54,7 @@ impl<'a> Options<'a> {
             directory: "",
             wiki_links: false,
             hard_breaks: false,
+            word_linker: None,
         }
     }
 }
@@ -80,6 +85,17 @@ pub fn render(text: &str, options: &Options<'_>) -> Result<Markup, MarkdownError
 
 /// Renders a document without an enclosing element.
 pub fn render_fragment(text: &str, options: &Options<'_>) -> Result<Markup, MarkdownError> {
+    let html = finish::finish(&sanitized_html(text, options)?, options);
+    html.map(PreEscaped).ok_or(MarkdownError::TooComplex)
+}
+
+/// Returns the runs of text that [`Options::word_linker`] would be called with, in order.
+pub fn linkable_text(text: &str) -> Result<Vec<String>, MarkdownError> {
+    let html = sanitized_html(text, &Options::new(&Link::encoded_path))?;
+    Ok(words::linkable_text(&html))
+}
+
+fn sanitized_html(text: &str, options: &Options<'_>) -> Result<String, MarkdownError> {
     if text.len() > MAX_MARKDOWN_BYTES {
         return Err(MarkdownError::TooLarge);
     }
@@ -94,9 +110,7 @@ pub fn render_fragment(text: &str, options: &Options<'_>) -> Result<Markup, Mark
     if format_html(root, &settings, &mut html).is_err() || html.len() > MAX_HTML_BYTES {
         return Err(MarkdownError::TooComplex);
     }
-    let html = sanitize::sanitize(&balance::balance(&html));
-    let html = finish::finish(&html, options);
-    html.map(PreEscaped).ok_or(MarkdownError::TooComplex)
+    Ok(sanitize::sanitize(&balance::balance(&html)))
 }
 
 fn comrak_options(options: &Options<'_>) -> comrak::Options<'static> {

@@ -1,5 +1,7 @@
 use frontend_markup::limits::{MAX_HTML_DEPTH, MAX_MARKDOWN_BYTES};
-use frontend_markup::markdown::{Link, MarkdownError, Options, RepositoryLinks, render_fragment};
+use frontend_markup::markdown::{
+    Link, MarkdownError, Options, RepositoryLinks, WordLink, linkable_text, render_fragment,
+};
 
 use crate::assert_contains;
 
@@ -252,4 +254,27 @@ fn resolved_links_count_towards_the_limit() {
     let resolver = |_: &Link| "a".repeat(100_000);
     let html = render_fragment(&"[a](b) ".repeat(100), &Options::new(&resolver));
     assert_eq!(html.err(), Some(MarkdownError::TooComplex));
+}
+
+#[test]
+fn words_are_linked_outside_code_and_links() {
+    let text = "a < @bob `@bob` [@bob](/x)\n\n```rust\n@bob\n```\n\n*@bob*";
+    let linker = |run: &str| -> Vec<WordLink> {
+        let link = |(start, word): (usize, &str)| WordLink {
+            range: start..start + word.len(),
+            url: "/bob?\"".to_owned(),
+            class: "mention",
+            ..WordLink::default()
+        };
+        run.match_indices("@bob").map(link).collect()
+    };
+    let options = Options {
+        word_linker: Some(&linker),
+        ..Options::new(&Link::encoded_path)
+    };
+    let html = render_fragment(text, &options).unwrap().into_string();
+    let link = "<a class=\"mention\" href=\"/bob?&quot;\">@bob</a>";
+    assert_contains(&html, &[&format!("a &lt; {link} <code>@bob</code>")]);
+    assert_eq!(html.matches(link).count(), 2, "{html}");
+    assert_eq!(linkable_text(text).unwrap(), ["a < @bob ", "@bob"]);
 }
