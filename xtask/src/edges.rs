@@ -232,6 +232,7 @@ const FEATURES: &[(&str, &[&str])] = &[
     (
         "review-merge",
         &[
+            "frontend-code",
             "review-protection",
             "review-pulls",
             "review-reviews",
@@ -251,9 +252,12 @@ const FEATURES: &[(&str, &[&str])] = &[
             "tracker-templates",
         ],
     ),
-    ("review-protection", &[]),
-    ("review-pulls", &["tracker-core"]),
-    ("review-reviews", &["review-pulls", "tracker-core"]),
+    ("review-protection", &["frontend-code"]),
+    ("review-pulls", &["frontend-code", "tracker-core"]),
+    (
+        "review-reviews",
+        &["frontend-code", "review-pulls", "tracker-core"],
+    ),
     ("tracker-api", &["tracker-core", "tracker-templates"]),
     ("tracker-core", &[]),
     ("tracker-notifications", &["tracker-core"]),

@@ -14,8 +14,20 @@ use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use utoipa_axum::router::OpenApiRouter;
 
+pub use api::{
+    Accounts, BranchCommit, Commit, CommitDetails, RepoUrls, Verification, attribute_commits,
+    attribute_tips,
+};
+pub use content::{
+    ByWeight, CommitPatch, PatchFormat, SizedCache, TreeNode, Weight, create_branch, decode_path,
+    delete_branch, format_diff, parent_tree, read_blob, read_decoded_commit, sized_cache,
+    truncate_lossy,
+};
 pub use manage::LicenseModule;
-pub use pages::go_import;
+pub use pages::{
+    CodePage, commit_list, convert_hunk, diff_layout, go_import, load_file_diff, read_text,
+    render_comparison, render_diff, short_id,
+};
 
 /// The repositories module.
 #[derive(Debug)]

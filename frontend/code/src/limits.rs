@@ -89,9 +89,6 @@ pub(crate) const MAX_FILE_OPERATIONS: usize = 1_000;
 /// The most matching lines that a code search returns.
 pub(crate) const MAX_SEARCH_MATCHES: usize = 1_000;
 
-/// The largest pack that one sync copies from a repository to its fork, in bytes.
-pub(crate) const MAX_UPSTREAM_PACK_BYTES: usize = 128 << 20;
-
 /// The largest file that the web editor opens, in bytes.
 pub(crate) const MAX_EDITABLE_FILE_BYTES: u64 = 512 << 10;
 

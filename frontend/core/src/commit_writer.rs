@@ -6,9 +6,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use axum::extract::FromRequestParts;
 use domain::{Repository, Unit, Viewer};
-use git_store::{CommitWriteError, CommitWriter, WriteAdmission};
-use http::StatusCode;
+use git_store::{CommitWriteError, CommitWriter, PushOrigin, WriteAdmission};
 use http::request::Parts;
+use http::{Extensions, StatusCode};
 
 use crate::AppState;
 use crate::admission::{Admission, Cost, Tenant};
@@ -24,6 +24,31 @@ impl AppState {
         peer: Peer,
         request: RequestId,
     ) -> CommitWriter {
+        self.writer(viewer, repository, peer, request.to_string())
+    }
+
+    /// Returns a writer that needs no request, as in a job. With [`PushOrigin::Server`] the viewer
+    /// is only recorded as the pusher, and may be anonymous.
+    pub fn writer_for(
+        &self,
+        viewer: Viewer,
+        repository: Repository,
+        origin: PushOrigin,
+    ) -> CommitWriter {
+        let session_id = format!("{:016x}", self.runtime.random.u64());
+        CommitWriter {
+            origin,
+            ..self.writer(viewer, repository, Peer::of(&Extensions::new()), session_id)
+        }
+    }
+
+    fn writer(
+        &self,
+        viewer: Viewer,
+        repository: Repository,
+        peer: Peer,
+        session_id: String,
+    ) -> CommitWriter {
         CommitWriter {
             store: Arc::clone(&self.git),
             admission: Arc::new(TenantAdmission {
@@ -33,7 +58,9 @@ impl AppState {
             unit: repository.git_unit(),
             viewer,
             repository,
-            session_id: request.to_string(),
+            granted_by: None,
+            origin: PushOrigin::Client,
+            session_id,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The URLs of one protocol, as shown to clients of the other.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use http::Uri;
 
@@ -19,6 +19,18 @@ pub struct Endpoints {
 }
 
 impl AppState {
+    /// Returns the server's URL for work without a request: the configured one, or else the HTTP
+    /// listener's.
+    pub fn base_url(&self) -> BaseUrl {
+        let listener = || {
+            self.endpoints
+                .get()?
+                .http_url(None, Ipv4Addr::LOCALHOST.into())
+        };
+        let url = self.config.public_url.clone().or_else(listener);
+        BaseUrl::new(url.as_deref().unwrap_or("https://localhost").into())
+    }
+
     /// Returns the SSH URL without a path: the configured one, or else the request's host with the
     /// SSH listener's port. Returns `None` if there is neither.
     pub fn ssh_base_url(&self, base: &BaseUrl) -> Option<String> {

@@ -154,6 +154,9 @@ pub enum CheckedOutBranch {
 pub struct ReceivePolicy {
     /// A line that the client shows with the result of its push.
     pub notice: Option<String>,
+    /// The address at which a pull request is opened, if a branch's name is appended. The client
+    /// shows it after it has pushed a new branch.
+    pub pull_request_url: Option<String>,
     /// Refs that are neither shown nor updated.
     pub hidden: HiddenRefs,
     /// The most ref updates in one push.
@@ -197,6 +200,7 @@ impl Default for ReceivePolicy {
     fn default() -> Self {
         Self {
             notice: None,
+            pull_request_url: None,
             hidden: HiddenRefs::default(),
             max_commands: 100_000,
             max_pack_bytes: 16 << 30,

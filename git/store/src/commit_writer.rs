@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use domain::{Action, Failure, Repository, Unit, Viewer};
+use domain::{Action, Failure, Repository, RepositoryKey, Unit, Viewer};
 use git_id::{ObjectId, RefName};
 use git_pack::{Draft, DraftError, DraftPack, OpenError, PlanError, ReadError};
 use git_serve::{
@@ -21,7 +21,7 @@ use git_services::{ApplyError, CachedServices, ChangeError, Conflict, EditError,
 use tracing::Instrument as _;
 
 use crate::limits::{SHOWN_CONFLICTS, WRITE_ATTEMPTS, WRITE_TIMEOUT};
-use crate::{Authorization, GitStore, View, ViewError};
+use crate::{Authorization, GitStore, PushOrigin, View, ViewError};
 
 /// Makes commits and ref updates in one repository on behalf of a viewer.
 #[derive(Clone, Debug)]
@@ -34,6 +34,11 @@ pub struct CommitWriter {
     pub repository: Repository,
     /// The unit to which the viewer must be allowed to write.
     pub unit: Unit,
+    /// The repository that must grant this permission, if it is another one: the base of a pull
+    /// request whose author allows edits by maintainers.
+    pub granted_by: Option<RepositoryKey>,
+    /// On whose authority the refs are updated. Push checks see it.
+    pub origin: PushOrigin,
     /// Identifies the request in logs.
     pub session_id: String,
     /// Limits how many pushes run at once.
@@ -71,6 +76,15 @@ impl From<RefUpdate> for Change {
     fn from(update: RefUpdate) -> Self {
         Self { update, pack: None }
     }
+}
+
+/// Updates of several refs, of which all or none take effect, and the objects that they need.
+#[derive(Debug, Default)]
+pub struct Changes {
+    /// The ref updates. Without any, nothing is pushed.
+    pub updates: Vec<RefUpdate>,
+    /// A prebuilt pack. If `None`, the pack is built from the draft's new objects.
+    pub pack: Option<DraftPack>,
 }
 
 /// An error from [`CommitWriter`].
@@ -224,6 +238,8 @@ pub struct EditContext<'a> {
     pub refs: &'a RefSnapshot,
 }
 
+type Build = Arc<dyn Fn(&EditContext<'_>) -> Result<Changes, CommitWriteError> + Send + Sync>;
+
 impl CommitWriter {
     /// Builds a change and pushes it.
     ///
@@ -234,36 +250,47 @@ impl CommitWriter {
         W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
         C: Into<Change>,
     {
+        let write = self.write_all(move |context| {
+            let Change { update, pack } = build(context)?.into();
+            let updates = vec![update];
+            Ok(Changes { updates, pack })
+        });
+        write.await?.pop().ok_or(CommitWriteError::NoChanges)
+    }
+
+    /// Like [`Self::write`], for any number of refs in one atomic push.
+    pub async fn write_all<W>(&self, build: W) -> Result<Vec<RefUpdate>, CommitWriteError>
+    where
+        W: Fn(&EditContext<'_>) -> Result<Changes, CommitWriteError> + Send + Sync + 'static,
+    {
         // Boxed because the future is large and would inflate every caller's.
         Box::pin(self.write_with_retries(Arc::new(build))).await
     }
 
-    async fn write_with_retries<W, C>(&self, build: Arc<W>) -> Result<RefUpdate, CommitWriteError>
-    where
-        W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
-        C: Into<Change>,
-    {
+    async fn write_with_retries(&self, build: Build) -> Result<Vec<RefUpdate>, CommitWriteError> {
         let mut attempt = 0;
         loop {
             attempt += 1;
-            let (update, pack) = self.prepare(Arc::clone(&build)).await?;
-            match self.push(&update, pack).await? {
-                Ok(()) => return Ok(update),
-                Err(RefRejection::StaleOldValue | RefRejection::Exists | RefRejection::Missing)
-                    if attempt < WRITE_ATTEMPTS => {}
-                Err(RefRejection::StaleOldValue | RefRejection::Exists | RefRejection::Missing) => {
-                    return Err(CommitWriteError::Busy { name: update.name });
+            let (updates, pack) = self.prepare(Arc::clone(&build)).await?;
+            if updates.is_empty() {
+                return Ok(updates);
+            }
+            let Some((index, rejection)) = cause(self.push_all(&updates, pack).await?) else {
+                return Ok(updates);
+            };
+            match rejection {
+                RefRejection::StaleOldValue | RefRejection::Exists | RefRejection::Missing => {
+                    if attempt == WRITE_ATTEMPTS {
+                        let name = updates[index].name.clone();
+                        return Err(CommitWriteError::Busy { name });
+                    }
                 }
-                Err(rejection) => return Err(CommitWriteError::Rejected(rejection)),
+                rejection => return Err(CommitWriteError::Rejected(rejection)),
             }
         }
     }
 
-    async fn prepare<W, C>(&self, build: Arc<W>) -> Result<(RefUpdate, DraftPack), CommitWriteError>
-    where
-        W: Fn(&EditContext<'_>) -> Result<C, CommitWriteError> + Send + Sync + 'static,
-        C: Into<Change>,
-    {
+    async fn prepare(&self, build: Build) -> Result<(Vec<RefUpdate>, DraftPack), CommitWriteError> {
         let view = View::open(&self.store, &self.repository).await?;
         let refs = view.snapshot();
         let prepared = view.run(move |services| {
@@ -273,16 +300,16 @@ impl CommitWriter {
                 draft: &draft,
                 refs: &refs,
             };
-            let Change { update, pack } = match build(&context) {
-                Ok(change) => change.into(),
+            let Changes { updates, pack } = match build(&context) {
+                Ok(changes) => changes,
                 Err(error) => return Ok(Err(error)),
             };
-            let tips: Vec<ObjectId> = update.new.into_iter().collect();
+            let tips: Vec<ObjectId> = updates.iter().filter_map(|update| update.new).collect();
             let pack = match pack {
                 Some(pack) => pack,
                 None => draft.pack(&tips, services.cancel)?,
             };
-            Ok(Ok((update, pack)))
+            Ok(Ok((updates, pack)))
         });
         tokio::select! {
             prepared = prepared => prepared?,
@@ -290,26 +317,37 @@ impl CommitWriter {
         }
     }
 
-    /// Pushes the update. Once started, the push runs to completion even if the caller is dropped.
-    async fn push(
+    /// Pushes one prepared update, without retries.
+    pub async fn push(
         &self,
         update: &RefUpdate,
         pack: DraftPack,
     ) -> Result<RefOutcome, CommitWriteError> {
+        let mut outcomes = self.push_all(std::slice::from_ref(update), pack).await?;
+        Ok(outcomes.pop().unwrap_or(Err(RefRejection::Commit)))
+    }
+
+    /// Pushes the updates. Once started, the push runs to completion even if the caller is dropped.
+    async fn push_all(
+        &self,
+        updates: &[RefUpdate],
+        pack: DraftPack,
+    ) -> Result<Vec<RefOutcome>, CommitWriteError> {
         let permit = self.admission.admit(pack.bytes.len() as u64).await?;
         let writer = self.clone();
         let null = ObjectId::null(self.repository.hash);
-        let command = RefCommand {
+        let command = |update: &RefUpdate| RefCommand {
             name: update.name.clone(),
             old: update.old.unwrap_or(null),
             new: update.new.unwrap_or(null),
         };
+        let commands = updates.iter().map(command).collect();
         let pushing = async move {
             let _permit = permit;
             let authorization = Authorization {
                 forge: writer.store.forge.clone(),
                 viewer: writer.viewer,
-                repository: writer.repository.key,
+                repository: writer.granted_by.unwrap_or(writer.repository.key),
                 unit: writer.unit,
                 action: Action::Write,
                 // Forces a linearizable permission check.
@@ -318,13 +356,24 @@ impl CommitWriter {
             };
             let repository = writer
                 .store
-                .open_for_push(&writer.repository, authorization);
+                .open_for_push(&writer.repository, authorization)
+                .with_origin(writer.origin);
             let policy = writer.store.config.policy(writer.session_id);
-            push_pack(&repository, &policy, Bytes::from(pack.bytes), vec![command]).await
+            push_pack(&repository, &policy, Bytes::from(pack.bytes), commands).await
         };
         let pushed = tokio::spawn(pushing.in_current_span()).await;
         let pushed = pushed.map_err(|error| PushPackError::from(ServeError::Worker(error)))?;
-        let mut outcomes = pushed?;
-        Ok(outcomes.pop().unwrap_or(Err(RefRejection::Commit)))
+        Ok(pushed?)
     }
+}
+
+/// Returns the position and the reason of the rejection that made an atomic push fail.
+fn cause(outcomes: Vec<RefOutcome>) -> Option<(usize, RefRejection)> {
+    let rejections = outcomes.into_iter().enumerate();
+    rejections
+        .filter_map(|(index, outcome)| match outcome.err()? {
+            RefRejection::AtomicCause { reason } => Some((index, *reason)),
+            rejection => Some((index, rejection)),
+        })
+        .min_by_key(|(_, rejection)| matches!(rejection, RefRejection::AtomicTransaction))
 }

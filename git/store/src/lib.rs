@@ -6,6 +6,8 @@
 //! its bytes stream to storage, and becomes visible with one commit in the repository's group.
 
 mod alternate;
+mod borrowed;
+mod bounded_buffer;
 mod cache;
 mod commit_writer;
 mod config;
@@ -26,9 +28,11 @@ mod storage_repository;
 mod store;
 mod view;
 
+pub use borrowed::{Borrowed, pack_objects};
+pub use bounded_buffer::BoundedBuffer;
 pub use cache::{CacheError, PackCache};
 pub use commit_writer::{
-    Change, CommitWriteError, CommitWriter, EditContext, RefUpdate, WriteAdmission,
+    Change, Changes, CommitWriteError, CommitWriter, EditContext, RefUpdate, WriteAdmission,
 };
 pub use config::Config;
 pub use empty::EmptyRepository;
@@ -37,7 +41,8 @@ pub use maintenance::{Extent, MaintenanceRequest};
 pub use metrics::Metrics;
 pub use name_cache::{CachedName, NameCache};
 pub use push::{
-    Authorization, CheckError, Confirmation, FirstPush, IncomingPush, PushCheck, Verdict, decline,
+    Authorization, CheckError, Confirmation, FirstPush, IncomingPush, PushCheck, PushOrigin,
+    Verdict, decline,
 };
 pub use refs_prefetch::RefsPrefetch;
 pub use storage_repository::StorageRepository;

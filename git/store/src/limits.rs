@@ -89,6 +89,9 @@ pub const WRITE_ATTEMPTS: u32 = 5;
 /// The time limit for building a server-side commit, not counting its push.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The largest pack that one server-side change copies from another repository, in bytes.
+pub const MAX_COPIED_PACK_BYTES: usize = 128 << 20;
+
 /// The maximum number of merge conflicts listed in an error message.
 pub const SHOWN_CONFLICTS: usize = 20;
 

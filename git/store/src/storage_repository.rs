@@ -10,7 +10,7 @@ use git_serve::{AtHand, PushSession, RefSnapshot, RepositoryError, Shared};
 
 use crate::RefsPrefetch;
 use crate::cache::{CacheError, Entry, PackCache};
-use crate::push::{Authorization, PushCheck, StoragePush};
+use crate::push::{Authorization, PushCheck, PushOrigin, StoragePush};
 
 /// A repository in the storage tier, opened for one request.
 pub struct StorageRepository {
@@ -36,6 +36,7 @@ struct Reader {
 #[derive(Clone, Debug)]
 pub(crate) struct Pusher {
     pub(crate) authorization: Authorization,
+    pub(crate) origin: PushOrigin,
     pub(crate) commits: Commits,
     pub(crate) threads: usize,
     pub(crate) repository: Arc<Repository>,
@@ -54,6 +55,14 @@ impl StorageRepository {
             pusher: None,
             reader: None,
         }
+    }
+
+    /// Sets the origin of the push that the repository was opened for.
+    pub(crate) fn with_origin(mut self, origin: PushOrigin) -> Self {
+        if let Some(pusher) = &mut self.pusher {
+            pusher.origin = origin;
+        }
+        self
     }
 
     /// Rechecks the read permission on every request of a stateful session except the first.

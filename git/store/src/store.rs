@@ -8,7 +8,7 @@ use storage_node_api::{RepositoryId, Storage};
 use crate::storage_repository::Pusher;
 use crate::{
     Authorization, CacheError, Config, MaintenanceRequest, Metrics, NameCache, PackCache,
-    PushCheck, StorageRepository,
+    PushCheck, PushOrigin, StorageRepository,
 };
 
 /// One process's access to all git repositories.
@@ -77,6 +77,7 @@ impl GitStore {
         let mut opened = StorageRepository::new(Arc::clone(&self.cache), repository);
         opened.pusher = Some(Pusher {
             authorization,
+            origin: PushOrigin::Client,
             commits: self.commits.clone(),
             threads: self.config.push_threads,
             repository: Arc::new(repository.clone()),

@@ -9,6 +9,7 @@ pub mod git;
 pub mod gpg;
 pub mod http;
 pub mod openapi;
+pub mod pulls;
 mod server;
 
 pub use browser::Browser;

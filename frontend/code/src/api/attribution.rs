@@ -14,7 +14,7 @@ use frontend_core::request::BaseUrl;
 use crate::api::model::{AnnotatedTag, BranchCommit, Commit, Verification};
 
 /// Adds the accounts of authors and committers to commits.
-pub(super) async fn attribute_commits(
+pub async fn attribute_commits(
     state: &AppState,
     viewer: &Viewer,
     base: &BaseUrl,
@@ -44,7 +44,7 @@ pub(super) async fn attribute_commits(
 }
 
 /// Adds the account names of authors and committers to the tips of branches.
-pub(super) async fn attribute_tips(
+pub async fn attribute_tips(
     state: &AppState,
     viewer: &Viewer,
     tips: &mut [BranchCommit],
@@ -76,7 +76,7 @@ pub(super) async fn attribute_tag(
 }
 
 /// The accounts in one response, as far as the viewer may see them.
-pub(crate) struct Accounts<'a> {
+pub struct Accounts<'a> {
     state: &'a AppState,
     by_email: HashMap<String, User>,
     /// Whether an account has the key with a fingerprint.
@@ -85,7 +85,8 @@ pub(crate) struct Accounts<'a> {
 }
 
 impl<'a> Accounts<'a> {
-    pub(crate) async fn load(
+    /// Loads the accounts with these email addresses, in one query.
+    pub async fn load(
         state: &'a AppState,
         viewer: &Viewer,
         emails: Vec<&str>,
@@ -98,11 +99,13 @@ impl<'a> Accounts<'a> {
         })
     }
 
-    pub(crate) fn get(&self, email: &str) -> Option<&User> {
+    /// Returns the account with an email address.
+    pub fn get(&self, email: &str) -> Option<&User> {
         self.by_email.get(&email.to_lowercase())
     }
 
-    pub(crate) async fn verify(
+    /// Checks a signature against the keys of the account with the signer's address.
+    pub async fn verify(
         &mut self,
         verification: &mut Verification,
         email: &str,

@@ -28,6 +28,6 @@ mod tags;
 mod topics;
 mod version;
 
-pub(crate) use attribution::Accounts;
-pub(crate) use model::Verification;
+pub use attribution::{Accounts, attribute_commits, attribute_tips};
+pub use model::{BranchCommit, Commit, CommitDetails, RepoUrls, Verification};
 pub(crate) use routes::routes;

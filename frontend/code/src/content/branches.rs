@@ -7,7 +7,7 @@ use git_store::{CommitWriteError, RefUpdate};
 use crate::content::branch_name;
 
 /// Returns the update that creates a branch at a commit.
-pub(crate) fn create_branch(
+pub fn create_branch(
     refs: &RefSnapshot,
     branch: &str,
     start: ObjectId,
@@ -25,10 +25,7 @@ pub(crate) fn create_branch(
 }
 
 /// Returns the update that deletes a branch.
-pub(crate) fn delete_branch(
-    refs: &RefSnapshot,
-    branch: &str,
-) -> Result<RefUpdate, CommitWriteError> {
+pub fn delete_branch(refs: &RefSnapshot, branch: &str) -> Result<RefUpdate, CommitWriteError> {
     let name = branch_name(branch)?;
     let Some(entry) = refs.get(&name) else {
         let name = branch.to_owned();

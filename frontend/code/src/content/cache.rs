@@ -19,14 +19,14 @@ const TYPICAL_BYTES: u64 = 16 << 10;
 const ENTRY_BYTES: u64 = 1 << 10;
 
 /// A value whose memory use can be estimated.
-pub(crate) trait Weight {
+pub trait Weight {
     /// Returns about how many bytes the value keeps in memory.
     fn weight(&self) -> usize;
 }
 
 /// Charges an entry by the [`Weight`] of its value.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ByWeight;
+pub struct ByWeight;
 
 impl<K, V: Weight> Weighter<K, Arc<V>> for ByWeight {
     fn weight(&self, _: &K, value: &Arc<V>) -> u64 {
@@ -35,10 +35,10 @@ impl<K, V: Weight> Weighter<K, Arc<V>> for ByWeight {
 }
 
 /// A cache that is limited by the total size of its values.
-pub(crate) type SizedCache<K, V> = Cache<K, Arc<V>, ByWeight>;
+pub type SizedCache<K, V> = Cache<K, Arc<V>, ByWeight>;
 
 /// Creates a cache that holds about `bytes`.
-pub(crate) fn sized_cache<K: Eq + Hash, V: Weight>(bytes: u64) -> SizedCache<K, V> {
+pub fn sized_cache<K: Eq + Hash, V: Weight>(bytes: u64) -> SizedCache<K, V> {
     let options = OptionsBuilder::new()
         .shards(SHARDS)
         .estimated_items_capacity(usize::try_from(bytes / TYPICAL_BYTES).unwrap_or(usize::MAX))

@@ -1,12 +1,12 @@
 use git_id::ObjectId;
 use git_pack::{Commit, ReadError};
 use git_services::{DiffOptions, LineOptions, PatchError, Services, write_patch};
+use git_store::BoundedBuffer;
 
-use crate::content::BoundedBuffer;
 use crate::limits::{MAX_PATCH_BYTES, MAX_PATCH_FILE_BYTES};
 
 /// Returns the tree of a commit's first parent, if it has one.
-pub(crate) fn parent_tree(
+pub fn parent_tree(
     services: &dyn Services,
     commit: &Commit,
 ) -> Result<Option<ObjectId>, ReadError> {
@@ -18,7 +18,7 @@ pub(crate) fn parent_tree(
 }
 
 /// Formats the diff between two trees. Returns `None` if it exceeds [`MAX_PATCH_BYTES`].
-pub(crate) fn format_diff(
+pub fn format_diff(
     services: &dyn Services,
     before: Option<&ObjectId>,
     after: &ObjectId,

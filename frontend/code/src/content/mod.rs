@@ -2,12 +2,10 @@
 //! archives.
 
 mod archive;
-mod bounded_buffer;
 mod branches;
 mod cache;
 mod changes;
 mod lfs;
-mod pack;
 mod patch;
 mod raw;
 mod revision;
@@ -16,16 +14,15 @@ mod text;
 mod tree;
 
 pub(crate) use archive::{ArchiveRequest, stream_archive};
-pub(crate) use bounded_buffer::BoundedBuffer;
-pub(crate) use branches::{create_branch, delete_branch};
-pub(crate) use cache::{SizedCache, Weight, sized_cache};
-pub(crate) use changes::{format_diff, parent_tree};
+pub use branches::{create_branch, delete_branch};
+pub use cache::{ByWeight, SizedCache, Weight, sized_cache};
+pub use changes::{format_diff, parent_tree};
 pub(crate) use frontend_core::new_commit::{NewCommit, branch_name, now, signature};
 pub(crate) use lfs::{POINTER_BYTES, parse_pointer};
-pub(crate) use pack::pack_objects;
-pub(crate) use patch::{CommitPatch, PatchFormat};
+pub use patch::{CommitPatch, PatchFormat};
 pub(crate) use raw::{Download, RawFile, is_text};
 pub(crate) use revision::{Expected, RefKind, Revision, RevisionError, unambiguous_name};
 pub(crate) use tags::{tags_newest_first, version_key};
-pub(crate) use text::{read_decoded_commit, truncate_lossy};
-pub(crate) use tree::{TreeNode, blob_size, decode_path, read_blob, read_submodule_urls};
+pub use text::{read_decoded_commit, truncate_lossy};
+pub use tree::{TreeNode, decode_path, read_blob};
+pub(crate) use tree::{blob_size, read_submodule_urls};

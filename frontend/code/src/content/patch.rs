@@ -10,7 +10,7 @@ use crate::content::{format_diff, parent_tree, read_decoded_commit};
 
 /// The text format of a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PatchFormat {
+pub enum PatchFormat {
     /// The output of `git diff`.
     Diff,
     /// An email that `git am` accepts.
@@ -19,7 +19,7 @@ pub(crate) enum PatchFormat {
 
 impl PatchFormat {
     /// Splits a `.diff` or `.patch` suffix off a name.
-    pub(crate) fn split_suffix(name: &str) -> Option<(Self, &str)> {
+    pub fn split_suffix(name: &str) -> Option<(Self, &str)> {
         let diff = name.strip_suffix(".diff").map(|rest| (Self::Diff, rest));
         diff.or_else(|| Some((Self::Mail, name.strip_suffix(".patch")?)))
     }
@@ -27,16 +27,18 @@ impl PatchFormat {
 
 /// A commit as a patch against its first parent.
 #[derive(Debug)]
-pub(crate) enum CommitPatch {
+pub enum CommitPatch {
     /// There is no such commit.
     NotFound,
     /// The patch exceeds the size limit.
     TooLarge,
+    /// The patch.
     Text(Vec<u8>),
 }
 
 impl CommitPatch {
-    pub(crate) fn read(
+    /// Reads a commit as a patch.
+    pub fn read(
         services: &dyn Services,
         id: &ObjectId,
         format: PatchFormat,
@@ -55,7 +57,7 @@ impl CommitPatch {
     }
 
     /// Returns a patch as a plain-text response. Its lines keep their encoding, so that it applies.
-    pub(crate) fn response(text: Vec<u8>) -> Response {
+    pub fn response(text: Vec<u8>) -> Response {
         let content_type = text_type(&text).unwrap_or_else(|| "text/plain".to_owned());
         let headers = [
             (header::CONTENT_TYPE, content_type.as_str()),

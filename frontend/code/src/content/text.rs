@@ -7,16 +7,13 @@ use git_pack::{Commit, Objects, ReadError};
 use crate::limits::MAX_COMMIT_TEXT_BYTES;
 
 /// Converts an author's name or a message to UTF-8, truncated if it is oversized.
-pub(crate) fn truncate_lossy(text: &[u8]) -> String {
+pub fn truncate_lossy(text: &[u8]) -> String {
     let text = decode_lossy(text);
     text[..text.floor_char_boundary(MAX_COMMIT_TEXT_BYTES)].to_owned()
 }
 
 /// Reads a commit, with its message, names and addresses converted to UTF-8.
-pub(crate) fn read_decoded_commit(
-    objects: &Objects,
-    id: &ObjectId,
-) -> Result<Option<Commit>, ReadError> {
+pub fn read_decoded_commit(objects: &Objects, id: &ObjectId) -> Result<Option<Commit>, ReadError> {
     let Some(mut commit) = objects.commit(id)? else {
         return Ok(None);
     };

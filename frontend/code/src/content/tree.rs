@@ -11,16 +11,18 @@ use crate::limits::{MAX_GITMODULES_BYTES, MAX_SYMLINK_BYTES, MAX_SYMLINK_HOPS};
 
 /// The object at a path.
 #[derive(Clone, Debug)]
-pub(crate) struct TreeNode {
-    pub(crate) id: ObjectId,
-    pub(crate) mode: Mode,
+pub struct TreeNode {
+    /// The object.
+    pub id: ObjectId,
+    /// The kind of entry.
+    pub mode: Mode,
     /// The path as git stores it, which may not be UTF-8.
     pub(crate) path: Vec<u8>,
 }
 
 impl TreeNode {
     /// Returns the root directory of a commit.
-    pub(crate) fn root(objects: &Objects, commit: &ObjectId) -> Result<Option<Self>, ReadError> {
+    pub fn root(objects: &Objects, commit: &ObjectId) -> Result<Option<Self>, ReadError> {
         Ok(objects
             .commit(commit)?
             .map(|commit| Self::of_tree(commit.tree)))
@@ -35,7 +37,7 @@ impl TreeNode {
     }
 
     /// Finds a path in a commit. A name that is not UTF-8 is found by its decoded form.
-    pub(crate) fn find(
+    pub fn find(
         objects: &Objects,
         commit: &ObjectId,
         path: &str,
@@ -62,7 +64,7 @@ impl TreeNode {
 
     /// Like [`Self::find`], but follows symbolic links. Returns `None` if one is dangling, leaves
     /// the repository or is part of a loop.
-    pub(crate) fn follow(
+    pub fn follow(
         objects: &Objects,
         commit: &ObjectId,
         path: &str,
@@ -118,7 +120,7 @@ impl TreeNode {
 }
 
 /// Decodes a path name by name, so that [`TreeNode::find`] finds the result.
-pub(crate) fn decode_path(path: &[u8]) -> String {
+pub fn decode_path(path: &[u8]) -> String {
     let names: Vec<_> = path.split(|byte| *byte == b'/').map(decode_lossy).collect();
     names.join("/")
 }
@@ -129,7 +131,7 @@ pub(crate) fn blob_size(objects: &Objects, id: &ObjectId) -> Result<u64, ReadErr
 }
 
 /// Reads a blob. Returns `None` if it is missing or larger than `limit` bytes.
-pub(crate) fn read_blob(
+pub fn read_blob(
     objects: &Objects,
     id: &ObjectId,
     limit: u64,

@@ -14,10 +14,10 @@ use frontend_core::{AppState, Committer};
 use git_id::ObjectId;
 use git_pack::{DraftPack, ReadError};
 use git_services::{CachedServices, Services as _};
-use git_store::{Change, CommitWriteError, CommitWriter, View};
+use git_store::limits::MAX_COPIED_PACK_BYTES;
+use git_store::{Change, CommitWriteError, CommitWriter, View, pack_objects};
 
-use crate::content::{POINTER_BYTES, pack_objects, parse_pointer};
-use crate::limits::MAX_UPSTREAM_PACK_BYTES;
+use crate::content::{POINTER_BYTES, parse_pointer};
 use crate::manage::create::{authorize_owner, initial_commit, remove_on_error};
 use crate::manage::error::FieldError;
 
@@ -123,7 +123,7 @@ async fn read_content(view: &View, tip: ObjectId) -> Result<Content, FieldError>
             format!(
                 "a template has at most {MAX_ENTRIES} files, {MAX_LFS_OBJECTS} LFS files and {} MiB \
                  of compressed content; fork it instead",
-                MAX_UPSTREAM_PACK_BYTES >> 20
+                MAX_COPIED_PACK_BYTES >> 20
             ),
         ),
         error => FieldError::other(error),

@@ -221,6 +221,7 @@ impl Branch {
                 @if let Some([behind, ahead]) = self.divergence {
                     span.faint.small.nowrap { (behind) " behind, " (ahead) " ahead" }
                     (Button::link("Compare", compare_url(page, default, name)).small())
+                    @if let Some(button) = page.pull_request_button(default, name).filter(|_| ahead > 0) { (button.small()) }
                 }
                 @if name != default && page.can_write() {
                     (Confirm::new(&page.visitor, format!("{}/branches/delete", page.url), "Delete branch")

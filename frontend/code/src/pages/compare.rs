@@ -105,7 +105,14 @@ pub(super) async fn show(
                 .action(Button::link("Swap the two", compare_url(&page, head, base)))
                 .render()
         }
-        false => Box::pin(changes(&page, comparison, start, to)).await?,
+        false => {
+            let is_mergeable = comparison.base.is_some() && !comparison.ahead.is_empty();
+            let button = page
+                .pull_request_button(base, head)
+                .filter(|_| is_mergeable);
+            let changes = Box::pin(changes(&page, comparison, start, to)).await?;
+            html! { @if let Some(button) = button { p { (button.primary()) } } (changes) }
+        }
     };
     respond(&page, base, head, &errors, content).await
 }
@@ -125,7 +132,8 @@ async fn resolve(
     Ok(None)
 }
 
-async fn changes(
+/// Renders the commits of a comparison and the changes from `start` to `end`.
+pub async fn changes(
     page: &CodePage,
     comparison: Comparison,
     start: ObjectId,

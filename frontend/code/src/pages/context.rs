@@ -6,8 +6,10 @@ use domain::{Action, Repository, Unit};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Read, Repo, Write};
-use frontend_core::request::{Peer, RequestId};
+use frontend_core::request::{Peer, RequestId, encode_path};
+use frontend_ui::components::Button;
 use frontend_ui::error::PageError;
+use frontend_ui::icons;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use git_store::{CommitWriter, View};
@@ -16,22 +18,25 @@ use http::request::Parts;
 use maud::Markup;
 
 use crate::api::Accounts;
-use crate::content::RevisionError;
+use crate::content::{RevisionError, branch_name};
 use crate::limits::MAX_PAGE_PATH_BYTES;
 use crate::pages::location::Location;
 
 /// The context of a page about a repository's code. As an extractor it requires read access.
-pub(super) struct CodePage {
-    pub(super) visitor: Visitor,
-    pub(super) repo: Repository,
-    pub(super) view: View,
+pub struct CodePage {
+    /// Who requests the page.
+    pub visitor: Visitor,
+    /// The repository.
+    pub repo: Repository,
+    /// Its refs and objects.
+    pub view: View,
     /// The repository's address, such as `/alice/project`.
-    pub(super) url: String,
+    pub url: String,
 }
 
 impl CodePage {
     /// Opens a repository that the visitor may read.
-    pub(super) async fn open(visitor: Visitor, repo: Repository) -> Result<Self, PageError> {
+    pub async fn open(visitor: Visitor, repo: Repository) -> Result<Self, PageError> {
         Ok(Self {
             view: View::open(&visitor.state().git, &repo).await?,
             url: format!("/{}", repo.full_name()),
@@ -51,19 +56,35 @@ impl CodePage {
     }
 
     /// Returns the name of the default branch, which may not exist yet.
-    pub(super) fn default_branch(&self) -> &str {
+    pub fn default_branch(&self) -> &str {
         let head = self.view.refs().head_target();
         head.and_then(|head| head.as_branch()).unwrap_or("main")
     }
 
     /// Returns whether the visitor may push.
-    pub(super) fn can_write(&self) -> bool {
+    pub fn can_write(&self) -> bool {
         self.repo
             .allows(&self.visitor.viewer, Action::Write, Unit::Code)
     }
 
+    /// Returns the button that opens a pull request from one branch into another, if the visitor
+    /// may open one.
+    pub(super) fn pull_request_button(&self, base: &str, head: &str) -> Option<Button> {
+        let exists =
+            |name| branch_name(name).is_ok_and(|name| self.view.refs().get(&name).is_some());
+        let is_allowed = self.repo.archived.is_none()
+            && self
+                .repo
+                .allows(&self.visitor.viewer, Action::Read, Unit::Pulls);
+        (is_allowed && exists(base) && exists(head)).then(|| {
+            let (base, head) = (encode_path(base), encode_path(head));
+            let url = format!("{}/pulls/new?base={base}&head={head}", self.url);
+            Button::link("Create pull request", url).icon(icons::LuGitPullRequest)
+        })
+    }
+
     /// Returns the trimmed value of a query parameter; empty if it is missing.
-    pub(super) fn query(&self, name: &str) -> String {
+    pub fn query(&self, name: &str) -> String {
         self.visitor
             .query(name)
             .unwrap_or_default()
@@ -77,7 +98,7 @@ impl CodePage {
     }
 
     /// Renders content in the repository's frame. The repository's name is added to the title.
-    pub(super) async fn render(&self, title: &str, content: Markup) -> Result<Response, PageError> {
+    pub async fn render(&self, title: &str, content: Markup) -> Result<Response, PageError> {
         let title = &match title {
             "" => self.repo.full_name(),
             _ => format!("{title} · {}", self.repo.full_name()),

@@ -60,7 +60,8 @@ impl Weight for Changes {
     }
 }
 
-fn layout(page: &CodePage) -> Layout {
+/// Returns the layout that the parameter `style` selects.
+pub fn layout(page: &CodePage) -> Layout {
     match page.query("style").as_str() {
         "split" => Layout::Split,
         _ => Layout::Unified,
@@ -68,7 +69,7 @@ fn layout(page: &CodePage) -> Layout {
 }
 
 /// Renders the changes from `old` to `new`, as the parameters `style`, `whitespace` and `page` ask.
-pub(super) async fn render(
+pub async fn render(
     page: &CodePage,
     old: Option<ObjectId>,
     new: ObjectId,
@@ -119,7 +120,42 @@ pub(super) async fn render(
     })
 }
 
+/// Loads one file of the diff between two commits of the repository at `url`, and takes the size of
+/// its lines from the budget in `options`. `index` is the file's position in the diff.
+pub fn load_file(
+    objects: &Objects,
+    url: &str,
+    (old, new): (Option<ObjectId>, ObjectId),
+    (index, change): (usize, &FileChange),
+    layout: Layout,
+    options: &mut LineOptions,
+) -> Result<FileDiff, ReadError> {
+    let request = Request {
+        url: url.to_owned(),
+        old,
+        new,
+        layout,
+        ignores_whitespace: false,
+        offset: 0,
+    };
+    request.load(objects, index, change, options)
+}
+
 impl Request {
+    fn load(
+        &self,
+        objects: &Objects,
+        index: usize,
+        change: &FileChange,
+        options: &mut LineOptions,
+    ) -> Result<FileDiff, ReadError> {
+        let mut file = self.describe(change, index);
+        if !change.is_same_content() {
+            self.compare(objects, change, options, &mut file)?;
+        }
+        Ok(file)
+    }
+
     fn read(&self, services: &dyn Services) -> Result<Changes, ReadError> {
         let objects = services.objects();
         let tree = |commit: &ObjectId| {
@@ -150,10 +186,7 @@ impl Request {
             if services.cancel().load(Ordering::Relaxed) {
                 return Err(ReadError::Cancelled);
             }
-            let mut file = self.describe(change, index);
-            if !change.is_same_content() {
-                self.compare(objects, change, &mut options, &mut file)?;
-            }
+            let mut file = self.load(objects, index, change, &mut options)?;
             html.0 += &diff::render_file(&file, self.layout, &mut highlighter).0;
             // The list needs no texts, and all of them together may be large.
             file.body = Body::Notice(String::new());
@@ -243,7 +276,7 @@ impl Request {
 }
 
 /// Reads and decodes one side of a change. Returns `None` if it is binary or too large.
-fn read_text(objects: &Objects, side: Option<&Side>) -> Result<Option<String>, ReadError> {
+pub fn read_text(objects: &Objects, side: Option<&Side>) -> Result<Option<String>, ReadError> {
     Ok(match side {
         None => Some(String::new()),
         Some(side) if side.mode == Mode::Submodule => {
@@ -258,7 +291,8 @@ fn read_decoded(objects: &Objects, blob: &ObjectId) -> Result<Option<String>, Re
     Ok(content.and_then(|content| Some(decode(&content)?.text.into_owned())))
 }
 
-fn convert_hunk(hunk: &git_services::Hunk) -> Hunk {
+/// Converts a computed hunk to the form that is rendered.
+pub fn convert_hunk(hunk: &git_services::Hunk) -> Hunk {
     let kind = |line: &git_services::HunkLine| match line.kind {
         git_services::LineKind::Context => LineKind::Context,
         git_services::LineKind::Removed => LineKind::Removed,

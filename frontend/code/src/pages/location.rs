@@ -91,7 +91,7 @@ pub(super) fn commit_url(repository: &str, page: &str, commit: &ObjectId, path: 
 }
 
 /// Abbreviates an object id.
-pub(super) fn short_id(id: &ObjectId) -> String {
+pub fn short_id(id: &ObjectId) -> String {
     let mut text = id.to_string();
     text.truncate(10);
     text

@@ -24,5 +24,13 @@ mod summary;
 mod tags;
 mod toolbar;
 
+pub use compare::changes as render_comparison;
+pub use context::CodePage;
+pub use diff::{
+    convert_hunk, layout as diff_layout, load_file as load_file_diff, read_text,
+    render as render_diff,
+};
 pub use go_import::go_import;
+pub use location::short_id;
 pub(crate) use routes::routes;
+pub use summary::commit_list;

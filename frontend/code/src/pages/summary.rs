@@ -130,7 +130,7 @@ pub(super) fn signature_badge(verification: &Verification) -> Markup {
 }
 
 /// Renders commits in groups by day. Each links to `path` as it was then.
-pub(super) async fn commit_list(
+pub async fn commit_list(
     page: &CodePage,
     ids: Vec<ObjectId>,
     path: &str,

@@ -11,7 +11,7 @@ use crate::request::Scheme;
 pub struct BaseUrl(Arc<str>);
 
 impl BaseUrl {
-    pub(super) fn new(url: Arc<str>) -> Self {
+    pub(crate) fn new(url: Arc<str>) -> Self {
         Self(url)
     }
 

@@ -53,6 +53,18 @@ impl Target {
         }
     }
 
+    /// Returns the address at which a pull request is opened, without the branch's name at its end.
+    pub(crate) fn pull_request_url(&self, base: &str) -> Option<String> {
+        match self {
+            Self::Existing(repository)
+                if repository.git_unit() == Unit::Code && repository.has_unit(Unit::Pulls) =>
+            {
+                Some(format!("{base}/{}/pulls/new?head=", repository.full_name()))
+            }
+            _ => None,
+        }
+    }
+
     /// Returns a hint if the request used a former name of the repository.
     pub(crate) fn rename_notice(&self, owner: &str, name: &str) -> Option<String> {
         match self {

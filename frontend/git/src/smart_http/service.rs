@@ -115,6 +115,7 @@ pub(super) async fn push(
     let body_state = fault.clone();
     let mut policy = state.git.config.policy(id.to_string());
     policy.receive.notice = target.rename_notice(&owner, &name);
+    policy.receive.pull_request_url = target.pull_request_url(BaseUrl::from_parts(&parts).as_str());
     let policy = with_nonces(policy, &state, &context.viewer, &target).await?;
     let version = version(&parts.headers);
     let content_type = service.result_content_type();

@@ -26,6 +26,8 @@ pub(super) async fn push(invocation: Invocation<'_>) -> Result<Result<(), ServeE
     let permit = state.pushes.enter(tenant, Cost::SSH_PUSH).await?;
     let mut policy = state.git.config.policy(id);
     policy.receive.offer_all_hashes = is_ssh_of_git(&client_version);
+    let base = state.config.public_url.as_deref();
+    policy.receive.pull_request_url = base.and_then(|base| target.pull_request_url(base));
     let policy = with_nonces(policy, state, &context.viewer, &target).await?;
     let repository = open_push_target(state, context, target);
     let (sender, pieces) = Output::channel();

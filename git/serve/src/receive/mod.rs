@@ -176,11 +176,30 @@ impl Serving<'_> {
         packets: &mut Packets<R>,
     ) -> (Report, Option<ServeError>) {
         match self.receive(packets).await {
-            Ok((judged, failure)) => (self.report(None, &judged), failure),
+            Ok((judged, failure)) => {
+                self.suggest_pull_request(&judged).await;
+                (self.report(None, &judged), failure)
+            }
             Err(error) => {
                 let text = error.text_for_client(&self.policy.receive);
                 (self.report(Some(text), &[]), Some(error.into()))
             }
+        }
+    }
+
+    /// Shows where to open a pull request, if the push only created a branch beside the default one.
+    async fn suggest_pull_request(&self, judged: &[Judged]) {
+        if let ([only], Some(url)) = (judged, &self.policy.receive.pull_request_url)
+            && let Ok(command) = &only.verdict
+            && let Some(branch) = command.name.as_branch()
+            && command.old.is_null()
+            && !command.new.is_null()
+            && !self.request.quiet
+            && let Ok(refs) = self.repository.refs().await
+            && refs.head_id().is_some()
+            && refs.head_target() != Some(&command.name)
+        {
+            self.voice.suggest_pull_request(url, branch).await;
         }
     }
 

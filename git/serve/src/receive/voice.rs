@@ -43,6 +43,17 @@ impl Voice {
         }
     }
 
+    /// Shows the address at which a pull request for a branch is opened.
+    pub(super) async fn suggest_pull_request(&self, url: &str, branch: &str) {
+        let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte) {
+            true => char::from(byte).to_string(),
+            false => format!("%{byte:02X}"),
+        };
+        let encoded: String = branch.bytes().map(encode).collect();
+        let text = format!("\nCreate a pull request for '{branch}':\n  {url}{encoded}\n\n");
+        self.say(&text).await;
+    }
+
     /// Where the indexer says how far it is.
     pub(super) fn progress(&self, pulse: &Pulse) -> Arc<dyn Progress> {
         match self.sideband {

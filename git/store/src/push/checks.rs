@@ -32,11 +32,25 @@ pub enum Verdict {
     Deny(String),
 }
 
+/// On whose authority refs are updated.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum PushOrigin {
+    /// A user's own change: a git push, the web editor or REST.
+    #[default]
+    Client,
+    /// The merge of a pull request whose requirements have been checked.
+    Merge,
+    /// Refs that the server keeps, such as `refs/pull/*`. The viewer needs no permission.
+    Server,
+}
+
 /// A push that is about to be committed.
 #[derive(Debug)]
 pub struct IncomingPush<'a> {
     /// The pusher.
     pub actor: &'a Viewer,
+    /// On whose authority the refs are updated.
+    pub origin: PushOrigin,
     /// The repository pushed to. A push that creates it is checked twice: first against a
     /// preview that is not stored.
     pub repository: &'a Repository,
@@ -60,6 +74,7 @@ impl<'a> IncomingPush<'a> {
     ) -> Self {
         Self {
             actor,
+            origin: PushOrigin::Client,
             repository,
             updates: &push.commands,
             options: &push.options,
@@ -99,6 +114,7 @@ impl PushContext {
         let (actor, repository) = (&self.pusher.authorization.viewer, &self.pusher.repository);
         let incoming = IncomingPush {
             target: Some(self),
+            origin: self.pusher.origin,
             ..IncomingPush::first(&self.cache, actor, repository, &push)
         };
         let rejections = run_checks(&self.pusher.checks, &incoming).await?;

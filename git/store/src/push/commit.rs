@@ -7,6 +7,7 @@ use storage_node_api::refs::{self, RefCommand, RefOutcome as Outcome};
 use storage_node_api::repository::{Pack, Pushed};
 use storage_node_api::{Effect, RequestId};
 
+use super::checks::PushOrigin;
 use super::propose::{Proposal, outcome};
 use super::recheck::OBJECTS_PRUNED_MESSAGE;
 use super::session::{PushContext, UploadState, not_stored};
@@ -66,7 +67,10 @@ impl PushContext {
             let pack = pack.map(|(pack, stored)| stored.to_pack(pack.checksum, pack.objects));
             // Recheck as late as possible, so that only the commit itself follows the check.
             let clock = &*self.cache.runtime.clock;
-            let allowed = self.pusher.authorization.is_still_granted(clock).await;
+            let allowed = match self.pusher.origin {
+                PushOrigin::Server => Ok(true),
+                _ => self.pusher.authorization.is_still_granted(clock).await,
+            };
             if !allowed.map_err(not_stored)? {
                 return Ok(decline(&push, "you may no longer push to this repository"));
             }

@@ -20,7 +20,7 @@ mod session;
 mod signed;
 
 pub use authorization::Authorization;
-pub use checks::{CheckError, IncomingPush, PushCheck, Verdict};
+pub use checks::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict};
 pub use commit::decline;
 pub use confirmation::Confirmation;
 pub use first::FirstPush;

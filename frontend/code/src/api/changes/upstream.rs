@@ -8,18 +8,18 @@ use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Repo, Write};
 use git_id::ObjectId;
-use git_pack::{Draft, Objects, Signature};
+use git_pack::{Objects, Signature};
 use git_serve::RefSnapshot;
 use git_services::{
     ConflictStyle, Integrated, Integration, MergeOptions, MergeStyle, Services as _, integrate,
 };
-use git_store::{Change, CommitWriteError, EditContext, RefUpdate, View};
+use git_store::{Borrowed, Change, CommitWriteError, EditContext, RefUpdate, View};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::api::changes::caller::Caller;
 use crate::api::changes::options::require_user;
-use crate::content::{branch_name, now, pack_objects, signature};
+use crate::content::{branch_name, now, signature};
 
 /// Options for syncing a fork.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -126,11 +126,7 @@ impl Upstream {
         let old = old.ok_or_else(|| CommitWriteError::BranchNotFound {
             name: branch.to_owned(),
         })?;
-        // Read the objects of both repositories as one store.
-        let mut packs = context.services.objects.packs();
-        packs.extend(self.objects.packs());
-        let objects = Objects::open_packs(self.objects.hash(), &packs)?;
-        let draft = Draft::new(&objects, git_services::limits::DRAFT_BYTES);
+        let both = Borrowed::new(context.services, &self.objects)?;
         let message = format!("Merge branch '{branch}' of {} into {branch}\n", self.name);
         let mut integration = Integration {
             style: MergeStyle::FastForward,
@@ -146,10 +142,10 @@ impl Upstream {
             },
         };
         let cancel = context.services.cancel();
-        let mut integrated = integrate(&draft, &integration, cancel)?;
+        let mut integrated = integrate(&both.draft, &integration, cancel)?;
         if integrated == Integrated::NotFastForward && !self.fast_forward_only {
             integration.style = MergeStyle::Merge;
-            integrated = integrate(&draft, &integration, cancel)?;
+            integrated = integrate(&both.draft, &integration, cancel)?;
         }
         let new = match integrated {
             Integrated::Done(new) => new,
@@ -160,9 +156,8 @@ impl Upstream {
                 return Err(CommitWriteError::Conflicts { conflicts });
             }
         };
-        let missing = pack_objects(&objects, *tip, context.refs.tips().collect(), cancel)?;
         Ok(Change {
-            pack: Some(draft.pack_after(missing, &[new], cancel)?),
+            pack: Some(both.pack(context, *tip, &[new])?),
             update: RefUpdate {
                 name,
                 old: Some(old),

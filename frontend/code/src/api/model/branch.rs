@@ -22,7 +22,7 @@ pub(crate) struct Branch {
 
 /// The commit at the tip of a branch.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub(crate) struct BranchCommit {
+pub struct BranchCommit {
     id: String,
     message: String,
     url: String,
@@ -30,9 +30,12 @@ pub(crate) struct BranchCommit {
     pub(crate) committer: PayloadUser,
     pub(crate) verification: Verification,
     timestamp: String,
-    added: Option<Vec<String>>,
-    removed: Option<Vec<String>>,
-    modified: Option<Vec<String>>,
+    /// The paths that the commit added.
+    pub added: Option<Vec<String>>,
+    /// The paths that it removed.
+    pub removed: Option<Vec<String>>,
+    /// The paths that it modified.
+    pub modified: Option<Vec<String>>,
 }
 
 impl Branch {
@@ -53,12 +56,7 @@ impl Branch {
 
 impl BranchCommit {
     /// Builds the model. `url` is the commit's web page.
-    pub(crate) fn new(
-        id: String,
-        commit: &Commit,
-        url: String,
-        verification: Verification,
-    ) -> Self {
+    pub fn new(id: String, commit: &Commit, url: String, verification: Verification) -> Self {
         let committer = &commit.committer;
         Self {
             id,

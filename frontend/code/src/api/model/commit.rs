@@ -12,7 +12,7 @@ use crate::limits::MAX_LISTED_FILES;
 
 /// A commit.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub(crate) struct Commit {
+pub struct Commit {
     pub(crate) url: String,
     pub(crate) sha: String,
     pub(crate) created: String,
@@ -115,7 +115,7 @@ impl CommitStats {
 #[derive(Clone, Copy, Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(default)]
-pub(crate) struct CommitDetails {
+pub struct CommitDetails {
     /// Whether to count the changed lines.
     stat: bool,
     /// Whether to list the changed files, 3,000 at most.
@@ -126,7 +126,7 @@ pub(crate) struct CommitDetails {
 
 impl CommitDetails {
     /// The commit object alone.
-    pub(crate) const NONE: Self = Self {
+    pub const NONE: Self = Self {
         stat: false,
         files: false,
         verification: false,
@@ -160,7 +160,7 @@ pub(crate) fn format_date(signature: &Signature) -> String {
 
 /// The base URLs of a repository.
 #[derive(Clone, Debug)]
-pub(crate) struct RepoUrls {
+pub struct RepoUrls {
     /// The repository's API URL, without a trailing slash.
     pub(crate) api: String,
     /// The URL of the repository's web page.
@@ -168,7 +168,8 @@ pub(crate) struct RepoUrls {
 }
 
 impl RepoUrls {
-    pub(crate) fn new(base: &str, full_name: &str) -> Self {
+    /// Builds the URLs from the server's.
+    pub fn new(base: &str, full_name: &str) -> Self {
         Self {
             api: format!("{base}/api/v1/repos/{full_name}"),
             page: format!("{base}/{full_name}"),
@@ -178,7 +179,7 @@ impl RepoUrls {
 
 impl Commit {
     /// Reads a commit. Returns `None` if it does not exist.
-    pub(crate) fn read(
+    pub fn read(
         services: &dyn Services,
         id: &ObjectId,
         urls: &RepoUrls,

@@ -7,10 +7,10 @@ mod object;
 mod tag;
 mod verification;
 
-pub(super) use branch::{Branch, BranchCommit};
-pub(super) use commit::{
-    Commit, CommitDetails, CommitMeta, CommitUser, Comparison, RepoUrls, format_date,
-};
+pub(super) use branch::Branch;
+pub use branch::BranchCommit;
+pub use commit::{Commit, CommitDetails, RepoUrls};
+pub(super) use commit::{CommitMeta, CommitUser, Comparison, format_date};
 pub(super) use frontend_core::api::repository::{Permission, Repository, describe, describe_all};
 pub(super) use key::DeployKey;
 pub(super) use object::{
@@ -18,4 +18,4 @@ pub(super) use object::{
 };
 pub(super) use tag::{Tag, TagCommit};
 pub(super) use verification::PayloadUser;
-pub(crate) use verification::Verification;
+pub use verification::Verification;

@@ -20,7 +20,7 @@ const MISMATCH: &str = "gpg.error.probable_bad_signature";
 
 /// The signature of a commit or tag.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub(crate) struct Verification {
+pub struct Verification {
     /// Whether it is a valid SSH or OpenPGP signature by a key of the account that has verified the
     /// committer's or tagger's address. X.509 signatures are not checked.
     verified: bool,
@@ -66,19 +66,19 @@ impl PayloadUser {
 
 impl Verification {
     /// Reads and checks an object's signature. It is unverified until [`Self::confirm`] is called.
-    pub(crate) fn read(objects: &Objects, id: &ObjectId) -> Result<Self, ReadError> {
+    pub fn read(objects: &Objects, id: &ObjectId) -> Result<Self, ReadError> {
         let object = objects.read(id)?;
         let signed = object.and_then(|object| signed(object.kind, &object.data));
         Ok(signed.map_or_else(Self::unsigned, |signed| Self::check(&signed)))
     }
 
     /// Returns the account and key of a verified signature.
-    pub(crate) fn verified_by(&self) -> Option<&str> {
+    pub fn verified_by(&self) -> Option<&str> {
         self.verified.then_some(self.reason.as_str())
     }
 
     /// Returns why a signature is not verified; `None` if it is, or if there is none.
-    pub(crate) fn problem(&self) -> Option<&'static str> {
+    pub fn problem(&self) -> Option<&'static str> {
         match self.reason.as_str() {
             _ if self.verified => None,
             NOT_SIGNED => None,
@@ -88,7 +88,8 @@ impl Verification {
         }
     }
 
-    pub(crate) fn unsigned() -> Self {
+    /// Describes an object without a signature.
+    pub fn unsigned() -> Self {
         Self {
             verified: false,
             reason: NOT_SIGNED.to_owned(),

@@ -2,18 +2,20 @@ use std::io::{self, Write};
 
 /// An in-memory writer that fails once it would exceed a size limit.
 #[derive(Debug)]
-pub(crate) struct BoundedBuffer {
+pub struct BoundedBuffer {
     bytes: Vec<u8>,
     limit: usize,
 }
 
 impl BoundedBuffer {
-    pub(crate) fn new(limit: usize) -> Self {
+    /// Creates an empty buffer for at most `limit` bytes.
+    pub fn new(limit: usize) -> Self {
         let bytes = Vec::new();
         Self { bytes, limit }
     }
 
-    pub(crate) fn into_bytes(self) -> Vec<u8> {
+    /// Returns what was written.
+    pub fn into_bytes(self) -> Vec<u8> {
         self.bytes
     }
 }
