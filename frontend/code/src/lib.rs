@@ -20,8 +20,8 @@ pub use api::{
 };
 pub use content::{
     ByWeight, CommitPatch, PatchFormat, SizedCache, TreeNode, Weight, create_branch, decode_path,
-    delete_branch, format_diff, parent_tree, read_blob, read_decoded_commit, sized_cache,
-    truncate_lossy,
+    delete_branch, format_diff, parent_tree, parse_pointer, read_blob, read_decoded_commit,
+    sized_cache, truncate_lossy,
 };
 pub use manage::LicenseModule;
 pub use pages::{

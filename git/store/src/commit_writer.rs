@@ -327,8 +327,9 @@ impl CommitWriter {
         Ok(outcomes.pop().unwrap_or(Err(RefRejection::Commit)))
     }
 
-    /// Pushes the updates. Once started, the push runs to completion even if the caller is dropped.
-    async fn push_all(
+    /// Pushes prepared updates atomically, without retries. Once started, the push runs to
+    /// completion even if the caller is dropped.
+    pub async fn push_all(
         &self,
         updates: &[RefUpdate],
         pack: DraftPack,

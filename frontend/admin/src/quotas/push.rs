@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use async_trait::async_trait;
 use domain::RepositoryKey;
 use domain::quotas::{QuotaError, Quotas};
-use git_store::{CheckError, IncomingPush, PushCheck, Verdict};
+use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
 
@@ -60,6 +60,11 @@ impl GitQuota {
 #[async_trait]
 impl PushCheck for GitQuota {
     async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
+        // Pull requests must keep following their branches when the owner is over the quota.
+        if push.origin == PushOrigin::Server {
+            self.note(push.repository.key);
+            return Ok(vec![Verdict::Allow; push.updates.len()]);
+        }
         let bytes = Some(push.pack_bytes()).filter(|bytes| *bytes > EMPTY_PACK_BYTES);
         let refusal = match self
             .quotas

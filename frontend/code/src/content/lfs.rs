@@ -13,7 +13,7 @@ const VERSIONS: [&str; 3] = [
 ];
 
 /// Returns the object that a file points to, if the file is an LFS pointer.
-pub(crate) fn parse_pointer(content: &[u8]) -> Option<LfsObject> {
+pub fn parse_pointer(content: &[u8]) -> Option<LfsObject> {
     if content.len() >= POINTER_BYTES {
         return None;
     }
