@@ -5,9 +5,12 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
 use git_id::ObjectId;
-use git_pack::{Draft, DraftPack, NoProgress, Objects, PackOptions, Selection, WriteError, plan};
-use git_services::CachedServices;
+use git_pack::{
+    Draft, DraftPack, Kind, NoProgress, Objects, PackOptions, ReadError, Selection, WriteError,
+    plan,
+};
 use git_services::limits::DRAFT_BYTES;
+use git_services::{CachedServices, Mode};
 
 use crate::limits::MAX_COPIED_PACK_BYTES;
 use crate::{BoundedBuffer, CommitWriteError, EditContext};
@@ -45,12 +48,60 @@ impl Borrowed {
         taken: ObjectId,
         tips: &[ObjectId],
     ) -> Result<DraftPack, CommitWriteError> {
-        let cancel = context.services.cancel;
-        if context.refs.tips().any(|tip| tip == taken) {
-            return Ok(self.draft.pack(tips, cancel)?);
+        let (own, cancel) = (context.services.objects, context.services.cancel);
+        let mut seen = HashSet::from([taken]);
+        let tree = self.objects.commit(&taken)?.map(|commit| commit.tree);
+        self.lacking(own, Vec::from_iter(tree), &mut seen)?;
+        // The draft leaves out what the other repository happens to have, such as the tree of an
+        // earlier merge, so the objects are collected again.
+        let added = self.lacking(own, tips.to_vec(), &mut seen)?;
+        let draft = Draft::new(own, DRAFT_BYTES);
+        for id in &added {
+            if let Some(object) = self.draft.objects().read(id)? {
+                draft.make(object.kind, object.data)?;
+            }
         }
-        let missing = pack_objects(&self.objects, taken, context.refs.tips().collect(), cancel)?;
-        Ok(self.draft.pack_after(missing, tips, cancel)?)
+        if context.refs.tips().any(|tip| tip == taken) {
+            return Ok(draft.pack(tips, cancel)?);
+        }
+        let selection = Selection {
+            wants: vec![taken],
+            haves: context.refs.tips().collect(),
+            without: added,
+            ..Selection::default()
+        };
+        let history = pack_selection(&self.objects, &selection, cancel)?;
+        Ok(draft.pack_after(history, tips, cancel)?)
+    }
+
+    /// Lists the objects that `open` reaches without passing through `own` or `seen`.
+    fn lacking(
+        &self,
+        own: &Objects,
+        mut open: Vec<ObjectId>,
+        seen: &mut HashSet<ObjectId>,
+    ) -> Result<Vec<ObjectId>, ReadError> {
+        let (all, mut found) = (self.draft.objects(), Vec::new());
+        while let Some(id) = open.pop() {
+            if own.contains(&id) || !seen.insert(id) {
+                continue;
+            }
+            found.push(id);
+            match all.header(&id)?.map(|header| header.kind) {
+                Some(Kind::Commit) => {
+                    if let Some(commit) = all.commit(&id)? {
+                        open.extend(commit.parents.into_iter().chain([commit.tree]));
+                    }
+                }
+                Some(Kind::Tree) => {
+                    let entries = all.tree(&id)?.into_iter().flatten();
+                    let files = entries.filter(|entry| entry.mode != Mode::Submodule.bits());
+                    open.extend(files.map(|entry| entry.id));
+                }
+                _ => {}
+            }
+        }
+        Ok(found)
     }
 }
 
@@ -66,12 +117,20 @@ pub fn pack_objects(
         haves,
         ..Selection::default()
     };
+    pack_selection(objects, &selection, cancel)
+}
+
+fn pack_selection(
+    objects: &Objects,
+    selection: &Selection,
+    cancel: &AtomicBool,
+) -> Result<DraftPack, CommitWriteError> {
     let options = PackOptions {
         thin: false,
         ofs_delta: true,
         threads: 1,
     };
-    let plan = plan(objects, &selection, &options, &NoProgress, cancel)?;
+    let plan = plan(objects, selection, &options, &NoProgress, cancel)?;
     let mut out = BoundedBuffer::new(MAX_COPIED_PACK_BYTES);
     match plan.write(&mut out, &NoProgress, cancel) {
         Ok(_) => Ok(DraftPack {
