@@ -55,6 +55,6 @@ pub(crate) fn features(
         Box::new(reviews.clone()),
         Box::new(merger.clone()),
         Box::new(PullPagesModule::new(&merger)),
-        Box::new(WebhooksModule::new(&reviews)),
+        Box::new(WebhooksModule::new(&reviews, config.http_client()?)),
     ])
 }

@@ -5,6 +5,7 @@ mod address;
 mod database;
 mod layer;
 mod mail;
+mod outbound;
 mod secrets;
 mod size;
 #[cfg(test)]
@@ -49,6 +50,8 @@ pub(crate) struct Config {
     pub(crate) metrics: MetricsConfig,
     /// Outgoing mail.
     mail: platform_outbound::MailConfig,
+    /// Outbound HTTP requests.
+    outbound: platform_outbound::OutboundConfig,
     /// The keys that encrypt secrets at rest.
     pub(crate) secrets: SecretsConfig,
     /// Logging.
@@ -128,6 +131,7 @@ impl Default for Config {
             admin: AdminConfig::default(),
             metrics: MetricsConfig::default(),
             mail: platform_outbound::MailConfig::default(),
+            outbound: platform_outbound::OutboundConfig::default(),
             secrets: SecretsConfig::default(),
             log: LogConfig::default(),
             node: storage_node_server::Config::default(),

@@ -88,6 +88,21 @@ fn variables_take_the_type_of_their_setting_and_override_the_file() {
 }
 
 #[test]
+fn allowed_networks_are_text_or_a_list() {
+    let expected = "127.0.0.1/32,fd00::/8".parse().unwrap();
+    let variable = |text| load("", &[("DEVFLOW_OUTBOUND__ALLOW", text)]);
+    for config in [
+        variable("127.0.0.1/32, fd00::/8"),
+        variable("[127.0.0.1, fd00::/8]"),
+        load("outbound.allow = ['127.0.0.1', 'fd00::/8']", &[]),
+    ] {
+        assert_eq!(config.unwrap().outbound.allow, expected);
+    }
+    let error = variable("10.0.0.0/8,loopback").unwrap_err();
+    assert!(error.contains("\"loopback\" is not a network"), "{error}");
+}
+
+#[test]
 fn variables_of_kubernetes_services_and_docker_links_are_ignored() {
     let variables = [
         ("DEVFLOW_PORT", "tcp://10.0.0.11:3000"),

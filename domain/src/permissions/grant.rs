@@ -15,7 +15,8 @@ pub struct Grant {
 }
 
 impl Grant {
-    pub(crate) fn new(account: AccountId, rights: Rights) -> Self {
+    /// Creates a grant. One that is not read from the database is for work of the server itself.
+    pub fn new(account: AccountId, rights: Rights) -> Self {
         Self {
             account: Some(account),
             rights,

@@ -10,7 +10,8 @@ use crate::permissions::{Unit, Units, table};
 use crate::repositories::repository::{Row, State};
 use crate::repositories::service::{IS_BELOW_LIMIT, MAY_CREATE, creator_in, insert};
 use crate::repositories::{
-    Repositories, Repository, RepositoryName, RepositoryNameError, RepositoryVisibility,
+    Repositories, Repository, RepositoryCreated, RepositoryName, RepositoryNameError,
+    RepositoryVisibility,
 };
 use crate::{AccountId, CommitError, Failure, Namespace, RepositoryKey, social};
 
@@ -194,7 +195,9 @@ impl Repositories {
             asked.description,
         )
         .guarded(Guard::Rows(1));
-        match self.db.execute_raw(vec![update]).await {
+        let event = RepositoryCreated::new(asked.key);
+        let batch = self.with_event(vec![update], event).await?;
+        match self.db.execute_raw(batch).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => {
                 Err(CreateRepositoryError::NameTaken(asked.name.clone()))

@@ -3,7 +3,7 @@ use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::Failure;
 use crate::audit::Event;
-use crate::repositories::{Repositories, Repository};
+use crate::repositories::{Repositories, Repository, RepositoryDeleted};
 
 /// Why a repository was not deleted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -35,7 +35,9 @@ impl Repositories {
         let params = [time(self.db.now()), repository.key.into()];
         let mark = Statement::new(sql, params).guarded(Guard::Rows(1));
         let event = Event::for_repository("repository.delete", repository).statement(&self.db);
-        match self.db.execute_raw(vec![mark, event]).await {
+        let deleted = RepositoryDeleted::new(repository, self.db.now());
+        let batch = self.with_event(vec![mark, event], deleted).await?;
+        match self.db.execute_raw(batch).await {
             Ok(_) => {}
             Err(ExecuteError::Guard { .. }) => return Err(DeleteRepositoryError::NotFound),
             Err(error) => return Err(DbError::from(error).into()),

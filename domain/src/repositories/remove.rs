@@ -7,7 +7,7 @@ use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 use crate::audit::Event;
 use crate::repositories::removed::KIND;
 use crate::repositories::repository::MOVED_COLUMNS;
-use crate::repositories::{DeleteRepositoryError, Repositories, Repository};
+use crate::repositories::{DeleteRepositoryError, Repositories, Repository, RepositoryDeleted};
 
 impl Repositories {
     /// Removes a repository so that it can be had back for this long: nobody
@@ -46,7 +46,9 @@ impl Repositories {
             Statement::new(cancel_transfer, [key.into()]),
             Event::for_repository("repository.delete", repository).statement(&self.db),
         ];
-        match self.db.execute_raw(statements).await {
+        let deleted = RepositoryDeleted::new(repository, now);
+        let batch = self.with_event(statements, deleted).await?;
+        match self.db.execute_raw(batch).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => Err(DeleteRepositoryError::NotFound),
             Err(error) => Err(DbError::from(error).into()),

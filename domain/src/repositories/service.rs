@@ -11,7 +11,7 @@ use crate::permissions::{AccessLevel, Grant, Rights, granted_owners, table};
 use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
 use crate::repositories::visibility::{narrower_origin, rank_of};
-use crate::repositories::{PurgeStep, Repository};
+use crate::repositories::{PurgeStep, Repository, RepositoryCreated};
 use crate::{AccountId, Commits, Namespace, RepositoryKey, social};
 
 /// The repositories. Cheap to clone.
@@ -49,16 +49,18 @@ impl Repositories {
                    WHERE id = $2 AND state = 'creating'";
         let now = time(self.db.now());
         let is_active = "SELECT id FROM repositories WHERE id = $1 AND state = 'active'";
-        let results = self
-            .db
-            .execute_raw(vec![
-                Statement::new(hidden, [key.into()]),
-                copy_to_fork(key, "creating"),
-                Statement::new(sql, [now, key.into()]),
-                Statement::new(is_active, [key.into()]),
-            ])
-            .await?;
-        Ok(results.last().is_some_and(|found| !found.rows.is_empty()))
+        let statements = vec![
+            Statement::new(hidden, [key.into()]),
+            copy_to_fork(key, "creating"),
+            Statement::new(sql, [now, key.into()]),
+            Statement::new(is_active, [key.into()]),
+        ];
+        let last = statements.len() - 1;
+        let batch = self.with_event(statements, RepositoryCreated::new(key));
+        let results = self.db.execute_raw(batch.await?).await?;
+        Ok(results
+            .get(last)
+            .is_some_and(|found| !found.rows.is_empty()))
     }
 
     /// Forgets a row whose group has no record and can get none.

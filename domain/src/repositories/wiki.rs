@@ -53,7 +53,7 @@ impl CreateWikiError {
 
 /// Maps a repository's storage id to its wiki's and back, within the slot. Stored data depends on
 /// this mapping, so it must never change.
-pub(crate) fn wiki_counterpart(mut id: RepositoryId) -> RepositoryId {
+pub fn wiki_counterpart(mut id: RepositoryId) -> RepositoryId {
     for byte in &mut id.0[8..] {
         *byte = !*byte;
     }

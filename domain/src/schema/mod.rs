@@ -29,6 +29,7 @@ const STEPS: &[(&str, &str)] = &[
     ("quotas", include_str!("quotas.sql")),
     ("security", include_str!("security.sql")),
     ("collaboration", include_str!("collaboration.sql")),
+    ("module_secrets", include_str!("module_secrets.sql")),
 ];
 
 /// All migrations, in order.

@@ -1,4 +1,4 @@
-//! Encryption of secret columns: SSH host keys, the token-signing secret and TOTP seeds.
+//! Encryption of secrets: SSH host keys, the token-signing secret, TOTP seeds and those of modules.
 //!
 //! The keys are outside the database, which records only the id of the current one. A process
 //! encrypts with that key or not at all, so frontends cannot diverge. Without a recorded key, as
@@ -6,6 +6,7 @@
 //! key never changes what the key encrypted.
 
 mod host_keys;
+mod modules;
 mod rotate;
 mod service;
 #[cfg(test)]

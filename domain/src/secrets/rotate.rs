@@ -26,6 +26,8 @@ pub struct Rotation {
     pub replaced_host_keys: u64,
     /// TOTP seeds that could not be decrypted and stay as they are.
     pub unreadable_seeds: u64,
+    /// Secrets of modules that could not be decrypted and stay as they are.
+    pub unreadable_module_secrets: u64,
 }
 
 /// An error from a rotation, which can be run again.
@@ -65,6 +67,7 @@ impl Secrets {
         batch.push(event.statement(&self.db));
         self.db.execute(batch).await?;
         rotation.unreadable_seeds = self.rotate_seeds(&key).await?;
+        rotation.unreadable_module_secrets = self.rotate_module_secrets(&key).await?;
         Ok(rotation)
     }
 
@@ -77,6 +80,11 @@ impl Secrets {
         };
         for stored in self.host_key_rows().await?.values() {
             count(stored);
+        }
+        let mut rows = self.module_secrets_after(None).await?;
+        while !rows.is_empty() {
+            rows.iter().for_each(|(_, _, stored)| count(stored));
+            rows = self.module_secrets_after(rows.last()).await?;
         }
         let mut after = AccountId(0);
         loop {

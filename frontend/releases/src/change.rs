@@ -8,6 +8,7 @@ use platform_db::{Batch, Guard, Statement, sql};
 use platform_jobs::Event as _;
 
 use crate::error::ReleaseError;
+use crate::event::{ReleaseAction, ReleaseChanged};
 use crate::limits::{NAME_BYTES, NOTES_BYTES, TITLE_CHARS};
 use crate::release::{Release, ReleaseId, Scope, Selector};
 use crate::store::ReleaseStore;
@@ -119,6 +120,11 @@ impl ReleaseStore {
             };
             published.publish(&self.db, &mut batch)?;
         }
+        let action = match is_publication {
+            true => ReleaseAction::Published,
+            false => ReleaseAction::Updated,
+        };
+        self.announce(repository, action, &release, &mut batch)?;
         match self.db.execute(batch).await {
             Ok(_) => Ok(release),
             Err(error) if error.failed_guard().is_some() => Err(ReleaseError::Changed),
@@ -163,7 +169,22 @@ impl ReleaseStore {
         batch.push(sql!("DELETE FROM releases WHERE id = $1", release.id));
         batch.push(recount(repository.key));
         batch.push(event("release.delete", repository, release).statement(&self.db));
+        self.announce(repository, ReleaseAction::Deleted, release, &mut batch)?;
         self.db.execute(batch).await.map(drop)
+    }
+
+    /// Publishes the event of a change, unless the release is a draft.
+    fn announce(
+        &self,
+        repository: &Repository,
+        action: ReleaseAction,
+        release: &Release,
+        batch: &mut Batch,
+    ) -> Result<(), DbError> {
+        if release.is_draft {
+            return Ok(());
+        }
+        ReleaseChanged::new(repository.key, action, release).publish(&self.db, batch)
     }
 }
 

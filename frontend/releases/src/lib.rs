@@ -11,6 +11,7 @@ mod context;
 mod details;
 mod downloads;
 mod error;
+mod event;
 mod limits;
 mod notes;
 mod pages;
@@ -33,6 +34,8 @@ use platform_db::Schema;
 use platform_jobs::Registry;
 use utoipa_axum::router::OpenApiRouter;
 
+pub use crate::api::model::Release;
+pub use crate::event::{ReleaseAction, ReleaseChanged};
 use crate::store::ReleaseStore;
 
 /// The releases module.
@@ -48,11 +51,7 @@ impl ReleasesModule {
         state.forge.quotas.add_source(upload::USAGE);
         Self {
             state: Arc::clone(state),
-            store: ReleaseStore {
-                db: state.forge.db.clone(),
-                blobs: state.forge.blobs.clone(),
-                downloads: Arc::default(),
-            },
+            store: ReleaseStore::new(state),
         }
     }
 }

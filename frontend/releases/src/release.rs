@@ -4,7 +4,7 @@ use domain::{AccountId, DbError, Page, Repository, RepositoryKey, Slice};
 use frontend_core::request::encode_path;
 use platform_db::{SqlBuilder, Statement, id_type, sql};
 use runtime::Timestamp;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::error::ReleaseError;
 use crate::store::ReleaseStore;
@@ -15,7 +15,7 @@ id_type! {
 }
 
 /// A release. It names its tag, so it follows the tag when that is moved.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Release {
     pub(crate) id: ReleaseId,
     pub(crate) tag: String,

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use frontend_core::AppState;
 use platform_blobs::Blobs;
 use platform_db::Db;
 
@@ -13,4 +14,14 @@ pub(crate) struct ReleaseStore {
     pub(crate) db: Db,
     pub(crate) blobs: Blobs,
     pub(crate) downloads: Arc<PendingDownloads>,
+}
+
+impl ReleaseStore {
+    pub(crate) fn new(state: &AppState) -> Self {
+        Self {
+            db: state.forge.db.clone(),
+            blobs: state.forge.blobs.clone(),
+            downloads: Arc::default(),
+        }
+    }
 }

@@ -21,6 +21,8 @@ use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use utoipa_axum::router::OpenApiRouter;
 
+pub use name::title_of_file;
+
 /// The wiki module.
 #[derive(Debug)]
 pub struct WikiModule;

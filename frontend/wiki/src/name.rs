@@ -84,7 +84,7 @@ fn strip_extension(name: &str) -> Option<&str> {
 }
 
 /// Returns the title of the page in a file, or `None` if the file is not a page.
-pub(crate) fn title_of_file(path: &str) -> Option<String> {
+pub fn title_of_file(path: &str) -> Option<String> {
     let name = unmark(strip_extension(path.rsplit('/').next()?)?);
     let decoded = percent_decode_str(&name).decode_utf8();
     let title = decoded.map_or_else(|_| name.to_string(), Cow::into_owned);

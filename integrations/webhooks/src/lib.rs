@@ -9,7 +9,7 @@ pub struct WebhooksModule;
 
 impl WebhooksModule {
     /// Creates the module.
-    pub fn new(_reviews: &Reviews) -> Self {
+    pub fn new(_reviews: &Reviews, _client: platform_outbound::HttpClient) -> Self {
         Self
     }
 }

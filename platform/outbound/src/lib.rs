@@ -1,9 +1,18 @@
-//! Outbound calls: mail over SMTP.
+//! Outbound calls: HTTP requests, and mail over SMTP.
+//!
+//! Every request to an address that a user chose goes through [`HttpClient`]. It refuses addresses
+//! that are not public, after DNS and after each redirect, unless `outbound.allow` lists them.
 //!
 //! A [`Mailer`] makes one delivery attempt. Callers send from a job, which supplies the retries.
 
+mod client;
 mod config;
 mod mailer;
 
+pub use client::{
+    HttpClient, HttpError, HttpRequest, HttpResponse, Networks, OutboundConfig,
+    OutboundConfigError, Proxies, RefusedAddress,
+};
 pub use config::{Encryption, MailConfig, MailConfigError, Password};
 pub use mailer::{Mail, Mailer, SendError};
+pub use url::Url;

@@ -15,7 +15,7 @@ use crate::cli::SecretsCommand;
 use crate::config::Config;
 
 /// The reminder after a backup.
-pub(super) const BACKUP_NOTE: &str = "a backup does not contain the encryption key, which SSH host keys and two-factor codes need after a restore: keep a copy of the file that `devflow admin secrets status` names";
+pub(super) const BACKUP_NOTE: &str = "a backup does not contain the encryption key, which SSH host keys, two-factor codes and webhook secrets need after a restore: keep a copy of the file that `devflow admin secrets status` names";
 
 /// An operation with the caller's keys, in the form that the admin socket carries.
 #[derive(Serialize, Deserialize)]
@@ -104,7 +104,7 @@ pub(super) async fn print_needed_key(forge: &Forge) -> anyhow::Result<()> {
             "its secrets need the encryption key {id}: copy the original secrets.key into the data directory (in a cluster, into identity/ of every frontend), or set secrets.key_file"
         );
         println!(
-            "without it, SSH presents temporary host keys and two-factor sign-in needs recovery codes; everything else works"
+            "without it, SSH presents temporary host keys, two-factor sign-in needs recovery codes and webhooks need their secrets again; everything else works"
         );
     }
     Ok(())
@@ -175,6 +175,13 @@ async fn rotate(forge: &Forge, file: &Path, accept_loss: bool) -> anyhow::Result
             text,
             "\n{} two-factor seeds cannot be decrypted: their users need a recovery code or `devflow admin user reset-two-factor`",
             rotation.unreadable_seeds
+        )?;
+    }
+    if rotation.unreadable_module_secrets > 0 {
+        write!(
+            text,
+            "\n{} webhook secrets cannot be decrypted: their owners must enter them again",
+            rotation.unreadable_module_secrets
         )?;
     }
     Ok(text)

@@ -1,7 +1,7 @@
 //! REST routes for releases and their assets, as in Gitea's API.
 
 mod assets;
-mod model;
+pub(crate) mod model;
 mod releases;
 
 use std::sync::Arc;

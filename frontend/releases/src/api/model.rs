@@ -53,7 +53,7 @@ impl Attachment {
 
 /// A release.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct Release {
+pub struct Release {
     id: i64,
     tag_name: String,
     target_commitish: String,
@@ -75,7 +75,7 @@ pub(super) struct Release {
 }
 
 impl Release {
-    pub(super) fn new(details: Details, repository: &Repository, base: &BaseUrl) -> Self {
+    pub(crate) fn new(details: Details, repository: &Repository, base: &BaseUrl) -> Self {
         let (release, root) = (details.release, base.as_str());
         let url = format!(
             "{root}/api/v1/repos/{}/releases/{}",

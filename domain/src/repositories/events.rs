@@ -1,0 +1,91 @@
+//! The events of a repository's creation and deletion.
+
+use platform_db::{Batch, DbError, Statement, sql};
+use platform_jobs::Event;
+use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
+use storage_node_api::RepositoryId;
+use storage_node_api::metadata::QueryError;
+
+use crate::audit::Actor;
+use crate::repositories::{Repositories, Repository};
+use crate::{AccountId, RepositoryKey};
+
+/// A new repository or fork became visible. The event may be published more than once.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RepositoryCreated {
+    /// The repository.
+    pub repository: RepositoryKey,
+    /// The user who created it; `None` if the server finished an interrupted creation.
+    pub actor: Option<AccountId>,
+}
+
+impl Event for RepositoryCreated {
+    const NAME: &'static str = "repository.created";
+}
+
+impl RepositoryCreated {
+    pub(super) fn new(repository: RepositoryKey) -> Self {
+        let actor = Actor::current().account;
+        Self { repository, actor }
+    }
+}
+
+/// A repository was deleted. The event describes it, because its row may be gone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RepositoryDeleted {
+    /// The repository.
+    pub repository: RepositoryKey,
+    /// The user who deleted it.
+    pub actor: Option<AccountId>,
+    /// When it was deleted.
+    pub time: Timestamp,
+    /// Its owner.
+    pub owner: AccountId,
+    /// Its name.
+    pub name: String,
+    /// Its id in the storage tier.
+    pub storage: RepositoryId,
+    /// Whether it was private or internal.
+    pub is_private: bool,
+    /// When it was created.
+    pub created: Timestamp,
+}
+
+impl Event for RepositoryDeleted {
+    const NAME: &'static str = "repository.deleted";
+}
+
+impl RepositoryDeleted {
+    pub(super) fn new(repository: &Repository, time: Timestamp) -> Self {
+        Self {
+            repository: repository.key,
+            actor: Actor::current().account,
+            time,
+            owner: repository.owner.id,
+            name: repository.name.clone(),
+            storage: repository.storage,
+            is_private: repository.is_private(),
+            created: repository.created,
+        }
+    }
+}
+
+impl Repositories {
+    /// Returns a batch of the statements followed by the event. The event is left out if it has no
+    /// subscriber, or while an upgrade delays the job tables.
+    pub(super) async fn with_event<E: Event>(
+        &self,
+        statements: Vec<Statement>,
+        event: E,
+    ) -> Result<Batch, DbError> {
+        let mut batch = Batch::from(statements);
+        let query = "SELECT id FROM event_subscriptions WHERE event = $1 LIMIT 1";
+        match self.db.fetch_optional::<i64>(sql!(query, E::NAME)).await {
+            Ok(Some(_)) => event.publish(&self.db, &mut batch)?,
+            Ok(None) | Err(DbError::Query(QueryError::BadStatement { .. })) => {}
+            Err(error) => return Err(error),
+        }
+        Ok(batch)
+    }
+}
