@@ -174,6 +174,7 @@ impl Sender {
             to,
             subject: subject.to_owned(),
             body: format!("Hello,\n\n{text}\n\n-- \nDevFlow Code, {}\n", self.url),
+            ..Mail::default()
         }
     }
 }

@@ -15,7 +15,7 @@ use runtime::Runtime;
 use crate::{Encryption, MailConfig, MailConfigError};
 
 /// A plain-text message to one recipient.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Mail {
     /// The recipient's address.
     pub to: String,
@@ -23,6 +23,12 @@ pub struct Mail {
     pub subject: String,
     /// The text.
     pub body: String,
+    /// The `Message-ID`, without the sender's domain. By default it is random.
+    pub id: Option<String>,
+    /// The [`id`](Self::id) of the first mail of the thread that this one continues.
+    pub in_reply_to: Option<String>,
+    /// The URL that ends such mail when it receives a POST request (RFC 8058).
+    pub unsubscribe_url: Option<String>,
 }
 
 /// An error from a delivery attempt.
@@ -121,15 +127,35 @@ impl Mailer {
         let to = to.map_err(|_| SendError::Recipient(mail.to.clone()))?;
         let domain = self.from.email.domain();
         let now = Duration::from_millis(runtime.clock.now().millis());
-        // RFC 3834: out-of-office responders do not answer such mail.
-        let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
-        Message::builder()
+        let random_id = || format!("{:032x}", runtime.random.id128());
+        let id = mail.id.clone().unwrap_or_else(random_id);
+        let mut headers = vec![
+            ("Message-ID", format!("<{id}@{domain}>")),
+            // RFC 3834: out-of-office responders do not answer such mail.
+            ("Auto-Submitted", "auto-generated".to_owned()),
+        ];
+        if let Some(first) = &mail.in_reply_to {
+            headers.extend(
+                ["In-Reply-To", "References"].map(|name| (name, format!("<{first}@{domain}>"))),
+            );
+        }
+        if let Some(url) = &mail.unsubscribe_url {
+            headers.push(("List-Unsubscribe", format!("<{url}>")));
+            headers.push((
+                "List-Unsubscribe-Post",
+                "List-Unsubscribe=One-Click".to_owned(),
+            ));
+        }
+        let mut message = Message::builder();
+        for (name, value) in headers {
+            let name = HeaderName::new_from_ascii_str(name);
+            message = message.raw_header(HeaderValue::new(name, value));
+        }
+        message
             .from(self.from.clone())
             .to(to.into())
             .subject(mail.subject.replace(char::is_control, " "))
             .date(SystemTime::UNIX_EPOCH + now)
-            .message_id(Some(format!("<{:032x}@{domain}>", runtime.random.id128())))
-            .raw_header(HeaderValue::new(automatic, "auto-generated".to_owned()))
             .header(ContentType::TEXT_PLAIN)
             .body(mail.body.clone())
             .map_err(SendError::Message)
@@ -178,6 +204,7 @@ mod tests {
             to: to.to_owned(),
             subject: subject.to_owned(),
             body: "Hello".to_owned(),
+            ..Mail::default()
         }
     }
 

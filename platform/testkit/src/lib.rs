@@ -11,6 +11,7 @@ pub mod http;
 pub mod openapi;
 pub mod pulls;
 mod server;
+pub mod smtp;
 
 pub use browser::Browser;
 pub use forge::{PASSWORD, Server, TestForge, manual_clock};

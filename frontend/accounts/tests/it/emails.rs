@@ -2,10 +2,10 @@
 
 use domain::Viewer;
 use platform_testkit::api::{call, send};
+use platform_testkit::smtp::Sink;
 use platform_testkit::{Browser, TestForge};
 use serde_json::{Value, json};
 
-use crate::smtp::Sink;
 use crate::support::{ACCOUNT, assert_page, audited, column, get};
 
 const ADD: &str = "/user/settings/account/email";

@@ -7,11 +7,11 @@ use frontend_core::config::{Config, ConfigError};
 use platform_db::sql;
 use platform_outbound::{Encryption, Mail, MailConfig, Mailer, Password};
 use platform_testkit::api::{listed, send};
+use platform_testkit::smtp::{PUBLIC_URL, Sink};
 use platform_testkit::{Browser, PASSWORD, Request, Response, TestForge};
 use runtime::Runtime;
 use serde_json::json;
 
-use crate::smtp::{PUBLIC_URL, Sink};
 use crate::support::{ACCOUNT, assert_page, audited, texts};
 
 const FORGOT: &str = "/user/forgot_password";
@@ -32,6 +32,7 @@ async fn deliver(config: &MailConfig) -> Result<(), String> {
         to: "alice@example.org".to_owned(),
         subject: "Grüße\r\nBcc: bob@example.org".to_owned(),
         body: "one\n.\nzwölf\n".to_owned(),
+        ..Mail::default()
     };
     let mailer = Mailer::new(config).unwrap().unwrap();
     let sent = mailer.send(&Runtime::real(), &mail).await;

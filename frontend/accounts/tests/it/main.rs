@@ -8,5 +8,4 @@ mod mail;
 mod names;
 mod settings;
 mod sign_up;
-mod smtp;
 mod support;

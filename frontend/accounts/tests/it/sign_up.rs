@@ -3,10 +3,10 @@
 use domain::limits::INVITATION_LIFE;
 use domain::organizations::Role;
 use platform_testkit::api::send;
+use platform_testkit::smtp::Sink;
 use platform_testkit::{Browser, Response, TestForge};
 use serde_json::json;
 
-use crate::smtp::Sink;
 use crate::support::{
     ACCOUNT, assert_page, audited, column, credentials, get, organization, quoted, texts,
 };

@@ -36,6 +36,7 @@ class Handler:
             "from": message["From"],
             "subject": message["Subject"],
             "body": message.get_content(),
+            "headers": {name.lower(): str(value).strip() for name, value in message.items()},
         }
         print(json.dumps(mail), flush=True)
         return "250 OK"

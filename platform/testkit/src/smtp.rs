@@ -1,41 +1,54 @@
 //! A real SMTP server, and a forge that sends mail through it.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Stdio;
 
-use frontend_core::config::Config;
+use frontend::Config;
 use platform_outbound::{Encryption, MailConfig, Password};
-use platform_testkit::{TestForge, manual_clock};
 use runtime::ManualClock;
 use serde::Deserialize;
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 
-pub(crate) const PUBLIC_URL: &str = "http://code.example.org";
+use crate::{TestForge, manual_clock};
 
+/// The public URL of a forge that sends mail.
+pub const PUBLIC_URL: &str = "http://code.example.org";
+
+/// A mail that the server accepted.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Received {
-    pub(crate) to: String,
-    pub(crate) from: String,
-    pub(crate) subject: String,
-    pub(crate) body: String,
+pub struct Received {
+    /// The recipients of the envelope.
+    pub to: String,
+    /// The sender.
+    pub from: String,
+    /// The decoded subject.
+    pub subject: String,
+    /// The decoded text.
+    pub body: String,
+    /// All header fields, by their lower-case names.
+    pub headers: BTreeMap<String, String>,
 }
 
 impl Received {
     /// Returns the path and query of the first link, which must begin with the public URL.
-    pub(crate) fn link(&self) -> &str {
+    pub fn link(&self) -> &str {
         let url = self.body.lines().find(|line| line.starts_with("http"));
         url.unwrap().strip_prefix(PUBLIC_URL).unwrap()
     }
 
-    pub(crate) fn code(&self) -> &str {
+    /// Returns the `code` parameter of the first link.
+    pub fn code(&self) -> &str {
         self.link().split_once("?code=").unwrap().1
     }
 }
 
-pub(crate) struct Sink {
-    pub(crate) config: MailConfig,
+/// An SMTP server on loopback.
+pub struct Sink {
+    /// The settings for sending mail to it.
+    pub config: MailConfig,
     lines: Lines<BufReader<ChildStdout>>,
     _process: Child,
     _files: TempDir,
@@ -44,7 +57,7 @@ pub(crate) struct Sink {
 impl Sink {
     /// Starts the server, or reports the test as skipped.
     #[expect(clippy::print_stdout, reason = "the test runner reads this line")]
-    pub(crate) async fn start(encryption: &str) -> Option<Self> {
+    pub async fn start(encryption: &str) -> Option<Self> {
         if !Path::new("/usr/lib/python3/dist-packages/aiosmtpd").exists() {
             println!("SKIPPED: python3-aiosmtpd is not installed");
             return None;
@@ -90,7 +103,7 @@ impl Sink {
     }
 
     /// Starts a forge with a manual clock that sends mail to this server.
-    pub(crate) async fn forge(&self, change: fn(&mut Config)) -> (TestForge, ManualClock) {
+    pub async fn forge(&self, change: fn(&mut Config)) -> (TestForge, ManualClock) {
         let (runtime, clock) = manual_clock();
         let forge = TestForge::builder().runtime(runtime).start_with(|config| {
             config.public_url = Some(PUBLIC_URL.to_owned());
@@ -101,14 +114,14 @@ impl Sink {
     }
 
     /// Returns the oldest mail that was not read yet.
-    pub(crate) async fn next(&mut self) -> Received {
+    pub async fn next(&mut self) -> Received {
         let line =
             tokio::time::timeout(std::time::Duration::from_secs(120), self.lines.next_line());
         serde_json::from_str(&line.await.expect("no mail").unwrap().unwrap()).unwrap()
     }
 
     /// Runs the forge's jobs and returns the oldest unread mail, which must be for `to`.
-    pub(crate) async fn receive(&mut self, forge: &TestForge, to: &str) -> Received {
+    pub async fn receive(&mut self, forge: &TestForge, to: &str) -> Received {
         forge.run_jobs().await;
         let mail = self.next().await;
         assert_eq!(mail.to, to, "{mail:?}");
