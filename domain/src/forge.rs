@@ -10,8 +10,10 @@ use storage_node_api::{DedupDomain, ReadPoint, Storage};
 use crate::avatars::PurgeAvatar;
 use crate::gpg_keys::GpgKeys;
 use crate::lfs::PurgeLfs;
+use crate::protection::ProtectedBranches;
 use crate::quotas::{QuotaDefaults, Quotas};
 use crate::secrets::{Keyring, Secrets};
+use crate::statuses::Statuses;
 use crate::two_factor::TwoFactor;
 use crate::{
     Accounts, Commits, Keys, Leases, Lfs, Organizations, PasswordCost, PushCertificates,
@@ -45,6 +47,10 @@ pub struct Forge {
     pub quotas: Quotas,
     /// Their repositories.
     pub repositories: Repositories,
+    /// The statuses of commits.
+    pub statuses: Statuses,
+    /// Which branches are protected.
+    pub protected_branches: ProtectedBranches,
     /// What people signed when they pushed.
     pub push_certificates: PushCertificates,
     /// Work that one process at a time should do.
@@ -78,6 +84,8 @@ impl Forge {
             quotas: Quotas::new(db.clone()),
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
+            statuses: Statuses::new(db.clone()),
+            protected_branches: ProtectedBranches::default(),
             repositories,
             blobs,
             db,

@@ -28,6 +28,7 @@ pub mod lfs;
 pub mod limits;
 pub mod organizations;
 pub mod permissions;
+pub mod protection;
 mod push_certificates;
 pub mod quotas;
 pub mod repositories;
@@ -35,6 +36,7 @@ mod schema;
 mod search;
 pub mod secrets;
 pub mod social;
+pub mod statuses;
 #[cfg(test)]
 mod testing;
 pub mod tokens;

@@ -210,3 +210,21 @@ pub const BLOCK_NOTE: usize = 255;
 
 /// How long activity is kept.
 pub const ACTIVITY_RETENTION: Duration = Duration::from_secs(366 * 24 * 3600);
+
+/// The most characters of a commit status's context.
+pub const STATUS_CONTEXT: usize = 255;
+
+/// The most characters of a commit status's description.
+pub const STATUS_DESCRIPTION: usize = 1024;
+
+/// The most statuses of one commit, superseded ones included.
+pub const STATUSES_PER_COMMIT: u32 = 10_000;
+
+/// The most status contexts of one commit.
+pub const STATUS_CONTEXTS_PER_COMMIT: u32 = 1000;
+
+/// Commits whose statuses one query combines.
+pub const STATUS_COMMITS_PER_QUERY: usize = 200;
+
+/// The latest statuses of a repository from which contexts are suggested.
+pub const RECENT_STATUSES: u32 = 500;

@@ -167,7 +167,7 @@ impl Repositories {
         Ok(Progress::Done)
     }
 
-    /// Detaches forks and deletes push certificates and grants, about [`DELETE_BATCH`] of each.
+    /// Detaches forks and deletes push certificates, statuses and grants, about [`DELETE_BATCH`] of each.
     async fn erase_dependents(&self, key: RepositoryKey) -> Result<Progress, DbError> {
         let statements = [
             // A fork that is being created keeps its origin, by which its creation is known to have failed.
@@ -177,6 +177,8 @@ impl Repositories {
              (SELECT id FROM removed_repositories WHERE fork_of = $1 ORDER BY id LIMIT $2)",
             "DELETE FROM push_certificates WHERE request IN (SELECT request FROM push_certificates \
              WHERE repository_id = $1 ORDER BY created, request LIMIT $2)",
+            "DELETE FROM commit_statuses WHERE id IN (SELECT id FROM commit_statuses \
+             WHERE repository_id = $1 ORDER BY created, id LIMIT $2)",
             "DELETE FROM access WHERE repository_id = $1 AND account_id IN \
              (SELECT account_id FROM access WHERE repository_id = $1 LIMIT $2)",
         ];

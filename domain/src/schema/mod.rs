@@ -30,6 +30,7 @@ const STEPS: &[(&str, &str)] = &[
     ("security", include_str!("security.sql")),
     ("collaboration", include_str!("collaboration.sql")),
     ("module_secrets", include_str!("module_secrets.sql")),
+    ("statuses", include_str!("statuses.sql")),
 ];
 
 /// All migrations, in order.

@@ -5,6 +5,7 @@ mod content;
 mod limits;
 mod manage;
 mod pages;
+mod shared;
 
 use std::sync::Arc;
 
@@ -26,8 +27,9 @@ pub use content::{
 pub use manage::LicenseModule;
 pub use pages::{
     CodePage, commit_list, convert_hunk, diff_layout, go_import, load_file_diff, read_text,
-    render_comparison, render_diff, short_id,
+    render_comparison, render_diff, short_id, status_icon, status_rows,
 };
+pub use shared::{CommitSignatures, resolve_commit};
 
 /// The repositories module.
 #[derive(Debug)]

@@ -57,6 +57,7 @@ failing! {
     domain::repositories::TopicError,
     domain::repositories::TransferError,
     domain::social::SocialError,
+    domain::statuses::SetStatusError,
     domain::tokens::AuthenticateError,
     domain::tokens::CreateTokenError,
     domain::tokens::RevokeTokenError,

@@ -126,9 +126,15 @@ async fn to_models(
     });
     let (names, mut tips) = read.await?;
     attribute_tips(state, viewer, &mut tips).await?;
+    let names: Vec<_> = names.iter().map(String::as_str).collect();
+    let protections = state
+        .forge
+        .protected_branches
+        .describe(viewer, repo, &names);
+    let details = tips.into_iter().zip(protections.await?);
     let models = names
         .iter()
-        .zip(tips)
-        .map(|(name, tip)| Branch::new(name, tip, may_push));
+        .zip(details)
+        .map(|(name, (tip, protection))| Branch::new(name, tip, may_push, protection));
     Ok(models.collect())
 }

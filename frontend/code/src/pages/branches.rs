@@ -4,6 +4,8 @@ use std::cmp::Reverse;
 use std::sync::LazyLock;
 
 use axum::response::{IntoResponse, Response};
+use domain::protection::BranchProtection;
+use domain::statuses::StatusState;
 use frontend_core::error::public_message;
 use frontend_core::request::encode_path;
 use frontend_ui::components::{
@@ -26,6 +28,7 @@ use crate::content::{Expected, Revision, create_branch, delete_branch};
 use crate::limits::{CACHED_DIVERGENCES, MAX_SUGGESTED_REFS};
 use crate::pages::compare::compare_url;
 use crate::pages::context::{CodePage, WritePage};
+use crate::pages::status::status_link;
 use crate::pages::summary::CommitSummary;
 use crate::pages::toolbar::{BRANCHES, ref_names};
 
@@ -46,6 +49,8 @@ struct Branch {
     tip: CommitSummary,
     /// The commits behind and ahead of the default branch.
     divergence: Option<[usize; 2]>,
+    protection: Option<BranchProtection>,
+    status: Option<StatusState>,
 }
 
 /// `GET /{owner}/{repo}/branches`: lists the default branch, then the others by their last commit.
@@ -143,7 +148,8 @@ async fn respond(
         });
         Ok((shown.collect::<Result<Vec<_>, _>>()?, dated.len()))
     });
-    let (branches, total) = read.await?;
+    let (mut branches, total) = read.await?;
+    add_protection_and_status(page, &mut branches).await?;
     let accounts = page
         .accounts(
             branches
@@ -166,6 +172,25 @@ async fn respond(
         (pager.links(total as u64))
     };
     Ok((errors.status(), page.render("Branches", content).await?).into_response())
+}
+
+async fn add_protection_and_status(
+    page: &CodePage,
+    branches: &mut [Branch],
+) -> Result<(), PageError> {
+    let (forge, viewer) = (&page.visitor.state().forge, &page.visitor.viewer);
+    let names: Vec<_> = branches.iter().map(|it| it.name.as_str()).collect();
+    let tips: Vec<_> = branches.iter().map(|branch| branch.tip.id).collect();
+    let protections = forge
+        .protected_branches
+        .describe(viewer, &page.repo, &names);
+    let protections = protections.await?;
+    let states = forge.statuses.combined(page.repo.key, &tips).await?;
+    for (branch, protection) in branches.iter_mut().zip(protections) {
+        branch.protection = protection;
+        branch.status = states.get(&branch.tip.id).copied();
+    }
+    Ok(())
 }
 
 fn creation_form(page: &CodePage, form: &BranchForm, errors: &Errors) -> Markup {
@@ -200,6 +225,8 @@ impl Branch {
             name: branch.name.as_branch().unwrap_or_default().to_owned(),
             tip: CommitSummary::read(services.objects(), &branch.id)?,
             divergence: default.map(count).transpose()?,
+            protection: None,
+            status: None,
         })
     }
 
@@ -212,6 +239,10 @@ impl Branch {
                         a.name.mono href={ (page.url) "/src/branch/" (encode_path(name)) } { (name) }
                         (copy_button("Copy the branch name", name))
                         @if name == default { (badge(Tone::Neutral, "Default")) }
+                        @if let Some(protection) = &self.protection {
+                            span title={ "By the rule " (protection.rule) } { (badge(Tone::Info, "Protected")) }
+                        }
+                        (status_link(&page.url, &self.tip.id, self.status.as_ref()))
                     }
                     div.meta {
                         span { (self.tip.author.render(accounts)) " " (relative_seconds(&page.visitor, self.tip.time)) }
@@ -223,7 +254,7 @@ impl Branch {
                     (Button::link("Compare", compare_url(page, default, name)).small())
                     @if let Some(button) = page.pull_request_button(default, name).filter(|_| ahead > 0) { (button.small()) }
                 }
-                @if name != default && page.can_write() {
+                @if name != default && page.can_write() && self.protection.as_ref().is_none_or(|it| it.may_delete) {
                     (Confirm::new(&page.visitor, format!("{}/branches/delete", page.url), "Delete branch")
                         .message(html! { "Commits that only " code { (name) } " contains may be lost." })
                         .hidden("name", name)

@@ -18,6 +18,7 @@ use crate::content::{
 use crate::pages::context::CodePage;
 use crate::pages::diff;
 use crate::pages::location::{commit_url, short_id};
+use crate::pages::status::status_rows;
 use crate::pages::summary::{Person, signature_badge};
 
 /// `GET /{owner}/{repo}/commit/{id}`: shows a commit and its diff against the first parent. With
@@ -72,7 +73,7 @@ pub(super) async fn show(
 }
 
 /// Responds with a patch, or with the reason why there is none.
-pub(super) fn patch_response(patch: CommitPatch) -> Result<Response, PageError> {
+pub(crate) fn patch_response(patch: CommitPatch) -> Result<Response, PageError> {
     match patch {
         CommitPatch::Text(text) => Ok(CommitPatch::response(text)),
         CommitPatch::NotFound => Err(PageError::not_found()),
@@ -95,6 +96,8 @@ async fn details(
         .accounts(vec![author.email.as_str(), &committer.email])
         .await?;
     accounts.verify(&mut verification, &committer.email).await?;
+    let statuses = &page.visitor.state().forge.statuses;
+    let statuses = statuses.latest(page.repo.key, id).await?;
     let url = format!("{}/commit", page.url);
     Ok(html! {
         footer {
@@ -113,5 +116,6 @@ async fn details(
         }
         @if let Some(signer) = verification.verified_by() { footer.faint.small.wrap { "Signed by " (signer) } }
         @if let Some(problem) = verification.problem() { footer.faint.small { (problem) } }
+        @if !statuses.is_empty() { ul.list.commit-checks #checks aria-label="Checks" { (status_rows(&statuses, |_| html! {})) } }
     })
 }

@@ -14,9 +14,8 @@ use git_services::{Comparison, Services};
 use http::StatusCode;
 use maud::{Markup, Render, html};
 
-use crate::content::{CommitPatch, Expected, Revision, RevisionError, TreeNode, format_diff};
+use crate::content::{Expected, Revision, RevisionError};
 use crate::limits::{MAX_DISPLAYED_COMMITS, MAX_SUGGESTED_REFS};
-use crate::pages::commit::patch_response;
 use crate::pages::context::CodePage;
 use crate::pages::diff;
 use crate::pages::summary::commit_list;
@@ -83,15 +82,7 @@ pub(super) async fn show(
         .await?;
     let start = comparison.base.filter(|_| !is_direct).unwrap_or(from);
     if is_text {
-        let read = page.view.run(move |services| {
-            let [old, new] = [start, to].map(|commit| TreeNode::root(services.objects, &commit));
-            let Some((old, new)) = old?.zip(new?) else {
-                return Ok(CommitPatch::NotFound);
-            };
-            Ok(format_diff(services, Some(&old.id), &new.id)?
-                .map_or(CommitPatch::TooLarge, CommitPatch::Text))
-        });
-        return patch_response(read.await?);
+        return page.diff_text(start, to).await;
     }
     let content = match start == to {
         true => {

@@ -20,10 +20,12 @@ mod raw;
 mod routes;
 mod search;
 mod source;
+mod status;
 mod summary;
 mod tags;
 mod toolbar;
 
+pub(crate) use commit::patch_response;
 pub use compare::changes as render_comparison;
 pub use context::CodePage;
 pub use diff::{
@@ -33,4 +35,5 @@ pub use diff::{
 pub use go_import::go_import;
 pub use location::short_id;
 pub(crate) use routes::routes;
+pub use status::{status_icon, status_rows};
 pub use summary::commit_list;

@@ -15,6 +15,7 @@ use crate::api::{Accounts, Verification};
 use crate::content::read_decoded_commit;
 use crate::pages::context::CodePage;
 use crate::pages::location::{commit_url, short_id};
+use crate::pages::status::status_link;
 
 /// The most characters of a subject, name or address in a list.
 const MAX_CHARS: usize = 254;
@@ -135,6 +136,8 @@ pub async fn commit_list(
     ids: Vec<ObjectId>,
     path: &str,
 ) -> Result<Markup, PageError> {
+    let statuses = &page.visitor.state().forge.statuses;
+    let states = statuses.combined(page.repo.key, &ids).await?;
     let read = page.view.read(move |objects| {
         let read = |id: &ObjectId| {
             Ok((
@@ -166,6 +169,7 @@ pub async fn commit_list(
                                 strong { (commit.link(page)) }
                                 div.meta { span { (commit.author.render(&accounts)) " committed " (relative_seconds(&page.visitor, commit.time)) } }
                             }
+                            (status_link(&page.url, &commit.id, states.get(&commit.id)))
                             (signature_badge(verification))
                             (commit.id_link(page))
                             (copy_button("Copy the commit id", &commit.id.to_string()))

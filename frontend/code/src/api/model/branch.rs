@@ -1,3 +1,4 @@
+use domain::protection::BranchProtection;
 use frontend_core::time::rfc3339_at;
 use git_pack::Commit;
 use serde::Serialize;
@@ -12,12 +13,12 @@ pub(crate) struct Branch {
     name: String,
     commit: BranchCommit,
     protected: bool,
-    required_approvals: u64,
+    required_approvals: u32,
     enable_status_check: bool,
     status_check_contexts: Vec<String>,
     user_can_push: bool,
     user_can_merge: bool,
-    effective_branch_protection_name: &'static str,
+    effective_branch_protection_name: String,
 }
 
 /// The commit at the tip of a branch.
@@ -39,17 +40,24 @@ pub struct BranchCommit {
 }
 
 impl Branch {
-    pub(crate) fn new(name: &str, commit: BranchCommit, user_can_push: bool) -> Self {
+    pub(crate) fn new(
+        name: &str,
+        commit: BranchCommit,
+        may_write: bool,
+        protection: Option<BranchProtection>,
+    ) -> Self {
+        let rule = protection.as_ref();
+        let statuses = rule.and_then(|rule| rule.required_statuses.clone());
         Self {
             name: name.to_owned(),
             commit,
-            protected: false,
-            required_approvals: 0,
-            enable_status_check: false,
-            status_check_contexts: Vec::new(),
-            user_can_push,
-            user_can_merge: user_can_push,
-            effective_branch_protection_name: "",
+            protected: rule.is_some(),
+            required_approvals: rule.map_or(0, |rule| rule.required_approvals),
+            enable_status_check: statuses.is_some(),
+            status_check_contexts: statuses.unwrap_or_default(),
+            user_can_push: rule.map_or(may_write, |rule| rule.may_push),
+            user_can_merge: rule.map_or(may_write, |rule| rule.may_merge),
+            effective_branch_protection_name: protection.map(|it| it.rule).unwrap_or_default(),
         }
     }
 }
