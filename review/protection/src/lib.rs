@@ -1,18 +1,103 @@
-//! Branch and tag protection, and the routes of commit statuses.
+//! Branch and tag protection, the routes of commit statuses, and the settings page for merging.
+//!
+//! * [`Protection::branch_rule`] returns the [`BranchRule`] that applies to a branch: the first, by
+//!   priority, whose pattern matches. It dereferences to its [`BranchSettings`].
+//! * [`Protection::people`] loads the rights and teams of accounts, by which
+//!   [`BranchSettings::may_merge`], [`BranchSettings::counts_review`] and their like decide.
+//! * [`BranchSettings::required_checks`] compares a commit's statuses with the required ones.
+//! * [`Protection::violations`] finds unsigned commits, merge commits and changes of protected files.
+//! * A push check enforces the rules on every ref update. Approvals, statuses and the merge queue
+//!   are enforced by `review-merge`.
 
-use frontend_core::AppState;
-use frontend_core::Module;
+mod api;
+mod checks;
+mod edit;
+mod error;
+mod inspect;
+mod limits;
+mod pages;
+mod pattern;
+mod people;
+mod push;
+mod rule;
+mod settings;
+mod store;
+
 use std::sync::Arc;
 
-/// Branch and tag protection, and the routes of commit statuses.
+use axum::Router;
+use domain::repositories::PurgeStep;
+use domain::{DbError, Repository};
+use frontend_core::{AppState, Asset, Module, NavigationEntry};
+use git_store::PushCheck;
+use platform_db::Schema;
+use utoipa_axum::router::OpenApiRouter;
+
+pub use api::CommitStatus;
+pub use checks::RequiredCheck;
+pub use error::ProtectionError;
+pub use inspect::Violations;
+pub use people::{Allowlist, Person};
+pub use rule::{BranchRule, Rule, RuleId};
+pub use settings::BranchSettings;
+
+use crate::store::RuleStore;
+
+/// The rules of all repositories, and the module that enforces them. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Protection;
+pub struct Protection {
+    /// The frontend's shared services.
+    pub state: Arc<AppState>,
+    store: RuleStore,
+}
 
 impl Protection {
-    /// Creates the module.
-    pub fn new(_state: &Arc<AppState>) -> Self {
-        Self
+    /// Creates the service.
+    pub fn new(state: &Arc<AppState>) -> Self {
+        let db = state.forge.db.clone();
+        let store = RuleStore { db };
+        state.forge.protected_branches.set_source(store.clone());
+        let state = Arc::clone(state);
+        Self { state, store }
+    }
+
+    /// Returns the rule that applies to a branch, which is named without `refs/heads/`.
+    pub async fn branch_rule(
+        &self,
+        repository: &Repository,
+        branch: &str,
+    ) -> Result<Option<BranchRule>, DbError> {
+        let rules = self.store.rules(repository).await?;
+        Ok(rules.for_branch(branch).cloned())
     }
 }
 
-impl Module for Protection {}
+impl Module for Protection {
+    fn schema(&self) -> Option<Schema> {
+        Some(store::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes()
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes()
+    }
+
+    fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
+        vec![Arc::new(push::Enforcer(Arc::downgrade(&self.state)))]
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(self.store.clone())]
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        pages::navigation()
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(include_str!("pages/protection.css"))]
+    }
+}

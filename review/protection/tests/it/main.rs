@@ -1,1 +1,67 @@
-//! Tests.
+//! Tests of protection and commit statuses through git, REST and the pages.
+
+#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+mod pages;
+mod pushes;
+mod rules;
+mod statuses;
+
+use std::sync::{Arc, OnceLock};
+
+use frontend_releases::ReleasesModule;
+use frontend_wiki::WikiModule;
+use platform_testkit::pulls::Project;
+use platform_testkit::{TestForge, git};
+use review_protection::Protection;
+use runtime::Runtime;
+use serde_json::Value;
+use storage_node_api::Storage;
+
+async fn start() -> (Project, Protection) {
+    start_on(Arc::new(platform_testkit::storage(Runtime::real()))).await
+}
+
+async fn start_on(storage: Arc<dyn Storage>) -> (Project, Protection) {
+    let slot = Arc::new(OnceLock::new());
+    let filled = Arc::clone(&slot);
+    let builder = TestForge::builder().storage(storage).modules(move |state| {
+        let protection = Protection::new(state);
+        filled.get_or_init(|| protection.clone());
+        vec![
+            Box::new(protection),
+            Box::new(ReleasesModule::new(state)),
+            Box::new(WikiModule::new(state)),
+        ]
+    });
+    let project = Project::create(builder.start().await).await;
+    (project, slot.get().unwrap().clone())
+}
+
+async fn protect(project: &Project, rule: Value) -> Value {
+    let created = project.send("alice", "POST /branch_protections", rule, 201);
+    created.await.json()
+}
+
+/// Changes the rule for `main`.
+async fn change(project: &Project, fields: Value) {
+    let line = "PATCH /branch_protections/main";
+    project.send("alice", line, fields, 200).await;
+}
+
+/// Pushes over HTTP, and asserts that it is refused with this text, or accepted if that is empty.
+async fn push(project: &Project, user: &str, refspec: &str, refusal: &str) {
+    let url = project.forge.url(user, "alice/project.git");
+    expect(project, &["push", &url, refspec], refusal).await;
+}
+
+async fn expect(project: &Project, args: &[&str], refusal: &str) {
+    let output = git::run(&project.work, args).await;
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(
+        output.status.success(),
+        refusal.is_empty(),
+        "{args:?}: {said}"
+    );
+    assert!(said.contains(refusal), "{args:?}: {said}");
+}

@@ -1,0 +1,25 @@
+//! REST routes for rules and commit statuses, as in Gitea's API.
+
+mod branches;
+mod statuses;
+mod tags;
+
+use std::sync::Arc;
+
+use frontend_core::AppState;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub use statuses::CommitStatus;
+
+pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
+    OpenApiRouter::new()
+        .routes(routes!(branches::list, branches::create))
+        .routes(routes!(branches::reorder))
+        .routes(routes!(branches::get, branches::edit, branches::delete))
+        .routes(routes!(tags::list, tags::create))
+        .routes(routes!(tags::get, tags::edit, tags::delete))
+        .routes(routes!(statuses::list, statuses::create))
+        .routes(routes!(statuses::list_by_ref))
+        .routes(routes!(statuses::combined))
+}

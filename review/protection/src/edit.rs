@@ -1,0 +1,290 @@
+//! Creating, changing and deleting rules, for REST and the pages.
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use domain::audit::Event;
+use domain::{DbError, Repository};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::permission::{Administer, Repo};
+use http::request::Parts;
+use platform_db::{Batch, Guard, sql};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use utoipa::ToSchema;
+
+use crate::limits::RULES;
+use crate::pattern::Pattern;
+use crate::people::{ListChange, Names};
+use crate::rule::{Rules, Settings, TagRule};
+use crate::settings::BranchProtectionOption;
+use crate::store::RuleStore;
+use crate::{Allowlist, BranchRule, Protection, ProtectionError, Rule, RuleId};
+
+/// The fields of a tag rule. In a request, absent ones keep their value.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub(crate) struct TagProtectionOption {
+    /// The name of a tag, a pattern such as `v*`, or a regular expression between slashes.
+    name_pattern: Option<String>,
+    /// The users who may create, move and delete the tags.
+    whitelist_usernames: Option<Vec<String>>,
+    whitelist_teams: Option<Vec<String>>,
+}
+
+impl TagProtectionOption {
+    pub(crate) fn of(rule: &TagRule, names: &Names) -> Self {
+        Self {
+            name_pattern: Some(rule.pattern.clone()),
+            whitelist_usernames: Some(names.users(rule)),
+            whitelist_teams: Some(names.teams(rule)),
+        }
+    }
+}
+
+/// The rules of a repository. As an extractor it requires the permission to administer it.
+pub(crate) struct Editor {
+    pub(crate) repo: Repository,
+    pub(crate) rules: Rules,
+    pub(crate) store: RuleStore,
+}
+
+impl FromRequestParts<Arc<AppState>> for Editor {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        state: &Arc<AppState>,
+    ) -> Result<Self, ApiError> {
+        let repo = Repo::<Administer>::from_request_parts(parts, state).await?;
+        let db = state.forge.db.clone();
+        let (repo, store) = (repo.into_inner(), RuleStore { db });
+        let rules = store.rules(&repo).await?;
+        Ok(Self { repo, rules, store })
+    }
+}
+
+/// Finds a rule by its id.
+pub(crate) fn by_id<S>(rules: &[Rule<S>], id: RuleId) -> Result<&Rule<S>, ProtectionError> {
+    let found = rules.iter().find(|rule| rule.id == id);
+    found.ok_or(ProtectionError::NotFound)
+}
+
+impl Editor {
+    /// Returns a rule that is not stored yet, and comes after the others.
+    pub(crate) fn blank<S: Settings>(&self, others: &[Rule<S>]) -> Rule<S> {
+        let now = self.store.db.now();
+        Rule {
+            id: RuleId(self.store.db.new_id()),
+            pattern: String::new(),
+            priority: others.last().map_or(1, |it| it.priority.saturating_add(1)),
+            settings: S::default(),
+            created: now,
+            updated: now,
+            revision: 0,
+            compiled: Pattern::Name(String::new()),
+        }
+    }
+
+    /// Changes a branch rule, or creates one if `old` is `None`.
+    pub(crate) async fn save_branch_rule(
+        &self,
+        old: Option<&BranchRule>,
+        mut options: BranchProtectionOption,
+    ) -> Result<BranchRule, ProtectionError> {
+        self.check_writable()?;
+        let mut rule = (old.cloned()).unwrap_or_else(|| self.blank(&self.rules.branches));
+        let former = options.branch_name.take().filter(|_| old.is_none());
+        let pattern = options.rule_name.take().filter(|it| !it.is_empty());
+        set_pattern(&mut rule, pattern.or(former))?;
+        if rule.pattern.starts_with("refs/heads/") || rule.pattern.contains(' ') {
+            let message = "name one branch or pattern, without spaces and without refs/heads/";
+            return Err(ProtectionError::invalid("rule_name", message));
+        }
+        rule.priority = (options.priority.filter(|it| *it > 0)).unwrap_or(rule.priority);
+        for change in options.apply(&mut rule.settings) {
+            self.store.change_list(&self.repo, change).await?;
+        }
+        rule.settings.normalize()?;
+        self.save(old, rule).await
+    }
+
+    /// Changes a tag rule, or creates one if `old` is `None`.
+    pub(crate) async fn save_tag_rule(
+        &self,
+        old: Option<&TagRule>,
+        options: TagProtectionOption,
+    ) -> Result<TagRule, ProtectionError> {
+        self.check_writable()?;
+        let mut rule = old.cloned().unwrap_or_else(|| self.blank(&self.rules.tags));
+        set_pattern(&mut rule, options.name_pattern)?;
+        let change = ListChange {
+            list: &mut rule.settings,
+            users: ("whitelist_usernames", options.whitelist_usernames),
+            teams: ("whitelist_teams", options.whitelist_teams),
+        };
+        self.store.change_list(&self.repo, change).await?;
+        self.save(old, rule).await
+    }
+
+    async fn save<S: Settings>(
+        &self,
+        old: Option<&Rule<S>>,
+        mut rule: Rule<S>,
+    ) -> Result<Rule<S>, ProtectionError> {
+        let db = &self.store.db;
+        rule.updated = db.now();
+        let mut batch = Batch::new();
+        batch.push(match old {
+            None => self.store.insert(&self.repo, &rule),
+            Some(old) => sql!(
+                "UPDATE protection_rules SET pattern = $1, priority = $2, settings = $3, \
+                 updated = $4, revision = revision + 1 WHERE id = $5 AND revision = $6",
+                rule.pattern,
+                rule.priority,
+                json!(rule.settings).to_string(),
+                rule.updated,
+                old.id,
+                old.revision
+            )
+            .guarded(Guard::Rows(1)),
+        });
+        let excess = "SELECT id FROM protection_rules WHERE repository_id = $1 AND kind = $2 \
+                      ORDER BY pattern LIMIT 1 OFFSET $3";
+        let excess = sql!(excess, self.repo.key, S::KIND, RULES);
+        let excess = batch.push(excess.guarded(Guard::Rows(0)));
+        let action = S::ACTIONS[usize::from(old.is_some())];
+        let event = self
+            .event(action, &rule)
+            .detail("changes", changes(old, &rule));
+        batch.push(event.statement(db));
+        match db.execute(batch).await {
+            Ok(_) => Ok(rule),
+            Err(error) if error.failed_guard() == Some(excess) => {
+                Err(ProtectionError::TooManyRules)
+            }
+            Err(error) if error.failed_guard().is_some() => Err(ProtectionError::Changed),
+            Err(error) if error.failed_constraint().is_some() => {
+                Err(ProtectionError::Exists(rule.pattern))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    pub(crate) async fn delete<S: Settings>(&self, rule: &Rule<S>) -> Result<(), ProtectionError> {
+        self.check_writable()?;
+        let delete = sql!("DELETE FROM protection_rules WHERE id = $1", rule.id);
+        let event = self.event(S::ACTIONS[2], rule).statement(&self.store.db);
+        self.store.db.execute(vec![delete, event]).await?;
+        Ok(())
+    }
+
+    /// Puts these branch rules first, in this order. The others follow in theirs.
+    pub(crate) async fn reorder(&self, first: &[RuleId]) -> Result<(), ProtectionError> {
+        self.check_writable()?;
+        let rules = &self.rules.branches;
+        if let Some(id) = first.iter().find(|id| by_id(rules, **id).is_err()) {
+            let message = format!("this repository has no branch rule with the id {id}");
+            return Err(ProtectionError::invalid("ids", message));
+        }
+        let mut rules: Vec<_> = rules.iter().collect();
+        rules.sort_by_key(|rule| first.iter().take_while(|id| **id != rule.id).count());
+        let mut batch = Batch::new();
+        let update =
+            "UPDATE protection_rules SET priority = $1, revision = revision + 1 WHERE id = $2";
+        let numbered = rules.iter().zip(1_u32..);
+        batch.extend(numbered.map(|(rule, priority)| sql!(update, priority, rule.id)));
+        let order: Vec<_> = rules.iter().map(|rule| rule.pattern.as_str()).collect();
+        let event = Event::for_repository("branch_protection.reorder", &self.repo);
+        batch.push(
+            event
+                .detail("order", order.join(" "))
+                .statement(&self.store.db),
+        );
+        self.store.db.execute(batch).await?;
+        Ok(())
+    }
+
+    fn check_writable(&self) -> Result<(), ProtectionError> {
+        match self.repo.archived {
+            Some(_) => Err(ProtectionError::Archived),
+            None => Ok(()),
+        }
+    }
+
+    fn event<S>(&self, action: &'static str, rule: &Rule<S>) -> Event {
+        Event::for_repository(action, &self.repo).detail("pattern", &rule.pattern)
+    }
+}
+
+fn set_pattern<S: Settings>(
+    rule: &mut Rule<S>,
+    new: Option<String>,
+) -> Result<(), ProtectionError> {
+    if let Some(pattern) = new {
+        pattern.trim().clone_into(&mut rule.pattern);
+    }
+    let invalid = |message| ProtectionError::invalid(S::PATTERN_FIELD, message);
+    rule.compiled = S::compile(&rule.pattern).map_err(invalid)?;
+    Ok(())
+}
+
+/// Lists the values that differ from the old rule's, or from the defaults, for the audit log.
+fn changes<S: Settings>(old: Option<&Rule<S>>, new: &Rule<S>) -> String {
+    let describe = |rule: &Rule<S>| {
+        let mut values = json!(rule.settings);
+        (values["pattern"], values["priority"]) = (json!(rule.pattern), json!(rule.priority));
+        values
+    };
+    let before = old.map_or_else(|| json!(S::default()), describe);
+    let Value::Object(mut after) = describe(new) else {
+        return String::new();
+    };
+    after.retain(|name, value| before[name] != *value);
+    Value::Object(after).to_string()
+}
+
+impl Protection {
+    /// Copies a template's rules to a repository that was generated from it. Their lists keep only
+    /// the users who may read the new repository, and teams count only under the same owner.
+    pub async fn copy_from_template(
+        &self,
+        template: &Repository,
+        repository: &Repository,
+    ) -> Result<(), DbError> {
+        let Rules {
+            mut branches,
+            mut tags,
+        } = self.store.rules(template).await?;
+        let mut lists: Vec<&mut Allowlist> = Vec::new();
+        lists.extend(branches.iter_mut().flat_map(|it| it.settings.lists_mut()));
+        lists.extend(tags.iter_mut().map(|rule| &mut rule.settings));
+        let users: Vec<_> = lists.iter().flat_map(|it| &it.users).copied().collect();
+        let people = self.people(repository, &users).await?;
+        for list in lists {
+            (list.users).retain(|id| people.get(id).is_some_and(|it| it.may_read()));
+        }
+        self.copy(repository, branches).await?;
+        self.copy(repository, tags).await
+    }
+
+    async fn copy<S: Settings>(
+        &self,
+        repository: &Repository,
+        rules: Vec<Rule<S>>,
+    ) -> Result<(), DbError> {
+        let db = &self.store.db;
+        for mut rule in rules {
+            rule.id = RuleId(db.new_id());
+            let event = Event::for_repository(S::ACTIONS[0], repository);
+            let event = event.detail("pattern", &rule.pattern).statement(db);
+            let insert = self.store.insert(repository, &rule);
+            match db.execute(vec![insert, event]).await {
+                // An earlier attempt copied it.
+                Err(error) if error.failed_constraint().is_some() => {}
+                result => drop(result?),
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,153 @@
+//! What a rule requires of commits and files.
+
+use std::sync::atomic::AtomicBool;
+
+use domain::Viewer;
+use frontend_code::CommitSignatures;
+use frontend_core::AppState;
+use git_id::ObjectId;
+use git_pack::{Objects, ReadError};
+use git_services::{DiffOptions, LogOptions, diff_trees, log, merge_bases};
+use git_store::View;
+
+use crate::limits::{INSPECTED_COMMITS, SHOWN_PATHS};
+use crate::pattern::Pattern;
+use crate::{BranchSettings, Protection, ProtectionError};
+
+/// What stands against adding commits to a branch. Only what its rule forbids is looked for.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Violations {
+    /// A commit without a verified signature.
+    pub unsigned_commit: Option<ObjectId>,
+    /// A merge commit.
+    pub merge_commit: Option<ObjectId>,
+    /// The first few protected files that change.
+    pub protected_files: Vec<String>,
+}
+
+/// A change of a branch.
+pub(crate) struct Range {
+    /// The commits whose history is not new.
+    pub(crate) known: Vec<ObjectId>,
+    /// The commit whose files are compared with those of `new`; `None` for no files.
+    pub(crate) start: Option<ObjectId>,
+    pub(crate) new: ObjectId,
+}
+
+/// The part of an inspection that reads objects.
+pub(crate) struct Inspection {
+    violations: Violations,
+    signatures: Option<CommitSignatures>,
+    has_too_many_commits: bool,
+    /// Whether files change, and only unprotected ones.
+    pub(crate) is_unprotected: bool,
+}
+
+impl Inspection {
+    /// Reads what the rule has requirements for. This blocks.
+    pub(crate) fn read(
+        objects: &Objects,
+        rule: &BranchSettings,
+        range: Range,
+        cancel: &AtomicBool,
+    ) -> Result<Self, ReadError> {
+        let compile = |list: &str| Pattern::files(list).unwrap_or_default();
+        let protected = compile(&rule.protected_file_patterns);
+        let unprotected = compile(&rule.unprotected_file_patterns);
+        let paths = match protected.is_empty() && unprotected.is_empty() {
+            true => Vec::new(),
+            false => changed_paths(objects, &range, cancel)?,
+        };
+        let is_in = |patterns: &[Pattern], path: &str| patterns.iter().any(|it| it.matches(path));
+        let changed = paths.iter().filter(|path| is_in(&protected, path));
+        let mut found = Self {
+            violations: Violations {
+                protected_files: changed.take(SHOWN_PATHS).cloned().collect(),
+                ..Violations::default()
+            },
+            signatures: None,
+            has_too_many_commits: false,
+            is_unprotected: !paths.is_empty() && paths.iter().all(|it| is_in(&unprotected, it)),
+        };
+        if !rule.require_signed_commits && !rule.require_linear_history {
+            return Ok(found);
+        }
+        let options = LogOptions {
+            not: range.known,
+            limit: INSPECTED_COMMITS,
+            ..LogOptions::default()
+        };
+        let page = log(objects, &range.new, &options, cancel)?;
+        found.has_too_many_commits = page.more;
+        for id in page.commits.iter().filter(|_| rule.require_linear_history) {
+            if objects.commit(id)?.is_some_and(|it| it.parents.len() > 1) {
+                found.violations.merge_commit = Some(*id);
+            }
+        }
+        if rule.require_signed_commits && !page.more {
+            found.signatures = Some(CommitSignatures::read(objects, &page.commits)?);
+        }
+        Ok(found)
+    }
+
+    /// Traces the signatures to accounts.
+    pub(crate) async fn finish(
+        mut self,
+        state: &AppState,
+        viewer: &Viewer,
+    ) -> Result<Violations, ProtectionError> {
+        if self.has_too_many_commits {
+            return Err(ProtectionError::TooManyCommits);
+        }
+        if let Some(signatures) = self.signatures {
+            self.violations.unsigned_commit = signatures.first_unverified(state, viewer).await?;
+        }
+        Ok(self.violations)
+    }
+}
+
+/// Returns the paths that differ. A renamed file counts under both names.
+fn changed_paths(
+    objects: &Objects,
+    range: &Range,
+    cancel: &AtomicBool,
+) -> Result<Vec<String>, ReadError> {
+    let tree = |id: &ObjectId| objects.commit(id).map(|it| it.map(|commit| commit.tree));
+    let before = range.start.as_ref().map(tree).transpose()?.flatten();
+    let options = DiffOptions {
+        renames: false,
+        ..DiffOptions::default()
+    };
+    let after = tree(&range.new)?;
+    let changes = diff_trees(objects, before.as_ref(), after.as_ref(), &options, cancel)?;
+    let paths = changes.iter().map(|it| String::from_utf8_lossy(it.path()));
+    Ok(paths.map(String::from).collect())
+}
+
+impl Protection {
+    /// Checks the commits that `head` would add to the branch at `base` against the branch's rule.
+    /// It reads nothing if the rule has no requirements for commits and files.
+    pub async fn violations(
+        &self,
+        viewer: &Viewer,
+        view: &View,
+        rule: &BranchSettings,
+        (base, head): (ObjectId, ObjectId),
+    ) -> Result<Violations, ProtectionError> {
+        let has_protected_files = !rule.protected_file_patterns.is_empty();
+        if !rule.require_signed_commits && !rule.require_linear_history && !has_protected_files {
+            return Ok(Violations::default());
+        }
+        let rule = rule.clone();
+        let read = view.run(move |services| {
+            let (objects, cancel) = (services.objects, services.cancel);
+            let range = Range {
+                known: vec![base],
+                start: merge_bases(objects, &base, &head, cancel)?.first().copied(),
+                new: head,
+            };
+            Inspection::read(objects, &rule, range, cancel)
+        });
+        read.await?.finish(&self.state, viewer).await
+    }
+}

@@ -1,0 +1,40 @@
+//! The limits of protection rules.
+
+/// The most branch rules of a repository, and the most tag rules.
+pub(crate) const RULES: u32 = 100;
+
+/// The most characters of one pattern.
+pub(crate) const PATTERN_CHARS: usize = 255;
+
+/// The most bytes of a compiled pattern.
+pub(crate) const COMPILED_PATTERN_BYTES: usize = 1 << 20;
+
+/// The most users, teams, statuses or file patterns in one list of a rule.
+pub(crate) const LIST_ITEMS: usize = 100;
+
+/// The most approvals that a rule can require.
+pub(crate) const APPROVALS: u32 = 100;
+
+/// The default of how many entries of a merge queue are tested at once.
+pub(crate) const DEFAULT_QUEUE_BUILDS: u32 = 5;
+
+/// The most entries of a merge queue that are tested at once.
+pub(crate) const QUEUE_BUILDS: u32 = 100;
+
+/// The default of how many minutes a merge queue waits for statuses.
+pub(crate) const DEFAULT_QUEUE_MINUTES: u32 = 60;
+
+/// The most minutes that a merge queue waits for statuses.
+pub(crate) const QUEUE_MINUTES: u32 = 24 * 60;
+
+/// The most new commits of one update whose signatures and parents are checked.
+pub(crate) const INSPECTED_COMMITS: usize = 10_000;
+
+/// The most ids in one query.
+pub(crate) const IDS_PER_QUERY: usize = 500;
+
+/// The most paths that a message names.
+pub(crate) const SHOWN_PATHS: usize = 5;
+
+/// The most recently reported contexts that the form of a branch rule names.
+pub(crate) const SUGGESTED_CONTEXTS: usize = 20;

@@ -1,0 +1,212 @@
+//! The pages of branch rules.
+
+use axum::extract::Path;
+use axum::response::{IntoResponse, Response};
+use frontend_ui::components::{Button, EmptyState, Heading};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{CsrfForm, Errors, Form};
+use frontend_ui::format::plural;
+use frontend_ui::icons;
+use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::visitor::{CurrentUser, Visitor};
+use maud::html;
+
+use super::form::Item::{self, Lines, Number, People, Select, Switch, Text};
+use super::form::{Filled, Input, errors_of, input_of, parse};
+use super::{RulePath, render, row, url};
+use crate::BranchSettings;
+use crate::edit::Editor;
+use crate::limits::SUGGESTED_CONTEXTS;
+use crate::settings::BranchProtectionOption;
+
+#[rustfmt::skip]
+const FORM: &[Item] = &[
+    Text("rule_name", "Branch name pattern", "A name such as main, or a pattern such as release/*. Only ** matches across slashes."),
+    Item::Heading("Pushing"),
+    Switch("enable_push", "Allow pushes", "Otherwise the branch changes only through pull requests.", &[
+        Switch("enable_push_whitelist", "Restrict who may push", "", &[
+            People("push_whitelist_usernames", "push_whitelist_teams"),
+            Switch("push_whitelist_deploy_keys", "Deploy keys may push", "", &[]),
+        ]),
+        Switch("enable_force_push", "Allow force-pushes", "", &[
+            Switch("enable_force_push_allowlist", "Restrict who may force-push", "", &[
+                People("force_push_allowlist_usernames", "force_push_allowlist_teams"),
+                Switch("force_push_allowlist_deploy_keys", "Deploy keys may force-push", "", &[]),
+            ]),
+        ]),
+        Switch("enable_deletion", "Allow deletion", "Those who may push may also delete the branch.", &[]),
+    ]),
+    Item::Heading("Reviews"),
+    Number("required_approvals", "Required approvals", "Approvals count if the reviewer may write to the repository."),
+    Switch("enable_approvals_whitelist", "Restrict whose reviews count", "", &[
+        People("approvals_whitelist_username", "approvals_whitelist_teams"),
+    ]),
+    Switch("require_code_owner_approval", "Require approval by code owners", "As the file CODEOWNERS of the base branch names them.", &[]),
+    Switch("dismiss_stale_approvals", "Dismiss approvals when the changes change", "", &[]),
+    Switch("ignore_stale_approvals", "Do not count approvals of earlier changes", "They stay visible and are not dismissed.", &[]),
+    Switch("block_on_rejected_reviews", "Block merging while changes are requested", "", &[]),
+    Switch("block_on_official_review_requests", "Block merging while requested reviews are pending", "", &[]),
+    Switch("require_resolved_threads", "Require all review threads to be resolved", "", &[]),
+    Item::Heading("Merging"),
+    Switch("enable_status_check", "Require status checks to pass", "", &[
+        Lines("status_check_contexts", "Required checks", "One name or pattern per line, such as ci/*. Without any, all reported checks must pass."),
+    ]),
+    Switch("block_on_outdated_branch", "Require the branch to be up to date", "", &[]),
+    Switch("enable_merge_whitelist", "Restrict who may merge", "", &[
+        People("merge_whitelist_usernames", "merge_whitelist_teams"),
+    ]),
+    Switch("enable_merge_queue", "Require the merge queue", "Each pull request is tested on top of those before it.", &[
+        Select("merge_queue_method", "Merge method", &[
+            ("", "Chosen for each pull request"), ("merge", "Create a merge commit"), ("squash", "Squash and merge"),
+            ("rebase", "Rebase and merge"), ("rebase-merge", "Rebase, then create a merge commit"),
+        ]),
+        Number("merge_queue_builds", "Entries tested at once", ""),
+        Number("merge_queue_timeout_minutes", "Minutes to wait for checks", "After this time an entry leaves the queue."),
+    ]),
+    Switch("block_admin_merge_override", "Hold administrators to these requirements", "Otherwise they may merge despite unmet requirements.", &[]),
+    Switch("enable_bypass_allowlist", "Let chosen people merge despite unmet requirements", "", &[
+        People("bypass_allowlist_usernames", "bypass_allowlist_teams"),
+    ]),
+    Item::Heading("Commits and files"),
+    Switch("require_signed_commits", "Require signed commits", "The server does not sign commits, so pull requests can then only be fast-forwarded.", &[]),
+    Switch("require_linear_history", "Require a linear history", "Merge commits are refused.", &[]),
+    Text("protected_file_patterns", "Protected files", "Pushes and merges may not change them. Separate patterns with semicolons, as in LICENSE;ci/**."),
+    Text("unprotected_file_patterns", "Unprotected files", "Everyone with write access may push changes that touch only these."),
+];
+
+fn summary(rule: &BranchSettings) -> String {
+    let approvals = plural(rule.required_approvals.into(), "approval", "approvals");
+    let is_restricted = rule.enable_push && rule.enable_push_whitelist;
+    let parts = [
+        (!rule.enable_push, "Pull requests only"),
+        (is_restricted, "Restricted pushes"),
+        (rule.enable_push && !is_restricted, "Pushes allowed"),
+        (rule.required_approvals > 0, approvals.as_str()),
+        (rule.require_code_owner_approval, "code owners"),
+        (rule.enable_status_check, "status checks"),
+        (rule.require_signed_commits, "signed commits"),
+        (rule.require_linear_history, "linear history"),
+        (rule.enable_merge_queue, "merge queue"),
+    ];
+    let parts = parts.iter().filter(|(applies, _)| *applies);
+    parts.map(|(_, text)| *text).collect::<Vec<_>>().join(" · ")
+}
+
+/// `GET /{owner}/{repo}/settings/branches`
+pub(super) async fn list(
+    visitor: Visitor,
+    _: CurrentUser,
+    editor: Editor,
+) -> Result<Response, PageError> {
+    let (list, rules) = (url(&editor.repo, "branches"), &editor.rules.branches);
+    let add = Button::link("Add rule", format!("{list}/new")).primary();
+    let content = html! {
+        (Heading::page("Branch protection").description("The first rule that matches a branch applies to it.").action(add))
+        @if rules.is_empty() {
+            (EmptyState::new(icons::LuShield, "No protected branches", "Add a rule to require reviews and checks, and to prevent force-pushes and deletion."))
+        } @else {
+            div.card { ul.list {
+                @for (index, rule) in rules.iter().enumerate() {
+                    @let raise = Button::submit(format!("Move {} up", rule.pattern)).icon_only(icons::LuArrowUp).small();
+                    @let tools = html! { @if index > 0 { (Form::post(&visitor, format!("{list}/{}/raise", rule.id)).inline(raise)) } };
+                    (row(&visitor, &list, rule, &summary(rule), &tools))
+                }
+            } }
+        }
+    };
+    let page = ("Branch protection", content);
+    render(&visitor, &editor.repo, page, &Errors::new()).await
+}
+
+/// `GET /{owner}/{repo}/settings/branches/{id}` and `…/new`
+pub(super) async fn show(
+    visitor: Visitor,
+    _: CurrentUser,
+    editor: Editor,
+    Path(path): Path<RulePath>,
+) -> Result<Response, PageError> {
+    let blank = editor.blank(&editor.rules.branches);
+    let rule = path.find(&editor.rules.branches)?.unwrap_or(&blank);
+    let names = editor.store.names(&editor.repo, rule.lists()).await?;
+    let input = input_of(&BranchProtectionOption::of(rule, &names));
+    form_page(&visitor, &editor, &path, &input, &Errors::new()).await
+}
+
+/// `POST /{owner}/{repo}/settings/branches/{id}` and `…/new`
+pub(super) async fn save(
+    visitor: Visitor,
+    _: CurrentUser,
+    editor: Editor,
+    Path(path): Path<RulePath>,
+    CsrfForm(input): CsrfForm<Input>,
+) -> Result<Response, PageError> {
+    let old = path.find(&editor.rules.branches)?;
+    let errors = match parse(FORM, &input) {
+        Err(errors) => errors,
+        Ok(options) => match editor.save_branch_rule(old, options).await {
+            Ok(_) => return Ok(back(&editor, "The rule was saved.").into_response()),
+            Err(error) => errors_of(error, "rule_name"),
+        },
+    };
+    form_page(&visitor, &editor, &path, &input, &errors).await
+}
+
+/// `POST /{owner}/{repo}/settings/branches/{id}/raise`: swaps a rule with the one before it.
+pub(super) async fn raise(
+    _: CurrentUser,
+    editor: Editor,
+    Path(path): Path<RulePath>,
+    _: CsrfForm,
+) -> Result<Redirect, PageError> {
+    let mut ids: Vec<_> = editor.rules.branches.iter().map(|it| it.id).collect();
+    let index = ids.iter().position(|id| Some(id.0) == path.id);
+    let index = index.ok_or_else(PageError::not_found)?;
+    ids.swap(index.saturating_sub(1), index);
+    editor.reorder(&ids).await?;
+    Ok(back(&editor, "The order was changed."))
+}
+
+/// `POST /{owner}/{repo}/settings/branches/{id}/delete`
+pub(super) async fn delete(
+    _: CurrentUser,
+    editor: Editor,
+    Path(path): Path<RulePath>,
+    _: CsrfForm,
+) -> Result<Redirect, PageError> {
+    let rule = path.find(&editor.rules.branches)?;
+    editor
+        .delete(rule.ok_or_else(PageError::not_found)?)
+        .await?;
+    Ok(back(&editor, "The rule was deleted."))
+}
+
+fn back(editor: &Editor, message: &str) -> Redirect {
+    redirect(url(&editor.repo, "branches")).success(message)
+}
+
+async fn form_page(
+    visitor: &Visitor,
+    editor: &Editor,
+    path: &RulePath,
+    input: &Input,
+    errors: &Errors,
+) -> Result<Response, PageError> {
+    let repo = &editor.repo;
+    let recent = visitor.state().forge.statuses.recent_contexts(repo.key);
+    let recent: Vec<_> = recent.await?.into_iter().take(SUGGESTED_CONTEXTS).collect();
+    let examples = match recent.is_empty() {
+        true => String::new(),
+        false => format!("Recently reported: {}", recent.join(", ")),
+    };
+    let filled = Filled {
+        input,
+        errors,
+        has_teams: repo.owner.is_organization,
+        examples: &examples,
+    };
+    let form = filled.add_to(Form::post(visitor, visitor.path()), FORM);
+    let form = form.submit("Save rule").cancel(url(repo, "branches"));
+    let title = path.id.map_or("New branch rule", |_| "Edit branch rule");
+    let content = html! { (Heading::page(title)) (form) };
+    render(visitor, repo, (title, content), errors).await
+}

@@ -1,0 +1,146 @@
+//! Forms for rules, described by tables. Their fields are those of the REST API.
+
+use std::collections::HashMap;
+
+use frontend_core::api::json;
+use frontend_ui::form::{Errors, Field, Form};
+use maud::{Markup, html};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+
+use crate::ProtectionError;
+
+/// A part of a form. Fields have a name, a label and a hint.
+pub(super) enum Item {
+    Heading(&'static str),
+    Text(&'static str, &'static str, &'static str),
+    Number(&'static str, &'static str, &'static str),
+    /// A list with one entry per line.
+    Lines(&'static str, &'static str, &'static str),
+    /// A checkbox, and the items that matter only if it is checked.
+    Switch(&'static str, &'static str, &'static str, &'static [Item]),
+    Select(
+        &'static str,
+        &'static str,
+        &'static [(&'static str, &'static str)],
+    ),
+    /// The names of the fields for users and for teams.
+    People(&'static str, &'static str),
+}
+
+/// The text of each field, as a browser sends it.
+pub(super) type Input = HashMap<String, String>;
+
+/// Returns the input that shows a rule's fields.
+pub(super) fn input_of(fields: &impl Serialize) -> Input {
+    let text = |name: &str, value: &Value| match value {
+        Value::Array(items) => {
+            let items: Vec<_> = items.iter().filter_map(Value::as_str).collect();
+            items.join(if name.ends_with("contexts") {
+                "\n"
+            } else {
+                ", "
+            })
+        }
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    let fields = serde_json::json!(fields);
+    let fields = fields.as_object().into_iter().flatten();
+    let pairs = fields.map(|(name, value)| (name.clone(), text(name, value)));
+    pairs.collect()
+}
+
+/// Converts a submitted form to the body of the equivalent REST request.
+pub(super) fn parse<T: DeserializeOwned>(items: &[Item], input: &Input) -> Result<T, Errors> {
+    let mut body = Map::new();
+    collect(items, input, &mut body)?;
+    let body = Value::Object(body).to_string();
+    json::parse(body.as_bytes()).map_err(|error| Errors::of("", error.message()))
+}
+
+fn collect(items: &[Item], input: &Input, body: &mut Map<String, Value>) -> Result<(), Errors> {
+    let text = |name: &str| input.get(name).map_or("", |text| text.trim());
+    let list = |name: &str, separators: &[char]| text(name).split(separators).collect::<Value>();
+    for item in items {
+        let (name, value) = match *item {
+            Item::Heading(_) => continue,
+            Item::Text(name, ..) | Item::Select(name, ..) => (name, text(name).into()),
+            Item::Number(name, ..) => match text(name).parse::<u32>() {
+                Ok(number) => (name, number.into()),
+                Err(_) => return Err(Errors::of(name, "Enter a whole number.")),
+            },
+            Item::Lines(name, ..) => (name, list(name, &['\n'])),
+            Item::Switch(name, _, _, details) => {
+                collect(details, input, body)?;
+                (name, (text(name) == "true").into())
+            }
+            Item::People(users, teams) => {
+                body.insert(teams.to_owned(), list(teams, &[',', ' ']));
+                (users, list(users, &[',', ' ']))
+            }
+        };
+        body.insert(name.to_owned(), value);
+    }
+    Ok(())
+}
+
+/// Assigns the error of a use case to its field.
+pub(super) fn errors_of(error: ProtectionError, pattern_field: &str) -> Errors {
+    match error {
+        ProtectionError::Invalid { field, message } => Errors::of(field, message),
+        ProtectionError::Exists(_) => Errors::of(pattern_field, error.to_string()),
+        error => Errors::from_failure("", &error),
+    }
+}
+
+/// A form with its content.
+pub(super) struct Filled<'a> {
+    pub(super) input: &'a Input,
+    pub(super) errors: &'a Errors,
+    /// Whether the repository belongs to an organisation.
+    pub(super) has_teams: bool,
+    /// The hint of [`Item::Lines`] ends with this.
+    pub(super) examples: &'a str,
+}
+
+impl Filled<'_> {
+    /// Adds the items to a form, after any error that belongs to no field.
+    pub(super) fn add_to(&self, form: Form, items: &[Item]) -> Form {
+        let general = self.errors.get("").map(|message| Errors::of("", message));
+        let form = form.errors(&general.unwrap_or_default());
+        form.markup(self.render(items))
+    }
+
+    fn render(&self, items: &[Item]) -> Markup {
+        let text = |name: &str| self.input.get(name).map_or("", String::as_str);
+        let fill = |field: Field, name: &str, hint: &str| {
+            let field = field.value(text(name)).errors(self.errors);
+            if hint.is_empty() {
+                field
+            } else {
+                field.hint(hint)
+            }
+        };
+        html! {
+            @for item in items {
+                @match *item {
+                    Item::Heading(title) => h2.rule-section { (title) },
+                    Item::Text(name, label, hint) => (fill(Field::text(name, label).monospace(), name, hint)),
+                    Item::Number(name, label, hint) => (fill(Field::input("number", name, label), name, hint)),
+                    Item::Lines(name, label, hint) => (fill(Field::textarea(name, label).monospace(), name, &format!("{hint} {}", self.examples))),
+                    Item::Select(name, label, choices) => (fill(Field::select(name, label, choices.iter().copied()), name, "")),
+                    Item::Switch(name, label, hint, details) => {
+                        (fill(Field::checkbox(name, label, text(name) == "true"), name, hint))
+                        @if !details.is_empty() { div.rule-details { (self.render(details)) } }
+                    }
+                    Item::People(users, teams) => {
+                        (fill(Field::text(users, "Users"), users, "Names, separated by commas."))
+                        @if self.has_teams { (fill(Field::text(teams, "Teams"), teams, "")) }
+                    }
+                }
+            }
+        }
+    }
+}

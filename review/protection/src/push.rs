@@ -1,0 +1,185 @@
+//! The push check that enforces the rules.
+
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Weak};
+
+use async_trait::async_trait;
+use frontend_code::short_id;
+use frontend_core::AppState;
+use git_id::ObjectId;
+use git_pack::ReadError;
+use git_serve::RefCommand;
+use git_services::merge_bases;
+use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, View};
+
+use crate::inspect::{Inspection, Range};
+use crate::rule::Rules;
+use crate::store::RuleStore;
+use crate::{BranchRule, Person, ProtectionError, Violations};
+
+/// Enforces the rules. The state owns its push checks, so the reference is weak.
+#[derive(Debug)]
+pub(crate) struct Enforcer(pub(crate) Weak<AppState>);
+
+#[async_trait]
+impl PushCheck for Enforcer {
+    async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
+        let mut verdicts = vec![Verdict::Allow; push.updates.len()];
+        if push.origin == PushOrigin::Server {
+            return Ok(verdicts);
+        }
+        let state = self.0.upgrade().ok_or("the frontend is shutting down")?;
+        let db = state.forge.db.clone();
+        let store = RuleStore { db };
+        let rules = store.rules(push.repository).await?;
+        if rules.branches.is_empty() && rules.tags.is_empty() {
+            return Ok(verdicts);
+        }
+        let review = Review {
+            person: store.person(push.actor, push.repository).await?,
+            state,
+            rules,
+            push,
+        };
+        for (update, verdict) in push.updates.iter().zip(&mut verdicts) {
+            if let Some(message) = review.objection(update).await? {
+                *verdict = Verdict::Deny(message);
+            }
+        }
+        Ok(verdicts)
+    }
+}
+
+/// One push to a repository that has rules.
+struct Review<'a> {
+    state: Arc<AppState>,
+    rules: Rules,
+    push: &'a IncomingPush<'a>,
+    person: Person,
+}
+
+impl Review<'_> {
+    async fn objection(&self, update: &RefCommand) -> Result<Option<String>, CheckError> {
+        if let Some(tag) = update.name.as_tag() {
+            let rules = self.rules.for_tag(tag);
+            let is_listed = rules.iter().any(|rule| rule.includes(&self.person));
+            return Ok(rules.first().filter(|_| !is_listed).map(|rule| {
+                format!(
+                    "the tag rule \"{}\" does not allow you to create, move or delete {tag}; \
+                     use another name, or ask an administrator of the repository",
+                    rule.pattern
+                )
+            }));
+        }
+        let branch = update.name.as_branch();
+        let Some(rule) = branch.and_then(|branch| self.rules.for_branch(branch)) else {
+            return Ok(None);
+        };
+        let reason = self.branch_objection(rule, update).await?;
+        Ok(reason.map(|reason| format!("the branch rule \"{}\" {reason}", rule.pattern)))
+    }
+
+    async fn branch_objection(
+        &self,
+        rule: &BranchRule,
+        update: &RefCommand,
+    ) -> Result<Option<String>, CheckError> {
+        const NO_DELETION: &str =
+            "does not allow you to delete this branch; ask an administrator to change the rule";
+        const NO_PUSH: &str = "does not allow you to push to this branch; \
+             push to another branch and open a pull request";
+        const NO_FORCE: &str = "does not allow you to force-push; \
+             add commits on top of the branch instead of rewriting it";
+        let person = &self.person;
+        if update.new.is_null() {
+            return Ok((!rule.may_delete(person)).then(|| NO_DELETION.to_owned()));
+        }
+        let is_merge = self.push.origin == PushOrigin::Merge;
+        let may_push = is_merge || rule.may_push(person);
+        if !may_push && (rule.unprotected_file_patterns.is_empty() || update.old.is_null()) {
+            return Ok(Some(NO_PUSH.to_owned()));
+        }
+        let (is_forced, inspection) = self.inspect(rule, update).await?;
+        if is_forced && !rule.may_force_push(person) {
+            return Ok(Some(NO_FORCE.to_owned()));
+        }
+        if !may_push && !inspection.is_unprotected {
+            return Ok(Some(NO_PUSH.to_owned()));
+        }
+        if is_merge && rule.may_override(person) {
+            return Ok(None);
+        }
+        match inspection.finish(&self.state, self.push.actor).await {
+            Ok(violations) => Ok(describe(&violations)),
+            Err(error @ ProtectionError::TooManyCommits) => {
+                Ok(Some(format!("checks every commit, and {error}")))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Returns whether an update rewrites history, and what it contains.
+    async fn inspect(
+        &self,
+        rule: &BranchRule,
+        update: &RefCommand,
+    ) -> Result<(bool, Inspection), CheckError> {
+        let (old, new, settings) = (update.old, update.new, rule.settings.clone());
+        let mut known = match old.is_null() {
+            true => self.accepted_tips(rule).await?,
+            false => vec![old],
+        };
+        let objects = self.push.objects().await?;
+        let read = tokio::task::spawn_blocking(move || {
+            let cancel = AtomicBool::new(false);
+            // A client may name an old value that the branch never had.
+            known.retain(|id| matches!(objects.commit(id), Ok(Some(_))));
+            let bases = match known.first() {
+                Some(tip) => merge_bases(&objects, tip, &new, &cancel)?,
+                None => Vec::new(),
+            };
+            let is_forced = !old.is_null() && !bases.contains(&old);
+            let start = if old.is_null() { &bases } else { &known };
+            let start = start.first().copied();
+            let range = Range { known, start, new };
+            let inspection = Inspection::read(&objects, &settings, range, &cancel)?;
+            Ok::<_, ReadError>((is_forced, inspection))
+        });
+        Ok(read.await??)
+    }
+
+    /// Returns the commits that a new branch may build on unchecked: the tip of the default branch,
+    /// then those of the branches under the same rule.
+    async fn accepted_tips(&self, rule: &BranchRule) -> Result<Vec<ObjectId>, CheckError> {
+        let view = View::open(&self.state.git, self.push.repository).await?;
+        let siblings = view.refs().refs().iter().filter(|entry| {
+            let branch = entry.name.as_branch();
+            let found = branch.and_then(|branch| self.rules.for_branch(branch));
+            found.is_some_and(|found| found.id == rule.id)
+        });
+        let default = view.refs().head_id().into_iter();
+        Ok(default.chain(siblings.map(|entry| entry.id)).collect())
+    }
+}
+
+fn describe(violations: &Violations) -> Option<String> {
+    if let Some(commit) = &violations.unsigned_commit {
+        return Some(format!(
+            "requires signed commits, and {} has no verified signature; sign it with a key of the \
+             account that has the committer's address",
+            short_id(commit)
+        ));
+    }
+    if let Some(commit) = &violations.merge_commit {
+        return Some(format!(
+            "requires a linear history, and {} is a merge commit; rebase instead of merging",
+            short_id(commit)
+        ));
+    }
+    let files = violations.protected_files.join(", ");
+    (!files.is_empty()).then(|| {
+        format!(
+            "protects {files}; leave that unchanged, or ask an administrator to merge the change"
+        )
+    })
+}
