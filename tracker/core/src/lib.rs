@@ -1,18 +1,168 @@
-//! Issues and what pull requests share with them.
+//! Issues, and what pull requests share with them.
+//!
+//! [`Tracker`] has every use case. One that takes a `Viewer` checks permission itself; the
+//! repository must have been loaded for that viewer. One that takes none is for jobs, or for rows
+//! that the caller already holds.
+//!
+//! * A pull request is an [`Issue`] with `is_pull`. Its crate adds the row to a batch of its own with
+//!   [`Tracker::prepare_pull`], and changes its state with [`Tracker::record`].
+//! * Every [`Change`] publishes one [`IssueChanged`] in its batch, and most are timeline entries too.
+//! * An issue's body and its comments are [`Post`]s, each with versions, reactions and attachments.
+//! * [`models`] has Gitea's JSON for REST and webhooks.
+//!
+//! The tables have no foreign keys, because the rows of a deleted issue or repository are removed in
+//! bounded rounds. Readers reach them through the issue's row.
+//!
+//! Not here: routes, except for downloading attachments.
 
-use frontend_core::AppState;
-use frontend_core::Module;
+mod access;
+mod accounts;
+mod attachments;
+mod change;
+mod cleanup;
+mod comments;
+mod download;
+mod error;
+mod filter;
+mod input;
+mod issues;
+mod labels;
+pub mod limits;
+mod links;
+mod milestones;
+pub mod models;
+mod posts;
+mod query;
+mod reactions;
+mod record;
+mod relations;
+mod search;
+mod subscriptions;
+mod timeline;
+mod types;
+
 use std::sync::Arc;
 
-/// Issues and what pull requests share with them.
+use async_trait::async_trait;
+use axum::extract::FromRequestParts;
+use axum::extract::rejection::ExtensionRejection;
+use axum::routing::get;
+use axum::{Extension, Router};
+use domain::accounts::OwnedData;
+use domain::repositories::PurgeStep;
+use frontend_core::request::BaseUrl;
+use frontend_core::{AppState, Module};
+use http::request::Parts;
+use platform_db::{Db, Schema};
+use platform_jobs::{Registry, Schedule};
+
+pub use access::{
+    IssuePermissions, authorize, authorize_any, authorize_participant, readable_condition,
+};
+pub use accounts::{Accounts, ghost};
+pub use change::{Change, IssueChanged, MilestoneRef, Reviewer, Source, Verdict};
+pub use error::TrackerError;
+pub use filter::{IssueFilter, Match, MilestoneFilter, Period, Sort, StateCounts};
+pub use input::text as validate_text;
+pub use issues::{PreparedPull, has_draft_prefix, set_pull_key};
+pub use labels::{LABEL_SETS, LabelSet, label_set};
+pub use record::{Recorded, clear_review_request};
+pub use subscriptions::Subscription;
+pub use types::{
+    Attachment, AttachmentId, CloseReason, Comment, CommentDetails, EntryId, Issue, IssueDetails,
+    IssueEdit, IssueId, Kind, Label, LabelEdit, LabelId, LabelOwner, Milestone, MilestoneEdit,
+    MilestoneId, NewIssue, Post, REACTIONS, Reaction, ReactionCount, Relation, SetEdit, State,
+    TextVersion, TimelineEntry,
+};
+
+/// `issues.id` is an `INTEGER`, so that SQLite keeps the rows in its order and joins are quick.
+/// `labels.owner_id` is a repository or an organisation. A post's id is that of its comment, or of the
+/// issue for a body. A relation has a row in each direction.
+const SCHEMA: Schema = Schema {
+    module: "tracker",
+    migrations: &[("issues", include_str!("schema.sql"))],
+};
+
+/// The use cases of issues. Cheap to clone.
+///
+/// It is also an extractor, below a layer `Extension(tracker)`, which calls [`Self::with_base`].
 #[derive(Clone, Debug)]
-pub struct Tracker;
+pub struct Tracker {
+    /// The frontend's services.
+    pub state: Arc<AppState>,
+    /// The metadata database.
+    pub db: Db,
+    base: Option<BaseUrl>,
+    search: Arc<search::SearchIndex>,
+    downloads: Arc<download::DownloadCounts>,
+}
 
 impl Tracker {
     /// Creates the module.
-    pub fn new(_state: &Arc<AppState>) -> Self {
-        Self
+    pub fn new(state: &Arc<AppState>) -> Self {
+        Self {
+            state: Arc::clone(state),
+            db: state.forge.db.clone(),
+            base: None,
+            search: Arc::new(search::SearchIndex::new(&state.config.cache_directory)),
+            downloads: Arc::default(),
+        }
+    }
+
+    /// Returns a tracker that takes URLs below `base` as references, besides those below `public_url`.
+    #[must_use]
+    pub fn with_base(&self, base: &BaseUrl) -> Self {
+        let base = Some(base.clone());
+        Self {
+            base,
+            ..self.clone()
+        }
     }
 }
 
-impl Module for Tracker {}
+impl<S: Send + Sync> FromRequestParts<S> for Tracker {
+    type Rejection = ExtensionRejection;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Self::Rejection> {
+        let Extension(tracker) = Extension::<Self>::from_request_parts(parts, state).await?;
+        Ok(tracker.with_base(&BaseUrl::from_parts(parts)))
+    }
+}
+
+#[async_trait]
+impl Module for Tracker {
+    fn schema(&self) -> Option<Schema> {
+        Some(SCHEMA)
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        let routes = Router::new().route("/attachments/{uuid}", get(download::download));
+        routes.layer(Extension(self.clone()))
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.subscribe("tracker", self.clone(), links::read_pushed_commits);
+        registry.register(self.clone(), cleanup::clean_up);
+        registry.schedule(
+            Schedule::every(limits::SWEEP_INTERVAL),
+            self.clone(),
+            cleanup::sweep,
+        );
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(cleanup::Purge {
+            db: self.db.clone(),
+            blobs: self.state.forge.blobs.clone(),
+        })]
+    }
+
+    fn owned_data(&self) -> Vec<OwnedData> {
+        vec![cleanup::OWNED_DATA]
+    }
+
+    async fn flush(&self) {
+        self.downloads.flush(&self.db).await;
+        self.index_in_background().await;
+    }
+}

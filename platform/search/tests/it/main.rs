@@ -1,1 +1,100 @@
-//! Tests.
+//! Tests of the index.
+
+#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+use platform_search::{Document, Index, Position, Query};
+use tempfile::TempDir;
+
+fn at(revision: i64) -> Position {
+    Position { revision, id: 0 }
+}
+
+fn document(id: i64, scope: i64, texts: &[&str]) -> Document {
+    let texts = texts.iter().map(|text| (*text).to_owned()).collect();
+    Document { id, scope, texts }
+}
+
+fn filled(directory: &TempDir) -> Index {
+    let index = Index::new(directory.path().join("search/test.db"));
+    let documents = vec![
+        document(
+            3,
+            20,
+            &["登录页面崩溃了", "crash OR hang in src/main.rs \u{e000}a"],
+        ),
+        document(
+            1,
+            10,
+            &["Crashes on start", "The CAFÉ is closed", "error 404"],
+        ),
+        document(2, 10, &["Start on Monday", "Привет, error 4040"]),
+    ];
+    index.apply(at(0), at(1), documents).unwrap();
+    index
+}
+
+fn find(index: &Index, query: &str, scope: Option<i64>) -> Vec<i64> {
+    index.search(&Query::parse(query), scope).unwrap().ids
+}
+
+#[test]
+fn finds_words_phrases_and_prefixes_and_takes_syntax_as_text() {
+    let directory = TempDir::new().unwrap();
+    let index = filled(&directory);
+    let cases: &[(&str, &[i64])] = &[
+        ("crash", &[1, 3]),
+        ("\"crash\"", &[3]),
+        ("start on", &[1, 2]),
+        ("\"on start\"", &[1]),
+        ("\"on start", &[1]),
+        ("\"start the\"", &[]),
+        ("crash cafe", &[1]),
+        ("ПРИВЕТ", &[2]),
+        ("mo", &[]),
+        ("mo*", &[2]),
+        ("#404", &[1]),
+        ("页面", &[3]),
+        ("面页", &[]),
+        ("src/main.rs", &[3]),
+        ("crash OR monday", &[]),
+        ("crash OR", &[3]),
+        ("-crash (hang) ^in: {src}", &[3]),
+        ("words:crash NEAR(", &[]),
+        ("* \" \0 '", &[]),
+        ("\u{e000}14", &[]),
+    ];
+    for (query, expected) in cases {
+        assert_eq!(find(&index, query, None), *expected, "{query}");
+    }
+    assert_eq!(find(&index, "crash", Some(10)), [1]);
+}
+
+#[test]
+fn changes_apply_only_at_their_position_and_survive_reopening() {
+    let directory = TempDir::new().unwrap();
+    let index = filled(&directory);
+    let changes = || vec![document(1, 10, &["fixed"]), document(3, 20, &[])];
+    index.apply(at(5), at(6), changes()).unwrap();
+    assert_eq!(find(&index, "crash", None), [1, 3]);
+    index.apply(at(1), at(2), changes()).unwrap();
+    drop(index);
+    let index = Index::new(directory.path().join("search/test.db"));
+    assert_eq!(index.position().unwrap(), at(2));
+    assert!(find(&index, "crash", None).is_empty());
+    assert_eq!(find(&index, "fixed", None), [1]);
+}
+
+#[test]
+fn a_deleted_or_damaged_file_starts_again() {
+    let directory = TempDir::new().unwrap();
+    let index = filled(&directory);
+    std::fs::remove_dir_all(directory.path().join("search")).unwrap();
+    assert_eq!(index.position().unwrap(), at(0));
+    drop(index);
+    drop(filled(&directory));
+    let path = directory.path().join("search/test.db");
+    std::fs::write(&path, [7; 8192]).unwrap();
+    let index = Index::new(path);
+    assert!(index.position().is_err());
+    assert_eq!(index.position().unwrap(), at(0));
+}

@@ -1,0 +1,131 @@
+//! The accounts that issues name.
+
+use std::collections::HashMap;
+
+use domain::accounts::{OWNER_COLUMNS, Owner, Visibility, read_owner};
+use domain::{AccountId, DbError, Page, Repository, Slice, User};
+use platform_db::{Statement, sql};
+use runtime::Timestamp;
+
+use crate::access::{is_granted, is_reader};
+use crate::limits::IDS_PER_QUERY;
+use crate::query::{concat, distinct, exists, is_in};
+use crate::{Kind, Tracker};
+
+/// Returns the placeholder for a deleted account, as Gitea has it.
+pub fn ghost() -> Owner {
+    Owner::from(&User::new(AccountId(-1), "Ghost".to_owned(), Timestamp(0)))
+}
+
+/// Accounts by id.
+#[derive(Clone, Debug, Default)]
+pub struct Accounts(HashMap<AccountId, Owner>);
+
+impl Accounts {
+    /// Returns an account, or the [`ghost`] if it was deleted.
+    pub fn get(&self, id: AccountId) -> Owner {
+        self.0.get(&id).cloned().unwrap_or_else(ghost)
+    }
+
+    /// Returns those of some accounts that exist, in the same order.
+    pub(crate) fn existing(&self, ids: &[AccountId]) -> Vec<Owner> {
+        ids.iter()
+            .filter_map(|id| self.0.get(id).cloned())
+            .collect()
+    }
+}
+
+/// Returns a query for the ids of the users `u` who can be assigned.
+pub(crate) fn select_assignable(repository: &Repository, kind: Kind) -> Statement {
+    concat([
+        sql!("SELECT u.id FROM users u WHERE u.is_active = 1 AND"),
+        is_granted(repository, kind),
+    ])
+}
+
+impl Tracker {
+    /// Loads accounts. Of one that is not public, readers learn the name but not the profile.
+    pub async fn accounts(
+        &self,
+        ids: impl IntoIterator<Item = AccountId>,
+    ) -> Result<Accounts, DbError> {
+        let (ids, mut accounts) = (distinct(ids), HashMap::new());
+        for ids in ids.chunks(IDS_PER_QUERY) {
+            let select =
+                format!("SELECT {OWNER_COLUMNS} FROM users u WHERE u.is_deleted = 0 AND u.id");
+            let query = is_in(sql!(select), ids);
+            for mut row in self.db.query(&query.sql, query.params).await? {
+                let mut owner = read_owner(&mut row)?;
+                if owner.visibility != Visibility::Public {
+                    let Owner {
+                        full_name,
+                        description,
+                        website,
+                        location,
+                        social,
+                        ..
+                    } = &mut owner;
+                    [full_name, description, website, location]
+                        .into_iter()
+                        .for_each(String::clear);
+                    *social = Default::default();
+                }
+                accounts.insert(owner.id, owner);
+            }
+        }
+        Ok(Accounts(accounts))
+    }
+
+    /// Lists by name the users `u` whose ids a query selects.
+    pub(crate) async fn page_of_users(
+        &self,
+        ids: Statement,
+        slice: Slice,
+    ) -> Result<Page<Owner>, DbError> {
+        let query = concat([ids, sql!("ORDER BY u.name_key")]);
+        let Page { items, total } = self.db.fetch_page::<AccountId>(query, slice).await?;
+        let items = self.accounts(items.clone()).await?.existing(&items);
+        Ok(Page { items, total })
+    }
+
+    /// Lists the users who can be assigned: the owner, and those who were granted access.
+    pub async fn assignable(
+        &self,
+        repository: &Repository,
+        kind: Kind,
+        slice: Slice,
+    ) -> Result<Page<Owner>, DbError> {
+        self.page_of_users(select_assignable(repository, kind), slice)
+            .await
+    }
+
+    /// Returns whether an account can be assigned.
+    pub async fn is_assignable(
+        &self,
+        repository: &Repository,
+        kind: Kind,
+        account: AccountId,
+    ) -> Result<bool, DbError> {
+        let query = concat([
+            select_assignable(repository, kind),
+            sql!("AND u.id = $1", account),
+        ]);
+        exists(&self.db, query).await
+    }
+
+    /// Returns those of some accounts that may read a repository's issues or pull requests.
+    pub async fn readers_among(
+        &self,
+        repository: &Repository,
+        kind: Kind,
+        accounts: &[AccountId],
+    ) -> Result<Vec<AccountId>, DbError> {
+        let mut readers = Vec::new();
+        for accounts in accounts.chunks(IDS_PER_QUERY) {
+            let select = is_in(sql!("SELECT u.id FROM users u WHERE u.id"), accounts);
+            let query = concat([select, sql!("AND"), is_reader(repository, kind)]);
+            readers.extend(self.db.fetch_all::<AccountId>(query).await?);
+        }
+        Ok(readers)
+    }
+}

@@ -1,0 +1,449 @@
+//! Listing and counting issues.
+//!
+//! Each order has an index that begins with the repository, the kind and the state, so queries always
+//! name all three. `+ 0` keeps SQLite off those indexes where a filter's own is the better start.
+
+use domain::permissions::authorize_browsing;
+use domain::tokens::{Category, Level};
+use domain::{Action, Page, Repository, Slice, Viewer};
+use platform_db::{Statement, ToValue, sql};
+
+use crate::access::{
+    authorize, authorize_any, has_scope, readable_unit, require, select_repositories,
+};
+use crate::error::Result;
+use crate::input::name_key;
+use crate::limits::{FILTER_VALUES, LISTED_MATCHES, SCANNED_ROWS, SORTED_ROWS};
+use crate::query::{concat, is_in};
+use crate::{
+    IssueDetails, IssueFilter, IssueId, Kind, LabelId, Match, MilestoneId, Sort, State,
+    StateCounts, Tracker, TrackerError,
+};
+
+/// The issues of a list, in any state.
+struct Selection<'a> {
+    filter: &'a IssueFilter,
+    /// `FROM` and `WHERE`.
+    clauses: Statement,
+    /// The sorted matches of a search that has too many for SQL.
+    matches: Option<Vec<i64>>,
+    is_one_repository: bool,
+}
+
+impl Selection<'_> {
+    fn select(&self, columns: &str, state: Option<State>) -> Statement {
+        let states = match state {
+            Some(State::Open) => "AND i.is_closed = 0",
+            Some(State::Closed) => "AND i.is_closed = 1",
+            None => "AND i.is_closed IN (0, 1)",
+        };
+        concat([
+            sql!(format!("SELECT {columns}")),
+            self.clauses.clone(),
+            sql!(states),
+        ])
+    }
+
+    /// Returns a query for a slice of the ids. `is_sparse` says that few rows match.
+    fn select_ids(&self, state: Option<State>, slice: Slice, is_sparse: bool) -> Statement {
+        let (column, direction) = match self.filter.sort {
+            Sort::Newest if self.is_one_repository => ("i.number", "DESC"),
+            Sort::Oldest if self.is_one_repository => ("i.number", "ASC"),
+            Sort::Newest => ("i.created", "DESC"),
+            Sort::Oldest => ("i.created", "ASC"),
+            Sort::RecentlyUpdated => ("i.updated", "DESC"),
+            Sort::LeastRecentlyUpdated => ("i.updated", "ASC"),
+            Sort::RecentlyClosed => ("i.closed", "DESC"),
+            Sort::MostComments => ("i.comment_count", "DESC"),
+            Sort::LeastComments => ("i.comment_count", "ASC"),
+            Sort::MostVotes => ("i.votes", "DESC"),
+            Sort::NearestDue => ("coalesce(i.due, 9007199254740991)", "ASC"),
+            Sort::FarthestDue => ("i.due", "DESC"),
+            Sort::Priority => ("i.pin_order", "DESC"),
+        };
+        let has_own_index = self.filter.author.is_some() || self.filter.milestone != Match::All;
+        let hint = if is_sparse && has_own_index {
+            " + 0"
+        } else {
+            ""
+        };
+        let ties = match (column, self.is_one_repository) {
+            ("i.number", _) => String::new(),
+            (_, true) => format!(", i.number {direction}"),
+            (_, false) => format!(", i.number {direction}, i.id {direction}"),
+        };
+        let order = format!("ORDER BY {column}{hint} {direction}{ties} LIMIT $1 OFFSET $2");
+        concat([
+            self.select("i.id", state),
+            sql!(order, slice.limit, slice.offset),
+        ])
+    }
+}
+
+impl Tracker {
+    /// Lists the issues of a repository, or of all that the viewer may read. For a search with very many
+    /// results, the total is a lower bound that reaches past the page.
+    pub async fn list(
+        &self,
+        viewer: &Viewer,
+        repository: Option<&Repository>,
+        filter: &IssueFilter,
+        slice: Slice,
+    ) -> Result<Page<IssueDetails>> {
+        let selection = self.selection(viewer, repository, filter).await?;
+        let (ids, total): (Vec<IssueId>, u64) = if let Some(matches) = &selection.matches {
+            let end = slice.offset.saturating_add(slice.limit.into());
+            let (ids, _) = self.scan(&selection, matches, filter.state, end).await?;
+            let (total, start) = (
+                ids.len() as u64,
+                usize::try_from(slice.offset).unwrap_or(usize::MAX),
+            );
+            (
+                ids.into_iter()
+                    .skip(start)
+                    .take(slice.limit as usize)
+                    .collect(),
+                total,
+            )
+        } else {
+            let total: u64 = self
+                .db
+                .fetch_one(selection.select("count(*)", filter.state))
+                .await?;
+            let query = selection.select_ids(filter.state, slice, total <= SORTED_ROWS);
+            match slice.offset < total {
+                true => (self.db.fetch_all(query).await?, total),
+                false => (Vec::new(), total),
+            }
+        };
+        let items = match repository {
+            Some(repository) => {
+                self.details(repository, self.issues_by_ids(&ids).await?)
+                    .await?
+            }
+            None => self.readable_issues(viewer, &ids).await?,
+        };
+        Ok(Page { items, total })
+    }
+
+    /// Counts the open and the closed issues that match the rest of a filter.
+    pub async fn counts(
+        &self,
+        viewer: &Viewer,
+        repository: Option<&Repository>,
+        filter: &IssueFilter,
+    ) -> Result<StateCounts> {
+        let selection = self.selection(viewer, repository, filter).await?;
+        let (open, closed) = Box::pin(async {
+            tokio::try_join!(
+                self.count(&selection, State::Open),
+                self.count(&selection, State::Closed)
+            )
+        })
+        .await?;
+        Ok(StateCounts {
+            open: open.0,
+            closed: closed.0,
+            is_lower_bound: !(open.1 && closed.1),
+        })
+    }
+
+    /// Returns the number of issues in a state, and whether it is exact.
+    async fn count(&self, selection: &Selection<'_>, state: State) -> Result<(u64, bool)> {
+        let Some(matches) = &selection.matches else {
+            return Ok((
+                self.db
+                    .fetch_one(selection.select("count(*)", Some(state)))
+                    .await?,
+                true,
+            ));
+        };
+        let (ids, is_complete) = self.scan(selection, matches, Some(state), 0).await?;
+        Ok((ids.len() as u64, is_complete))
+    }
+
+    /// Reads a list in its order until more than `wanted` of its issues are among `matches`. Returns
+    /// those, and whether the list has ended.
+    async fn scan(
+        &self,
+        selection: &Selection<'_>,
+        matches: &[i64],
+        state: Option<State>,
+        wanted: u64,
+    ) -> Result<(Vec<IssueId>, bool)> {
+        let (mut found, mut slice) = (
+            Vec::new(),
+            Slice {
+                limit: SCANNED_ROWS,
+                offset: 0,
+            },
+        );
+        loop {
+            let ids: Vec<IssueId> = self
+                .db
+                .fetch_all(selection.select_ids(state, slice, false))
+                .await?;
+            let is_complete = ids.len() < SCANNED_ROWS as usize;
+            found.extend(
+                ids.into_iter()
+                    .filter(|id| matches.binary_search(&id.0).is_ok()),
+            );
+            if is_complete || found.len() as u64 > wanted {
+                return Ok((found, is_complete));
+            }
+            slice.offset += u64::from(SCANNED_ROWS);
+        }
+    }
+
+    async fn selection<'a>(
+        &self,
+        viewer: &Viewer,
+        repository: Option<&Repository>,
+        filter: &'a IssueFilter,
+    ) -> Result<Selection<'a>> {
+        let kinds = readable_kinds(viewer, repository, filter.kind)?;
+        let (mut by_id, mut matches) = (id_conditions(filter), None);
+        let conditions = column_conditions(filter);
+        if by_id
+            .iter()
+            .chain(&conditions)
+            .map(|it| it.params.len().max(1))
+            .sum::<usize>()
+            > FILTER_VALUES
+        {
+            let message = format!(
+                "the filters name more than {FILTER_VALUES} labels, milestones and assignees"
+            );
+            return Err(TrackerError::invalid("labels", message));
+        }
+        if !filter.text.trim().is_empty() {
+            match Box::pin(self.search(&filter.text, repository)).await? {
+                ids if ids.len() <= LISTED_MATCHES => by_id.push(is_in(sql!("AND i.id"), ids)),
+                ids => matches = Some(ids),
+            }
+        }
+        let column = if by_id.is_empty() {
+            "i.repository_id"
+        } else {
+            "i.repository_id + 0"
+        };
+        let mut clauses = vec![is_in(
+            sql!("FROM issues i WHERE i.is_pull"),
+            kinds.iter().map(|it| *it == Kind::Pull),
+        )];
+        if let Some(repository) = repository {
+            clauses.push(sql!(format!("AND {column} = $1"), repository.key));
+        } else {
+            clauses.extend([
+                sql!(format!("AND {column} IN")),
+                repositories(viewer, &kinds, filter),
+            ]);
+            // A repository may be readable for one kind only.
+            for kind in kinds.iter().filter(|_| kinds.len() > 1) {
+                let start = sql!(
+                    "AND (i.is_pull <> $1 OR i.repository_id + 0 IN",
+                    *kind == Kind::Pull
+                );
+                clauses.extend([start, repositories(viewer, &[*kind], filter), sql!(")")]);
+            }
+        }
+        let clauses = concat(clauses.into_iter().chain(by_id).chain(conditions));
+        Ok(Selection {
+            filter,
+            clauses,
+            matches,
+            is_one_repository: repository.is_some(),
+        })
+    }
+
+    /// Returns for each name, in any case, the labels of a repository or of all that the viewer may read.
+    pub async fn label_ids(
+        &self,
+        viewer: &Viewer,
+        repository: Option<&Repository>,
+        names: &[String],
+    ) -> Result<Vec<Vec<LabelId>>> {
+        let keys = filter_keys("labels", names)?;
+        let readable = readable_owners(viewer, repository)?;
+        let query = concat([
+            is_in(
+                sql!("SELECT l.name_key, l.id FROM labels l WHERE l.name_key"),
+                &keys,
+            ),
+            sql!("AND ((l.is_organization = 0 AND l.owner_id IN"),
+            readable.clone(),
+            sql!(
+                ") OR (l.is_organization = 1 AND l.owner_id IN (SELECT o.owner_id FROM repositories o WHERE o.id IN"
+            ),
+            readable,
+            sql!("))) ORDER BY l.id LIMIT $1", FILTER_VALUES + 1),
+        ]);
+        let rows: Vec<(String, LabelId)> = self.db.fetch_all(query).await?;
+        let named = |key: &String| {
+            rows.iter()
+                .filter(|row| row.0 == *key)
+                .map(|row| row.1)
+                .collect()
+        };
+        Ok(keys.iter().map(named).collect())
+    }
+
+    /// Returns the milestones with these titles, in any case, or else with these ids.
+    pub async fn milestone_ids(
+        &self,
+        viewer: &Viewer,
+        repository: Option<&Repository>,
+        titles: &[String],
+    ) -> Result<Vec<MilestoneId>> {
+        let keys = filter_keys("milestones", titles)?;
+        let query = concat([
+            is_in(
+                sql!("SELECT title_key, id FROM milestones WHERE title_key"),
+                &keys,
+            ),
+            sql!("AND repository_id IN"),
+            readable_owners(viewer, repository)?,
+            sql!("ORDER BY id LIMIT $1", FILTER_VALUES + 1),
+        ]);
+        let rows: Vec<(String, MilestoneId)> = self.db.fetch_all(query).await?;
+        let unknown = keys
+            .iter()
+            .filter(|key| rows.iter().all(|row| row.0 != **key));
+        let ids = unknown.filter_map(|key| key.parse().ok().map(MilestoneId));
+        Ok(rows.iter().map(|row| row.1).chain(ids).collect())
+    }
+}
+
+fn filter_keys(field: &'static str, names: &[String]) -> Result<Vec<String>> {
+    if names.len() > FILTER_VALUES {
+        return Err(TrackerError::invalid(
+            field,
+            format!("a filter names at most {FILTER_VALUES} {field}"),
+        ));
+    }
+    Ok(names.iter().map(|name| name_key(name)).collect())
+}
+
+/// Returns a parenthesised list with the id of the repository, or the ids of all readable ones.
+fn readable_owners(viewer: &Viewer, repository: Option<&Repository>) -> Result<Statement> {
+    let kinds = readable_kinds(viewer, repository, None)?;
+    Ok(match repository {
+        Some(repository) => sql!("($1)", repository.key),
+        None => repositories(viewer, &kinds, &IssueFilter::default()),
+    })
+}
+
+/// Returns the kinds to list, or an error if the viewer may read none of the wanted ones.
+fn readable_kinds(
+    viewer: &Viewer,
+    repository: Option<&Repository>,
+    wanted: Option<Kind>,
+) -> Result<Vec<Kind>> {
+    let is_readable = |kind: &Kind| match repository {
+        Some(repository) => authorize(viewer, repository, *kind, Action::Read).is_ok(),
+        None => has_scope(viewer, kind.unit(), Level::Read),
+    };
+    let kinds = Kind::ALL
+        .into_iter()
+        .filter(|kind| wanted.is_none_or(|it| it == *kind));
+    let kinds: Vec<Kind> = kinds.filter(is_readable).collect();
+    match (repository, wanted) {
+        _ if !kinds.is_empty() => return Ok(kinds),
+        (Some(repository), Some(kind)) => authorize(viewer, repository, kind, Action::Read)?,
+        (Some(repository), None) => authorize_any(viewer, repository, Action::Read)?,
+        (None, _) => require(authorize_browsing(viewer, Category::Issue))?,
+    }
+    Err(TrackerError::NotFound)
+}
+
+/// Returns a parenthesised query for the repositories in which the viewer may read any of the kinds.
+fn repositories(viewer: &Viewer, kinds: &[Kind], filter: &IssueFilter) -> Statement {
+    const OF_TEAM: &str = "AND (r.owner_id IN (SELECT organization_id FROM teams WHERE id = $1 \
+         AND all_repositories = 1) OR r.id IN (SELECT repository_id FROM team_repositories WHERE team_id = $1))";
+    let mut parts = vec![sql!("("), select_repositories(), sql!("(1 = 0")];
+    parts.extend(
+        kinds
+            .iter()
+            .flat_map(|kind| [sql!("OR"), readable_unit(viewer, kind.unit())]),
+    );
+    parts.push(sql!(")"));
+    parts.extend(filter.owner.map(|owner| sql!("AND r.owner_id = $1", owner)));
+    parts.extend(filter.team.map(|team| sql!(OF_TEAM, team)));
+    parts.push(sql!(")"));
+    concat(parts)
+}
+
+/// Returns the conditions whose own index yields the ids of the issues.
+fn id_conditions(filter: &IssueFilter) -> Vec<Statement> {
+    const REQUESTED: &str = "issue_reviewers WHERE is_requested = 1 AND reviewer_id IN (SELECT CAST($1 AS BIGINT) \
+         UNION SELECT c.ancestor_id FROM team_members m JOIN team_ancestors c ON c.team_id = m.team_id \
+         WHERE m.account_id = $1)";
+    let by_account = [
+        (filter.mentioned, "issue_mentions WHERE account_id = $1"),
+        (
+            filter.involves,
+            "issue_subscriptions WHERE account_id = $1 AND is_subscribed = 1",
+        ),
+        (
+            filter.reviewed_by,
+            "issue_reviewers WHERE reviewer_id = $1 AND has_reviewed = 1",
+        ),
+        (filter.review_requested, REQUESTED),
+    ];
+    let mut sources: Vec<Statement> = by_account
+        .into_iter()
+        .filter_map(|(id, text)| Some(sql!(text, id?)))
+        .collect();
+    sources.extend(
+        filter
+            .labels
+            .iter()
+            .map(|group| is_in(sql!("issue_labels WHERE label_id"), group)),
+    );
+    if let Match::AnyOf(accounts) = &filter.assignee {
+        sources.push(is_in(sql!("issue_assignees WHERE account_id"), accounts));
+    }
+    let condition = |source| concat([sql!("AND i.id IN (SELECT issue_id FROM"), source, sql!(")")]);
+    sources.into_iter().map(condition).collect()
+}
+
+fn column_conditions(filter: &IssueFilter) -> Vec<Statement> {
+    fn equals(column: &str, value: Option<impl ToValue>) -> Option<Statement> {
+        Some(sql!(format!("AND {column} = $1"), value?))
+    }
+    let is_set = |column: &str, is_set: Option<bool>| {
+        Some(sql!(format!(
+            "AND {column} IS {}NULL",
+            if is_set? { "NOT " } else { "" }
+        )))
+    };
+    let milestone = match &filter.milestone {
+        Match::All => None,
+        Match::Missing => is_set("i.milestone_id", Some(false)),
+        Match::AnyOf(ids) => Some(is_in(sql!("AND i.milestone_id"), ids)),
+    };
+    let excluded = (!filter.excluded_labels.is_empty()).then(|| {
+        let start = "AND (i.label_count = 0 OR NOT EXISTS (SELECT 1 FROM issue_labels x \
+             WHERE x.issue_id = i.id AND x.label_id";
+        concat([is_in(sql!(start), &filter.excluded_labels), sql!("))")])
+    });
+    let conditions = [
+        equals("i.author_id", filter.author),
+        equals("i.is_draft", filter.is_draft),
+        equals("i.label_count", filter.is_unlabeled.then_some(0)),
+        equals(
+            "i.assignee_count",
+            (filter.assignee == Match::Missing).then_some(0),
+        ),
+        is_set("i.merged", filter.is_merged),
+        is_set("i.lock_reason", filter.is_locked),
+        milestone,
+        excluded,
+        Some(filter.updated.conditions("i.updated")),
+        filter
+            .condition
+            .clone()
+            .map(|it| concat([sql!("AND ("), it, sql!(")")])),
+    ];
+    conditions.into_iter().flatten().collect()
+}

@@ -1,0 +1,176 @@
+//! Pinning and deleting issues.
+
+use domain::audit::Event;
+use domain::{Action, Repository, Viewer};
+use platform_db::{Batch, Guard, Statement, sql};
+
+use crate::access::{authorize, authorize_participant};
+use crate::cleanup::CleanUp;
+use crate::error::Result;
+use crate::limits::PINS;
+use crate::query::{concat, has_room};
+use crate::record::count_open;
+use crate::search::reindex;
+use crate::{Change, Issue, IssueDetails, IssueId, Kind, Tracker, TrackerError};
+
+/// Returns the condition that an issue is among a repository's pinned ones of a kind.
+fn is_pinned(repository: &Repository, kind: Kind) -> Statement {
+    let condition =
+        "WHERE repository_id = $1 AND is_pull = $2 AND is_closed IN (0, 1) AND pin_order > 0";
+    sql!(condition, repository.key, kind == Kind::Pull)
+}
+
+/// Returns a statement that moves up the issues that are pinned after this one.
+fn close_gap(repository: &Repository, issue: &Issue) -> Statement {
+    concat([
+        sql!("UPDATE issues SET pin_order = pin_order - 1"),
+        is_pinned(repository, issue.kind()),
+        sql!(
+            "AND pin_order + 0 > (SELECT nullif(p.pin_order, 0) FROM issues p WHERE p.id = $1)",
+            issue.id
+        ),
+    ])
+}
+
+fn set_position(issue: &Issue, position: u64) -> Statement {
+    let update = "UPDATE issues SET pin_order = $2 WHERE id = $1 AND pin_order > 0";
+    sql!(update, issue.id, position).guarded(Guard::Rows(1))
+}
+
+impl Tracker {
+    /// Pins an issue after the other pinned ones, or unpins it.
+    pub async fn pin(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        issue: &Issue,
+        is_added: bool,
+    ) -> Result<()> {
+        issue.authorize(viewer, repository, Action::Write)?;
+        let actor = authorize_participant(viewer, repository, issue.kind())?;
+        let (mut batch, pinned) = (Batch::new(), is_pinned(repository, issue.kind()));
+        let mut room = None;
+        if is_added {
+            let update = concat([
+                sql!("UPDATE issues SET pin_order = (SELECT count(*) + 1 FROM issues"),
+                pinned.clone(),
+                sql!(") WHERE id = $1 AND pin_order = 0", issue.id),
+            ]);
+            batch.push(update.guarded(Guard::Rows(1)));
+            room = Some(batch.push(has_room(concat([sql!("issues"), pinned]), PINS + 1)));
+        } else {
+            batch.extend([close_gap(repository, issue), set_position(issue, 0)]);
+        }
+        self.record(
+            &mut batch,
+            issue,
+            actor,
+            if is_added {
+                Change::Pinned
+            } else {
+                Change::Unpinned
+            },
+        )?;
+        match self.db.execute(batch).await {
+            Err(error) if error.failed_guard().is_none() => Err(error.into()),
+            Err(error) if error.failed_guard() == room => Err(TrackerError::invalid(
+                "pin",
+                format!("at most {PINS} can be pinned: unpin another first"),
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Moves a pinned issue to a position from 1.
+    pub async fn move_pin(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        issue: &Issue,
+        position: u64,
+    ) -> Result<()> {
+        issue.authorize(viewer, repository, Action::Write)?;
+        let pinned = is_pinned(repository, issue.kind());
+        let last = concat([sql!("SELECT id FROM issues"), pinned.clone()]);
+        let make_room = concat([
+            sql!("UPDATE issues SET pin_order = pin_order + 1"),
+            pinned,
+            sql!("AND pin_order + 0 >= $1", position),
+        ]);
+        let is_valid = last.guarded(Guard::AtLeast(if position == 0 {
+            u64::MAX
+        } else {
+            position
+        }));
+        let batch = vec![
+            is_valid,
+            close_gap(repository, issue),
+            make_room,
+            set_position(issue, position),
+        ];
+        let Err(error) = self.db.execute(batch).await else {
+            return Ok(());
+        };
+        let message = match error.failed_guard() {
+            Some(0) => "the position must be between 1 and the number of pinned issues",
+            Some(_) => "the issue is not pinned",
+            None => return Err(error.into()),
+        };
+        Err(TrackerError::invalid("position", message))
+    }
+
+    /// Lists the pinned issues or pull requests in their order.
+    pub async fn pinned(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        kind: Kind,
+    ) -> Result<Vec<IssueDetails>> {
+        authorize(viewer, repository, kind, Action::Read)?;
+        let query = concat([
+            sql!("SELECT id FROM issues"),
+            is_pinned(repository, kind),
+            sql!("ORDER BY pin_order"),
+        ]);
+        let ids: Vec<IssueId> = self.db.fetch_all(query).await?;
+        Ok(self
+            .details(repository, self.issues_by_ids(&ids).await?)
+            .await?)
+    }
+
+    /// Deletes an issue for good. Its number is not used again.
+    pub async fn delete_issue(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        issue: &Issue,
+    ) -> Result<()> {
+        issue.authorize(viewer, repository, Action::Administer)?;
+        let actor = authorize_participant(viewer, repository, issue.kind())?;
+        if issue.is_pull {
+            return Err(TrackerError::invalid(
+                "index",
+                "a pull request cannot be deleted: close it instead",
+            ));
+        }
+        let (mut batch, id) = (
+            Batch::from(close_gap(repository, issue)),
+            sql!("$1", issue.id),
+        );
+        batch.extend(count_open(issue, -1, false));
+        batch.extend(reindex(id, Some(self.db.now())));
+        batch.push(sql!("DELETE FROM issues WHERE id = $1", issue.id).guarded(Guard::Rows(1)));
+        self.start_clean_up(&mut batch, CleanUp::Issue(issue.id))?;
+        let audit =
+            Event::for_repository("issue.delete", repository).detail("number", issue.number);
+        batch.push(audit.statement(&self.db));
+        let change = Change::Deleted {
+            issue: Box::new(issue.clone()),
+        };
+        self.append(&mut batch, &self.event(issue, actor, change))?;
+        match self.db.execute(batch).await {
+            Err(error) if error.failed_guard().is_some() => Err(TrackerError::NotFound),
+            result => Ok(result.map(drop)?),
+        }
+    }
+}

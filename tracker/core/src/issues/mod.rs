@@ -1,0 +1,13 @@
+//! Opening, reading, editing, listing, pinning and deleting issues.
+
+mod create;
+mod edit;
+mod list;
+mod manage;
+mod read;
+mod triage;
+
+pub(crate) use create::numbers;
+pub use create::{PreparedPull, set_pull_key};
+pub use edit::has_draft_prefix;
+pub(crate) use read::COLUMNS;

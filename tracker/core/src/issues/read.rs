@@ -1,0 +1,174 @@
+//! Reading issues, and what is shown beside them.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use domain::{AccountId, Action, DbError, Repository, RepositoryKey, Viewer};
+use platform_db::sql;
+
+use crate::access::authorize_any;
+use crate::error::Result;
+use crate::limits::{IDS_PER_QUERY, ROWS_PER_QUERY};
+use crate::query::{distinct, fetch_in};
+use crate::{Issue, IssueDetails, IssueId, Tracker, TrackerError};
+
+/// The columns of an [`Issue`] `i`, except those of its body.
+pub(crate) const COLUMNS: &str = "i.id, i.repository_id, i.number, i.is_pull, i.title, i.author_id, \
+     i.is_closed, i.close_reason, i.closed, i.is_draft, i.merged, i.milestone_id, i.due, i.git_ref, \
+     i.lock_reason, i.pin_order, i.comment_count, i.votes, i.created, i.updated, i.version";
+
+fn select(condition: &str) -> String {
+    format!(
+        "SELECT {COLUMNS}, p.body, p.content_version FROM issues i JOIN issue_posts p ON p.id = i.id WHERE {condition}"
+    )
+}
+
+impl Tracker {
+    /// Finds an issue or a pull request by its number.
+    pub async fn issue(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        number: u64,
+    ) -> Result<Issue> {
+        authorize_any(viewer, repository, Action::Read)?;
+        let query = sql!(
+            select("i.repository_id = $1 AND i.number = $2"),
+            repository.key,
+            number
+        );
+        let issue: Issue = self
+            .db
+            .fetch_optional(query)
+            .await?
+            .ok_or(TrackerError::NotFound)?;
+        issue.authorize(viewer, repository, Action::Read)?;
+        Ok(issue)
+    }
+
+    /// Finds an issue by its id.
+    pub async fn issue_by_id(&self, id: IssueId) -> Result<Option<Issue>, DbError> {
+        self.db.fetch_optional(sql!(select("i.id = $1"), id)).await
+    }
+
+    pub(crate) async fn reload(&self, id: IssueId) -> Result<Issue> {
+        self.issue_by_id(id).await?.ok_or(TrackerError::NotFound)
+    }
+
+    /// Loads those of some issues that exist, in the given order.
+    pub async fn issues_by_ids(&self, ids: &[IssueId]) -> Result<Vec<Issue>, DbError> {
+        let issues: Vec<Issue> =
+            fetch_in(&self.db, [&select("i.id"), ""], ids, ROWS_PER_QUERY).await?;
+        let mut issues: HashMap<_, _> = issues.into_iter().map(|it| (it.id, it)).collect();
+        Ok(ids.iter().filter_map(|id| issues.remove(id)).collect())
+    }
+
+    /// Loads those of some issues that the viewer may read, in the given order.
+    pub async fn readable_issues(
+        &self,
+        viewer: &Viewer,
+        ids: &[IssueId],
+    ) -> Result<Vec<IssueDetails>, DbError> {
+        let issues = self.issues_by_ids(ids).await?;
+        let keys = distinct(issues.iter().map(|issue| issue.repository_id));
+        let repositories = self.visible_repositories(viewer, &keys).await?;
+        let readable = issues.into_iter().filter_map(|issue| {
+            let repository = repositories.get(&issue.repository_id)?;
+            issue.authorize(viewer, repository, Action::Read).ok()?;
+            Some((Arc::clone(repository), issue))
+        });
+        let readable = readable.collect();
+        self.load_details(readable).await
+    }
+
+    pub(crate) async fn visible_repositories(
+        &self,
+        viewer: &Viewer,
+        keys: &[RepositoryKey],
+    ) -> Result<HashMap<RepositoryKey, Arc<Repository>>, DbError> {
+        let mut repositories = HashMap::new();
+        for keys in keys.chunks(IDS_PER_QUERY) {
+            let found = self.state.forge.repositories.visible(viewer, keys).await?;
+            repositories.extend(found.into_iter().map(|it| (it.key, Arc::new(it))));
+        }
+        Ok(repositories)
+    }
+
+    /// Loads the authors, labels, assignees, milestones and attachments of a repository's issues.
+    pub async fn details(
+        &self,
+        repository: &Repository,
+        issues: Vec<Issue>,
+    ) -> Result<Vec<IssueDetails>, DbError> {
+        let repository = Arc::new(repository.clone());
+        let issues = issues
+            .into_iter()
+            .map(|issue| (Arc::clone(&repository), issue));
+        let issues = issues.collect();
+        self.load_details(issues).await
+    }
+
+    /// Like [`Self::details`], for one issue.
+    pub async fn detail(
+        &self,
+        repository: &Repository,
+        issue: Issue,
+    ) -> Result<IssueDetails, DbError> {
+        let details = self.details(repository, vec![issue]).await?.pop();
+        details.ok_or_else(|| DbError::Decode("an issue has no details".to_owned()))
+    }
+
+    async fn load_details(
+        &self,
+        issues: Vec<(Arc<Repository>, Issue)>,
+    ) -> Result<Vec<IssueDetails>, DbError> {
+        let ids: Vec<IssueId> = issues.iter().map(|(_, issue)| issue.id).collect();
+        let posts: Vec<i64> = ids.iter().map(|id| id.0).collect();
+        let milestones = distinct(issues.iter().filter_map(|(_, issue)| issue.milestone_id));
+        let (mut labels, assignees, milestones, mut attachments) = Box::pin(async {
+            tokio::try_join!(
+                self.labels_of(&ids),
+                self.assignees_of(&ids),
+                self.milestones_by_ids(&milestones),
+                self.attachments_of(&posts),
+            )
+        })
+        .await?;
+        let mut accounts: Vec<AccountId> = assignees.iter().map(|(_, account)| *account).collect();
+        accounts.extend(issues.iter().map(|(_, issue)| issue.author_id));
+        let accounts = self.accounts(accounts).await?;
+        let details = issues.into_iter().map(|(repository, issue)| {
+            let assigned = assignees.iter().filter(|(id, _)| *id == issue.id);
+            IssueDetails {
+                repository,
+                author: accounts.get(issue.author_id),
+                labels: labels.remove(&issue.id).unwrap_or_default(),
+                assignees: assigned
+                    .map(|(_, account)| accounts.get(*account))
+                    .collect(),
+                milestone: milestones
+                    .iter()
+                    .find(|it| Some(it.id) == issue.milestone_id)
+                    .cloned(),
+                attachments: attachments.remove(&issue.id.0).unwrap_or_default(),
+                issue,
+            }
+        });
+        Ok(details.collect())
+    }
+
+    pub(super) async fn assignees_of(
+        &self,
+        issues: &[IssueId],
+    ) -> Result<Vec<(IssueId, AccountId)>, DbError> {
+        let select = "SELECT a.issue_id, a.account_id FROM issue_assignees a \
+             JOIN users u ON u.id = a.account_id WHERE a.issue_id";
+        fetch_in(
+            &self.db,
+            [select, "ORDER BY u.name_key || ''"],
+            issues,
+            ROWS_PER_QUERY,
+        )
+        .await
+    }
+}

@@ -1,0 +1,283 @@
+//! References from pushed commits, and closing keywords.
+
+use domain::{AccountId, DbError, Failure, Repository, RepositoryKey, Viewer};
+use git_id::ObjectId;
+use git_services::{LogOptions, Services as _};
+use git_store::{View, ViewError};
+use platform_db::{Batch, ReadPoint};
+use platform_jobs::{JobError, Progress, RefUpdate, RefsPushed};
+use runtime::Timestamp;
+
+use super::parse::{Address, may_have_links, plain_words};
+use super::resolve::addresses;
+use crate::error::Result;
+use crate::limits::{
+    BODY_CHARS, BRANCHES_PER_PUSH, COMMITS_PER_PUSH, REFERENCES, REFERENCES_PER_PUSH, TITLE_CHARS,
+};
+use crate::{Change, CloseReason, Issue, Post, Source, Tracker};
+
+/// The prefix of the merge queue's temporary branches.
+const QUEUE_BRANCHES: &str = "refs/heads/gh-readonly-queue/";
+
+/// A reference in a commit's message.
+struct CommitReference {
+    id: String,
+    subject: String,
+    address: Address,
+    closes: bool,
+}
+
+/// Records the references of pushed commits. Those on the default branch close issues by keyword.
+pub(crate) async fn read_pushed_commits(
+    tracker: Tracker,
+    push: RefsPushed,
+) -> Result<Progress, JobError> {
+    let is_branch =
+        |name: &str| name.starts_with("refs/heads/") && !name.starts_with(QUEUE_BRANCHES);
+    let mut updates: Vec<&RefUpdate> = push
+        .updates
+        .iter()
+        .filter(|it| it.new.is_some() && is_branch(&it.name))
+        .collect();
+    if updates.is_empty() {
+        return Ok(Progress::Done);
+    }
+    let Some(repository) = tracker
+        .state
+        .forge
+        .repositories
+        .by_storage(push.repository)
+        .await?
+    else {
+        return Ok(Progress::Done);
+    };
+    let Some((viewer, repository)) = tracker
+        .act_as(AccountId(push.actor.cast_signed()), repository.key)
+        .await?
+    else {
+        return Ok(Progress::Done);
+    };
+    let view = Box::pin(View::open(&tracker.state.git, &repository)).await?;
+    let default = view.refs().head_target().map_or("", |name| name.as_str());
+    updates.sort_by_key(|update| update.name != default);
+    for update in updates.into_iter().take(BRANCHES_PER_PUSH) {
+        let is_default = update.name == default;
+        let references = match Box::pin(commit_references(
+            &view,
+            update,
+            is_default,
+            tracker.bases(),
+        ))
+        .await
+        {
+            Ok(references) => references,
+            Err(error)
+                if matches!(
+                    error.failure(),
+                    Failure::Overloaded | Failure::Unavailable | Failure::Uncertain
+                ) =>
+            {
+                return Err(error.into());
+            }
+            // The commits are gone, or too many to walk.
+            Err(_) => continue,
+        };
+        Box::pin(tracker.record_commits(&viewer, &repository, references, is_default, push.time))
+            .await?;
+    }
+    Ok(Progress::Done)
+}
+
+/// Finds the references in the commits that an update added, the oldest first. Those of another branch
+/// are the commits that the default branch lacks.
+async fn commit_references(
+    view: &View,
+    update: &RefUpdate,
+    is_default: bool,
+    bases: Vec<String>,
+) -> Result<Vec<CommitReference>, ViewError> {
+    let parse = |hex: &Option<String>| hex.as_ref()?.parse::<ObjectId>().ok();
+    let Some(tip) = parse(&update.new) else {
+        return Ok(Vec::new());
+    };
+    let not = parse(&update.old)
+        .into_iter()
+        .chain(view.refs().head_id().filter(|_| !is_default))
+        .collect();
+    let options = LogOptions {
+        not,
+        limit: COMMITS_PER_PUSH,
+        ..LogOptions::default()
+    };
+    view.run(move |services| {
+        let mut references = Vec::new();
+        for id in services.log(&tip, &options)?.commits {
+            let Some(commit) = services.objects.commit(&id)? else {
+                continue;
+            };
+            let message =
+                String::from_utf8_lossy(&commit.message[..commit.message.len().min(BODY_CHARS)]);
+            if references.len() >= REFERENCES_PER_PUSH || !may_have_links(&message) {
+                continue;
+            }
+            let subject = message
+                .trim_start()
+                .lines()
+                .next()
+                .unwrap_or_default()
+                .chars();
+            let subject: String = subject
+                .filter(|c| !c.is_control())
+                .take(TITLE_CHARS)
+                .collect();
+            for (address, closes) in addresses(&plain_words(&message, &bases), REFERENCES) {
+                references.push(CommitReference {
+                    id: id.to_string(),
+                    subject: subject.clone(),
+                    address,
+                    closes,
+                });
+            }
+        }
+        references.truncate(REFERENCES_PER_PUSH);
+        references.reverse();
+        Ok(references)
+    })
+    .await
+}
+
+impl Tracker {
+    /// Returns an account as a viewer, and a repository with its grant, if both still exist.
+    async fn act_as(
+        &self,
+        account: AccountId,
+        key: RepositoryKey,
+    ) -> Result<Option<(Viewer, Repository)>, DbError> {
+        let Some(user) = self
+            .state
+            .forge
+            .accounts
+            .by_id(account, ReadPoint::Linearizable)
+            .await?
+        else {
+            return Ok(None);
+        };
+        let viewer = Viewer::with_password(user);
+        let repository = self
+            .state
+            .forge
+            .repositories
+            .by_key_as(&viewer, key)
+            .await?;
+        Ok(repository.map(|repository| (viewer, repository)))
+    }
+
+    async fn record_commits(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        references: Vec<CommitReference>,
+        is_default: bool,
+        pushed: Timestamp,
+    ) -> Result<(), DbError> {
+        let addresses: Vec<_> = references
+            .iter()
+            .map(|it| (it.address.clone(), it.closes))
+            .collect();
+        let targets = self.targets(viewer, repository, &addresses).await?;
+        for CommitReference {
+            id,
+            subject,
+            address,
+            closes,
+        } in references
+        {
+            let Some((owner, target)) = targets.get(&address) else {
+                continue;
+            };
+            let number = target.number;
+            let is_its_merge = target.is_pull
+                && (subject.contains(&format!("(#{number})"))
+                    || subject.starts_with("Merge pull request"));
+            // An imported history names the issues of another tracker.
+            if is_its_merge || target.created > pushed {
+                continue;
+            }
+            let source = Source::Commit {
+                repository: repository.key,
+                id,
+                subject,
+            };
+            let change = Change::Referenced {
+                source: source.clone(),
+                closes: closes && !target.is_pull,
+            };
+            let mut batch = Batch::new();
+            self.add_reference(&mut batch, viewer, owner, target, change)
+                .await?;
+            if !batch.is_empty() {
+                self.db.execute(batch).await?;
+            }
+            if closes && is_default {
+                self.close_by_keyword(viewer, owner, target, source).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Closes the issues that the title and body of a merged pull request name with a keyword, as far as
+    /// `actor` may close them. It can be repeated.
+    pub async fn close_referenced(&self, pull: &Issue, actor: AccountId) -> Result<()> {
+        let mut addresses = addresses(&self.words(&pull.title, &[&pull.body]).await?, REFERENCES);
+        addresses.retain(|(_, closes)| *closes);
+        if addresses.is_empty() {
+            return Ok(());
+        }
+        let Some((viewer, repository)) = self.act_as(actor, pull.repository_id).await? else {
+            return Ok(());
+        };
+        for (repository, target) in self
+            .targets(&viewer, &repository, &addresses)
+            .await?
+            .into_values()
+        {
+            let source = Source::Issue {
+                issue: pull.id,
+                comment: None,
+            };
+            Box::pin(self.close_by_keyword(&viewer, &repository, &target, source)).await?;
+        }
+        Ok(())
+    }
+
+    /// Closes an issue if the viewer could do so by hand. One source closes it only once, so it stays
+    /// open if it is reopened.
+    async fn close_by_keyword(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        target: &Issue,
+        source: Source,
+    ) -> Result<(), DbError> {
+        let Ok(actor) = Post::body(target).authorize_edit(viewer, repository) else {
+            return Ok(());
+        };
+        let change = Change::Closed {
+            reason: CloseReason::Completed,
+            source: Some(source),
+        };
+        if target.is_pull
+            || target.is_closed
+            || self.has_reference(target, &change).await?
+            || self.open_blockers(viewer, target).await? > 0
+        {
+            return Ok(());
+        }
+        let mut batch = Batch::new();
+        self.record(&mut batch, target, actor, change)?;
+        match self.db.execute(batch).await {
+            Err(error) if error.failed_guard().is_none() => Err(error),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,12 @@
+//! Mentions, references and closing keywords.
+//!
+//! Saving a text records its mentions and references as far as its author may see their targets.
+//! Rendering links them as far as the reader may.
+
+mod closing;
+mod parse;
+mod record;
+mod render;
+mod resolve;
+
+pub(crate) use closing::read_pushed_commits;

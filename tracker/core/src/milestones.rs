@@ -1,0 +1,191 @@
+//! Milestones.
+
+use domain::{Action, DbError, Page, Repository, Slice, Viewer};
+use platform_db::{Batch, Guard, Statement, sql};
+
+use crate::access::authorize_any;
+use crate::cleanup::CleanUp;
+use crate::error::Result;
+use crate::limits::{MILESTONE_DESCRIPTION_CHARS, ROWS_PER_QUERY, TITLE_CHARS};
+use crate::query::{concat, fetch_in};
+use crate::{
+    Milestone, MilestoneEdit, MilestoneFilter, MilestoneId, State, Tracker, TrackerError, input,
+};
+
+const SELECT: &str = "SELECT m.id, m.title, m.description, m.due, m.closed, m.created, m.updated, \
+     (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 0) AS open_count, \
+     (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 1) AS closed_count \
+     FROM milestones m WHERE";
+
+impl Milestone {
+    /// Returns its state.
+    pub fn state(&self) -> State {
+        State::of(self.closed.is_some())
+    }
+}
+
+impl Tracker {
+    /// Lists a repository's milestones.
+    pub async fn milestones(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        filter: &MilestoneFilter,
+        slice: Slice,
+    ) -> Result<Page<Milestone>> {
+        authorize_any(viewer, repository, Action::Read)?;
+        let state = match filter.state {
+            Some(State::Open) => "AND closed IS NULL",
+            Some(State::Closed) => "AND closed IS NOT NULL",
+            None => "",
+        };
+        let part = input::name_key(&filter.title);
+        let contains =
+            (!part.is_empty()).then(|| sql!("AND replace(title_key, $1, '') <> title_key", part));
+        let query = concat([
+            sql!(
+                format!("SELECT id FROM milestones WHERE repository_id = $1 {state}"),
+                repository.key
+            ),
+            concat(contains),
+            sql!("ORDER BY coalesce(due, 9007199254740991), title_key"),
+        ]);
+        let Page { items: ids, total } = self.db.fetch_page::<MilestoneId>(query, slice).await?;
+        let mut items = self.milestones_by_ids(&ids).await?;
+        items.sort_by_key(|milestone| ids.iter().position(|id| *id == milestone.id));
+        Ok(Page { items, total })
+    }
+
+    /// Finds a milestone by its id, or else by its title in any case.
+    pub async fn milestone(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        id_or_title: &str,
+    ) -> Result<Milestone> {
+        authorize_any(viewer, repository, Action::Read)?;
+        let (id, key) = (
+            id_or_title.parse::<i64>().unwrap_or(0),
+            input::name_key(id_or_title),
+        );
+        let select = format!("{SELECT} m.repository_id = $1 AND (m.id = $2 OR m.title_key = $3)");
+        let found: Vec<Milestone> = self
+            .db
+            .fetch_all(sql!(select, repository.key, id, key))
+            .await?;
+        found
+            .into_iter()
+            .max_by_key(|it| it.id.0 == id)
+            .ok_or(TrackerError::NotFound)
+    }
+
+    /// Loads those of some milestones that exist.
+    pub async fn milestones_by_ids(&self, ids: &[MilestoneId]) -> Result<Vec<Milestone>, DbError> {
+        fetch_in(
+            &self.db,
+            [&format!("{SELECT} m.id"), ""],
+            ids,
+            ROWS_PER_QUERY,
+        )
+        .await
+    }
+
+    /// Creates a milestone.
+    pub async fn create_milestone(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        mut edit: MilestoneEdit,
+    ) -> Result<Milestone> {
+        authorize_any(viewer, repository, Action::Write)?;
+        edit.title.get_or_insert_default();
+        let id = MilestoneId(self.db.new_id());
+        let insert = "INSERT INTO milestones (id, repository_id, title, title_key, description, created, updated) \
+             VALUES ($1, $2, '', '', '', $3, $3)";
+        self.save_milestone(
+            sql!(insert, id, repository.key, self.db.now()).into(),
+            repository,
+            id,
+            edit,
+        )
+        .await
+    }
+
+    /// Edits a milestone.
+    pub async fn edit_milestone(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        id: MilestoneId,
+        edit: MilestoneEdit,
+    ) -> Result<Milestone> {
+        authorize_any(viewer, repository, Action::Write)?;
+        self.save_milestone(Batch::new(), repository, id, edit)
+            .await
+    }
+
+    async fn save_milestone(
+        &self,
+        mut batch: Batch,
+        repository: &Repository,
+        id: MilestoneId,
+        edit: MilestoneEdit,
+    ) -> Result<Milestone> {
+        let now = self.db.now();
+        let mut parts: Vec<Statement> = vec![sql!("UPDATE milestones SET updated = $1", now)];
+        if let Some(title) = &edit.title {
+            let title = input::required("title", title, TITLE_CHARS)?;
+            parts.push(sql!(
+                ", title = $1, title_key = $2",
+                title,
+                input::name_key(title)
+            ));
+        }
+        if let Some(description) = &edit.description {
+            input::text("description", description, MILESTONE_DESCRIPTION_CHARS)?;
+            parts.push(sql!(", description = $1", description));
+        }
+        parts.extend(edit.due.map(|due| sql!(", due = $1", due)));
+        parts.extend(edit.state.map(|state| match state {
+            State::Open => sql!(", closed = NULL"),
+            State::Closed => sql!(", closed = coalesce(closed, $1)", now),
+        }));
+        parts.push(sql!(
+            "WHERE id = $1 AND repository_id = $2",
+            id,
+            repository.key
+        ));
+        batch.push(concat(parts).guarded(Guard::Rows(1)));
+        match self.commit(batch).await {
+            Err(TrackerError::Db(error)) if error.failed_constraint().is_some() => {
+                return Err(TrackerError::invalid(
+                    "title",
+                    "a milestone with this title already exists",
+                ));
+            }
+            result => result?,
+        }
+        self.milestones_by_ids(&[id])
+            .await?
+            .pop()
+            .ok_or(TrackerError::NotFound)
+    }
+
+    /// Deletes a milestone. Its issues stay.
+    pub async fn delete_milestone(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        id: MilestoneId,
+    ) -> Result<()> {
+        authorize_any(viewer, repository, Action::Write)?;
+        let delete = sql!(
+            "DELETE FROM milestones WHERE id = $1 AND repository_id = $2",
+            id,
+            repository.key
+        );
+        let mut batch = Batch::from(delete.guarded(Guard::Rows(1)));
+        self.start_clean_up(&mut batch, CleanUp::Milestone(id))?;
+        self.commit(batch).await
+    }
+}

@@ -1,0 +1,130 @@
+//! Reactions, and the vote score that they give an issue.
+
+use domain::{AccountId, DbError, Page, Repository, Slice, Viewer};
+use platform_db::{Batch, sql};
+use runtime::Timestamp;
+
+use crate::error::Result;
+use crate::limits::IDS_PER_QUERY;
+use crate::posts::post_exists;
+use crate::query::{concat, is_in};
+use crate::{EntryId, Issue, Post, REACTIONS, Reaction, ReactionCount, Tracker, TrackerError};
+
+const OF_POST: &str = "FROM issue_reactions WHERE issue_id = $1 AND post_id = $2";
+
+impl Tracker {
+    /// Adds or removes the viewer's reaction. Returns it, and whether that changed anything.
+    pub async fn react(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        post: Post<'_>,
+        content: &str,
+        is_added: bool,
+    ) -> Result<(Reaction, bool)> {
+        let actor = self
+            .authorize_comment(viewer, repository, post.issue)
+            .await?;
+        post.authorize_read(viewer, repository)?;
+        if REACTIONS.iter().all(|(name, _)| *name != content) {
+            let names = REACTIONS.map(|(name, _)| name).join(", ");
+            return Err(TrackerError::invalid(
+                "content",
+                format!("the content must be one of {names}"),
+            ));
+        }
+        let (issue, id, now) = (post.issue.id, post.id(), self.db.now());
+        let own = format!("{OF_POST} AND content = $3 AND account_id = $4");
+        let mut batch = Batch::from(post_exists(post));
+        let before = batch.push(sql!(
+            format!("SELECT created {own}"),
+            issue,
+            id,
+            content,
+            actor
+        ));
+        let insert = "INSERT INTO issue_reactions (issue_id, post_id, content, account_id, created) \
+             VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING";
+        batch.push(match is_added {
+            true => sql!(insert, issue, id, content, actor, now),
+            false => sql!(format!("DELETE {own}"), issue, id, content, actor),
+        });
+        if post.comment.is_none() && matches!(content, "+1" | "-1") {
+            let count = |content| format!("(SELECT count(*) {OF_POST} AND content = '{content}')");
+            let update = format!(
+                "UPDATE issues SET votes = {} - {} WHERE id = $1",
+                count("+1"),
+                count("-1")
+            );
+            batch.push(sql!(update, issue, id));
+        }
+        let before: Option<Timestamp> = match self.db.execute(batch).await {
+            Err(error) if error.failed_guard().is_some() => return Err(TrackerError::NotFound),
+            result => result?.optional(before)?,
+        };
+        let user = self.accounts([actor]).await?.get(actor);
+        let reaction = Reaction {
+            user,
+            content: content.to_owned(),
+            created: before.unwrap_or(now),
+        };
+        Ok((reaction, before.is_some() != is_added))
+    }
+
+    /// Lists the reactions to a post, the oldest first.
+    pub async fn reactions(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        post: Post<'_>,
+        slice: Slice,
+    ) -> Result<Page<Reaction>> {
+        post.authorize_read(viewer, repository)?;
+        let select = format!(
+            "SELECT account_id, content, created {OF_POST} ORDER BY created, content, account_id"
+        );
+        let query = sql!(select, post.issue.id, post.id());
+        let Page { items, total } = self
+            .db
+            .fetch_page::<(AccountId, String, Timestamp)>(query, slice)
+            .await?;
+        let users: Vec<AccountId> = items.iter().map(|row| row.0).collect();
+        let users = self.accounts(users).await?;
+        let items = items.into_iter().map(|(user, content, created)| Reaction {
+            user: users.get(user),
+            content,
+            created,
+        });
+        Ok(Page {
+            items: items.collect(),
+            total,
+        })
+    }
+
+    /// Counts the reactions to an issue's body and to some of its comments, in the order of [`REACTIONS`].
+    pub async fn reaction_counts(
+        &self,
+        viewer: &Viewer,
+        issue: &Issue,
+        comments: &[EntryId],
+    ) -> Result<Vec<ReactionCount>, DbError> {
+        const SELECT: &str = "SELECT nullif(post_id, issue_id) AS comment, content, count(*) AS total, \
+             count(CASE WHEN account_id = $2 THEN 1 END) AS is_own FROM issue_reactions \
+             WHERE issue_id = $1 AND post_id";
+        let posts: Vec<i64> = comments.iter().map(|id| id.0).chain([issue.id.0]).collect();
+        let (account, mut counts) = (viewer.user().map_or(0, |user| user.id.0), Vec::new());
+        for posts in posts.chunks(IDS_PER_QUERY) {
+            let query = concat([
+                is_in(sql!(SELECT, issue.id, account), posts),
+                sql!("GROUP BY issue_id, post_id, content"),
+            ]);
+            counts.extend(self.db.fetch_all::<ReactionCount>(query).await?);
+        }
+        counts.sort_by_key(|count| {
+            REACTIONS
+                .iter()
+                .position(|(name, _)| *name == count.content)
+        });
+        Ok(counts)
+    }
+}

@@ -1,0 +1,247 @@
+//! Recording a change: its effect on the issue's row, its timeline entry and its event.
+
+use domain::{AccountId, DbError};
+use platform_db::{Batch, Guard, Statement, sql};
+use platform_jobs::Event;
+
+use crate::limits::ROWS_PER_QUERY;
+use crate::query::{concat, fetch_in};
+use crate::subscriptions::subscribe_participants;
+use crate::{Change, EntryId, Issue, IssueChanged, IssueId, Reviewer, Source, Tracker};
+
+/// A change that was added to a batch.
+#[derive(Clone, Copy, Debug)]
+pub struct Recorded {
+    /// The id of its timeline entry.
+    pub entry: EntryId,
+    /// The statement whose guard fails if the issue is gone, or already in the new state.
+    pub guard: usize,
+}
+
+impl Tracker {
+    /// Adds a change to a batch, without checking permission. Closing, reopening, merging and draft
+    /// changes update the issue's row; review changes update the review requests.
+    pub fn record(
+        &self,
+        batch: &mut Batch,
+        issue: &Issue,
+        actor: AccountId,
+        change: Change,
+    ) -> Result<Recorded, DbError> {
+        self.record_with_mentions(batch, issue, actor, change, Vec::new())
+    }
+
+    /// Like [`Self::record`], with the accounts that [`Self::link_text`] returned.
+    pub fn record_with_mentions(
+        &self,
+        batch: &mut Batch,
+        issue: &Issue,
+        actor: AccountId,
+        change: Change,
+        mentioned: Vec<AccountId>,
+    ) -> Result<Recorded, DbError> {
+        let event = IssueChanged {
+            mentioned,
+            ..self.event(issue, actor, change)
+        };
+        self.record_event(batch, issue, &event)
+    }
+
+    /// Returns the event for a change that happens now.
+    pub(crate) fn event(&self, issue: &Issue, actor: AccountId, change: Change) -> IssueChanged {
+        IssueChanged {
+            repository: issue.repository_id,
+            issue: issue.id,
+            is_pull: issue.is_pull,
+            actor,
+            entry: EntryId(self.db.new_id()),
+            time: self.db.now(),
+            change,
+            mentioned: Vec::new(),
+        }
+    }
+
+    pub(crate) fn record_event(
+        &self,
+        batch: &mut Batch,
+        issue: &Issue,
+        event: &IssueChanged,
+    ) -> Result<Recorded, DbError> {
+        match event.change {
+            Change::Closed { .. } | Change::Merged { .. } => {
+                batch.extend(count_open(issue, -1, false))
+            }
+            Change::Reopened => batch.extend(count_open(issue, 1, true)),
+            _ => {}
+        }
+        let guard = batch.push(update_row(event).guarded(Guard::Rows(1)));
+        batch.extend(update_reviewers(issue, event));
+        let participant = match event.change {
+            Change::Opened | Change::Commented | Change::ReviewSubmitted { .. } => {
+                Some(event.actor)
+            }
+            Change::Assigned { .. } | Change::ReviewRequested { .. } => event.change.account(),
+            _ => None,
+        };
+        batch.extend(participant.map(|id| subscribe_participants(issue, &[id], event.time)));
+        self.append(batch, event)?;
+        Ok(Recorded {
+            entry: event.entry,
+            guard,
+        })
+    }
+
+    /// Adds a change's timeline entry and event, and leaves the issue's row alone.
+    pub(crate) fn append(&self, batch: &mut Batch, event: &IssueChanged) -> Result<(), DbError> {
+        if event.change.has_entry() {
+            batch.push(insert_entry(event)?);
+        }
+        event.publish(&self.db, batch)
+    }
+
+    /// Lists the pending review requests of some pull requests.
+    pub async fn review_requests(
+        &self,
+        issues: &[IssueId],
+    ) -> Result<Vec<(IssueId, Reviewer)>, DbError> {
+        let select = "SELECT v.issue_id, v.reviewer_id, v.is_team FROM issue_reviewers v \
+             WHERE v.is_requested = 1 AND (v.is_team = 0 \
+             OR EXISTS (SELECT 1 FROM teams t WHERE t.id = v.reviewer_id)) AND v.issue_id";
+        let query = [select, "ORDER BY v.issue_id, v.reviewer_id"];
+        let rows: Vec<(IssueId, i64, bool)> =
+            fetch_in(&self.db, query, issues, ROWS_PER_QUERY).await?;
+        let requests = rows.into_iter().map(|(issue, id, is_team)| match is_team {
+            true => (issue, Reviewer::Team(domain::TeamId(id))),
+            false => (issue, Reviewer::User(AccountId(id))),
+        });
+        Ok(requests.collect())
+    }
+}
+
+/// Returns the statements that change the repository's open count if the issue is in the given state.
+pub(crate) fn count_open(issue: &Issue, step: i64, is_closed: bool) -> [Statement; 2] {
+    let column = if issue.is_pull {
+        "open_pull_count"
+    } else {
+        "open_issue_count"
+    };
+    ["repositories", "removed_repositories"].map(|table| {
+        let update = format!(
+            "UPDATE {table} SET {column} = {column} + $1 WHERE id = $2 \
+             AND EXISTS (SELECT 1 FROM issues i WHERE i.id = $3 AND i.is_closed = $4)"
+        );
+        sql!(update, step, issue.repository_id, issue.id, is_closed)
+    })
+}
+
+fn update_row(event: &IssueChanged) -> Statement {
+    const CLOSE: &str = ", version = version + 1, is_closed = 1, closed = $1";
+    let (set, condition) = match &event.change {
+        Change::Closed { reason, .. } => (
+            sql!(format!("{CLOSE}, close_reason = $2"), event.time, reason),
+            sql!("AND is_closed = 0"),
+        ),
+        Change::Merged { .. } => (
+            sql!(
+                format!("{CLOSE}, close_reason = 'completed', merged = $1, is_draft = 0"),
+                event.time
+            ),
+            sql!("AND merged IS NULL"),
+        ),
+        Change::Reopened => (
+            sql!(", version = version + 1, is_closed = 0, closed = NULL, close_reason = NULL"),
+            sql!("AND is_closed = 1 AND merged IS NULL"),
+        ),
+        Change::DraftChanged { is_draft } => (
+            sql!(", version = version + 1, is_draft = $1", is_draft),
+            sql!("AND is_draft <> $1 AND merged IS NULL", is_draft),
+        ),
+        Change::Commented => (sql!(", comment_count = comment_count + 1"), sql!("")),
+        Change::CommentDeleted { .. } => (sql!(", comment_count = comment_count - 1"), sql!("")),
+        _ => (sql!(""), sql!("")),
+    };
+    let update = sql!("UPDATE issues SET updated = $1", event.time);
+    concat([update, set, sql!("WHERE id = $1", event.issue), condition])
+}
+
+fn reviewer_columns(reviewer: Reviewer) -> (i64, bool) {
+    match reviewer {
+        Reviewer::User(account) => (account.0, false),
+        Reviewer::Team(team) => (team.0, true),
+    }
+}
+
+/// Returns a statement that ends a review request without a timeline entry.
+pub fn clear_review_request(issue: &Issue, reviewer: Reviewer) -> Statement {
+    let update =
+        "UPDATE issue_reviewers SET is_requested = 0 WHERE issue_id = $1 AND reviewer_id = $2";
+    sql!(update, issue.id, reviewer_columns(reviewer).0)
+}
+
+fn update_reviewers(issue: &Issue, event: &IssueChanged) -> Option<Statement> {
+    let (reviewer, has_reviewed) = match event.change {
+        Change::ReviewRequested { reviewer } => (reviewer, false),
+        Change::ReviewSubmitted { .. } => (Reviewer::User(event.actor), true),
+        Change::ReviewRequestRemoved { reviewer } => {
+            return Some(clear_review_request(issue, reviewer));
+        }
+        _ => return None,
+    };
+    let (id, is_team) = reviewer_columns(reviewer);
+    let upsert = "INSERT INTO issue_reviewers (issue_id, reviewer_id, is_team, is_requested, has_reviewed) \
+         VALUES ($1, $2, $3, $4, $5) ON CONFLICT (issue_id, reviewer_id) DO UPDATE SET \
+         is_requested = excluded.is_requested, \
+         has_reviewed = issue_reviewers.has_reviewed | excluded.has_reviewed";
+    Some(sql!(
+        upsert,
+        issue.id,
+        id,
+        is_team,
+        !has_reviewed,
+        has_reviewed
+    ))
+}
+
+/// Returns the key by which a source refers to an issue, or closes it, only once.
+pub(crate) fn reference_key(change: &Change) -> Option<String> {
+    let is_reference = matches!(change, Change::Referenced { .. });
+    match (change.source()?, change) {
+        (Source::Issue { issue, .. }, _) if is_reference => Some(format!("issue {issue}")),
+        (Source::Commit { repository, id, .. }, _) if is_reference => {
+            Some(format!("commit {repository} {id}"))
+        }
+        (Source::Issue { issue, .. }, Change::Closed { .. }) => {
+            Some(format!("closed by issue {issue}"))
+        }
+        (Source::Commit { id, .. }, Change::Closed { .. }) => {
+            Some(format!("closed by commit {id}"))
+        }
+        _ => None,
+    }
+}
+
+fn insert_entry(event: &IssueChanged) -> Result<Statement, DbError> {
+    // These columns hide the whole entry from those who may not read its source.
+    let (source_issue, source_repository) = match (&event.change, event.change.source()) {
+        (Change::Closed { .. }, _) | (_, None) => (None, None),
+        (_, Some(Source::Issue { issue, .. })) => (Some(issue), None),
+        (_, Some(Source::Commit { repository, .. })) => (None, Some(repository)),
+    };
+    let change =
+        serde_json::to_string(&event.change).map_err(|error| DbError::Encode(error.to_string()))?;
+    Ok(sql!(
+        "INSERT INTO issue_timeline (id, issue_id, sequence, actor_id, created, updated, \
+         source_issue_id, source_repository_id, reference_key, change) \
+         SELECT $1, i.id, (SELECT coalesce(max(t.sequence), 0) + 1 FROM issue_timeline t \
+         WHERE t.issue_id = $2), $3, $4, $4, $5, $6, $7, $8 FROM issues i WHERE i.id = $2 \
+         ON CONFLICT (issue_id, reference_key) DO NOTHING",
+        event.entry,
+        event.issue,
+        event.actor,
+        event.time,
+        source_issue,
+        source_repository,
+        reference_key(&event.change),
+        change,
+    ))
+}
