@@ -1,17 +1,107 @@
-//! Pages of issues, labels and milestones.
+//! Pages of issues, labels and milestones, and the parts that pull requests share with them.
+//!
+//! * [`Context`] is a request for a page of a repository. It renders the list of either kind.
+//! * [`Conversation`] renders the header, timeline, reply form and side bar of one issue or pull
+//!   request. Their forms post to `/issues/{index}/…`, which serves both kinds.
+//! * [`CommentCard`], [`Editor`] and the functions here are for texts that other crates store.
 
-use frontend_core::Module;
+mod context;
+mod conversation;
+mod editor;
+mod labels;
+mod limits;
+mod list;
+mod milestones;
+mod new;
+mod parts;
+mod triage;
+
+use std::sync::Arc;
+
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+use domain::Unit;
+use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
+use platform_db::Schema;
 use tracker_core::Tracker;
+
+pub use context::Context;
+pub use conversation::{CommentCard, Conversation, Timeline, event_row};
+pub use editor::{Editor, Uploads, files_field};
+pub use parts::{label_chip, picker, side_section, state_icon, user_link};
+pub use triage::{Selection, Triage};
+
+use crate::conversation::{actions, posts};
 
 /// Pages of issues, labels and milestones.
 #[derive(Clone, Debug)]
-pub struct IssuePagesModule;
+pub struct IssuePagesModule(Tracker);
 
 impl IssuePagesModule {
     /// Creates the module.
-    pub fn new(_tracker: &Tracker) -> Self {
-        Self
+    pub fn new(tracker: &Tracker) -> Self {
+        Self(tracker.clone())
     }
 }
 
-impl Module for IssuePagesModule {}
+impl Module for IssuePagesModule {
+    /// The pages need the tracker's tables, so they too wait for a cluster upgrade.
+    fn schema(&self) -> Option<Schema> {
+        self.0.schema()
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        let issues = |rest: &str| format!("/{{owner}}/{{repo}}/issues{rest}");
+        let of_post = |rest: &str| issues(&format!("/{{index}}/posts/{{post}}/{rest}"));
+        Router::new()
+            .route("/issues", get(list::own_issues))
+            .route("/pulls", get(list::own_pulls))
+            .route(&issues(""), get(list::issues))
+            .route(&issues("/bulk"), post(list::bulk::apply))
+            .route(&issues("/preview"), post(editor::preview))
+            .route(&issues("/attachments"), post(editor::upload))
+            .route(&issues("/new"), get(new::show).post(new::submit))
+            .route(&issues("/new/choose"), get(new::choose))
+            .route(&issues("/{index}"), get(conversation::show))
+            .route(&issues("/{index}/comments"), post(posts::comment))
+            .route(&issues("/{index}/{action}"), post(actions::apply))
+            .route(&of_post("edit"), get(posts::show_edit).post(posts::edit))
+            .route(
+                &of_post("history"),
+                get(posts::history).post(posts::delete_version),
+            )
+            .route(&of_post("delete"), post(posts::delete))
+            .route(&of_post("react"), post(posts::react))
+            .merge(labels::routes("/{owner}/{repo}/labels"))
+            .merge(labels::routes("/org/{org}/settings/labels"))
+            .merge(milestones::routes())
+            .layer(Extension(self.0.clone()))
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let tab = NavigationEntry::new(NavigationArea::Repository, "Issues", "/issues");
+        let tab = tab.icon(icons::LuCircleDot).order(20).unit(Unit::Issues);
+        let own =
+            |label, path| NavigationEntry::new(NavigationArea::Account, label, path).order(60);
+        let labels = NavigationEntry::new(
+            NavigationArea::OrganizationSettings,
+            "Labels",
+            "/settings/labels",
+        );
+        vec![
+            tab.count(|context| context.repository.map(|it| it.open_issue_count)),
+            own("Your issues", "/issues").icon(icons::LuCircleDot),
+            own("Your pull requests", "/pulls").icon(icons::LuGitPullRequest),
+            labels.icon(icons::LuTag),
+        ]
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![
+            Asset::style(include_str!("../assets/issues.css")),
+            Asset::script("issues.js", include_str!("../assets/issues.js")),
+            Asset::script("issue-editor.js", include_str!("../assets/editor.js")),
+        ]
+    }
+}

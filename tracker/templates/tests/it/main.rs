@@ -138,7 +138,11 @@ fn a_fault_names_its_line() {
             "      required: maybe",
             "bug.yml:17: ",
         ),
-        ("    id: version", "\tid: version", "bug.yml:11: "),
+        (
+            "    id: version",
+            "\tid: version",
+            "bug.yml:10: while scanning a plain scalar, found a tab",
+        ),
     ] {
         let fault = IssueTemplate::parse("bug.yml", FORM.replace(old, new).as_bytes()).unwrap_err();
         assert!(fault.to_string().starts_with(expected), "{new}: {fault}");

@@ -1,0 +1,136 @@
+//! The forms of the header and the side bar.
+
+use axum::extract::Path;
+use axum::response::IntoResponse;
+use domain::{AccountId, Failure};
+use frontend_core::error::public_message;
+use frontend_ui::error::PageError;
+use frontend_ui::form::{CsrfForm, Errors};
+use frontend_ui::redirect::redirect;
+use frontend_ui::visitor::CurrentUser;
+use serde::Deserialize;
+use tracker_core::{IssueEdit, LabelId, MilestoneId, Relation, SetEdit, TrackerError};
+
+use super::Conversation;
+use crate::context::{Result, refusal};
+use crate::parts::parse_day;
+
+#[derive(Deserialize)]
+pub(crate) struct ActionPath {
+    action: String,
+}
+
+/// The fields of all these forms.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Input {
+    title: String,
+    assignee: Vec<AccountId>,
+    label: Vec<LabelId>,
+    milestone: Option<MilestoneId>,
+    due: String,
+    reason: String,
+    relation: Option<Relation>,
+    other: String,
+}
+
+/// `POST /{owner}/{repo}/issues/{index}/{action}`
+pub(crate) async fn apply(
+    CurrentUser(user): CurrentUser,
+    page: Conversation,
+    Path(ActionPath { action }): Path<ActionPath>,
+    CsrfForm(input): CsrfForm<Input>,
+) -> Result {
+    let error = match Box::pin(run(&page, user.id, &action, &input)).await {
+        Ok(()) if action == "delete" => {
+            return Ok(redirect(page.context.path("issues"))
+                .success("The issue was deleted.")
+                .into_response());
+        }
+        Ok(()) => return Ok(redirect(page.path()).into_response()),
+        Err(TrackerError::NotFound) => return Err(PageError::not_found()),
+        Err(error) if error.failure() == Failure::Forbidden => return Err(error.into()),
+        Err(error) => error,
+    };
+    let (title, form, errors) = match action.as_str() {
+        "title" => (
+            "Edit the title",
+            page.title_form(&input.title),
+            refusal(&error),
+        ),
+        "due" => (
+            "Set the due date",
+            page.due_form(&input.due),
+            refusal(&error),
+        ),
+        "relate" => {
+            let form =
+                page.relation_form(input.relation.unwrap_or(Relation::Related), &input.other);
+            (
+                "Add a relation",
+                form,
+                Errors::from_failure("other", &error),
+            )
+        }
+        _ => {
+            return Ok(redirect(page.path())
+                .error(public_message(&error))
+                .into_response());
+        }
+    };
+    page.sub_page(title, form.errors(&errors), &errors).await
+}
+
+async fn run(
+    page: &Conversation,
+    user: AccountId,
+    action: &str,
+    input: &Input,
+) -> Result<(), TrackerError> {
+    let (tracker, viewer, repo, issue) = page.parts();
+    let mut edit = IssueEdit::default();
+    match action {
+        "title" => edit.title = Some(input.title.clone()),
+        "assignees" => edit.assignees = Some(SetEdit::Replace(input.assignee.clone())),
+        "assign-self" => edit.assignees = Some(SetEdit::Add(vec![user])),
+        "labels" => edit.labels = Some(SetEdit::Replace(input.label.clone())),
+        "milestone" => edit.milestone = Some(input.milestone),
+        "due" => edit.due = Some(parse_day(&input.due)?),
+        "lock" | "unlock" => edit.lock = Some((action == "lock").then(|| input.reason.clone())),
+        "pin" | "unpin" => return tracker.pin(viewer, repo, issue, action == "pin").await,
+        "subscribe" | "unsubscribe" => {
+            return tracker
+                .subscribe(viewer, repo, issue, user, action == "subscribe")
+                .await
+                .map(drop);
+        }
+        "delete" => return tracker.delete_issue(viewer, repo, issue).await,
+        "relate" | "unrelate" => {
+            let relation = input
+                .relation
+                .ok_or_else(|| TrackerError::invalid("relation", "choose a relation"))?;
+            let (other_repo, other) = match tracker.find_reference(viewer, repo, &input.other).await
+            {
+                Err(TrackerError::NotFound) => Err(TrackerError::invalid(
+                    "other",
+                    "there is no such issue or pull request",
+                )),
+                found => found,
+            }?;
+            return tracker
+                .relate(
+                    viewer,
+                    (repo, issue),
+                    relation,
+                    (&other_repo, &other),
+                    action == "relate",
+                )
+                .await;
+        }
+        _ => return Err(TrackerError::NotFound),
+    }
+    tracker
+        .edit_issue(viewer, repo, issue, edit)
+        .await
+        .map(drop)
+}

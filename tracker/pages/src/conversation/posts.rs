@@ -1,0 +1,313 @@
+//! The routes that write comments, and that change a comment or the description.
+
+use axum::extract::Path;
+use axum::response::IntoResponse;
+use frontend_core::error::public_message;
+use frontend_ui::components::{Avatar, Button, Pager, Tone, badge, relative_time};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, MultipartForm};
+use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::visitor::CurrentUser;
+use maud::html;
+use serde::Deserialize;
+use tracker_core::{
+    AttachmentId, CloseReason, Comment, EntryId, IssueEdit, Post, State, TrackerError,
+    authorize_participant,
+};
+
+use super::Conversation;
+use super::card::{action, anchor};
+use crate::context::{Result, page_error, refusal};
+use crate::editor::{Editor, files_field};
+use crate::limits::VERSIONS_PER_PAGE;
+use crate::parts::user_link;
+
+/// The id of a comment, or `body`.
+#[derive(Deserialize)]
+pub(crate) struct PostPath {
+    post: String,
+}
+
+/// The fields of all these forms.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Input {
+    #[serde(deserialize_with = "crate::editor::lines")]
+    body: String,
+    close: Option<CloseReason>,
+    reopen: bool,
+    version: Option<u64>,
+    detach: Vec<AttachmentId>,
+    add: Option<String>,
+    remove: String,
+}
+
+impl Conversation {
+    /// Finds the comment that a path names, or `None` for the description.
+    async fn find(&self, path: &PostPath) -> Result<Option<Comment>> {
+        if path.post == "body" {
+            return Ok(None);
+        }
+        let (tracker, viewer, repo, issue) = self.parts();
+        let id = EntryId(path.post.parse().map_err(|_| PageError::not_found())?);
+        let (_, comment) = tracker
+            .comment(viewer, repo, id)
+            .await
+            .map_err(page_error)?;
+        (comment.issue_id == issue.id)
+            .then_some(Some(comment))
+            .ok_or_else(PageError::not_found)
+    }
+
+    fn post<'a>(&'a self, comment: &'a Option<Comment>) -> Post<'a> {
+        Post {
+            issue: self.issue(),
+            comment: comment.as_ref(),
+        }
+    }
+
+    fn back_to(&self, post: Post<'_>) -> Redirect {
+        redirect(format!("{}#{}", self.path(), anchor(post)))
+    }
+}
+
+/// Returns a post's text and its version.
+fn content(post: Post<'_>) -> (&str, u64) {
+    post.comment
+        .map_or((&post.issue.body, post.issue.content_version), |it| {
+            (&it.body, it.content_version)
+        })
+}
+
+/// `POST /{owner}/{repo}/issues/{index}/comments`: adds a comment, changes the state, or both.
+pub(crate) async fn comment(_: CurrentUser, page: Conversation, mut body: MultipartForm) -> Result {
+    let (tracker, viewer, repo, issue) = page.parts();
+    authorize_participant(viewer, repo, issue.kind())?;
+    let (uploads, mut errors) = page.context.receive_files(&mut body, None).await?;
+    let (input, files): (Input, _) = (body.fields()?, uploads.uuids());
+    let state = input
+        .close
+        .map(|_| State::Closed)
+        .or(input.reopen.then_some(State::Open));
+    let mut target = redirect(page.path());
+    if errors.is_empty() && (state.is_none() || !input.body.trim().is_empty() || !files.is_empty())
+    {
+        match Box::pin(tracker.add_comment(viewer, repo, issue, &input.body, &files)).await {
+            Ok(comment) => target = redirect(comment.path(repo)),
+            Err(error) => errors = refusal(&error),
+        }
+    }
+    if !errors.is_empty() {
+        return page
+            .sub_page(
+                "Comment",
+                page.comment_form(&input.body, &uploads).errors(&errors),
+                &errors,
+            )
+            .await;
+    }
+    if state.is_some() {
+        let edit = IssueEdit {
+            state,
+            close_reason: input.close.unwrap_or_default(),
+            ..IssueEdit::default()
+        };
+        if let Err(error) = Box::pin(tracker.edit_issue(viewer, repo, issue, edit)).await {
+            // Without the anchor, the message is in view.
+            target = redirect(page.path()).error(public_message(&error));
+        }
+    }
+    Ok(target.into_response())
+}
+
+/// `GET …/posts/{post}/edit`
+pub(crate) async fn show_edit(
+    _: CurrentUser,
+    page: Conversation,
+    Path(path): Path<PostPath>,
+) -> Result {
+    let comment = page.find(&path).await?;
+    let post = page.post(&comment);
+    post.authorize_edit(page.context.viewer(), &page.context.repo)?;
+    let (text, version) = content(post);
+    let input = Input {
+        body: text.to_owned(),
+        version: Some(version),
+        ..Input::default()
+    };
+    edit_page(&page, post, &input, &Errors::new()).await
+}
+
+/// After a conflict, the page shows the other text, and saving again replaces it.
+async fn edit_page(page: &Conversation, post: Post<'_>, input: &Input, errors: &Errors) -> Result {
+    let (tracker, viewer, repo, _) = page.parts();
+    let files = tracker.attachments(viewer, repo, post).await?;
+    let choices = files
+        .iter()
+        .map(|file| (file.id.to_string(), file.name.as_str()));
+    let detach = Field::checkboxes("detach", "Delete attachments", choices)
+        .values(input.detach.iter().map(ToString::to_string));
+    let (present, version) = content(post);
+    let form = page
+        .form(&action(post, "edit"))
+        .errors(errors)
+        .hidden("version", version)
+        .markup(Editor::new(repo, "body", "Text").value(&input.body).tall())
+        .field_if(!files.is_empty(), detach)
+        .field(files_field())
+        .submit("Save")
+        .cancel(format!("{}#{}", page.path(), anchor(post)));
+    let content = html! {
+        div.issue-edit { (form) }
+        @if input.version.is_some_and(|it| it != version) { h2 { "The text that saving replaces" } pre.box.wrap { (present) } }
+    };
+    page.sub_page(
+        if post.comment.is_some() {
+            "Edit the comment"
+        } else {
+            "Edit the description"
+        },
+        content,
+        errors,
+    )
+    .await
+}
+
+/// `POST …/posts/{post}/edit`
+pub(crate) async fn edit(
+    _: CurrentUser,
+    page: Conversation,
+    Path(path): Path<PostPath>,
+    mut body: MultipartForm,
+) -> Result {
+    let (tracker, viewer, repo, issue) = page.parts();
+    let comment = page.find(&path).await?;
+    let post = page.post(&comment);
+    post.authorize_edit(viewer, repo)?;
+    let (_, mut errors) = page.context.receive_files(&mut body, Some(post)).await?;
+    let input: Input = body.fields()?;
+    let save = async {
+        if let Some(comment) = &comment {
+            tracker
+                .edit_comment(viewer, repo, issue, comment, &input.body, input.version)
+                .await?;
+        } else {
+            let edit = IssueEdit {
+                body: Some(input.body.clone()),
+                content_version: input.version,
+                ..IssueEdit::default()
+            };
+            tracker.edit_issue(viewer, repo, issue, edit).await?;
+        }
+        for id in &input.detach {
+            tracker.delete_attachment(viewer, repo, post, *id).await?;
+        }
+        Ok::<_, TrackerError>(())
+    };
+    if errors.is_empty() {
+        errors = match Box::pin(save).await {
+            Ok(()) => return Ok(page.back_to(post).into_response()),
+            Err(error @ TrackerError::Changed) => {
+                let message = "Somebody changed this text meanwhile. Compare yours with it below, then save again.";
+                Errors::of("", message).with_status(frontend_core::error::status(error.failure()))
+            }
+            Err(error) => refusal(&error),
+        };
+    }
+    edit_page(&page, post, &input, &errors).await
+}
+
+/// `POST …/posts/{post}/delete`
+pub(crate) async fn delete(
+    _: CurrentUser,
+    page: Conversation,
+    Path(path): Path<PostPath>,
+    _: CsrfForm,
+) -> Result {
+    let (tracker, viewer, repo, issue) = page.parts();
+    let comment = page.find(&path).await?.ok_or_else(PageError::not_found)?;
+    tracker
+        .delete_comment(viewer, repo, issue, &comment)
+        .await?;
+    Ok(redirect(page.path())
+        .success("The comment was deleted.")
+        .into_response())
+}
+
+/// `POST …/posts/{post}/react`
+pub(crate) async fn react(
+    _: CurrentUser,
+    page: Conversation,
+    Path(path): Path<PostPath>,
+    CsrfForm(input): CsrfForm<Input>,
+) -> Result {
+    let (tracker, viewer, repo, _) = page.parts();
+    let comment = page.find(&path).await?;
+    let (post, name) = (
+        page.post(&comment),
+        input.add.as_ref().unwrap_or(&input.remove),
+    );
+    tracker
+        .react(viewer, repo, post, name, input.add.is_some())
+        .await?;
+    Ok(page.back_to(post).into_response())
+}
+
+/// `GET …/posts/{post}/history`
+pub(crate) async fn history(page: Conversation, Path(path): Path<PostPath>) -> Result {
+    let (tracker, viewer, repo, _) = page.parts();
+    let (comment, visitor) = (page.find(&path).await?, &page.context.visitor);
+    let (post, pager) = (
+        page.post(&comment),
+        Pager::new(visitor).rows(VERSIONS_PER_PAGE),
+    );
+    let versions = tracker.history(viewer, repo, post, pager.slice()).await?;
+    let delete = |version: u64| {
+        let confirm = Confirm::new(
+            visitor,
+            page.action_path(&action(post, "history")),
+            "Delete version",
+        );
+        confirm
+            .hidden("version", version)
+            .trigger(Button::plain("Delete").danger().small().class("end"))
+    };
+    let list = html! {
+        @for it in &versions.items {
+            div.card {
+                header {
+                    (Avatar::from(&it.editor))
+                    span { (user_link(&it.editor)) @if it.version == 0 { " wrote " } @else { " edited " } (relative_time(visitor, it.created)) }
+                    @if it.version == content(post).1 { (badge(Tone::Info, "current")) }
+                    @else if post.authorize_edit(viewer, repo).is_ok() { (delete(it.version)) }
+                }
+                div.inside.wrap.mono.small { (it.body) }
+            }
+        }
+        @if versions.total == 0 { p { "This text was never edited." } }
+        (pager.links(versions.total))
+    };
+    page.sub_page("Edit history", list, &Errors::new()).await
+}
+
+/// `POST …/posts/{post}/history`: deletes an earlier version.
+pub(crate) async fn delete_version(
+    _: CurrentUser,
+    page: Conversation,
+    Path(path): Path<PostPath>,
+    CsrfForm(input): CsrfForm<Input>,
+) -> Result {
+    let (tracker, viewer, repo, _) = page.parts();
+    let comment = page.find(&path).await?;
+    tracker
+        .delete_version(
+            viewer,
+            repo,
+            page.post(&comment),
+            input.version.ok_or_else(PageError::not_found)?,
+        )
+        .await?;
+    Ok(redirect(page.context.visitor.path())
+        .success("The version was deleted.")
+        .into_response())
+}
