@@ -25,7 +25,7 @@ use http::StatusCode;
 use http::request::Parts;
 use platform_db::{SqlBuilder, sql};
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 /// A commit status.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -100,7 +100,7 @@ pub(super) struct CreateStatusOption {
     target_url: String,
 }
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct HistoryQuery {
     /// `recentupdate` (the default), `highestindex`, `oldest`, `leastupdate` or `leastindex`.

@@ -9,6 +9,7 @@ mod statuses;
 
 use std::sync::{Arc, OnceLock};
 
+use frontend_orgs::OrgsModule;
 use frontend_releases::ReleasesModule;
 use frontend_wiki::WikiModule;
 use platform_testkit::pulls::Project;
@@ -30,6 +31,7 @@ async fn start_on(storage: Arc<dyn Storage>) -> (Project, Protection) {
         filled.get_or_init(|| protection.clone());
         vec![
             Box::new(protection),
+            Box::new(OrgsModule::new(state)),
             Box::new(ReleasesModule::new(state)),
             Box::new(WikiModule::new(state)),
         ]
