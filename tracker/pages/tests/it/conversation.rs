@@ -245,7 +245,7 @@ async fn only_writers_use_the_side_bar() {
         ("assign-self", &[], "self-assigned this"),
         (
             "labels",
-            &[("label", &label)],
+            &[("label", label.as_str())],
             "added <span class=\"issue-label",
         ),
         (
