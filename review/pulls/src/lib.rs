@@ -1,17 +1,96 @@
-//! Pull requests and their refs.
+//! Pull requests: a head branch proposed for a base branch.
+//!
+//! A [`Pull`] is an issue of the tracker plus a row that holds the last [`Analysis`] of its two
+//! branches. Its commits are copied to the base repository as `refs/pull/N/head`, so everything
+//! about it is read there, also after its fork is deleted.
+//!
+//! Nothing trusts the order of events. [`Pulls::refresh`] compares the row with the current refs and
+//! repairs the difference: first the refs, by compare-and-swap, then the row, guarded by its
+//! revision. Jobs do the same after a push, and requests before they show or change a pull request.
+//!
+//! Methods that take a viewer check its permission. The others are for jobs and check nothing.
 
-use frontend_core::Module;
+mod analysis;
+mod api;
+mod branch;
+mod codeowners;
+mod create;
+mod edit;
+mod error;
+mod jobs;
+pub mod limits;
+mod model;
+mod patch;
+mod pull;
+mod refs;
+mod reviewers;
+mod schema;
+mod sync;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Module};
+use git_store::PushCheck;
+use platform_db::{Db, Schema};
+use platform_jobs::Registry;
 use tracker_core::Tracker;
+use utoipa_axum::router::OpenApiRouter;
 
-/// Pull requests and their refs.
+pub use analysis::{Analysis, FileConflict, Mergeability};
+pub use branch::{HeadBranch, UpdateStyle};
+pub use codeowners::{LineError, OwnedFiles};
+pub use create::{NewPull, Proposal};
+pub use edit::{Merged, PullEdit};
+pub use error::PullError;
+pub use model::{PullRequest, ReviewerTeam};
+pub use pull::{By, MergeResult, Pull, PullsUnit, Revision};
+
+/// The pull requests of all repositories. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Pulls;
+pub struct Pulls {
+    /// The tracker, which holds what pull requests share with issues.
+    pub tracker: Tracker,
+}
 
 impl Pulls {
-    /// Creates the module.
-    pub fn new(_tracker: &Tracker) -> Self {
-        Self
+    /// Creates the service.
+    pub fn new(tracker: &Tracker) -> Self {
+        let tracker = tracker.clone();
+        Self { tracker }
+    }
+
+    fn state(&self) -> &AppState {
+        &self.tracker.state
+    }
+
+    fn db(&self) -> &Db {
+        &self.tracker.db
     }
 }
 
-impl Module for Pulls {}
+impl Module for Pulls {
+    fn schema(&self) -> Option<Schema> {
+        Some(schema::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(self.clone()))
+    }
+
+    fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
+        // The store keeps its checks, so one that held the state would keep it alive for ever.
+        let forge = self.state().forge.clone();
+        vec![Arc::new(refs::ReadOnlyRefs { forge })]
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        jobs::register(self, registry);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        let (db, blobs) = (self.db().clone(), self.state().forge.blobs.clone());
+        vec![Arc::new(schema::Purge { db, blobs })]
+    }
+}

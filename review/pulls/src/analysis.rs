@@ -1,0 +1,224 @@
+//! Comparing a head with its base: merge base, counts and conflicts.
+
+use frontend_code::decode_path;
+use git_id::ObjectId;
+use git_pack::{Commit, Draft, ReadError, Signature};
+use git_services::{
+    ChangeError, ConflictStyle, DiffOptions, FileChange, LineOptions, MergeOptions, Services,
+    merge_commits,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::limits::{COUNTED_FILES, LISTED_CONFLICTS};
+
+/// Whether git can merge a head into its base.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Mergeability {
+    /// It merges without conflicts.
+    Clean,
+    /// It has conflicts.
+    Conflicts,
+    /// The base contains the head.
+    UpToDate,
+    /// They have no common ancestor.
+    Unrelated,
+    /// The merge exceeds the server's limits.
+    TooLarge,
+}
+
+/// A file that cannot be merged.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileConflict {
+    /// Its path.
+    pub path: String,
+    /// The kind of conflict, such as "both sides changed the same lines".
+    pub reason: String,
+}
+
+/// The comparison of one head commit with one base commit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Analysis {
+    /// The head commit.
+    #[serde(with = "hex")]
+    pub head: ObjectId,
+    /// The tip of the base branch; for a merged pull request, its tip before the merge.
+    #[serde(with = "hex")]
+    pub base: ObjectId,
+    /// The commit at which the diff starts. It is `base` if the histories are unrelated.
+    #[serde(with = "hex")]
+    pub merge_base: ObjectId,
+    /// The number of the pull request's commits.
+    pub commits: usize,
+    /// The number of the base's commits that the head lacks.
+    pub behind: usize,
+    /// The number of changed files.
+    pub changed_files: usize,
+    /// The number of added lines.
+    pub additions: u64,
+    /// The number of removed lines.
+    pub deletions: u64,
+    /// Whether it can be merged.
+    pub mergeability: Mergeability,
+    /// The first [`LISTED_CONFLICTS`] files with conflicts.
+    pub conflicts: Vec<FileConflict>,
+    /// The number of all files with conflicts.
+    pub conflict_count: usize,
+    /// The commit for `refs/pull/N/merge`, in hexadecimal.
+    pub(crate) test_merge: Option<String>,
+}
+
+impl Analysis {
+    /// Compares two commits and makes their test merge in `draft`. Counts that `previous` has for
+    /// the same diff are reused.
+    pub(crate) fn compute(
+        services: &dyn Services,
+        draft: &Draft,
+        [base, head]: [ObjectId; 2],
+        previous: Option<&Self>,
+    ) -> Result<Self, ReadError> {
+        let compared = services.compare(&base, &head)?;
+        let mut analysis = Self {
+            head,
+            base,
+            merge_base: compared.base.unwrap_or(base),
+            commits: compared.ahead.len(),
+            behind: compared.behind,
+            changed_files: 0,
+            additions: 0,
+            deletions: 0,
+            mergeability: Mergeability::UpToDate,
+            conflicts: Vec::new(),
+            conflict_count: 0,
+            test_merge: None,
+        };
+        let previous = previous.filter(|previous| previous.head == head);
+        if !compared.ahead.is_empty() {
+            analysis.mergeability = match analysis.merge(services, draft) {
+                Ok(mergeability) => mergeability,
+                Err(ChangeError::Read(error)) => return Err(error),
+                Err(ChangeError::Unrelated) => Mergeability::Unrelated,
+                Err(_) => Mergeability::TooLarge,
+            };
+        } else if let Some(previous) = previous {
+            // The head was merged into the base. The pull request keeps showing what it brought.
+            (analysis.merge_base, analysis.commits) = (previous.merge_base, previous.commits);
+        }
+        match previous.filter(|previous| previous.merge_base == analysis.merge_base) {
+            Some(previous) => {
+                analysis.changed_files = previous.changed_files;
+                (analysis.additions, analysis.deletions) = (previous.additions, previous.deletions);
+            }
+            None => analysis.count(services)?,
+        }
+        Ok(analysis)
+    }
+
+    fn merge(
+        &mut self,
+        services: &dyn Services,
+        draft: &Draft,
+    ) -> Result<Mergeability, ChangeError> {
+        let (base, head) = (self.base, self.head);
+        let options = MergeOptions {
+            ours: "base",
+            theirs: "head",
+            style: ConflictStyle::Merge,
+        };
+        let mut merged = merge_commits(draft, &base, &head, &options, services.cancel())?;
+        if !merged.is_clean() {
+            merged
+                .conflicts
+                .dedup_by(|next, first| next.path == first.path);
+            self.conflict_count = merged.conflicts.len();
+            let listed = merged.conflicts.iter().take(LISTED_CONFLICTS);
+            self.conflicts.extend(listed.map(|conflict| FileConflict {
+                path: decode_path(&conflict.path),
+                reason: conflict.kind.to_string(),
+            }));
+            return Ok(Mergeability::Conflicts);
+        }
+        // The commit depends only on its parents, so that every frontend makes the same one.
+        let time = |id| Ok::<_, ReadError>(read_commit(services, id)?.committer.time);
+        let signature = Signature {
+            name: b"DevFlow Code".to_vec(),
+            email: b"noreply@localhost".to_vec(),
+            time: time(&base)?.max(time(&head)?).max(0),
+            offset_minutes: 0,
+        };
+        let commit = draft.make_commit(&Commit {
+            tree: merged.tree,
+            parents: vec![base, head],
+            author: signature.clone(),
+            committer: signature,
+            encoding: None,
+            message: format!("Merge {head} into {base}\n").into_bytes(),
+        })?;
+        self.test_merge = Some(commit.to_string());
+        Ok(Mergeability::Clean)
+    }
+
+    fn count(&mut self, services: &dyn Services) -> Result<(), ReadError> {
+        let changes = self.changes(services)?;
+        self.changed_files = changes.len();
+        for change in changes.iter().take(COUNTED_FILES) {
+            let diff = services.diff_file(change, &counts_only())?;
+            self.additions += u64::from(diff.added);
+            self.deletions += u64::from(diff.removed);
+        }
+        Ok(())
+    }
+
+    /// Lists the changed files, without reading their lines.
+    pub fn changes(&self, services: &dyn Services) -> Result<Vec<FileChange>, ReadError> {
+        let before = read_commit(services, &self.merge_base)?.tree;
+        let after = read_commit(services, &self.head)?.tree;
+        services.diff_trees(Some(&before), Some(&after), &DiffOptions::default())
+    }
+
+    /// Lists the pull request's commits, newest first.
+    pub fn commit_ids(&self, services: &dyn Services) -> Result<Vec<ObjectId>, ReadError> {
+        // The base of a closed pull request may have been rewritten and pruned.
+        let is_apart = self.mergeability != Mergeability::UpToDate;
+        let start = match is_apart && services.objects().contains(&self.base) {
+            true => self.base,
+            false => self.merge_base,
+        };
+        Ok(services.compare(&start, &self.head)?.ahead)
+    }
+
+    pub(crate) fn test_merge(&self) -> Option<ObjectId> {
+        self.test_merge.as_deref()?.parse().ok()
+    }
+}
+
+/// Returns the options that count a file's changed lines without keeping them.
+pub(crate) fn counts_only() -> LineOptions {
+    LineOptions {
+        most_bytes: 0,
+        ..LineOptions::default()
+    }
+}
+
+pub(crate) fn read_commit(services: &dyn Services, id: &ObjectId) -> Result<Commit, ReadError> {
+    let (id, referrer) = (*id, None);
+    let commit = services.objects().commit(&id)?;
+    commit.ok_or(ReadError::Missing { id, referrer })
+}
+
+/// Stores an object id as text.
+pub(crate) mod hex {
+    use git_id::ObjectId;
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub(crate) fn serialize<S: Serializer>(id: &ObjectId, out: S) -> Result<S::Ok, S::Error> {
+        out.collect_str(id)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(input: D) -> Result<ObjectId, D::Error> {
+        String::deserialize(input)?
+            .parse()
+            .map_err(D::Error::custom)
+    }
+}

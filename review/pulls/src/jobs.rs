@@ -1,0 +1,324 @@
+//! The jobs that follow pushes and edits.
+
+use std::collections::HashSet;
+
+use domain::permissions::AccessLevel;
+use domain::{AccountId, Repository, RepositoryKey, Viewer};
+use frontend_code::{parse_pointer, read_blob};
+use git_store::{Changes, PushOrigin, RefUpdate, View};
+use platform_db::{Batch, SqlBuilder, sql};
+use platform_jobs::{
+    Job, JobError, Progress, RefsPushed, Registry, RepositoryChange, RepositoryChanged,
+};
+use serde::{Deserialize, Serialize};
+use tracker_core::{Change, IssueChanged, IssueId};
+
+use crate::limits::{
+    CHUNK, INHERITED_REFS_PER_RUN, LFS_OBJECTS_PER_RUN, LFS_POINTER_BYTES, PULLS_PER_RUN,
+};
+use crate::pull::{OPEN, OPEN_FROM};
+use crate::refs::{Input, PREFIX, analyze, existing, merge_update, number_of, tip};
+use crate::sync::Depth;
+use crate::{Pull, Pulls};
+
+type JobResult = Result<Progress, JobError>;
+
+/// Synchronizes one pull request.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SyncPull {
+    pub(crate) issue: IssueId,
+}
+
+impl Job for SyncPull {
+    const NAME: &'static str = "pull.sync";
+
+    fn dedup_key(&self) -> Option<String> {
+        Some(self.issue.to_string())
+    }
+}
+
+/// Analyzes the open pull requests into a branch again, a few per run.
+#[derive(Serialize, Deserialize)]
+struct SyncBase {
+    repository: RepositoryKey,
+    branch: String,
+}
+
+impl Job for SyncBase {
+    const NAME: &'static str = "pull.sync_base";
+
+    fn dedup_key(&self) -> Option<String> {
+        Some(format!("{}/{}", self.repository.0, self.branch))
+    }
+}
+
+/// Copies the LFS objects of a pull request's changed files from its fork.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct CopyLfs {
+    pub(crate) issue: IssueId,
+}
+
+impl Job for CopyLfs {
+    const NAME: &'static str = "pull.copy_lfs";
+
+    fn dedup_key(&self) -> Option<String> {
+        Some(self.issue.to_string())
+    }
+}
+
+pub(crate) fn register(pulls: &Pulls, registry: &mut Registry) {
+    registry.subscribe("pulls", pulls.clone(), on_push);
+    registry.subscribe("pulls", pulls.clone(), on_issue_change);
+    registry.subscribe("pulls", pulls.clone(), on_fork);
+    registry.register(pulls.clone(), |pulls, job: SyncPull| {
+        sync_pull(pulls, job.issue, None)
+    });
+    registry.register(pulls.clone(), sync_base);
+    registry.register(pulls.clone(), copy_lfs);
+}
+
+/// Enqueues a job for each pushed branch that is the base or the head of an open pull request.
+async fn on_push(pulls: Pulls, push: RefsPushed) -> JobResult {
+    let names = push
+        .updates
+        .iter()
+        .filter_map(|update| update.name.strip_prefix("refs/heads/"));
+    let (db, names) = (pulls.db(), Vec::from_iter(names));
+    if names.is_empty() {
+        return Ok(Progress::Done);
+    }
+    let Some(pushed) = pulls
+        .state()
+        .forge
+        .repositories
+        .by_storage(push.repository)
+        .await?
+    else {
+        return Ok(Progress::Done);
+    };
+    let repository = pushed.key;
+    for names in names.chunks(CHUNK) {
+        let select = |columns: String, column| {
+            SqlBuilder::new(sql!(columns, repository))
+                .push_in(column, names)
+                .build()
+        };
+        let heads = select(
+            format!("SELECT p.issue_id {OPEN_FROM}"),
+            "AND p.head_branch",
+        );
+        let bases = select(
+            format!("SELECT DISTINCT p.base_branch {OPEN}"),
+            "AND p.base_branch",
+        );
+        let heads: Vec<IssueId> = db.fetch_all(heads).await?;
+        enqueue_all(
+            &pulls,
+            heads.into_iter().map(|issue| SyncPull { issue }).collect(),
+        )
+        .await?;
+        let bases: Vec<String> = db.fetch_all(bases).await?;
+        enqueue_all(
+            &pulls,
+            bases
+                .into_iter()
+                .map(|branch| SyncBase { repository, branch })
+                .collect(),
+        )
+        .await?;
+    }
+    Ok(Progress::Done)
+}
+
+async fn enqueue_all(pulls: &Pulls, jobs: Vec<impl Job + Sync>) -> Result<(), JobError> {
+    for jobs in jobs.chunks(CHUNK) {
+        let mut batch = Batch::new();
+        for job in jobs {
+            job.enqueue(pulls.db(), &mut batch)?;
+        }
+        pulls.db().execute(batch).await?;
+    }
+    Ok(())
+}
+
+async fn on_issue_change(pulls: Pulls, event: IssueChanged) -> JobResult {
+    match event.change {
+        Change::Closed { .. }
+        | Change::Reopened
+        | Change::Merged { .. }
+        | Change::DraftChanged { .. }
+        | Change::BaseChanged { .. }
+            if event.is_pull =>
+        {
+            sync_pull(pulls, event.issue, Some(event.actor)).await
+        }
+        _ => Ok(Progress::Done),
+    }
+}
+
+/// Loads a pull request and its repository, unless that is deleted or archived.
+async fn load(pulls: &Pulls, issue: IssueId) -> Result<Option<(Repository, Pull)>, JobError> {
+    let Some(pull) = pulls.by_id(issue).await? else {
+        return Ok(None);
+    };
+    Ok(writable(pulls, pull.issue.repository_id)
+        .await?
+        .map(|repository| (repository, pull)))
+}
+
+async fn writable(pulls: &Pulls, key: RepositoryKey) -> Result<Option<Repository>, JobError> {
+    let found = pulls.state().forge.repositories.by_key(key).await?;
+    Ok(found.filter(|repository| repository.archived.is_none()))
+}
+
+async fn sync_pull(pulls: Pulls, issue: IssueId, actor: Option<AccountId>) -> JobResult {
+    let Some((repository, pull)) = load(&pulls, issue).await? else {
+        return Ok(Progress::Done);
+    };
+    let pull = pulls
+        .synchronize(&repository, pull, Depth::All, actor)
+        .await?;
+    Ok(Progress::more_if(pull.needs_owners()))
+}
+
+/// Updates some pull requests with one push and one batch.
+async fn sync_base(pulls: Pulls, job: SyncBase) -> JobResult {
+    let Some(repository) = writable(&pulls, job.repository).await? else {
+        return Ok(Progress::Done);
+    };
+    let git = &pulls.state().git;
+    let base = tip(View::open(git, &repository).await?.refs(), &job.branch);
+    let select = format!(
+        "SELECT p.issue_id {OPEN} AND p.base_branch = $2 AND p.base_commit <> $3 \
+         ORDER BY i.updated DESC LIMIT $4"
+    );
+    let commit = base.map(|base| base.to_string()).unwrap_or_default();
+    let select = sql!(select, repository.key, job.branch, commit, PULLS_PER_RUN);
+    let mut stale = pulls.select(select).await?;
+    if stale.is_empty() {
+        return Ok(Progress::Done);
+    }
+    // Read after the rows, so that it has the objects of their heads.
+    let view = View::open(git, &repository).await?;
+    let base = tip(view.refs(), &job.branch);
+    let input = |pull: &Pull| match base {
+        Some(base) => Input::Moved([base, pull.head()], pull.analysis.clone()),
+        None => Input::Closed(pull.analysis.clone()),
+    };
+    let analyzed = analyze(&view, None, stale.iter().map(input).collect()).await?;
+    let (mut updates, mut batch) = (Vec::new(), Batch::new());
+    for (pull, analysis) in stale.iter_mut().zip(analyzed.analyses) {
+        (pull.analysis, pull.has_base_branch) = (analysis, base.is_some());
+        updates.extend(merge_update(view.refs(), pull));
+        batch.push(pull.save_if_unchanged()?);
+    }
+    if pulls
+        .write_refs(&repository, &updates, analyzed.pack)
+        .await?
+    {
+        let results = pulls.db().execute(batch).await?;
+        // Whoever changed a row meanwhile did not expect its merge ref to move.
+        let overtaken = stale
+            .iter()
+            .enumerate()
+            .filter(|(index, _)| results.changed(*index) == 0);
+        let jobs = overtaken
+            .map(|(_, pull)| SyncPull {
+                issue: pull.issue.id,
+            })
+            .collect();
+        enqueue_all(&pulls, jobs).await?;
+    }
+    Ok(Progress::More)
+}
+
+async fn copy_lfs(pulls: Pulls, job: CopyLfs) -> JobResult {
+    let Some((repository, pull)) = load(&pulls, job.issue).await? else {
+        return Ok(Progress::Done);
+    };
+    let Some(fork) = pulls.fork_of(&pull, AccessLevel::Read).await? else {
+        return Ok(Progress::Done);
+    };
+    let view = View::open(&pulls.state().git, &fork).await?;
+    let read = view.run(move |services| {
+        let (analysis, mut ids) = (pull.analysis, HashSet::new());
+        // A head that is gone or unrelated cannot be merged.
+        if [analysis.head, analysis.merge_base]
+            .iter()
+            .all(|id| services.objects.contains(id))
+        {
+            let changes = analysis.changes(services)?.into_iter();
+            for file in changes
+                .filter_map(|change| change.after)
+                .filter(|file| file.mode.is_file())
+            {
+                let content = read_blob(services.objects, &file.id, LFS_POINTER_BYTES)?;
+                ids.extend(
+                    content
+                        .and_then(|content| parse_pointer(&content))
+                        .map(|object| object.id),
+                );
+            }
+        }
+        Ok(Vec::from_iter(ids))
+    });
+    let (lfs, ids, mut copied) = (&pulls.state().forge.lfs, read.await?, 0);
+    for ids in ids.chunks(LFS_OBJECTS_PER_RUN) {
+        let present = lfs.find(repository.key, ids).await?;
+        let mut missing = lfs.find(fork.key, ids).await?;
+        missing.retain(|object| !present.contains(object));
+        lfs.copy(&fork, &repository, &missing).await?;
+        copied += missing.len();
+        if copied >= LFS_OBJECTS_PER_RUN {
+            return Ok(Progress::More);
+        }
+    }
+    Ok(Progress::Done)
+}
+
+/// Deletes from a new fork the refs of its parent's pull requests, which it inherited.
+async fn on_fork(pulls: Pulls, event: RepositoryChanged) -> JobResult {
+    let RepositoryChange::ForkedFrom(parent) = event.change else {
+        return Ok(Progress::Done);
+    };
+    let (state, repositories) = (pulls.state(), &pulls.state().forge.repositories);
+    let (fork, parent) = tokio::try_join!(
+        repositories.by_storage(event.repository),
+        repositories.by_storage(parent)
+    )?;
+    let Some((fork, parent)) = fork.zip(parent) else {
+        return Ok(Progress::Done);
+    };
+    let refs = View::open(&state.git, &fork).await?.snapshot();
+    let entries = refs.beginning_with(PREFIX);
+    let numbers: Vec<u64> = entries
+        .iter()
+        .filter_map(|entry| number_of(&entry.name))
+        .collect();
+    let own = existing(pulls.db(), fork.key, numbers.clone()).await?;
+    let inherited = &existing(pulls.db(), parent.key, numbers).await? - &own;
+    if inherited.is_empty() {
+        return Ok(Progress::Done);
+    }
+    let writer = state.writer_for(Viewer::Anonymous, fork, PushOrigin::Server);
+    let write = writer.write_all(move |context| {
+        let entries = context.refs.beginning_with(PREFIX).iter();
+        let updates = entries
+            .filter(|entry| {
+                number_of(&entry.name).is_some_and(|number| inherited.contains(&number))
+            })
+            .take(INHERITED_REFS_PER_RUN)
+            .map(|entry| RefUpdate {
+                name: entry.name.clone(),
+                old: Some(entry.id),
+                new: None,
+            });
+        Ok(Changes {
+            updates: updates.collect(),
+            pack: None,
+        })
+    });
+    Ok(Progress::more_if(
+        write.await?.len() == INHERITED_REFS_PER_RUN,
+    ))
+}

@@ -1,0 +1,66 @@
+//! Fixed limits.
+
+use std::time::Duration;
+
+/// The most conflicts of a pull request that are listed.
+pub const LISTED_CONFLICTS: usize = 100;
+
+/// The most files whose changed lines are counted for a pull request's totals.
+pub const COUNTED_FILES: usize = 10_000;
+
+/// The most commits of a `.patch`.
+pub const PATCH_COMMITS: usize = 1_000;
+
+/// The largest `.patch`, in bytes.
+pub const PATCH_BYTES: usize = 32 << 20;
+
+/// The most users and teams whose review is requested at once.
+pub const REVIEWERS: usize = 15;
+
+/// The largest CODEOWNERS file, in bytes.
+pub const CODEOWNERS_BYTES: u64 = 3 << 20;
+
+/// The longest pattern of a CODEOWNERS file, in bytes.
+pub const CODEOWNERS_PATTERN_BYTES: usize = 1024;
+
+/// The most different owners in a CODEOWNERS file.
+pub const CODE_OWNERS: usize = 1_000;
+
+/// The most errors of a CODEOWNERS file that are reported.
+pub const CODEOWNERS_ERRORS: usize = 1_000;
+
+/// The longest name of a head or base branch, in bytes.
+pub(crate) const BRANCH_BYTES: usize = 960;
+
+/// The most levels of parents that are searched for the head repository.
+pub(crate) const FORK_DEPTH: usize = 16;
+
+/// The most pull requests that one run of a job updates after their base moved.
+pub(crate) const PULLS_PER_RUN: usize = 20;
+
+/// The most values in the `IN` list of one query, and the most jobs in one batch.
+pub(crate) const CHUNK: usize = 200;
+
+/// The most LFS objects that one run of a job copies from a fork.
+pub(crate) const LFS_OBJECTS_PER_RUN: usize = 100;
+
+/// The number of attempts to synchronize a pull request that others change at the same time.
+pub(crate) const SYNC_ATTEMPTS: usize = 8;
+
+/// The number of attempts to open a pull request while others take the next number.
+pub(crate) const OPEN_ATTEMPTS: usize = 100;
+
+/// The number of recent storage events in which the pusher of a branch is looked up.
+pub(crate) const PUSHER_EVENTS: u32 = 200;
+
+/// The delay of the job that completes a change whose request was interrupted.
+pub(crate) const REPAIR_DELAY: Duration = Duration::from_secs(10);
+
+/// The most commits that the timeline entry of a push names.
+pub(crate) const PUSHED_COMMITS: usize = 100;
+
+/// The most inherited refs that one run of a job deletes from a new fork.
+pub(crate) const INHERITED_REFS_PER_RUN: usize = 20_000;
+
+/// The largest file that can be an LFS pointer, in bytes.
+pub(crate) const LFS_POINTER_BYTES: u64 = 1024;

@@ -1,0 +1,312 @@
+//! Bringing a pull request's refs and row up to date with its branches.
+
+use std::collections::HashSet;
+
+use domain::permissions::{AccessLevel, Subject};
+use domain::{AccountId, DbError, Repository, Unit};
+use git_id::ObjectId;
+use git_services::Services;
+use git_store::View;
+use platform_db::{Batch, Guard, ReadPoint};
+use platform_jobs::Job;
+use storage_node_api::event::Kind;
+use storage_node_api::order::{Answer, Query};
+use tracker_core::{Change, CloseReason};
+
+use crate::error::Result;
+use crate::jobs::CopyLfs;
+use crate::limits::{PUSHED_COMMITS, PUSHER_EVENTS, SYNC_ATTEMPTS};
+use crate::refs::{Input, analyze, analyze_only, head_update, merge_update, tip};
+use crate::{Pull, PullError, Pulls};
+
+/// How much a synchronization stores.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Depth {
+    /// A moved base is only analyzed; its job stores the result and writes the merge ref.
+    Head,
+    /// Everything.
+    All,
+}
+
+/// The current state of a pull request's branches.
+struct Branches {
+    view: View,
+    /// The head's repository and its refs, unless it can no longer be followed.
+    source: Option<(Repository, Option<View>)>,
+    base: Option<ObjectId>,
+    head: Option<ObjectId>,
+}
+
+impl Pulls {
+    /// Returns the pull request as of the current state of its branches, with its head in the base
+    /// repository. If nothing moved, it only reads the refs.
+    pub async fn refresh(&self, repository: &Repository, pull: Pull) -> Result<Pull> {
+        self.synchronize(repository, pull, Depth::Head, None).await
+    }
+
+    /// `actor` is recorded for what follows from an edit; by default it is the author.
+    pub(crate) async fn synchronize(
+        &self,
+        repository: &Repository,
+        mut pull: Pull,
+        depth: Depth,
+        actor: Option<AccountId>,
+    ) -> Result<Pull> {
+        if repository.archived.is_some() {
+            return Ok(pull);
+        }
+        let actor = actor.unwrap_or(pull.issue.author_id);
+        for _ in 0..SYNC_ATTEMPTS {
+            if let Some(pull) = Box::pin(self.attempt(repository, &pull, depth, actor)).await? {
+                return Ok(pull);
+            }
+            pull = self.reload(&pull).await?;
+        }
+        Err(PullError::CHANGED)
+    }
+
+    /// Returns `None` if somebody else changed the refs or the row first.
+    async fn attempt(
+        &self,
+        repository: &Repository,
+        old: &Pull,
+        depth: Depth,
+        actor: AccountId,
+    ) -> Result<Option<Pull>> {
+        let branches = self.branches(repository, old).await?;
+        let (refs, mut new) = (branches.view.refs(), old.clone());
+        let mut tips = [old.analysis.base, old.head()];
+        if old.is_open() {
+            (new.has_base_branch, new.has_head_branch) =
+                (branches.base.is_some(), branches.head.is_some());
+            tips = [
+                branches.base.unwrap_or(tips[0]),
+                branches.head.unwrap_or(tips[1]),
+            ];
+        }
+        let flags = |pull: &Pull| (pull.has_base_branch, pull.has_head_branch);
+        let is_deleted = old.is_open() && branches.source.is_some() && branches.head.is_none();
+        let is_changed = flags(&new) != flags(old) || is_deleted || old.needs_owners();
+        let has_new_head = tips[1] != old.head() || head_update(refs, old).is_some();
+        let has_new_base = tips[0] != old.analysis.base;
+        if depth == Depth::Head && !has_new_head && !is_changed {
+            if has_new_base {
+                new.analysis = analyze_only(&branches.view, tips, new.analysis).await?;
+            }
+            return Ok(Some(new));
+        }
+        if (has_new_head || has_new_base || merge_update(refs, &new).is_some())
+            && !self.publish(repository, &branches, &mut new, tips).await?
+        {
+            return Ok(None);
+        }
+        if !old.is_open() || (!is_changed && new.analysis == old.analysis) {
+            return Ok(Some(new));
+        }
+        let batch = self.changes(repository, &branches, old, new, actor).await?;
+        match self.db().execute(batch).await {
+            Ok(_) => Ok(Some(self.reload(old).await?)),
+            Err(error) if error.failed_guard().is_some() => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Reads the base repository's refs before the head's. A ref update that is based on the former
+    /// then cannot replace a newer head by an older one.
+    async fn branches(&self, repository: &Repository, pull: &Pull) -> Result<Branches> {
+        let view = View::open(&self.state().git, repository).await?;
+        let is_followed = pull.is_open() || head_update(view.refs(), pull).is_some();
+        let source = match pull.is_from_fork() {
+            false => Some((repository.clone(), None)),
+            true if !is_followed => None,
+            true => match self.fork_of(pull, AccessLevel::Read).await? {
+                Some(fork) => Some((
+                    fork.clone(),
+                    Some(View::open(&self.state().git, &fork).await?),
+                )),
+                None => None,
+            },
+        };
+        let refs = source
+            .as_ref()
+            .map(|(_, fork)| fork.as_ref().unwrap_or(&view).refs());
+        Ok(Branches {
+            base: tip(view.refs(), &pull.base_branch),
+            head: refs.and_then(|refs| tip(refs, &pull.head_branch)),
+            source,
+            view,
+        })
+    }
+
+    /// Returns the head's repository if the author still has this access to its code. Otherwise
+    /// the pull request would keep publishing a private branch.
+    pub(crate) async fn fork_of(
+        &self,
+        pull: &Pull,
+        level: AccessLevel,
+    ) -> Result<Option<Repository>, DbError> {
+        let (forge, author) = (&self.state().forge, pull.issue.author_id);
+        let found = forge
+            .repositories
+            .by_key_as(Subject::Account(author), pull.head_repository);
+        let Some(fork) = found.await? else {
+            return Ok(None);
+        };
+        if level == AccessLevel::Read && fork.is_public() {
+            return Ok(Some(fork));
+        }
+        let author = forge
+            .accounts
+            .by_id(author, ReadPoint::Linearizable)
+            .await?;
+        let is_allowed =
+            author.is_some_and(|user| fork.rights_of(&user).level_on(Unit::Code) >= level);
+        Ok(is_allowed.then_some(fork))
+    }
+
+    /// Analyzes `tips` and writes the refs. Returns false if they were changed meanwhile.
+    async fn publish(
+        &self,
+        repository: &Repository,
+        branches: &Branches,
+        pull: &mut Pull,
+        tips: [ObjectId; 2],
+    ) -> Result<bool> {
+        let Branches { view, source, .. } = branches;
+        let needs_head = tips[1] != pull.head() || head_update(view.refs(), pull).is_some();
+        let fork = match source {
+            Some((_, Some(fork))) if needs_head => Some(fork.objects().await?),
+            _ => None,
+        };
+        let own = view.objects().await?;
+        let has_head =
+            own.contains(&tips[1]) || fork.as_ref().is_some_and(|fork| fork.contains(&tips[1]));
+        let input = match pull.is_open() {
+            true => Input::Moved(tips, pull.analysis.clone()),
+            false => Input::Closed(pull.analysis.clone()),
+        };
+        let mut analyzed = analyze(view, fork, vec![input]).await?;
+        pull.analysis = analyzed.analyses.swap_remove(0);
+        let head = head_update(view.refs(), pull).filter(|_| has_head);
+        let updates = Vec::from_iter(head.into_iter().chain(merge_update(view.refs(), pull)));
+        self.write_refs(repository, &updates, analyzed.pack).await
+    }
+
+    /// Returns the batch that stores `new` and records what happened since `old`.
+    async fn changes(
+        &self,
+        repository: &Repository,
+        branches: &Branches,
+        old: &Pull,
+        mut new: Pull,
+        mut actor: AccountId,
+    ) -> Result<Batch> {
+        let (mut batch, mut changes) = (Batch::new(), Vec::new());
+        let source = branches.source.as_ref().map(|(source, _)| source);
+        if let Some(source) = source.filter(|_| branches.head != Some(old.head())) {
+            actor = self
+                .pusher(source, &new.head_branch, branches.head)
+                .await
+                .unwrap_or(actor);
+            if branches.head.is_some() {
+                let (is_forced, commits) =
+                    self.pushed_commits(repository, old.head(), &new).await?;
+                batch.push(self.add_revision(&new, actor, is_forced));
+                let (old, new) = (old.head().to_string(), new.head().to_string());
+                changes.push((
+                    actor,
+                    Change::HeadPushed {
+                        old,
+                        new,
+                        is_forced,
+                        commits,
+                    },
+                ));
+            } else {
+                let (branch, reason) = (new.head_branch.clone(), CloseReason::NotPlanned);
+                changes.push((actor, Change::BranchDeleted { branch }));
+                changes.push((
+                    actor,
+                    Change::Closed {
+                        reason,
+                        source: None,
+                    },
+                ));
+                new.issue.is_closed = true;
+            }
+        }
+        if new.is_from_fork() && new.head() != old.head() {
+            CopyLfs {
+                issue: new.issue.id,
+            }
+            .enqueue(self.db(), &mut batch)?;
+        }
+        if new.needs_owners() {
+            let owned = self.code_owners(repository, &new).await?;
+            let requested = self.requested(&new).await?;
+            let owners = new.take_owners(&owned, &requested).into_iter();
+            changes.extend(owners.map(|reviewer| (actor, Change::ReviewRequested { reviewer })));
+        }
+        batch.push(new.save_if_unchanged()?.guarded(Guard::Rows(1)));
+        for (actor, change) in changes {
+            self.tracker.record(&mut batch, &old.issue, actor, change)?;
+        }
+        Ok(batch)
+    }
+
+    /// Returns whether the move from `old` was forced, and the newest commits that it brought.
+    async fn pushed_commits(
+        &self,
+        repository: &Repository,
+        old: ObjectId,
+        pull: &Pull,
+    ) -> Result<(bool, Vec<String>)> {
+        let (view, analysis) = (
+            View::open(&self.state().git, repository).await?,
+            pull.analysis.clone(),
+        );
+        let read = view.run(move |services| {
+            let (mut commits, mut is_forced) = (analysis.commit_ids(services)?, true);
+            if services.objects.contains(&old) {
+                let moved = services.compare(&old, &analysis.head)?;
+                let new: HashSet<_> = moved.ahead.into_iter().collect();
+                commits.retain(|commit| new.contains(commit));
+                is_forced = moved.behind > 0;
+            }
+            let newest = commits.iter().take(PUSHED_COMMITS).rev();
+            Ok((is_forced, newest.map(ObjectId::to_string).collect()))
+        });
+        Ok(read.await?)
+    }
+
+    /// Finds in the storage tier's recent events who moved a branch to `tip`, or deleted it. A
+    /// request may notice a push before its event is delivered.
+    async fn pusher(
+        &self,
+        repository: &Repository,
+        branch: &str,
+        tip: Option<ObjectId>,
+    ) -> Option<AccountId> {
+        let (storage, slot) = (&self.state().storage, repository.slot());
+        let read = |after, limit| async move {
+            let query = Query::Events { slot, after, limit };
+            match storage.read(slot, ReadPoint::Linearizable, query).await {
+                Ok(Answer::Events(page)) => Some(page),
+                _ => None,
+            }
+        };
+        let after = read(0, 1).await?.last.saturating_sub(PUSHER_EVENTS.into());
+        let events = read(after, PUSHER_EVENTS).await?.events.into_iter().rev();
+        let mut events = events.filter(|event| event.repository == repository.storage);
+        events.find_map(|event| {
+            let Kind::Pushed { actor, changes, .. } = event.kind else {
+                return None;
+            };
+            let change = changes
+                .iter()
+                .find(|change| change.name.as_branch() == Some(branch))?;
+            let actor = i64::try_from(actor.0).ok().filter(|actor| *actor != 0)?;
+            (change.new.map(|target| target.id) == tip).then_some(AccountId(actor))
+        })
+    }
+}
