@@ -10,6 +10,7 @@ pub mod gpg;
 pub mod http;
 pub mod openapi;
 pub mod pulls;
+pub mod script;
 mod server;
 pub mod smtp;
 

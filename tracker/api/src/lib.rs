@@ -1,17 +1,65 @@
-//! REST routes of issues, labels and milestones.
+//! REST routes of issues, comments, labels and milestones, as in Gitea's API.
+//!
+//! The handlers translate between JSON and the use cases of `tracker-core`. A route with an issue's
+//! number also serves the pull request of that number.
 
-use frontend_core::Module;
+mod attachments;
+mod comments;
+mod context;
+mod input;
+mod issues;
+mod labels;
+mod limits;
+mod milestones;
+mod reactions;
+mod relations;
+mod routing;
+mod search;
+mod subscriptions;
+mod templates;
+mod triage;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use frontend_core::{AppState, Module};
 use tracker_core::Tracker;
+use utoipa_axum::router::OpenApiRouter;
 
 /// REST routes of issues, labels and milestones.
 #[derive(Clone, Debug)]
-pub struct IssueApiModule;
+pub struct IssueApiModule {
+    tracker: Tracker,
+}
 
 impl IssueApiModule {
     /// Creates the module.
-    pub fn new(_tracker: &Tracker) -> Self {
-        Self
+    pub fn new(tracker: &Tracker) -> Self {
+        let tracker = tracker.clone();
+        Self { tracker }
     }
 }
 
-impl Module for IssueApiModule {}
+impl Module for IssueApiModule {
+    /// The module has no tables of its own, but its routes must wait for the tracker's.
+    fn schema(&self) -> Option<platform_db::Schema> {
+        self.tracker.schema()
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        let groups = [
+            attachments::routes(),
+            comments::routes(),
+            issues::routes(),
+            labels::routes(),
+            milestones::routes(),
+            reactions::routes(),
+            relations::routes(),
+            search::routes(),
+            subscriptions::routes(),
+            templates::routes(),
+            triage::routes(),
+        ];
+        routing::router(groups.into_iter().flatten()).layer(Extension(self.tracker.clone()))
+    }
+}

@@ -1,17 +1,93 @@
 //! Notifications in the application and by mail.
+//!
+//! A subscriber turns each `IssueChanged` into a `Notice`, and delivers it in batches. An account has
+//! one notification per issue, which each notice makes unread again. Each mail is a job of its own.
+//! Access is checked at delivery, and again for every list and every mail.
 
-use frontend_core::Module;
+mod api;
+mod cleanup;
+mod delivery;
+mod inbox;
+mod limits;
+mod mail;
+mod notice;
+mod pages;
+mod schema;
+
+use std::sync::Arc;
+
+use axum::{Extension, Router};
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
+use platform_db::Schema;
+use platform_jobs::{Registry, Schedule};
 use tracker_core::Tracker;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::limits::SWEEP_INTERVAL;
 
 /// Notifications in the application and by mail.
 #[derive(Clone, Debug)]
-pub struct NotificationsModule;
+pub struct NotificationsModule {
+    tracker: Tracker,
+}
 
 impl NotificationsModule {
     /// Creates the module.
-    pub fn new(_tracker: &Tracker) -> Self {
-        Self
+    pub fn new(tracker: &Tracker) -> Self {
+        let tracker = tracker.clone();
+        Self { tracker }
     }
 }
 
-impl Module for NotificationsModule {}
+impl Module for NotificationsModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(schema::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes()
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(self.tracker.clone()))
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        let tracker = &self.tracker;
+        registry.subscribe("notifications", tracker.clone(), delivery::on_change);
+        registry.register(tracker.clone(), delivery::deliver);
+        registry.schedule(
+            Schedule::every(SWEEP_INTERVAL),
+            tracker.db.clone(),
+            cleanup::sweep,
+        );
+        // A frontend without a mail server leaves these jobs to the others.
+        if mail::is_enabled(&tracker.state) {
+            registry.register(tracker.clone(), mail::send);
+        }
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(cleanup::Purge(self.tracker.state.forge.clone()))]
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let entry =
+            |area, path| NavigationEntry::new(area, "Notifications", path).icon(icons::LuBell);
+        vec![
+            entry(NavigationArea::Site, pages::INBOX)
+                .order(90)
+                .visible_if(|context| context.viewer.user().is_some()),
+            entry(NavigationArea::UserSettings, pages::SETTINGS).order(22),
+        ]
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![
+            Asset::style(include_str!("pages/notifications.css")),
+            Asset::script("notifications.js", include_str!("pages/notifications.js")),
+        ]
+    }
+}

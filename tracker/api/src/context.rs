@@ -1,0 +1,239 @@
+//! The extractors through which handlers get a repository, an issue or a comment. They refuse a
+//! request before its input is read.
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::FromRequestParts;
+use axum::response::Response;
+use domain::{Action, Page, Repository, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+use frontend_core::api::paging::Paging;
+use frontend_core::permission::{AnyUnit, Permission, Read, Repo, path_parameters};
+use frontend_core::request::BaseUrl;
+use http::StatusCode;
+use http::request::Parts;
+use serde::{Deserialize, Serialize};
+use tracker_core::{
+    Comment, EntryId, Issue, IssueEdit, Kind, Post, Tracker, TrackerError, authorize,
+    authorize_participant, models,
+};
+
+pub(crate) type ApiResult<T = Response> = Result<T, ApiError>;
+
+/// A response with status 201.
+pub(crate) type Created<T> = (StatusCode, Json<T>);
+
+pub(crate) fn created<T>(Json(body): Json<T>) -> Created<T> {
+    (StatusCode::CREATED, Json(body))
+}
+
+/// Responds with the models of a page.
+pub(crate) fn paged<T, M: Serialize>(
+    paging: &Paging,
+    page: &Page<T>,
+    model: impl Fn(&T) -> M,
+) -> Response {
+    let models: Vec<M> = page.items.iter().map(model).collect();
+    paging.respond(&models, page.total)
+}
+
+/// A permission that a route needs, as a type parameter of [`Context`] and [`Target`].
+pub(crate) trait Need: Send + Sync {
+    fn check(viewer: &Viewer, repository: &Repository, kind: Kind) -> Result<(), TrackerError>;
+
+    fn check_post(
+        viewer: &Viewer,
+        repository: &Repository,
+        post: Post<'_>,
+    ) -> Result<(), TrackerError> {
+        Self::check(viewer, repository, post.issue.kind())
+    }
+}
+
+impl<P: Permission> Need for P {
+    fn check(viewer: &Viewer, repository: &Repository, kind: Kind) -> Result<(), TrackerError> {
+        authorize(viewer, repository, kind, P::ACTION)
+    }
+}
+
+/// Permission to open issues, comment and react, which every reader with an account has.
+pub(crate) struct Participate;
+
+impl Need for Participate {
+    fn check(viewer: &Viewer, repository: &Repository, kind: Kind) -> Result<(), TrackerError> {
+        authorize_participant(viewer, repository, kind).map(drop)
+    }
+}
+
+/// Permission to edit a text, which its author and the writers have.
+pub(crate) struct Edit;
+
+impl Need for Edit {
+    fn check(viewer: &Viewer, repository: &Repository, kind: Kind) -> Result<(), TrackerError> {
+        Participate::check(viewer, repository, kind)
+    }
+
+    fn check_post(
+        viewer: &Viewer,
+        repository: &Repository,
+        post: Post<'_>,
+    ) -> Result<(), TrackerError> {
+        post.authorize_edit(viewer, repository).map(drop)
+    }
+}
+
+/// The parts of every request.
+pub(crate) struct Caller {
+    pub(crate) tracker: Tracker,
+    pub(crate) viewer: Viewer,
+    pub(crate) base: BaseUrl,
+}
+
+impl FromRequestParts<Arc<AppState>> for Caller {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &Arc<AppState>) -> ApiResult<Self> {
+        let base = BaseUrl::from_parts(parts);
+        let tracker = parts.extensions.get::<Tracker>();
+        Ok(Self {
+            tracker: tracker.ok_or_else(ApiError::not_found)?.with_base(&base),
+            viewer: parts.extensions.get().cloned().unwrap_or(Viewer::Anonymous),
+            base,
+        })
+    }
+}
+
+/// A request about a repository on whose issues or pull requests the viewer has permission `N`.
+pub(crate) struct Context<N, S = ()> {
+    pub(crate) tracker: Tracker,
+    pub(crate) viewer: Viewer,
+    pub(crate) base: BaseUrl,
+    pub(crate) repo: Repository,
+    subject: S,
+    need: PhantomData<N>,
+}
+
+/// A request about the issue `{index}` or the comment `{comment_id}`.
+pub(crate) type Target<N> = Context<N, (Issue, Option<Comment>)>;
+
+#[derive(Deserialize)]
+struct Names {
+    owner: String,
+    repo: String,
+    index: Option<String>,
+    comment_id: Option<String>,
+}
+
+impl<N: Need> FromRequestParts<Arc<AppState>> for Context<N> {
+    type Rejection = ApiError;
+
+    // `Repo` takes one unit and its token scope; these routes accept either of two.
+    async fn from_request_parts(parts: &mut Parts, state: &Arc<AppState>) -> ApiResult<Self> {
+        let Caller {
+            tracker,
+            viewer,
+            base,
+        } = Caller::from_request_parts(parts, state).await?;
+        let names: Names = path_parameters(parts).await?;
+        let found = state
+            .forge
+            .repositories
+            .find_as(&viewer, &names.owner, &names.repo);
+        let repo = found.await?.ok_or_else(ApiError::not_found)?;
+        match Kind::ALL.map(|kind| N::check(&viewer, &repo, kind)) {
+            [Ok(()), _] | [_, Ok(())] => {}
+            [Err(TrackerError::NotFound), Err(error)] | [Err(error), _] => return Err(error.into()),
+        }
+        if !repo.is_at(&names.owner, &names.repo) {
+            // Its rejection is the redirect to the present address.
+            if repo.allows(&viewer, Action::Read, Kind::Issue.unit()) {
+                Repo::<Read, Issues>::from_request_parts(parts, state).await?;
+            }
+            Repo::<Read, AnyUnit>::from_request_parts(parts, state).await?;
+        }
+        let (subject, need) = ((), PhantomData);
+        Ok(Self {
+            tracker,
+            viewer,
+            base,
+            repo,
+            subject,
+            need,
+        })
+    }
+}
+
+impl<N: Need> FromRequestParts<Arc<AppState>> for Target<N> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, state: &Arc<AppState>) -> ApiResult<Self> {
+        let Context {
+            tracker,
+            viewer,
+            base,
+            repo,
+            need,
+            ..
+        } = Context::<N>::from_request_parts(parts, state).await?;
+        let names: Names = path_parameters(parts).await?;
+        // Like Gitea, the deprecated routes that name both ignore the issue's number.
+        let (issue, comment) = if let Some(id) = names.comment_id {
+            let id = EntryId(id.parse().map_err(|_| ApiError::not_found())?);
+            let (issue, comment) = tracker.comment(&viewer, &repo, id).await?;
+            (issue, Some(comment))
+        } else {
+            let number = names.index.and_then(|index| index.parse().ok());
+            let number = number.ok_or_else(ApiError::not_found)?;
+            (tracker.issue(&viewer, &repo, number).await?, None)
+        };
+        let subject = (issue, comment);
+        let target = Self {
+            tracker,
+            viewer,
+            base,
+            repo,
+            subject,
+            need,
+        };
+        N::check_post(&target.viewer, &target.repo, target.post())?;
+        Ok(target)
+    }
+}
+
+impl<N, S> Context<N, S> {
+    pub(crate) async fn issue_model(&self, issue: Issue) -> ApiResult<Json<models::Issue>> {
+        let details = self.tracker.detail(&self.repo, issue).await?;
+        Ok(Json(models::Issue::new(&details, &self.base)))
+    }
+}
+
+impl<N> Target<N> {
+    pub(crate) fn issue(&self) -> &Issue {
+        &self.subject.0
+    }
+
+    pub(crate) fn comment(&self) -> ApiResult<&Comment> {
+        self.subject.1.as_ref().ok_or_else(ApiError::not_found)
+    }
+
+    pub(crate) fn post(&self) -> Post<'_> {
+        let (issue, comment) = (self.issue(), self.subject.1.as_ref());
+        Post { issue, comment }
+    }
+
+    pub(crate) async fn edit(&self, edit: IssueEdit) -> ApiResult<Issue> {
+        let edited = self
+            .tracker
+            .edit_issue(&self.viewer, &self.repo, self.issue(), edit);
+        Ok(Box::pin(edited).await?)
+    }
+}
+
+struct Issues;
+
+impl frontend_core::permission::RepoUnit for Issues {
+    const UNIT: Option<domain::Unit> = Some(domain::Unit::Issues);
+}

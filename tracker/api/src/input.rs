@@ -1,0 +1,173 @@
+//! The conversion of fields and query parameters that several routes share.
+
+use domain::permissions::may_see_account;
+use domain::{AccountId, Repository, Viewer};
+use frontend_core::api::ApiError;
+use frontend_core::time::parse_rfc3339;
+use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
+use tracker_core::{Kind, LabelId, Period, State, Tracker};
+use utoipa::ToSchema;
+
+use crate::context::{ApiResult, Context};
+use crate::limits::NAMES;
+
+const DAY_SECONDS: i64 = 24 * 3600;
+
+/// Creates the error for a field or query parameter.
+pub(crate) fn invalid(name: &str, rule: impl std::fmt::Display) -> ApiError {
+    ApiError::invalid(format!("invalid `{name}`: {rule}"))
+}
+
+/// Parses RFC 3339, or a date alone, into seconds and the offset in minutes.
+fn parse_time(name: &str, text: &str) -> ApiResult<(i64, i32)> {
+    // An unescaped plus sign in a query arrives as a space.
+    let time = parse_rfc3339(text).or_else(|| parse_rfc3339(&text.replace(' ', "+")));
+    time.or_else(|| parse_rfc3339(&format!("{text}T00:00:00Z")))
+        .ok_or_else(|| invalid(name, "expected a time such as 2030-01-31T12:00:00Z"))
+}
+
+fn timestamp(seconds: i64) -> Timestamp {
+    Timestamp(seconds.max(0).unsigned_abs() * 1000)
+}
+
+/// Parses a due date into the last second, in UTC, of the day that it names. An empty text and Go's
+/// zero time mean none.
+pub(crate) fn due_date(name: &str, text: &str) -> ApiResult<Option<Timestamp>> {
+    if text.is_empty() || text.starts_with("0001-01-01") {
+        return Ok(None);
+    }
+    let (seconds, offset) = parse_time(name, text)?;
+    match (seconds + i64::from(offset) * 60).div_euclid(DAY_SECONDS) {
+        ..0 => Err(invalid(name, "the date must not be before 1970")),
+        day => Ok(Some(timestamp((day + 1) * DAY_SECONDS - 1))),
+    }
+}
+
+/// Parses the field `state`. An empty one changes nothing.
+pub(crate) fn state(text: &str) -> ApiResult<Option<State>> {
+    match text.to_ascii_lowercase().as_str() {
+        "" => Ok(None),
+        "open" => Ok(Some(State::Open)),
+        "closed" => Ok(Some(State::Closed)),
+        _ => Err(invalid("state", "expected open or closed")),
+    }
+}
+
+/// The query parameter `state`.
+#[derive(Clone, Copy, Debug, Default, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum StateFilter {
+    #[default]
+    Open,
+    Closed,
+    All,
+}
+
+impl StateFilter {
+    pub(crate) fn state(self) -> Option<State> {
+        match self {
+            Self::Open => Some(State::Open),
+            Self::Closed => Some(State::Closed),
+            Self::All => None,
+        }
+    }
+}
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct PeriodQuery {
+    /// Only what was updated at this time or later, in RFC 3339.
+    since: Option<String>,
+    /// Only what was updated at this time or earlier, in RFC 3339.
+    before: Option<String>,
+}
+
+impl PeriodQuery {
+    pub(crate) fn period(&self) -> ApiResult<Period> {
+        let parse = |name, text: &Option<String>| {
+            let time = text.as_deref().map(|text| parse_time(name, text));
+            Ok::<_, ApiError>(time.transpose()?.map(|(seconds, _)| timestamp(seconds)))
+        };
+        Ok(Period {
+            since: parse("since", &self.since)?,
+            // Responses show whole seconds, so the limit includes all of its second.
+            before: parse("before", &self.before)?.map(|time| Timestamp(time.millis() + 999)),
+        })
+    }
+}
+
+/// The id or the name of a label.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+#[serde(untagged, expecting = "expected the id or the name of a label")]
+pub(crate) enum LabelKey {
+    Id(i64),
+    Name(String),
+}
+
+/// Refuses a list of more than [`NAMES`] items.
+pub(crate) fn check_length<T>(name: &str, items: &[T]) -> ApiResult<()> {
+    match items.len() > NAMES {
+        true => Err(invalid(name, format!("at most {NAMES} can be given"))),
+        false => Ok(()),
+    }
+}
+
+impl<N, S> Context<N, S> {
+    /// Resolves labels. Of two with one name, the repository's precedes its organisation's.
+    pub(crate) async fn label_ids(&self, keys: &[LabelKey]) -> ApiResult<Vec<LabelId>> {
+        check_length("labels", keys)?;
+        let mut usable = Vec::new();
+        if keys.iter().any(|key| matches!(key, LabelKey::Name(_))) {
+            usable = self.tracker.usable_labels(&self.repo).await?;
+            usable.sort_by_key(|label| label.is_organization);
+        }
+        let resolve = |key: &LabelKey| match key {
+            LabelKey::Id(id) => Ok(LabelId(*id)),
+            LabelKey::Name(name) => {
+                let wanted = name.trim().to_lowercase();
+                let found = usable.iter().find(|it| it.name.to_lowercase() == wanted);
+                let missing = || invalid("labels", format!("the label {name:?} does not exist"));
+                found.map(|label| label.id).ok_or_else(missing)
+            }
+        };
+        keys.iter().map(resolve).collect()
+    }
+
+    /// Resolves the names of assignees. A hidden account is reported like a missing one.
+    pub(crate) async fn assignee_ids(&self, names: &[String]) -> ApiResult<Vec<AccountId>> {
+        check_length("assignees", names)?;
+        let mut ids = Vec::new();
+        for name in names.iter().filter(|name| !name.is_empty()) {
+            let missing = || invalid("assignees", format!("the user {name:?} does not exist"));
+            let found = find_user(&self.tracker, &self.viewer, Some(&self.repo), name);
+            ids.push(found.await?.ok_or_else(missing)?);
+        }
+        Ok(ids)
+    }
+}
+
+/// Finds a user whom the viewer may see, or who is listed among the repository's assignees anyway.
+pub(crate) async fn find_user(
+    tracker: &Tracker,
+    viewer: &Viewer,
+    repo: Option<&Repository>,
+    name: &str,
+) -> ApiResult<Option<AccountId>> {
+    let Some(user) = tracker
+        .state
+        .forge
+        .accounts
+        .by_name_even_disabled(name)
+        .await?
+    else {
+        return Ok(None);
+    };
+    let mut is_known = may_see_account(viewer, &(&user).into());
+    if let Some(repo) = repo {
+        for kind in Kind::ALL {
+            is_known = is_known || tracker.is_assignable(repo, kind, user.id).await?;
+        }
+    }
+    Ok(is_known.then_some(user.id))
+}

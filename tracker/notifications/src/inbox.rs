@@ -1,0 +1,198 @@
+//! Listing and marking an account's notifications.
+
+use std::collections::HashMap;
+
+use domain::accounts::USER_IS_LISTED;
+use domain::permissions::readable_repositories;
+use domain::{AccountId, DbError, Page, Repository, RepositoryKey, Slice, Unit, Viewer};
+use frontend_core::AppState;
+use platform_db::{SqlBuilder, Statement, sql, text_enum};
+use runtime::Timestamp;
+use serde::Deserialize;
+use tracker_core::{EntryId, Period};
+
+use crate::limits::BATCH;
+use crate::notice::Reason;
+
+text_enum! {
+    /// The status of a notification.
+    #[derive(utoipa::ToSchema)]
+    #[schema(as = NotifyStatus)]
+    pub(crate) enum Status {
+        Unread = "unread",
+        Read = "read",
+        Pinned = "pinned",
+    }
+}
+
+/// A notification with its issue.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Notification {
+    pub(crate) id: i64,
+    pub(crate) repository_id: RepositoryKey,
+    pub(crate) status: Status,
+    pub(crate) reason: Reason,
+    pub(crate) comment_id: Option<EntryId>,
+    pub(crate) updated: Timestamp,
+    pub(crate) number: u64,
+    pub(crate) title: String,
+    pub(crate) is_pull: bool,
+    pub(crate) is_closed: bool,
+    pub(crate) is_draft: bool,
+    pub(crate) merged: Option<Timestamp>,
+}
+
+impl Notification {
+    /// Returns the path of the issue's page.
+    pub(crate) fn path(&self, repository: &Repository) -> String {
+        let directory = if self.is_pull { "pulls" } else { "issues" };
+        format!("/{}/{directory}/{}", repository.full_name(), self.number)
+    }
+
+    /// Returns the path of the latest comment.
+    pub(crate) fn comment_path(&self, repository: &Repository) -> Option<String> {
+        Some(format!(
+            "{}#issuecomment-{}",
+            self.path(repository),
+            self.comment_id?
+        ))
+    }
+}
+
+/// Selects notifications. The default selects all.
+#[derive(Debug, Default)]
+pub(crate) struct Filter {
+    pub(crate) id: Option<i64>,
+    pub(crate) statuses: Option<Vec<Status>>,
+    /// The values of `is_pull`.
+    pub(crate) kinds: Option<Vec<bool>>,
+    pub(crate) repository: Option<RepositoryKey>,
+    pub(crate) number: Option<u64>,
+    pub(crate) updated: Period,
+}
+
+impl Filter {
+    pub(crate) fn id(id: i64) -> Self {
+        Self {
+            id: Some(id),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn status(status: Status) -> Self {
+        Self {
+            statuses: Some(vec![status]),
+            ..Self::default()
+        }
+    }
+}
+
+/// The notifications of a viewer's account whose issues the viewer may read now.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Inbox<'a> {
+    pub(crate) state: &'a AppState,
+    pub(crate) viewer: &'a Viewer,
+    pub(crate) account: AccountId,
+}
+
+impl Inbox<'_> {
+    fn select(&self, columns: &str, filter: &Filter) -> SqlBuilder {
+        let select = format!(
+            "SELECT {columns} FROM notifications n JOIN issues i ON i.id = n.issue_id WHERE n.account_id = $1 \
+             AND EXISTS (SELECT 1 FROM repositories r JOIN users u ON u.id = r.owner_id \
+             WHERE r.id = n.repository_id AND r.state || '' = 'active' AND {USER_IS_LISTED} \
+             AND CASE WHEN i.is_pull = 1 THEN"
+        );
+        // Unlike the tracker's own condition, this needs no token scope for issues.
+        let mut query = SqlBuilder::new(sql!(select, self.account));
+        query
+            .push(readable_repositories(self.viewer, Unit::Pulls))
+            .push(sql!("ELSE"));
+        query
+            .push(readable_repositories(self.viewer, Unit::Issues))
+            .push(sql!("END)"));
+        if let Some(statuses) = &filter.statuses {
+            query.push_in("AND n.status", statuses);
+        }
+        if let Some(kinds) = &filter.kinds {
+            query.push_in("AND i.is_pull", kinds);
+        }
+        let conditions: [Option<Statement>; 5] = [
+            filter.id.map(|id| sql!("AND n.id = $1", id)),
+            filter
+                .repository
+                .map(|key| sql!("AND n.repository_id = $1 AND i.repository_id = $1", key)),
+            filter
+                .number
+                .map(|number| sql!("AND i.number = $1", number)),
+            filter
+                .updated
+                .since
+                .map(|time| sql!("AND n.updated >= $1", time)),
+            filter
+                .updated
+                .before
+                .map(|time| sql!("AND n.updated <= $1", time)),
+        ];
+        for condition in conditions.into_iter().flatten() {
+            query.push(condition);
+        }
+        query
+    }
+
+    /// Lists notifications with their repositories, the last updated first.
+    pub(crate) async fn list(
+        &self,
+        filter: &Filter,
+        slice: Slice,
+    ) -> Result<Page<(Notification, Repository)>, DbError> {
+        let columns = "n.id, n.repository_id, n.status, n.reason, n.comment_id, n.updated, \
+             i.number, i.title, i.is_pull, i.is_closed, i.is_draft, i.merged";
+        let query = self
+            .select(columns, filter)
+            .push(sql!("ORDER BY n.updated DESC, n.id"))
+            .build();
+        let forge = &self.state.forge;
+        let Page { items, total } = forge.db.fetch_page::<Notification>(query, slice).await?;
+        let keys: Vec<_> = items.iter().map(|it| it.repository_id).collect();
+        let repositories = forge.repositories.visible(self.viewer, &keys).await?;
+        let repositories: HashMap<_, _> = repositories.into_iter().map(|it| (it.key, it)).collect();
+        let with_repository = |it: Notification| {
+            let repository = repositories.get(&it.repository_id)?.clone();
+            Some((it, repository))
+        };
+        let items = items.into_iter().filter_map(with_repository).collect();
+        Ok(Page { items, total })
+    }
+
+    pub(crate) async fn get(&self, id: i64) -> Result<Option<(Notification, Repository)>, DbError> {
+        let first = Slice {
+            limit: 2,
+            offset: 0,
+        };
+        Ok(self.list(&Filter::id(id), first).await?.items.pop())
+    }
+
+    pub(crate) async fn count(&self, filter: &Filter) -> Result<u64, DbError> {
+        let query = self.select("count(*)", filter).build();
+        self.state.forge.db.fetch_one(query).await
+    }
+
+    /// Gives notifications a status, in batches. It writes nothing if none would change.
+    pub(crate) async fn mark(&self, filter: &Filter, status: Status) -> Result<(), DbError> {
+        let db = &self.state.forge.db;
+        let mut next = self.select("n.id", filter);
+        next.push(sql!("AND n.status <> $1 LIMIT $2", status, BATCH));
+        loop {
+            let ids: Vec<i64> = db.fetch_all(next.build()).await?;
+            if !ids.is_empty() {
+                let mut update =
+                    SqlBuilder::new(sql!("UPDATE notifications SET status = $1", status));
+                db.execute(update.push_in("WHERE id", &ids).build()).await?;
+            }
+            if (ids.len() as u64) < BATCH {
+                return Ok(());
+            }
+        }
+    }
+}

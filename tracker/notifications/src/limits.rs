@@ -1,0 +1,14 @@
+//! The limits of notifications.
+
+use std::time::Duration;
+
+/// The most accounts that one run of a job notifies.
+pub(crate) const RECIPIENTS: u32 = 100;
+/// The most notifications that one statement marks or deletes.
+pub(crate) const BATCH: u64 = 1000;
+/// The time after its last update at which a notification is deleted, unless it is pinned.
+pub(crate) const RETENTION: Duration = Duration::from_secs(180 * 24 * 3600);
+/// The time between two runs of the job that deletes them.
+pub(crate) const SWEEP_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+/// The time for which the unsubscribe link of a mail works.
+pub(crate) const LINK_LIFETIME: Duration = Duration::from_secs(365 * 24 * 3600);

@@ -1,0 +1,31 @@
+//! The inbox, the mail settings and the page behind unsubscribe links.
+
+mod inbox;
+mod mail;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::{get, post};
+use frontend_core::AppState;
+
+pub(crate) const INBOX: &str = "/notifications";
+pub(crate) const SETTINGS: &str = "/user/settings/notifications";
+pub(crate) const UNSUBSCRIBE: &str = "/notifications/unsubscribe";
+const MARK: &str = "/notifications/status";
+const READ_ALL: &str = "/notifications/read";
+const OPEN: &str = "/notifications/open";
+
+pub(crate) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route(INBOX, get(inbox::show))
+        .route(MARK, post(inbox::mark))
+        .route(READ_ALL, post(inbox::read_all))
+        .route(OPEN, get(inbox::open))
+        .route(
+            "/notifications/unread",
+            get(inbox::count).post(inbox::visit),
+        )
+        .route(SETTINGS, get(mail::settings).post(mail::save))
+        .route(UNSUBSCRIBE, get(mail::confirm).post(mail::unsubscribe))
+}

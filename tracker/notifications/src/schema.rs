@@ -1,0 +1,32 @@
+//! The module's tables.
+
+use platform_db::Schema;
+
+pub(crate) const SCHEMA: Schema = Schema {
+    module: "notifications",
+    migrations: &[("notifications and settings", TABLES)],
+};
+
+/// `entry_id` is the change that was delivered last, and `comment_id` the latest comment delivered.
+/// `reason` is the position in `Reason::ALL`. An account without settings has the defaults.
+const TABLES: &str = "
+CREATE TABLE notifications (
+    id BIGINT NOT NULL PRIMARY KEY,
+    account_id BIGINT NOT NULL,
+    issue_id BIGINT NOT NULL,
+    repository_id BIGINT NOT NULL,
+    status TEXT NOT NULL,
+    reason BIGINT NOT NULL,
+    entry_id BIGINT NOT NULL,
+    comment_id BIGINT,
+    updated BIGINT NOT NULL,
+    CONSTRAINT notifications_thread UNIQUE (issue_id, account_id)
+);
+CREATE INDEX notifications_inbox ON notifications (account_id, status, updated);
+CREATE INDEX notifications_repository ON notifications (repository_id, account_id);
+CREATE INDEX notifications_updated ON notifications (updated);
+CREATE TABLE notification_settings (
+    account_id BIGINT NOT NULL PRIMARY KEY,
+    mail TEXT NOT NULL
+)
+";
