@@ -33,7 +33,6 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(content::commits))
         .routes(routes!(content::files))
         .routes(routes!(reviewers::request, reviewers::remove))
-        .routes(routes!(reviewers::candidates))
         .routes(routes!(reviewers::codeowners_errors))
 }
 

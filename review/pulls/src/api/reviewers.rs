@@ -1,9 +1,7 @@
 //! Routes for requested reviewers and code owners.
 
-use axum::response::Response;
 use axum::{Extension, Json};
 use frontend_core::api::json::Body;
-use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
@@ -135,36 +133,6 @@ pub(super) async fn remove(
         .remove_review_requests(viewer, repo, &pull, &body.reviewers, &body.team_reviewers)
         .await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// Lists the users who can be asked for a review.
-#[utoipa::path(
-    get,
-    path = "/repos/{owner}/{repo}/reviewers",
-    tag = "repository",
-    operation_id = "repoGetReviewers",
-    params(PageQuery),
-    responses((status = 200, body = [User])),
-)]
-pub(super) async fn candidates(context: Context, paging: Paging) -> Result<Response, ApiError> {
-    let Context {
-        pulls,
-        viewer,
-        repo,
-        base,
-    } = &context;
-    if viewer.user().is_none() {
-        ApiError::require(domain::Access::SignIn)?;
-    }
-    let page = pulls
-        .reviewer_candidates(viewer, repo, paging.slice())
-        .await?;
-    let users: Vec<_> = page
-        .items
-        .iter()
-        .map(|user| User::of(user, viewer, base))
-        .collect();
-    Ok(paging.respond(&users, page.total))
 }
 
 /// Lists the errors of the CODEOWNERS file, as on GitHub.
