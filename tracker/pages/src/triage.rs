@@ -5,7 +5,7 @@ use domain::permissions::may_see_account;
 use domain::{AccountId, Action};
 use frontend_ui::components::Avatar;
 use maud::{Markup, html};
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use tracker_core::{
     IssueDetails, Kind, Label, LabelId, Milestone, MilestoneFilter, MilestoneId, State, authorize,
 };
@@ -31,7 +31,17 @@ pub struct Selection {
     /// The labels.
     pub label: Vec<LabelId>,
     /// The milestone.
+    #[serde(deserialize_with = "milestone_or_none")]
     pub milestone: Option<MilestoneId>,
+}
+
+/// Reads the milestone picker, whose option for none is empty.
+pub(crate) fn milestone_or_none<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<MilestoneId>, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    let id = (!text.is_empty()).then(|| text.parse().map(MilestoneId));
+    id.transpose().map_err(serde::de::Error::custom)
 }
 
 impl Context {

@@ -27,6 +27,7 @@ pub(crate) struct Input {
     title: String,
     assignee: Vec<AccountId>,
     label: Vec<LabelId>,
+    #[serde(deserialize_with = "crate::triage::milestone_or_none")]
     milestone: Option<MilestoneId>,
     due: String,
     reason: String,
