@@ -1,17 +1,102 @@
-//! Reviews and inline comments.
+//! Reviews of pull requests: verdicts, threads on lines, suggestions and viewed files.
+//!
+//! Every inline comment belongs to a [`Review`] and to a [`Thread`]. A single comment or a reply is a
+//! review of its own. A pending review and its comments exist only for their author.
+//!
+//! Whether a review is stale and where a thread's lines are is computed from git when it is read, for
+//! the head of the [`Pull`] that the caller passes. No job has to run before a push takes effect.
+//!
+//! Use cases take a pull request that [`Pulls::get`] returned for the same viewer.
 
-use frontend_core::Module;
+mod anchor;
+mod api;
+mod carry;
+mod error;
+pub mod limits;
+mod lines;
+pub mod models;
+mod reviews;
+mod schema;
+mod span;
+mod submit;
+mod suggestion;
+mod summary;
+mod threads;
+mod types;
+mod viewed;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use domain::Repository;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Module};
+use git_pack::ReadError;
+use git_services::CachedServices;
+use git_store::View;
+use platform_db::{Db, Schema};
+use platform_jobs::Registry;
+#[cfg(doc)]
+use review_pulls::Pull;
 use review_pulls::Pulls;
+use utoipa_axum::router::OpenApiRouter;
+
+pub use error::ReviewError;
+pub use reviews::Permissions;
+pub use span::{Replayed, replay, tree_of};
+pub use suggestion::Suggestion;
+pub use types::{
+    CommentId, NewComment, Position, Review, ReviewComment, ReviewId, ReviewInput, ReviewSummary,
+    ReviewsChanged, Side, Span, StandingVerdict, Target, Thread,
+};
+pub use viewed::{ViewedFiles, file_version};
 
 /// Reviews and inline comments.
 #[derive(Clone, Debug)]
-pub struct Reviews;
+pub struct Reviews {
+    /// The pull requests.
+    pub pulls: Pulls,
+}
 
 impl Reviews {
     /// Creates the module.
-    pub fn new(_pulls: &Pulls) -> Self {
-        Self
+    pub fn new(pulls: &Pulls) -> Self {
+        let pulls = pulls.clone();
+        Self { pulls }
+    }
+
+    fn state(&self) -> &AppState {
+        &self.pulls.tracker.state
+    }
+
+    fn db(&self) -> &Db {
+        &self.pulls.tracker.db
+    }
+
+    async fn read_git<T: Send + 'static>(
+        &self,
+        repository: &Repository,
+        work: impl FnOnce(&CachedServices<'_>) -> Result<T, ReadError> + Send + 'static,
+    ) -> error::Result<T> {
+        let read = async { View::open(&self.state().git, repository).await?.run(work).await };
+        Ok(Box::pin(read).await?)
     }
 }
 
-impl Module for Reviews {}
+impl Module for Reviews {
+    fn schema(&self) -> Option<Schema> {
+        Some(schema::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(self.clone()))
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.subscribe("reviews", self.clone(), carry::after_force_push);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(self.clone())]
+    }
+}

@@ -1,0 +1,112 @@
+//! The forms that consist of a button.
+
+use axum::response::{IntoResponse, Response};
+use domain::Failure;
+use frontend_code::short_id;
+use frontend_core::error::public_message;
+use frontend_ui::error::PageError;
+use frontend_ui::form::CsrfForm;
+use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::visitor::CurrentUser;
+use http::StatusCode;
+use review_reviews::{CommentId, ReviewError, ReviewId};
+use serde::Deserialize;
+
+use super::limits::FORM_BYTES;
+use super::{back_url, parse_commit};
+use crate::frame::PullPage;
+
+/// Returns whether the visitor can do something about an error, and should keep the form.
+pub(super) fn is_refusal(error: &ReviewError) -> bool {
+    error.failure() != Failure::Internal
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Change {
+    Resolve,
+    Unresolve,
+    DeleteComment,
+    DeleteReview,
+    Dismiss,
+    Undismiss,
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct ChangeForm {
+    change: Change,
+    /// The id of a comment or a review.
+    id: i64,
+    #[serde(default)]
+    message: String,
+    back: String,
+}
+
+/// `POST /{owner}/{repo}/pulls/{index}/files/change`
+pub(super) async fn change(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfForm<ChangeForm, FORM_BYTES>) -> Result<Redirect, PageError> {
+    let (reviews, viewer, repo, pull) = (page.reviews(), page.viewer(), page.repo(), &page.pull);
+    let (comment, review, back) = (CommentId(form.id), ReviewId(form.id), back_url(&page, &form.back));
+    Ok(match form.change {
+        Change::Resolve | Change::Unresolve => {
+            reviews.resolve(viewer, repo, pull, comment, matches!(form.change, Change::Resolve)).await?;
+            redirect(format!("{back}#thread-{comment}"))
+        }
+        Change::DeleteComment => {
+            reviews.delete_comment(viewer, repo, pull, comment).await?;
+            redirect(back).success("The comment was deleted.")
+        }
+        Change::DeleteReview => {
+            reviews.delete(viewer, repo, pull, review).await?;
+            redirect(back).success("The review was deleted.")
+        }
+        Change::Dismiss | Change::Undismiss => {
+            let is_dismissed = matches!(form.change, Change::Dismiss);
+            let changed = reviews.set_dismissed((viewer, repo, pull), review, is_dismissed, &form.message, false);
+            redirect(Box::pin(changed).await?.path(repo, pull))
+        }
+    })
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct SuggestionsForm {
+    #[serde(default)]
+    comment: Vec<i64>,
+    #[serde(default)]
+    message: String,
+    back: String,
+}
+
+/// `POST /{owner}/{repo}/pulls/{index}/files/suggestions`
+pub(super) async fn apply_suggestions(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfForm<SuggestionsForm, FORM_BYTES>) -> Result<Redirect, PageError> {
+    let ids: Vec<_> = form.comment.into_iter().map(CommentId).collect();
+    let applied = page.reviews().apply_suggestions(page.viewer(), page.repo(), &page.pull, &ids, &form.message);
+    let back = redirect(back_url(&page, &form.back));
+    match Box::pin(applied).await {
+        Ok(commit) => Ok(back.success(format!("Committed {} to {}.", short_id(&commit), page.pull.head_branch))),
+        Err(error) if is_refusal(&error) => Ok(back.error(format!("Could not apply: {}", public_message(&error)))),
+        Err(error) => Err(error.into()),
+    }
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct ViewedForm {
+    path: String,
+    commit: String,
+    viewed: bool,
+    /// The file's position in the diff.
+    file: usize,
+    back: String,
+    /// Whether the script sent the form, and needs no page.
+    #[serde(default)]
+    script: bool,
+}
+
+/// `POST /{owner}/{repo}/pulls/{index}/files/viewed`
+pub(super) async fn set_viewed(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfForm<ViewedForm>) -> Result<Response, PageError> {
+    let file = (form.path.as_str(), parse_commit(&form.commit)?);
+    Box::pin(page.reviews().set_viewed(page.viewer(), page.repo(), &page.pull, file, form.viewed)).await?;
+    Ok(match form.script {
+        true => StatusCode::NO_CONTENT.into_response(),
+        false => redirect(format!("{}#diff-{}", back_url(&page, &form.back), form.file)).into_response(),
+    })
+}
