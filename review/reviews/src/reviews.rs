@@ -147,33 +147,44 @@ impl Reviews {
             return Err(ReviewError::FORBIDDEN);
         }
         let review = self.get(viewer, repository, pull, id).await?;
-        let Some(verdict) = review.verdict.filter(|it| *it != Verdict::Commented && pull.is_open()) else {
+        if !pull.is_open() || matches!(review.verdict, None | Some(Verdict::Commented)) {
             let rule = "only approvals and requests for changes of open pull requests can be dismissed";
             return Err(ReviewError::invalid("id", rule));
-        };
-        let (message, reviewer) = (check_message(message)?, review.author_id);
-        let (mut batch, now) = (Batch::new(), self.db().now());
+        }
+        let mut batch = self.dismissal(pull, &review, actor, is_dismissed, check_message(message)?)?;
         if priors {
             batch.push(sql!(
                 "UPDATE reviews SET is_dismissed = $4, updated = $5 WHERE issue_id = $1 AND author_id = $2 \
                  AND verdict <> 'commented' AND sequence < (SELECT sequence FROM reviews WHERE id = $3)",
-                review.issue_id, reviewer, id, is_dismissed, now
+                review.issue_id, review.author_id, id, is_dismissed, self.db().now()
             ));
         }
-        if review.is_dismissed != is_dismissed {
+        self.commit_change(batch, pull).await?;
+        self.get(viewer, repository, pull, id).await
+    }
+
+    /// Dismisses a review for a job, without checking permission. Does nothing if it is gone or dismissed.
+    pub async fn dismiss_as(&self, pull: &Pull, id: ReviewId, actor: AccountId, message: &str) -> Result<()> {
+        match self.by_id(id).await?.filter(|review| !review.is_dismissed) {
+            Some(review) => self.commit_change(self.dismissal(pull, &review, actor, true, message.to_owned())?, pull).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the batch that dismisses or restores a review; it is empty if that changes nothing.
+    fn dismissal(&self, pull: &Pull, review: &Review, actor: AccountId, is_dismissed: bool, message: String) -> Result<Batch> {
+        let mut batch = Batch::new();
+        if let Some(verdict) = review.verdict.filter(|_| review.is_dismissed != is_dismissed) {
             let update = "UPDATE reviews SET is_dismissed = $2, updated = $3 WHERE id = $1 AND is_dismissed <> $2";
-            batch.push(sql!(update, id, is_dismissed, now).guarded(Guard::Rows(1)));
-            let review = id.0;
+            batch.push(sql!(update, review.id, is_dismissed, self.db().now()).guarded(Guard::Rows(1)));
+            let (review, reviewer) = (review.id.0, review.author_id);
             let change = match is_dismissed {
                 true => Change::ReviewDismissed { review, verdict, reviewer, message },
                 false => Change::ReviewRestored { review, verdict, reviewer, message },
             };
             self.pulls.tracker.record(&mut batch, &pull.issue, actor, change)?;
         }
-        if !batch.is_empty() {
-            self.commit_change(batch, pull).await?;
-        }
-        self.get(viewer, repository, pull, id).await
+        Ok(batch)
     }
 
     /// Deletes a review with its comments, as its author or an administrator of the repository. Replies
