@@ -13,7 +13,10 @@ use crate::span::changed_files;
 use crate::{CommentId, Position, Side, Span, Thread, lines};
 
 /// Reads one side of a change as normalised text. Returns `None` if it is binary or too large.
-fn text(services: &dyn Services, side: Option<&git_services::Side>) -> Result<Option<String>, ReadError> {
+fn text(
+    services: &dyn Services,
+    side: Option<&git_services::Side>,
+) -> Result<Option<String>, ReadError> {
     if services.cancel().load(Ordering::Relaxed) {
         return Err(ReadError::Cancelled);
     }
@@ -30,7 +33,11 @@ fn file(
         Err(ReadError::Missing { .. }) => None,
         node => node?.filter(|node| node.mode != Mode::Directory),
     };
-    Ok(node.map(|node| git_services::Side { path: path.into(), mode: node.mode, id: node.id }))
+    Ok(node.map(|node| git_services::Side {
+        path: path.into(),
+        mode: node.mode,
+        id: node.id,
+    }))
 }
 
 /// Builds a thread without comments on lines of a diff. The inner error is a refusal of the input.
@@ -41,23 +48,46 @@ pub(crate) fn start_thread(
     side: Side,
     position: Position,
 ) -> Result<Result<Thread>, ReadError> {
-    let Position { path, start_line, end_line } = position;
+    let Position {
+        path,
+        start_line,
+        end_line,
+    } = position;
     let refuse = |field, message: String| Ok(Err(ReviewError::invalid(field, message)));
     if start_line == 0 || start_line > end_line {
         let message = "lines are counted from 1, and the first line must not be after the last";
         return refuse("line", message.to_owned());
     }
-    let Some(change) = files.iter().find(|change| decode_path(change.path()) == path) else {
-        return refuse("path", format!("`path`: the pull request does not change {path:?}"));
+    let Some(change) = files
+        .iter()
+        .find(|change| decode_path(change.path()) == path)
+    else {
+        return refuse(
+            "path",
+            format!("`path`: the pull request does not change {path:?}"),
+        );
     };
     let (before, after) = (change.before.as_ref(), change.after.as_ref());
     let Some((old, new)) = text(services, before)?.zip(text(services, after)?) else {
-        return refuse("path", format!("`path`: {path:?} is not text, or is too large"));
+        return refuse(
+            "path",
+            format!("`path`: {path:?} is not text, or is too large"),
+        );
     };
-    let (own, own_text) = if side == Side::Old { (before, &old) } else { (after, &new) };
+    let (own, own_text) = if side == Side::Old {
+        (before, &old)
+    } else {
+        (after, &new)
+    };
     let range = start_line - 1..end_line;
     let Some((own, quoted)) = own.zip(lines::quote(own_text, range.clone())) else {
-        return refuse("line", format!("the {} version of {path:?} has no line {end_line}", side.as_str()));
+        return refuse(
+            "line",
+            format!(
+                "the {} version of {path:?} has no line {end_line}",
+                side.as_str()
+            ),
+        );
     };
     Ok(Ok(Thread {
         id,
@@ -86,20 +116,38 @@ pub(crate) struct Locator<'a> {
 
 impl<'a> Locator<'a> {
     pub(crate) fn new(services: &'a dyn Services) -> Self {
-        Self { services, renames: HashMap::new(), changes: HashMap::new() }
+        Self {
+            services,
+            renames: HashMap::new(),
+            changes: HashMap::new(),
+        }
     }
 
     /// Returns where the lines of a thread are in `commit`, or `None` if they changed.
-    pub(crate) fn locate(&mut self, thread: &Thread, commit: ObjectId) -> Result<Option<Position>, ReadError> {
+    pub(crate) fn locate(
+        &mut self,
+        thread: &Thread,
+        commit: ObjectId,
+    ) -> Result<Option<Position>, ReadError> {
         let (services, more) = (self.services, thread.end_line - thread.start_line);
-        let at = |path: String, start: u32| Position { path, start_line: start + 1, end_line: start + 1 + more };
+        let at = |path: String, start: u32| Position {
+            path,
+            start_line: start + 1,
+            end_line: start + 1 + more,
+        };
         let (path, start) = (&thread.anchor_path, thread.anchor_line - 1);
         if commit == thread.anchor_commit {
             return Ok(Some(at(path.clone(), start)));
         }
         let old = file(services, &thread.anchor_commit, path)?;
         let new = match (file(services, &commit, path)?, &old) {
-            (None, Some(_)) => self.renamed(Span { base: thread.anchor_commit, head: commit }, path)?,
+            (None, Some(_)) => self.renamed(
+                Span {
+                    base: thread.anchor_commit,
+                    head: commit,
+                },
+                path,
+            )?,
             (new, _) => new,
         };
         let Some(new) = new else { return Ok(None) };
@@ -122,18 +170,26 @@ impl<'a> Locator<'a> {
                 Err(ReadError::Missing { .. }) => Vec::new(),
                 files => files?,
             };
-            let renamed = files.into_iter().filter(|change| change.similarity.is_some());
-            let renamed = renamed.filter_map(|change| Some((decode_path(&change.before?.path), change.after?)));
+            let renamed = files
+                .into_iter()
+                .filter(|change| change.similarity.is_some());
+            let renamed = renamed
+                .filter_map(|change| Some((decode_path(&change.before?.path), change.after?)));
             self.renames.insert(span, renamed.collect());
         }
         Ok(self.renames[&span].get(path).cloned())
     }
 
-    fn compare(&mut self, old: &git_services::Side, new: &git_services::Side) -> Result<Option<&[Change]>, ReadError> {
+    fn compare(
+        &mut self,
+        old: &git_services::Side,
+        new: &git_services::Side,
+    ) -> Result<Option<&[Change]>, ReadError> {
         let key = [old.id, new.id];
         if !self.changes.contains_key(&key) {
             let texts = text(self.services, Some(old))?.zip(text(self.services, Some(new))?);
-            self.changes.insert(key, texts.and_then(|(old, new)| lines::changes(&old, &new)));
+            self.changes
+                .insert(key, texts.and_then(|(old, new)| lines::changes(&old, &new)));
         }
         Ok(self.changes[&key].as_deref())
     }

@@ -8,11 +8,25 @@ use tracker_core::{Change, IssueChanged};
 use crate::limits::UPDATES_PER_BATCH;
 use crate::{Reviews, Span};
 
-pub(crate) async fn after_force_push(reviews: Reviews, event: IssueChanged) -> Result<Progress, JobError> {
-    if !matches!(event.change, Change::HeadPushed { is_forced: true, .. }) {
+pub(crate) async fn after_force_push(
+    reviews: Reviews,
+    event: IssueChanged,
+) -> Result<Progress, JobError> {
+    if !matches!(
+        event.change,
+        Change::HeadPushed {
+            is_forced: true,
+            ..
+        }
+    ) {
         return Ok(Progress::Done);
     }
-    let repository = reviews.state().forge.repositories.by_key(event.repository).await?;
+    let repository = reviews
+        .state()
+        .forge
+        .repositories
+        .by_key(event.repository)
+        .await?;
     let Some((repository, pull)) = repository.zip(reviews.pulls.by_id(event.issue).await?) else {
         return Ok(Progress::Done);
     };
@@ -20,7 +34,11 @@ pub(crate) async fn after_force_push(reviews: Reviews, event: IssueChanged) -> R
     let mut latest = reviews.latest(&pull).await?;
     let fresh = reviews.fresh_spans(&repository, &pull, &latest).await?;
     latest.retain(|review| review.verdict.is_some() && fresh.contains(&review.span()));
-    let carry = sql!("UPDATE reviews SET carried_head = $1, carried_base = $2", span.head.to_string(), span.base.to_string());
+    let carry = sql!(
+        "UPDATE reviews SET carried_head = $1, carried_base = $2",
+        span.head.to_string(),
+        span.base.to_string()
+    );
     let ids = latest.iter().map(|review| review.id);
     let mut updates: Vec<Statement> = vec![SqlBuilder::new(carry).push_in("WHERE id", ids).build()];
     let threads = reviews.load_threads(&pull, None, None).await?;

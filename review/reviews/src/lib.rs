@@ -78,7 +78,12 @@ impl Reviews {
         repository: &Repository,
         work: impl FnOnce(&CachedServices<'_>) -> Result<T, ReadError> + Send + 'static,
     ) -> error::Result<T> {
-        let read = async { View::open(&self.state().git, repository).await?.run(work).await };
+        let read = async {
+            View::open(&self.state().git, repository)
+                .await?
+                .run(work)
+                .await
+        };
         Ok(Box::pin(read).await?)
     }
 }

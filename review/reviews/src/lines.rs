@@ -15,17 +15,30 @@ pub(crate) fn normalize(text: &str) -> String {
 
 /// Returns the runs of lines that differ, in order, or `None` if the texts are too long to compare.
 pub(crate) fn changes(old: &str, new: &str) -> Option<Vec<Change>> {
-    let options = LineOptions { context: 0, ..LineOptions::default() };
+    let options = LineOptions {
+        context: 0,
+        ..LineOptions::default()
+    };
     let diff = diff_text(old.as_bytes(), new.as_bytes(), &options);
     let hunks = diff.hunks.into_iter();
-    (!diff.is_binary).then(|| hunks.map(|it| Change { before: it.before, after: it.after }).collect())
+    (!diff.is_binary).then(|| {
+        hunks
+            .map(|it| Change {
+                before: it.before,
+                after: it.after,
+            })
+            .collect()
+    })
 }
 
 /// Returns where `lines`, counted from 0, start after `changes`. Returns `None` if one of them
 /// changed, or if lines were inserted between them.
 pub(crate) fn follow(changes: &[Change], lines: Range<u32>) -> Option<u32> {
     let above = changes.partition_point(|change| change.before.end <= lines.start);
-    if changes.get(above).is_some_and(|next| next.before.start < lines.end) {
+    if changes
+        .get(above)
+        .is_some_and(|next| next.before.start < lines.end)
+    {
         return None;
     }
     Some(match changes[..above].last() {
@@ -44,17 +57,27 @@ pub(crate) fn find_once(text: &str, quoted: &str) -> Option<u32> {
 
 /// Returns the text of lines counted from 0, or `None` if the text has fewer.
 pub(crate) fn quote(text: &str, lines: Range<u32>) -> Option<String> {
-    let all: Vec<_> = text.split_inclusive('\n').take(lines.end as usize).collect();
+    let all: Vec<_> = text
+        .split_inclusive('\n')
+        .take(lines.end as usize)
+        .collect();
     let quoted = all.get(lines.start as usize..lines.end as usize)?.concat();
     Some(storable(&quoted, QUOTED_BYTES))
 }
 
 /// Returns the part of a unified diff that ends with lines of one side, counted from 0.
 pub(crate) fn hunk(old: &str, new: &str, side: Side, lines: Range<u32>) -> String {
-    let options = LineOptions { context: u32::MAX, ..LineOptions::default() };
+    let options = LineOptions {
+        context: u32::MAX,
+        ..LineOptions::default()
+    };
     let diff = diff_text(old.as_bytes(), new.as_bytes(), &options);
     let (mut old_lines, mut new_lines) = (old.lines(), new.lines());
-    let kinds = diff.hunks.iter().flat_map(|hunk| &hunk.lines).map(|line| line.kind);
+    let kinds = diff
+        .hunks
+        .iter()
+        .flat_map(|hunk| &hunk.lines)
+        .map(|line| line.kind);
     // Each row has the numbers of old and new lines above it.
     let (mut rows, mut above) = (VecDeque::new(), [0, 0]);
     let own = usize::from(side == Side::New);
@@ -64,7 +87,9 @@ pub(crate) fn hunk(old: &str, new: &str, side: Side, lines: Range<u32>) -> Strin
             LineKind::Added => ('+', new_lines.next(), [0, 1]),
             LineKind::Context => (' ', old_lines.next().or(new_lines.next()), [1, 1]),
         };
-        let Some(text) = text.filter(|_| above[own] < lines.end) else { break };
+        let Some(text) = text.filter(|_| above[own] < lines.end) else {
+            break;
+        };
         if above[own] + QUOTED_CONTEXT >= lines.start {
             rows.push_back((above, sign, text));
         }
@@ -117,7 +142,10 @@ mod tests {
     fn lines_are_followed_exactly_if_they_stay_together() {
         for seed in 0..400 {
             let is_unique = seed % 2 == 0;
-            let (old, new) = edited(&SeededRandom::new(seed), if is_unique { u64::MAX } else { 3 });
+            let (old, new) = edited(
+                &SeededRandom::new(seed),
+                if is_unique { u64::MAX } else { 3 },
+            );
             let changes = changes(&old.concat(), &new.concat()).unwrap();
             for length in 1..4 {
                 for (start, lines) in old.windows(length).enumerate() {
@@ -130,7 +158,11 @@ mod tests {
                         let expected = new.windows(length).position(|other| other == lines);
                         assert_eq!(found, expected, "seed {seed}");
                         let searched = find_once(&new.concat(), &lines.concat());
-                        assert_eq!(searched.map(|start| start as usize), expected, "seed {seed}");
+                        assert_eq!(
+                            searched.map(|start| start as usize),
+                            expected,
+                            "seed {seed}"
+                        );
                     }
                 }
             }
@@ -148,7 +180,13 @@ mod tests {
     fn a_hunk_ends_with_the_lines() {
         let (old, new) = ("1\n2\n3\n4\n5\n6\n", "1\n2\n3\n4\nfive\n6\n");
         for (old, new, side, lines, expected) in [
-            (old, new, Side::New, 4..5, "@@ -2,4 +2,4 @@\n 2\n 3\n 4\n-5\n+five"),
+            (
+                old,
+                new,
+                Side::New,
+                4..5,
+                "@@ -2,4 +2,4 @@\n 2\n 3\n 4\n-5\n+five",
+            ),
             (old, new, Side::Old, 4..5, "@@ -2,4 +2,3 @@\n 2\n 3\n 4\n-5"),
             (old, old, Side::New, 0..2, "@@ -1,2 +1,2 @@\n 1\n 2"),
             ("", new, Side::New, 0..1, "@@ -0,0 +1,1 @@\n+1"),

@@ -78,7 +78,13 @@ pub struct PullReviewComment {
 
 impl Reviews {
     /// Builds the models of a pull request's reviews.
-    pub async fn models(&self, repository: &Repository, pull: &Pull, reviews: Vec<Review>, base: &BaseUrl) -> Result<Vec<PullReview>> {
+    pub async fn models(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+        reviews: Vec<Review>,
+        base: &BaseUrl,
+    ) -> Result<Vec<PullReview>> {
         let fresh = self.fresh_spans(repository, pull, &reviews).await?;
         let authors: Vec<_> = reviews.iter().map(|review| review.author_id).collect();
         let accounts = self.pulls.tracker.accounts(authors).await?;
@@ -107,10 +113,23 @@ impl Reviews {
     }
 
     /// Builds the models of a review's comments. Checks no permission.
-    pub async fn comment_models(&self, repository: &Repository, pull: &Pull, review: &Review, base: &BaseUrl) -> Result<Vec<PullReviewComment>> {
+    pub async fn comment_models(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+        review: &Review,
+        base: &BaseUrl,
+    ) -> Result<Vec<PullReviewComment>> {
         let reader = review.verdict.is_none().then_some(review.author_id);
         let threads = self.load_threads(pull, reader, None).await?;
-        self.models_of_threads(repository, pull, threads, |comment| comment.review_id == review.id, base).await
+        self.models_of_threads(
+            repository,
+            pull,
+            threads,
+            |comment| comment.review_id == review.id,
+            base,
+        )
+        .await
     }
 
     /// Builds the models of the chosen comments of threads, thread by thread.
@@ -126,7 +145,10 @@ impl Reviews {
         let threads = self.locate(repository, threads, Span::of(pull)).await?;
         let ids: Vec<_> = threads.iter().flat_map(Thread::accounts).collect();
         let accounts = self.pulls.tracker.accounts(ids).await?;
-        let (url, mut models) = (format!("{}{}", base.as_str(), pull.path(repository)), Vec::new());
+        let (url, mut models) = (
+            format!("{}{}", base.as_str(), pull.path(repository)),
+            Vec::new(),
+        );
         for thread in &threads {
             let (position, is_new) = (thread.position.as_ref(), thread.side == Side::New);
             let (start_line, line) = thread.lines();
@@ -135,7 +157,9 @@ impl Reviews {
                 id: comment.id.0,
                 body: comment.body.clone(),
                 user: User::owner(&accounts.get(comment.author_id), base),
-                resolver: thread.resolver_id.map(|id| User::owner(&accounts.get(id), base)),
+                resolver: thread
+                    .resolver_id
+                    .map(|id| User::owner(&accounts.get(id), base)),
                 pull_request_review_id: comment.review_id.0,
                 created_at: rfc3339(comment.created),
                 updated_at: rfc3339(comment.edited.unwrap_or(comment.created)),
@@ -152,10 +176,18 @@ impl Reviews {
                 line,
                 outdated: position.is_none(),
                 in_reply_to_id: first.filter(|first| *first != comment.id.0),
-                suggestion: Suggestion::parse(&comment.body).filter(|_| is_new).map(|it| it.text),
+                suggestion: Suggestion::parse(&comment.body)
+                    .filter(|_| is_new)
+                    .map(|it| it.text),
                 applied_commit_id: comment.applied_commit.clone(),
             };
-            models.extend(thread.comments.iter().filter(|comment| is_chosen(comment)).map(model));
+            models.extend(
+                thread
+                    .comments
+                    .iter()
+                    .filter(|comment| is_chosen(comment))
+                    .map(model),
+            );
         }
         Ok(models)
     }

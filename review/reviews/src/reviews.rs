@@ -26,7 +26,8 @@ impl Permissions {
     /// Returns a viewer's permissions.
     pub fn of(viewer: &Viewer, repository: &Repository, pull: &Pull) -> Self {
         let may_comment = pull.issue.permissions(viewer, repository).comment;
-        let allows = |action| may_comment && authorize(viewer, repository, Kind::Pull, action).is_ok();
+        let allows =
+            |action| may_comment && authorize(viewer, repository, Kind::Pull, action).is_ok();
         Self {
             participant: viewer.account().filter(|_| may_comment),
             is_author: viewer.account() == Some(pull.issue.author_id),
@@ -43,7 +44,9 @@ impl Permissions {
     /// Returns whether the viewer may resolve a thread, and undo that.
     pub fn may_resolve(self, thread: &Thread) -> bool {
         let first = thread.comments.first().filter(|first| !first.is_pending);
-        first.is_some_and(|first| self.may_edit(first) || (self.is_author && self.participant.is_some()))
+        first.is_some_and(|first| {
+            self.may_edit(first) || (self.is_author && self.participant.is_some())
+        })
     }
 
     /// Returns whether the viewer may delete a submitted review.
@@ -89,37 +92,61 @@ pub(crate) fn check_message(message: &str) -> Result<String> {
 
 impl Reviews {
     /// Lists the submitted reviews, oldest first, and then the viewer's pending one.
-    pub async fn list(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, slice: Slice) -> Result<Page<Review>> {
+    pub async fn list(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        slice: Slice,
+    ) -> Result<Page<Review>> {
         let order = sql!("ORDER BY CASE WHEN sequence = 0 THEN 1 ELSE 0 END, sequence, id");
         let query = visible(viewer, repository, pull)?.push(order).build();
         Ok(self.db().fetch_page(query, slice).await?)
     }
 
     /// Returns those of the reviews that exist for the viewer.
-    pub async fn find(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, ids: &[ReviewId]) -> Result<Vec<Review>> {
+    pub async fn find(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        ids: &[ReviewId],
+    ) -> Result<Vec<Review>> {
         let mut reviews: Vec<Review> = Vec::new();
         for ids in ids.chunks(REVIEWS_PER_QUERY) {
-            let query = visible(viewer, repository, pull)?.push_in("AND id", ids).build();
+            let query = visible(viewer, repository, pull)?
+                .push_in("AND id", ids)
+                .build();
             reviews.append(&mut self.db().fetch_all(query).await?);
         }
         Ok(reviews)
     }
 
     /// Returns a review.
-    pub async fn get(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, id: ReviewId) -> Result<Review> {
+    pub async fn get(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: ReviewId,
+    ) -> Result<Review> {
         let found = self.find(viewer, repository, pull, &[id]).await?.pop();
         found.ok_or(ReviewError::NOT_FOUND)
     }
 
     /// Finds a review without checking permission.
     pub async fn by_id(&self, id: ReviewId) -> Result<Option<Review>, DbError> {
-        self.db().fetch_optional(select(sql!("id = $1", id)).build()).await
+        self.db()
+            .fetch_optional(select(sql!("id = $1", id)).build())
+            .await
     }
 
     /// Returns the viewer's pending review and last submitted one. A review of nothing but replies
     /// is the last one only if there is no other.
     pub async fn own(&self, viewer: &Viewer, pull: &Pull) -> Result<[Option<Review>; 2]> {
-        let Some(account) = viewer.account() else { return Ok([None, None]) };
+        let Some(account) = viewer.account() else {
+            return Ok([None, None]);
+        };
         let query = select(sql!(
             "issue_id = $1 AND author_id = $2 ORDER BY CASE WHEN sequence = 0 THEN 0 \
              WHEN verdict = 'commented' AND body = '' AND NOT EXISTS (SELECT 1 FROM review_comments c \
@@ -128,7 +155,12 @@ impl Reviews {
             account
         ));
         let reviews: Vec<Review> = self.db().fetch_all(query.build()).await?;
-        let first = |is_pending| reviews.iter().find(|it| it.verdict.is_none() == is_pending).cloned();
+        let first = |is_pending| {
+            reviews
+                .iter()
+                .find(|it| it.verdict.is_none() == is_pending)
+                .cloned()
+        };
         Ok([first(true), first(false)])
     }
 
@@ -148,10 +180,12 @@ impl Reviews {
         }
         let review = self.get(viewer, repository, pull, id).await?;
         if !pull.is_open() || matches!(review.verdict, None | Some(Verdict::Commented)) {
-            let rule = "only approvals and requests for changes of open pull requests can be dismissed";
+            let rule =
+                "only approvals and requests for changes of open pull requests can be dismissed";
             return Err(ReviewError::invalid("id", rule));
         }
-        let mut batch = self.dismissal(pull, &review, actor, is_dismissed, check_message(message)?)?;
+        let mut batch =
+            self.dismissal(pull, &review, actor, is_dismissed, check_message(message)?)?;
         if priors {
             batch.push(sql!(
                 "UPDATE reviews SET is_dismissed = $4, updated = $5 WHERE issue_id = $1 AND author_id = $2 \
@@ -164,35 +198,79 @@ impl Reviews {
     }
 
     /// Dismisses a review for a job, without checking permission. Does nothing if it is gone or dismissed.
-    pub async fn dismiss_as(&self, pull: &Pull, id: ReviewId, actor: AccountId, message: &str) -> Result<()> {
+    pub async fn dismiss_as(
+        &self,
+        pull: &Pull,
+        id: ReviewId,
+        actor: AccountId,
+        message: &str,
+    ) -> Result<()> {
         match self.by_id(id).await?.filter(|review| !review.is_dismissed) {
-            Some(review) => self.commit_change(self.dismissal(pull, &review, actor, true, message.to_owned())?, pull).await,
+            Some(review) => {
+                self.commit_change(
+                    self.dismissal(pull, &review, actor, true, message.to_owned())?,
+                    pull,
+                )
+                .await
+            }
             None => Ok(()),
         }
     }
 
     /// Returns the batch that dismisses or restores a review; it is empty if that changes nothing.
-    fn dismissal(&self, pull: &Pull, review: &Review, actor: AccountId, is_dismissed: bool, message: String) -> Result<Batch> {
+    fn dismissal(
+        &self,
+        pull: &Pull,
+        review: &Review,
+        actor: AccountId,
+        is_dismissed: bool,
+        message: String,
+    ) -> Result<Batch> {
         let mut batch = Batch::new();
-        if let Some(verdict) = review.verdict.filter(|_| review.is_dismissed != is_dismissed) {
+        if let Some(verdict) = review
+            .verdict
+            .filter(|_| review.is_dismissed != is_dismissed)
+        {
             let update = "UPDATE reviews SET is_dismissed = $2, updated = $3 WHERE id = $1 AND is_dismissed <> $2";
-            batch.push(sql!(update, review.id, is_dismissed, self.db().now()).guarded(Guard::Rows(1)));
+            batch.push(
+                sql!(update, review.id, is_dismissed, self.db().now()).guarded(Guard::Rows(1)),
+            );
             let (review, reviewer) = (review.id.0, review.author_id);
             let change = match is_dismissed {
-                true => Change::ReviewDismissed { review, verdict, reviewer, message },
-                false => Change::ReviewRestored { review, verdict, reviewer, message },
+                true => Change::ReviewDismissed {
+                    review,
+                    verdict,
+                    reviewer,
+                    message,
+                },
+                false => Change::ReviewRestored {
+                    review,
+                    verdict,
+                    reviewer,
+                    message,
+                },
             };
-            self.pulls.tracker.record(&mut batch, &pull.issue, actor, change)?;
+            self.pulls
+                .tracker
+                .record(&mut batch, &pull.issue, actor, change)?;
         }
         Ok(batch)
     }
 
     /// Deletes a review with its comments, as its author or an administrator of the repository. Replies
     /// of others stay, and an earlier verdict does not come back.
-    pub async fn delete(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, id: ReviewId) -> Result<()> {
+    pub async fn delete(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: ReviewId,
+    ) -> Result<()> {
         authorize_participant(viewer, repository, Kind::Pull)?;
         let review = self.get(viewer, repository, pull, id).await?;
-        if review.verdict.is_some() && !Permissions::of(viewer, repository, pull).may_delete(&review) {
+        if review.verdict.is_some()
+            && !Permissions::of(viewer, repository, pull).may_delete(&review)
+        {
             return Err(ReviewError::FORBIDDEN);
         }
         let mut batch = Batch::from(vec![
@@ -203,7 +281,11 @@ impl Reviews {
         if review.verdict.is_some() {
             let event = audit::Event::for_repository("review.delete", repository);
             let event = event.detail("pull", pull.number());
-            batch.push(event.detail("reviewer", review.author_id.0).statement(self.db()));
+            batch.push(
+                event
+                    .detail("reviewer", review.author_id.0)
+                    .statement(self.db()),
+            );
         }
         self.commit_change(batch, pull).await
     }

@@ -93,10 +93,20 @@ impl PurgeStep for Reviews {
         if !self.state().forge.blobs.is_ready().await? {
             return Ok(Progress::Done);
         }
-        let tables = ["review_comments", "review_threads", "review_viewed_files", "reviews"];
+        let tables = [
+            "review_comments",
+            "review_threads",
+            "review_viewed_files",
+            "reviews",
+        ];
         let delete = |table| {
-            let next = format!("SELECT id FROM {table} WHERE repository_id = $1 ORDER BY id LIMIT $2");
-            sql!(format!("DELETE FROM {table} WHERE id IN ({next})"), repository.key, DELETE_BATCH)
+            let next =
+                format!("SELECT id FROM {table} WHERE repository_id = $1 ORDER BY id LIMIT $2");
+            sql!(
+                format!("DELETE FROM {table} WHERE id IN ({next})"),
+                repository.key,
+                DELETE_BATCH
+            )
         };
         let results = self.db().execute(Vec::from(tables.map(delete))).await?;
         let has_more = (0..tables.len()).any(|index| results.changed(index) == DELETE_BATCH);

@@ -11,10 +11,15 @@ use crate::Span;
 /// Returns the tree of a commit.
 pub fn tree_of(services: &dyn Services, id: ObjectId) -> Result<ObjectId, ReadError> {
     let commit = services.objects().commit(&id)?;
-    Ok(commit.ok_or(ReadError::Missing { id, referrer: None })?.tree)
+    Ok(commit
+        .ok_or(ReadError::Missing { id, referrer: None })?
+        .tree)
 }
 
-pub(crate) fn changed_files(services: &dyn Services, span: Span) -> Result<Vec<FileChange>, ReadError> {
+pub(crate) fn changed_files(
+    services: &dyn Services,
+    span: Span,
+) -> Result<Vec<FileChange>, ReadError> {
     let (before, after) = (tree_of(services, span.base)?, tree_of(services, span.head)?);
     services.diff_trees(Some(&before), Some(&after), &DiffOptions::default())
 }
@@ -39,12 +44,29 @@ pub fn replay(
     let merge = || {
         let theirs = tree_of(services, reviewed.head)?;
         if reviewed.base == base {
-            return Ok(Replayed { tree: theirs, is_clean: true });
+            return Ok(Replayed {
+                tree: theirs,
+                is_clean: true,
+            });
         }
         let (ancestor, ours) = (tree_of(services, reviewed.base)?, tree_of(services, base)?);
-        let options = MergeOptions { ours: "base", theirs: "reviewed", style: ConflictStyle::Merge };
-        let merged = merge_trees(draft, &ancestor, &ours, &theirs, &options, services.cancel())?;
-        Ok(Replayed { tree: merged.tree, is_clean: merged.is_clean() })
+        let options = MergeOptions {
+            ours: "base",
+            theirs: "reviewed",
+            style: ConflictStyle::Merge,
+        };
+        let merged = merge_trees(
+            draft,
+            &ancestor,
+            &ours,
+            &theirs,
+            &options,
+            services.cancel(),
+        )?;
+        Ok(Replayed {
+            tree: merged.tree,
+            is_clean: merged.is_clean(),
+        })
     };
     match merge() {
         Ok(replayed) => Ok(Some(replayed)),
@@ -54,7 +76,11 @@ pub fn replay(
 }
 
 /// Returns whether `current` has exactly the changes of `reviewed`, on whatever base.
-pub(crate) fn has_same_changes(services: &dyn Services, reviewed: Span, current: Span) -> Result<bool, ReadError> {
+pub(crate) fn has_same_changes(
+    services: &dyn Services,
+    reviewed: Span,
+    current: Span,
+) -> Result<bool, ReadError> {
     let tree = tree_of(services, current.head)?;
     let replayed = replay(services, &services.draft(), reviewed, current.base)?;
     Ok(replayed.is_some_and(|replayed| replayed.is_clean && replayed.tree == tree))

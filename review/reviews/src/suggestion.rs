@@ -22,7 +22,8 @@ use crate::reviews::check_message;
 use crate::span::changed_files;
 use crate::{CommentId, ReviewComment, Reviews, Side, Span, Thread};
 
-const OUTDATED: ReviewError = ReviewError::Conflict("the suggestion is outdated: its lines have changed");
+const OUTDATED: ReviewError =
+    ReviewError::Conflict("the suggestion is outdated: its lines have changed");
 
 /// Lines of a file, counted from 0, and the text that replaces them.
 type Replacement = (Range<usize>, String);
@@ -41,7 +42,10 @@ pub struct Suggestion<'a> {
 /// Splits a line that opens or closes a code block into its indentation, its fence and the rest.
 fn fence(line: &str) -> Option<(usize, &str, &str)> {
     let text = line.trim_start_matches(' ');
-    let mark = text.chars().next().filter(|mark| matches!(mark, '`' | '~'))?;
+    let mark = text
+        .chars()
+        .next()
+        .filter(|mark| matches!(mark, '`' | '~'))?;
     let (fence, rest) = text.split_at(text.len() - text.trim_start_matches(mark).len());
     let indent = line.len() - text.len();
     (indent < 4 && fence.len() >= 3 && !rest.contains('`')).then(|| (indent, fence, rest.trim()))
@@ -56,15 +60,24 @@ impl<'a> Suggestion<'a> {
             end += line.len();
             match (open, fence(line.trim_start_matches('\u{feff}'))) {
                 (None, found) => open = found.map(|fence| (start, fence)),
-                (Some((start, (_, opening, info))), Some((_, closing, ""))) if closing.starts_with(opening) => {
+                (Some((start, (_, opening, info))), Some((_, closing, "")))
+                    if closing.starts_with(opening) =>
+                {
                     if info.eq_ignore_ascii_case("suggestion") {
-                        return Some(Self { before: &body[..start], text, after: &body[end..] });
+                        return Some(Self {
+                            before: &body[..start],
+                            text,
+                            after: &body[end..],
+                        });
                     }
                     (open, text) = (None, String::new());
                 }
                 (Some((_, (indent, ..))), _) => {
                     let spaces = line.len() - line.trim_start_matches(' ').len();
-                    text.extend([line[spaces.min(indent)..].trim_end_matches(['\r', '\n']), "\n"]);
+                    text.extend([
+                        line[spaces.min(indent)..].trim_end_matches(['\r', '\n']),
+                        "\n",
+                    ]);
                 }
             }
         }
@@ -78,8 +91,15 @@ fn replace_lines(text: &str, replacements: &[Replacement]) -> Option<String> {
     let (mut output, mut next) = (String::new(), 0);
     for (range, replacement) in replacements {
         output.extend(lines.get(next..range.start)?.iter().copied());
-        let sample = lines.get(..range.end)?.iter().rfind(|line| line.ends_with('\n'));
-        let ending = if sample.is_some_and(|line| line.ends_with("\r\n")) { "\r\n" } else { "\n" };
+        let sample = lines
+            .get(..range.end)?
+            .iter()
+            .rfind(|line| line.ends_with('\n'));
+        let ending = if sample.is_some_and(|line| line.ends_with("\r\n")) {
+            "\r\n"
+        } else {
+            "\n"
+        };
         output += &replacement.replace('\n', ending);
         next = range.end;
     }
@@ -96,7 +116,11 @@ fn rewrite(content: &[u8], replacements: &[Replacement]) -> Option<Vec<u8>> {
     let encoding = Encoding::for_label(decoded.encoding.as_bytes())?;
     let encode = |text: &str| -> Option<Vec<u8>> {
         if encoding == UTF_16LE || encoding == UTF_16BE {
-            let bytes = if encoding == UTF_16LE { u16::to_le_bytes } else { u16::to_be_bytes };
+            let bytes = if encoding == UTF_16LE {
+                u16::to_le_bytes
+            } else {
+                u16::to_be_bytes
+            };
             return Some(text.encode_utf16().flat_map(bytes).collect());
         }
         let (bytes, _, is_lossy) = encoding.encode(text);
@@ -111,9 +135,13 @@ fn rewrite(content: &[u8], replacements: &[Replacement]) -> Option<Vec<u8>> {
 fn plan(chosen: &[(&Thread, &ReviewComment)]) -> Result<BTreeMap<String, Vec<Replacement>>> {
     let mut files: BTreeMap<String, Vec<Replacement>> = BTreeMap::new();
     for (thread, comment) in chosen {
-        let suggestion = Suggestion::parse(&comment.body).filter(|_| thread.side == Side::New && !comment.is_pending);
+        let suggestion = Suggestion::parse(&comment.body)
+            .filter(|_| thread.side == Side::New && !comment.is_pending);
         let Some(suggestion) = suggestion else {
-            let rule = format!("`comments`: {} is not a submitted suggestion for new lines", comment.id);
+            let rule = format!(
+                "`comments`: {} is not a submitted suggestion for new lines",
+                comment.id
+            );
             return Err(ReviewError::invalid("comments", rule));
         };
         if comment.applied_commit.is_some() {
@@ -121,12 +149,20 @@ fn plan(chosen: &[(&Thread, &ReviewComment)]) -> Result<BTreeMap<String, Vec<Rep
         }
         let position = thread.position.as_ref().ok_or(OUTDATED)?;
         let lines = position.start_line as usize - 1..position.end_line as usize;
-        files.entry(position.path.clone()).or_default().push((lines, suggestion.text));
+        files
+            .entry(position.path.clone())
+            .or_default()
+            .push((lines, suggestion.text));
     }
     for replacements in files.values_mut() {
         replacements.sort_by_key(|(lines, _)| lines.start);
-        if replacements.windows(2).any(|pair| pair[0].0.end > pair[1].0.start) {
-            return Err(ReviewError::Conflict("two suggestions change the same line; choose one of them"));
+        if replacements
+            .windows(2)
+            .any(|pair| pair[0].0.end > pair[1].0.start)
+        {
+            return Err(ReviewError::Conflict(
+                "two suggestions change the same line; choose one of them",
+            ));
         }
     }
     Ok(files)
@@ -135,85 +171,168 @@ fn plan(chosen: &[(&Thread, &ReviewComment)]) -> Result<BTreeMap<String, Vec<Rep
 impl Reviews {
     /// Applies the suggestions of comments as one commit on the head branch, and resolves their
     /// threads. Returns the commit. An empty message gets a default.
-    pub async fn apply_suggestions(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, ids: &[CommentId], message: &str) -> Result<ObjectId> {
+    pub async fn apply_suggestions(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        ids: &[CommentId],
+        message: &str,
+    ) -> Result<ObjectId> {
         let actor = self.participant(viewer, repository, pull).await?;
         let head = self.pulls.head_branch(viewer, repository, pull).await?;
-        let (writer, user) = head.writer.zip(viewer.user()).ok_or(ReviewError::FORBIDDEN)?;
+        let (writer, user) = head
+            .writer
+            .zip(viewer.user())
+            .ok_or(ReviewError::FORBIDDEN)?;
         if !pull.is_open() {
             return Err(ReviewError::Conflict("the pull request is closed"));
         }
         if ids.is_empty() || ids.len() > SUGGESTIONS_PER_COMMIT {
-            return Err(ReviewError::invalid("comments", format!("`comments`: choose 1 to {SUGGESTIONS_PER_COMMIT} suggestions")));
+            return Err(ReviewError::invalid(
+                "comments",
+                format!("`comments`: choose 1 to {SUGGESTIONS_PER_COMMIT} suggestions"),
+            ));
         }
         let threads = self.load_threads(pull, Some(actor), Some(ids)).await?;
         let threads = self.locate(repository, threads, Span::of(pull)).await?;
-        let all = threads.iter().flat_map(|thread| thread.comments.iter().map(move |it| (thread, it)));
-        let chosen: Vec<_> = all.filter(|(_, comment)| ids.contains(&comment.id)).collect();
-        if !ids.iter().all(|id| chosen.iter().any(|(_, comment)| comment.id == *id)) {
+        let all = threads
+            .iter()
+            .flat_map(|thread| thread.comments.iter().map(move |it| (thread, it)));
+        let chosen: Vec<_> = all
+            .filter(|(_, comment)| ids.contains(&comment.id))
+            .collect();
+        if !ids
+            .iter()
+            .all(|id| chosen.iter().any(|(_, comment)| comment.id == *id))
+        {
             return Err(ReviewError::NOT_FOUND);
         }
-        let edits = self.file_edits(repository, Span::of(pull), plan(&chosen)?).await?;
+        let edits = self
+            .file_edits(repository, Span::of(pull), plan(&chosen)?)
+            .await?;
         let message = self.commit_message(message, actor, &chosen).await?;
         let commit = NewCommit {
             branch: Some(pull.head_branch.clone()),
             ..NewCommit::on_default_branch(signature(user, new_commit::now(self.state())), &message)
         };
         let written = writer.write(move |context| {
-            commit.create(context, |tree| Ok(edit_files(context.draft, tree, edits.clone())?))
+            commit.create(context, |tree| {
+                Ok(edit_files(context.draft, tree, edits.clone())?)
+            })
         });
         let commit = match written.await {
-            Err(CommitWriteError::Edit(EditError::Changed { .. } | EditError::Missing { .. })) => None,
+            Err(CommitWriteError::Edit(EditError::Changed { .. } | EditError::Missing { .. })) => {
+                None
+            }
             update => update?.new,
         };
-        let commit = commit.ok_or(ReviewError::Conflict("a push has just changed the file; try again"))?;
-        let applied = sql!("UPDATE review_comments SET applied_commit = $1", commit.to_string());
-        let resolved = sql!("UPDATE review_threads SET resolver_id = $1 WHERE resolver_id IS NULL", actor);
+        let commit = commit.ok_or(ReviewError::Conflict(
+            "a push has just changed the file; try again",
+        ))?;
+        let applied = sql!(
+            "UPDATE review_comments SET applied_commit = $1",
+            commit.to_string()
+        );
+        let resolved = sql!(
+            "UPDATE review_threads SET resolver_id = $1 WHERE resolver_id IS NULL",
+            actor
+        );
         let batch = vec![
             SqlBuilder::new(applied).push_in("WHERE id", ids).build(),
-            SqlBuilder::new(resolved).push_in("AND id", threads.iter().map(|thread| thread.id)).build(),
+            SqlBuilder::new(resolved)
+                .push_in("AND id", threads.iter().map(|thread| thread.id))
+                .build(),
         ];
         self.commit_change(batch.into(), pull).await?;
         Ok(commit)
     }
 
-    async fn file_edits(&self, repository: &Repository, span: Span, files: BTreeMap<String, Vec<Replacement>>) -> Result<Vec<FileEdit>> {
+    async fn file_edits(
+        &self,
+        repository: &Repository,
+        span: Span,
+        files: BTreeMap<String, Vec<Replacement>>,
+    ) -> Result<Vec<FileEdit>> {
         let edits = self.read_git(repository, move |services| {
-            let changed = changed_files(services, span)?.into_iter().filter_map(|change| change.after);
-            let mut changed: HashMap<_, _> = changed.map(|file| (decode_path(&file.path), file)).collect();
+            let changed = changed_files(services, span)?
+                .into_iter()
+                .filter_map(|change| change.after);
+            let mut changed: HashMap<_, _> = changed
+                .map(|file| (decode_path(&file.path), file))
+                .collect();
             let mut edits = Vec::new();
             for (path, replacements) in files {
-                let Some(file) = changed.remove(&path) else { return Ok(Err(OUTDATED)) };
-                let old = read_blob(services.objects, &file.id, DIFF_BYTES)?.filter(|_| file.mode.is_file());
+                let Some(file) = changed.remove(&path) else {
+                    return Ok(Err(OUTDATED));
+                };
+                let old = read_blob(services.objects, &file.id, DIFF_BYTES)?
+                    .filter(|_| file.mode.is_file());
                 let Some(content) = old.as_ref().and_then(|old| rewrite(old, &replacements)) else {
-                    let rule = format!("{path:?} is not a regular file, or its encoding cannot hold the suggestion");
+                    let rule = format!(
+                        "{path:?} is not a regular file, or its encoding cannot hold the suggestion"
+                    );
                     return Ok(Err(ReviewError::invalid("comments", rule)));
                 };
                 if old.as_ref() != Some(&content) {
-                    let action = FileAction::Update { content: Some(content), from: None };
-                    edits.push(FileEdit { path: file.path, action, expected: Some(file.id) });
+                    let action = FileAction::Update {
+                        content: Some(content),
+                        from: None,
+                    };
+                    edits.push(FileEdit {
+                        path: file.path,
+                        action,
+                        expected: Some(file.id),
+                    });
                 }
             }
-            Ok(if edits.is_empty() { Err(CommitWriteError::NoChanges.into()) } else { Ok(edits) })
+            Ok(if edits.is_empty() {
+                Err(CommitWriteError::NoChanges.into())
+            } else {
+                Ok(edits)
+            })
         });
         edits.await?
     }
 
     /// Returns the message with a `Co-authored-by` line for each other author of a suggestion.
-    async fn commit_message(&self, message: &str, actor: AccountId, chosen: &[(&Thread, &ReviewComment)]) -> Result<String> {
+    async fn commit_message(
+        &self,
+        message: &str,
+        actor: AccountId,
+        chosen: &[(&Thread, &ReviewComment)],
+    ) -> Result<String> {
         let mut message = check_message(message)?;
         if message.is_empty() {
-            let noun = if chosen.len() == 1 { "suggestion" } else { "suggestions" };
+            let noun = if chosen.len() == 1 {
+                "suggestion"
+            } else {
+                "suggestions"
+            };
             message = format!("Apply {noun} from code review");
         }
-        let mut authors: Vec<_> = chosen.iter().map(|(_, comment)| comment.author_id).filter(|id| *id != actor).collect();
+        let mut authors: Vec<_> = chosen
+            .iter()
+            .map(|(_, comment)| comment.author_id)
+            .filter(|id| *id != actor)
+            .collect();
         authors.sort_by_key(|id| id.0);
         authors.dedup();
         let accounts = self.pulls.tracker.accounts(authors.clone()).await?;
         let authors = authors.into_iter().map(|id| (id, accounts.get(id)));
         for (index, (_, author)) in authors.filter(|(id, author)| author.id == *id).enumerate() {
-            let full_name = author.full_name.replace(|it: char| it.is_control() || "<>".contains(it), "");
-            let name = if full_name.trim().is_empty() { &author.name } else { full_name.trim() };
-            let (gap, login) = (if index == 0 { "\n" } else { "" }, author.name.to_lowercase());
+            let full_name = author
+                .full_name
+                .replace(|it: char| it.is_control() || "<>".contains(it), "");
+            let name = if full_name.trim().is_empty() {
+                &author.name
+            } else {
+                full_name.trim()
+            };
+            let (gap, login) = (
+                if index == 0 { "\n" } else { "" },
+                author.name.to_lowercase(),
+            );
             message += &format!("{gap}\nCo-authored-by: {name} <{login}{NO_REPLY_SUFFIX}>");
         }
         Ok(message)
@@ -232,18 +351,29 @@ mod tests {
             ("```suggestion\n```", Some("")),
             ("````suggestion\n```\n````", Some("```\n")),
             ("  ~~~suggestion\n    a\n  ~~~", Some("  a\n")),
-            ("```rust\nx\n```\n```suggestion\na\n```\n```suggestion\nb\n```", Some("a\n")),
+            (
+                "```rust\nx\n```\n```suggestion\na\n```\n```suggestion\nb\n```",
+                Some("a\n"),
+            ),
             ("````\n```suggestion\na\n```\n````", None),
             ("> ```suggestion\n> a\n> ```", None),
             ("```suggestion\na", None),
         ] {
-            assert_eq!(Suggestion::parse(body).map(|it| it.text).as_deref(), expected, "{body:?}");
+            assert_eq!(
+                Suggestion::parse(body).map(|it| it.text).as_deref(),
+                expected,
+                "{body:?}"
+            );
         }
     }
 
     #[test]
     fn a_file_keeps_its_encoding_and_line_endings() {
-        let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
+        let utf16 = |text: &str| {
+            text.encode_utf16()
+                .flat_map(u16::to_le_bytes)
+                .collect::<Vec<_>>()
+        };
         let (wide, wide_result) = (utf16("\u{feff}a\r\nb\r\n"), utf16("\u{feff}a\r\né\r\n"));
         let cases: [(&[u8], &str, Option<&[u8]>); 8] = [
             (b"a\nb\nc\n", "x\ny\n", Some(b"a\nx\ny\nc\n")),
@@ -252,11 +382,19 @@ mod tests {
             (b"a\nb", "", Some(b"a")),
             (b"\xef\xbb\xbfa\nb\n", "x\n", Some(b"\xef\xbb\xbfa\nx\n")),
             (&wide, "é\n", Some(&wide_result)),
-            (b"caf\xe9 cr\xe8me\nb\n", "x\n", Some(b"caf\xe9 cr\xe8me\nx\n")),
+            (
+                b"caf\xe9 cr\xe8me\nb\n",
+                "x\n",
+                Some(b"caf\xe9 cr\xe8me\nx\n"),
+            ),
             (b"caf\xe9 cr\xe8me\nb\n", "🎉\n", None),
         ];
         for (content, text, expected) in cases {
-            assert_eq!(rewrite(content, &[(1..2, text.to_owned())]).as_deref(), expected, "{content:?}");
+            assert_eq!(
+                rewrite(content, &[(1..2, text.to_owned())]).as_deref(),
+                expected,
+                "{content:?}"
+            );
         }
     }
 }

@@ -40,7 +40,11 @@ impl Reviews {
                 is_stale: !fresh.contains(&review.span()),
             })
         });
-        Ok(ReviewSummary { verdicts: verdicts.collect(), commenters, unresolved_threads })
+        Ok(ReviewSummary {
+            verdicts: verdicts.collect(),
+            commenters,
+            unresolved_threads,
+        })
     }
 
     /// Returns each author's last verdict and last review, without their texts and counts.
@@ -51,15 +55,25 @@ impl Reviews {
              WHERE issue_id = $1 AND (is_latest = 1 OR NOT EXISTS (SELECT 1 FROM reviews later \
              WHERE later.issue_id = r.issue_id AND later.author_id = r.author_id AND later.sequence > r.sequence)) \
              ORDER BY is_latest DESC, is_official DESC, sequence LIMIT $2",
-            pull.issue.id, REVIEWERS
+            pull.issue.id,
+            REVIEWERS
         );
         self.db().fetch_all(query).await
     }
 
     /// Returns those spans of the reviews that have the same changes as the pull request.
-    pub(crate) async fn fresh_spans(&self, repository: &Repository, pull: &Pull, reviews: &[Review]) -> Result<HashSet<Span>> {
+    pub(crate) async fn fresh_spans(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+        reviews: &[Review],
+    ) -> Result<HashSet<Span>> {
         let current = Span::of(pull);
-        let others: HashSet<Span> = reviews.iter().map(Review::span).filter(|span| *span != current).collect();
+        let others: HashSet<Span> = reviews
+            .iter()
+            .map(Review::span)
+            .filter(|span| *span != current)
+            .collect();
         if others.is_empty() {
             return Ok(HashSet::from([current]));
         }

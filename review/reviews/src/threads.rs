@@ -28,44 +28,88 @@ pub(crate) fn delete_empty(pull: &Pull) -> Statement {
 
 /// Returns a statement that updates the number of submitted comments in the pull request's row.
 pub(crate) fn recount(pull: &Pull) -> Statement {
-    let count = sql!(format!("SELECT count(*) {VISIBLE}"), pull.issue.id, None::<AccountId>);
+    let count = sql!(
+        format!("SELECT count(*) {VISIBLE}"),
+        pull.issue.id,
+        None::<AccountId>
+    );
     Pull::count_review_comments(pull.issue.id, count)
 }
 
 impl Reviews {
     /// Returns the threads that a viewer may see, oldest first, with their positions in `span`.
-    pub async fn threads(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, span: Span) -> Result<Vec<Thread>> {
+    pub async fn threads(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        span: Span,
+    ) -> Result<Vec<Thread>> {
         authorize(viewer, repository, Kind::Pull, Action::Read)?;
         let threads = self.load_threads(pull, viewer.account(), None).await?;
         self.locate(repository, threads, span).await
     }
 
     /// Returns the thread that has a comment, and that comment. The thread has no position.
-    pub async fn comment(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, id: CommentId) -> Result<(Thread, ReviewComment)> {
+    pub async fn comment(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: CommentId,
+    ) -> Result<(Thread, ReviewComment)> {
         authorize(viewer, repository, Kind::Pull, Action::Read)?;
-        let thread = self.load_threads(pull, viewer.account(), Some(&[id])).await?.pop();
-        let comment = thread.iter().flat_map(|it| &it.comments).find(|it| it.id == id).cloned();
+        let thread = self
+            .load_threads(pull, viewer.account(), Some(&[id]))
+            .await?
+            .pop();
+        let comment = thread
+            .iter()
+            .flat_map(|it| &it.comments)
+            .find(|it| it.id == id)
+            .cloned();
         thread.zip(comment).ok_or(ReviewError::NOT_FOUND)
     }
 
     /// Returns the number of the repository's pull request that has a comment.
-    pub(crate) async fn pull_of_comment(&self, repository: &Repository, id: CommentId) -> Result<u64> {
+    pub(crate) async fn pull_of_comment(
+        &self,
+        repository: &Repository,
+        id: CommentId,
+    ) -> Result<u64> {
         let query = sql!(
             "SELECT i.number FROM review_comments c JOIN reviews r ON r.id = c.review_id \
              JOIN issues i ON i.id = r.issue_id WHERE c.id = $1 AND c.repository_id = $2",
-            id, repository.key
+            id,
+            repository.key
         );
-        self.db().fetch_optional(query).await?.ok_or(ReviewError::NOT_FOUND)
+        self.db()
+            .fetch_optional(query)
+            .await?
+            .ok_or(ReviewError::NOT_FOUND)
     }
 
     /// Loads threads without their positions: all, or those that have one of the comments `only`.
-    pub(crate) async fn load_threads(&self, pull: &Pull, reader: Option<AccountId>, only: Option<&[CommentId]>) -> Result<Vec<Thread>> {
+    pub(crate) async fn load_threads(
+        &self,
+        pull: &Pull,
+        reader: Option<AccountId>,
+        only: Option<&[CommentId]>,
+    ) -> Result<Vec<Thread>> {
         let mut visible = SqlBuilder::new(sql!(VISIBLE, pull.issue.id, reader));
         if let Some(ids) = only {
-            visible.push_in("AND c.thread_id IN (SELECT thread_id FROM review_comments WHERE id", ids).push(sql!(")"));
+            visible
+                .push_in(
+                    "AND c.thread_id IN (SELECT thread_id FROM review_comments WHERE id",
+                    ids,
+                )
+                .push(sql!(")"));
         }
         let query = |before: &str, after: &str| {
-            SqlBuilder::new(sql!(before)).push(visible.build()).push(sql!(after)).build()
+            SqlBuilder::new(sql!(before))
+                .push(visible.build())
+                .push(sql!(after))
+                .build()
         };
         let comments = self.db().fetch_all::<ReviewComment>(query(
             "SELECT c.id, c.thread_id, c.review_id, r.issue_id, r.author_id, c.body, c.created, c.edited, \
@@ -93,7 +137,12 @@ impl Reviews {
     }
 
     /// Sets the positions that threads have in `span`.
-    pub(crate) async fn locate(&self, repository: &Repository, mut threads: Vec<Thread>, span: Span) -> Result<Vec<Thread>> {
+    pub(crate) async fn locate(
+        &self,
+        repository: &Repository,
+        mut threads: Vec<Thread>,
+        span: Span,
+    ) -> Result<Vec<Thread>> {
         if threads.is_empty() {
             return Ok(threads);
         }
@@ -108,35 +157,65 @@ impl Reviews {
     }
 
     /// Resolves the thread that has a comment, or undoes that.
-    pub async fn resolve(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, id: CommentId, is_resolved: bool) -> Result<()> {
+    pub async fn resolve(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: CommentId,
+        is_resolved: bool,
+    ) -> Result<()> {
         let actor = self.participant(viewer, repository, pull).await?;
         let (thread, _) = self.comment(viewer, repository, pull, id).await?;
         if !Permissions::of(viewer, repository, pull).may_resolve(&thread) {
             return Err(ReviewError::FORBIDDEN);
         }
         let resolver = thread.resolver_id.or(Some(actor)).filter(|_| is_resolved);
-        let update = sql!("UPDATE review_threads SET resolver_id = $2 WHERE id = $1", thread.id, resolver);
+        let update = sql!(
+            "UPDATE review_threads SET resolver_id = $2 WHERE id = $1",
+            thread.id,
+            resolver
+        );
         self.commit_change(update.into(), pull).await
     }
 
     /// Replaces the text of a comment.
-    pub async fn edit_comment(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, id: CommentId, body: &str) -> Result<()> {
+    pub async fn edit_comment(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: CommentId,
+        body: &str,
+    ) -> Result<()> {
         let comment = self.editable(viewer, repository, pull, id).await?;
         let body = check_comment(body)?;
         if body == comment.body {
             return Ok(());
         }
         let edited = Some(self.db().now()).filter(|_| !comment.is_pending);
-        let update = "UPDATE review_comments SET body = $2, body_size = $3, edited = $4 WHERE id = $1";
-        let mut batch = Batch::from(sql!(update, id, body, body.len(), edited).guarded(Guard::Rows(1)));
+        let update =
+            "UPDATE review_comments SET body = $2, body_size = $3, edited = $4 WHERE id = $1";
+        let mut batch =
+            Batch::from(sql!(update, id, body, body.len(), edited).guarded(Guard::Rows(1)));
         if !comment.is_pending {
-            self.pulls.tracker.link_text(&mut batch, viewer, repository, &pull.issue, &[&body]).await?;
+            self.pulls
+                .tracker
+                .link_text(&mut batch, viewer, repository, &pull.issue, &[&body])
+                .await?;
         }
-        self.commit_within_limits(batch, pull, comment.author_id).await
+        self.commit_within_limits(batch, pull, comment.author_id)
+            .await
     }
 
     /// Deletes a comment. Its thread and its review go with it if nothing else is left of them.
-    pub async fn delete_comment(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, id: CommentId) -> Result<()> {
+    pub async fn delete_comment(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: CommentId,
+    ) -> Result<()> {
         let comment = self.editable(viewer, repository, pull, id).await?;
         let batch = vec![
             sql!("DELETE FROM review_comments WHERE id = $1", id),
@@ -150,7 +229,13 @@ impl Reviews {
         self.commit_change(batch.into(), pull).await
     }
 
-    async fn editable(&self, viewer: &Viewer, repository: &Repository, pull: &Pull, id: CommentId) -> Result<ReviewComment> {
+    async fn editable(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: CommentId,
+    ) -> Result<ReviewComment> {
         self.participant(viewer, repository, pull).await?;
         let (_, comment) = self.comment(viewer, repository, pull, id).await?;
         let may_edit = Permissions::of(viewer, repository, pull).may_edit(&comment);
@@ -158,16 +243,25 @@ impl Reviews {
     }
 
     /// Commits a batch unless it leaves more comments for `reader` than the limits allow.
-    pub(crate) async fn commit_within_limits(&self, mut batch: Batch, pull: &Pull, reader: AccountId) -> Result<()> {
+    pub(crate) async fn commit_within_limits(
+        &self,
+        mut batch: Batch,
+        pull: &Pull,
+        reader: AccountId,
+    ) -> Result<()> {
         let check = format!(
             "SELECT 1 AS fits FROM (SELECT count(*) AS total, coalesce(sum(c.quoted_size + c.body_size), 0) AS bytes \
              {VISIBLE}) AS used WHERE total <= $3 AND bytes <= $4"
         );
-        let guard = batch.push(sql!(check, pull.issue.id, reader, COMMENTS, COMMENT_BYTES).guarded(Guard::Rows(1)));
+        let guard = batch.push(
+            sql!(check, pull.issue.id, reader, COMMENTS, COMMENT_BYTES).guarded(Guard::Rows(1)),
+        );
         match self.db().execute(batch).await {
             Err(error) if error.failed_guard() == Some(guard) => {
                 let size = COMMENT_BYTES >> 20;
-                let rule = format!("a pull request has at most {COMMENTS} inline comments, with {size} MiB of text");
+                let rule = format!(
+                    "a pull request has at most {COMMENTS} inline comments, with {size} MiB of text"
+                );
                 Err(ReviewError::invalid("body", rule))
             }
             result => Ok(result.map(drop)?),

@@ -45,7 +45,11 @@ impl Span {
     }
 
     pub(crate) fn commit(self, side: Side) -> ObjectId {
-        if side == Side::Old { self.base } else { self.head }
+        if side == Side::Old {
+            self.base
+        } else {
+            self.head
+        }
     }
 }
 
@@ -151,12 +155,17 @@ impl Thread {
     /// Returns its first and last line: the current ones, unless it is outdated.
     pub fn lines(&self) -> (u32, u32) {
         let original = (self.start_line, self.end_line);
-        self.position.as_ref().map_or(original, |it| (it.start_line, it.end_line))
+        self.position
+            .as_ref()
+            .map_or(original, |it| (it.start_line, it.end_line))
     }
 
     /// Returns its authors and its resolver.
     pub fn accounts(&self) -> impl Iterator<Item = AccountId> {
-        self.comments.iter().map(|comment| comment.author_id).chain(self.resolver_id)
+        self.comments
+            .iter()
+            .map(|comment| comment.author_id)
+            .chain(self.resolver_id)
     }
 }
 
@@ -265,5 +274,7 @@ impl Event for ReviewsChanged {
 }
 
 fn object_id<'de, D: Deserializer<'de>>(input: D) -> Result<ObjectId, D::Error> {
-    String::deserialize(input)?.parse().map_err(serde::de::Error::custom)
+    String::deserialize(input)?
+        .parse()
+        .map_err(serde::de::Error::custom)
 }

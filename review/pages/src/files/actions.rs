@@ -43,12 +43,28 @@ pub(super) struct ChangeForm {
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/change`
-pub(super) async fn change(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfForm<ChangeForm, FORM_BYTES>) -> Result<Redirect, PageError> {
+pub(super) async fn change(
+    _: CurrentUser,
+    page: PullPage,
+    CsrfForm(form): CsrfForm<ChangeForm, FORM_BYTES>,
+) -> Result<Redirect, PageError> {
     let (reviews, viewer, repo, pull) = (page.reviews(), page.viewer(), page.repo(), &page.pull);
-    let (comment, review, back) = (CommentId(form.id), ReviewId(form.id), back_url(&page, &form.back));
+    let (comment, review, back) = (
+        CommentId(form.id),
+        ReviewId(form.id),
+        back_url(&page, &form.back),
+    );
     Ok(match form.change {
         Change::Resolve | Change::Unresolve => {
-            reviews.resolve(viewer, repo, pull, comment, matches!(form.change, Change::Resolve)).await?;
+            reviews
+                .resolve(
+                    viewer,
+                    repo,
+                    pull,
+                    comment,
+                    matches!(form.change, Change::Resolve),
+                )
+                .await?;
             redirect(format!("{back}#thread-{comment}"))
         }
         Change::DeleteComment => {
@@ -61,7 +77,13 @@ pub(super) async fn change(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfF
         }
         Change::Dismiss | Change::Undismiss => {
             let is_dismissed = matches!(form.change, Change::Dismiss);
-            let changed = reviews.set_dismissed((viewer, repo, pull), review, is_dismissed, &form.message, false);
+            let changed = reviews.set_dismissed(
+                (viewer, repo, pull),
+                review,
+                is_dismissed,
+                &form.message,
+                false,
+            );
             redirect(Box::pin(changed).await?.path(repo, pull))
         }
     })
@@ -77,13 +99,29 @@ pub(super) struct SuggestionsForm {
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/suggestions`
-pub(super) async fn apply_suggestions(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfForm<SuggestionsForm, FORM_BYTES>) -> Result<Redirect, PageError> {
+pub(super) async fn apply_suggestions(
+    _: CurrentUser,
+    page: PullPage,
+    CsrfForm(form): CsrfForm<SuggestionsForm, FORM_BYTES>,
+) -> Result<Redirect, PageError> {
     let ids: Vec<_> = form.comment.into_iter().map(CommentId).collect();
-    let applied = page.reviews().apply_suggestions(page.viewer(), page.repo(), &page.pull, &ids, &form.message);
+    let applied = page.reviews().apply_suggestions(
+        page.viewer(),
+        page.repo(),
+        &page.pull,
+        &ids,
+        &form.message,
+    );
     let back = redirect(back_url(&page, &form.back));
     match Box::pin(applied).await {
-        Ok(commit) => Ok(back.success(format!("Committed {} to {}.", short_id(&commit), page.pull.head_branch))),
-        Err(error) if is_refusal(&error) => Ok(back.error(format!("Could not apply: {}", public_message(&error)))),
+        Ok(commit) => Ok(back.success(format!(
+            "Committed {} to {}.",
+            short_id(&commit),
+            page.pull.head_branch
+        ))),
+        Err(error) if is_refusal(&error) => {
+            Ok(back.error(format!("Could not apply: {}", public_message(&error))))
+        }
         Err(error) => Err(error.into()),
     }
 }
@@ -102,11 +140,24 @@ pub(super) struct ViewedForm {
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/viewed`
-pub(super) async fn set_viewed(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfForm<ViewedForm>) -> Result<Response, PageError> {
+pub(super) async fn set_viewed(
+    _: CurrentUser,
+    page: PullPage,
+    CsrfForm(form): CsrfForm<ViewedForm>,
+) -> Result<Response, PageError> {
     let file = (form.path.as_str(), parse_commit(&form.commit)?);
-    Box::pin(page.reviews().set_viewed(page.viewer(), page.repo(), &page.pull, file, form.viewed)).await?;
+    Box::pin(
+        page.reviews()
+            .set_viewed(page.viewer(), page.repo(), &page.pull, file, form.viewed),
+    )
+    .await?;
     Ok(match form.script {
         true => StatusCode::NO_CONTENT.into_response(),
-        false => redirect(format!("{}#diff-{}", back_url(&page, &form.back), form.file)).into_response(),
+        false => redirect(format!(
+            "{}#diff-{}",
+            back_url(&page, &form.back),
+            form.file
+        ))
+        .into_response(),
     })
 }

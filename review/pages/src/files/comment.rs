@@ -7,7 +7,9 @@ use frontend_ui::form::{CsrfForm, Errors, Field, Form};
 use frontend_ui::redirect::redirect;
 use frontend_ui::visitor::CurrentUser;
 use maud::html;
-use review_reviews::{CommentId, NewComment, Position, ReviewError, ReviewInput, Side, Target, Thread};
+use review_reviews::{
+    CommentId, NewComment, Position, ReviewError, ReviewInput, Side, Target, Thread,
+};
 use serde::Deserialize;
 use tracker_pages::Editor;
 
@@ -39,38 +41,91 @@ pub(super) struct CommentForm {
 impl CommentForm {
     /// Returns the lines of a new thread. A number that cannot be read is 0, which is refused.
     fn lines(&self) -> (Side, Position) {
-        let side = if self.line.starts_with('L') { Side::Old } else { Side::New };
-        let end_line = self.line.get(1..).and_then(|number| number.parse().ok()).unwrap_or(0);
-        let start_line = if self.start.is_empty() { end_line } else { self.start.trim().parse().unwrap_or(0) };
-        (side, Position { path: self.path.clone(), start_line, end_line })
+        let side = if self.line.starts_with('L') {
+            Side::Old
+        } else {
+            Side::New
+        };
+        let end_line = self
+            .line
+            .get(1..)
+            .and_then(|number| number.parse().ok())
+            .unwrap_or(0);
+        let start_line = if self.start.is_empty() {
+            end_line
+        } else {
+            self.start.trim().parse().unwrap_or(0)
+        };
+        (
+            side,
+            Position {
+                path: self.path.clone(),
+                start_line,
+                end_line,
+            },
+        )
     }
 
     /// Returns the thread that the form is about.
     async fn thread(&self, page: &PullPage) -> Result<Thread, PageError> {
         let (reviews, repo, pull) = (page.reviews(), page.repo(), &page.pull);
         if let Some(id) = self.edit.or(self.reply) {
-            return Ok(reviews.comment(page.viewer(), repo, pull, CommentId(id)).await?.0);
+            return Ok(reviews
+                .comment(page.viewer(), repo, pull, CommentId(id))
+                .await?
+                .0);
         }
-        let (span, (side, position)) = (reviews.span_at(repo, pull, parse_commit(&self.commit)?).await?, self.lines());
+        let (span, (side, position)) = (
+            reviews
+                .span_at(repo, pull, parse_commit(&self.commit)?)
+                .await?,
+            self.lines(),
+        );
         Ok(reviews.preview(repo, span, side, position).await?)
     }
 
-    async fn render(&self, page: &PullPage, thread: Option<&Thread>, errors: &Errors) -> Result<Response, PageError> {
+    async fn render(
+        &self,
+        page: &PullPage,
+        thread: Option<&Thread>,
+        errors: &Errors,
+    ) -> Result<Response, PageError> {
         let [pending, _] = page.reviews().own(page.viewer(), &page.pull).await?;
-        let mut form = Form::post(page.visitor(), page.url("/files/comment")).errors(errors).hidden("back", &self.back);
-        let (title, (_, position)) = (if self.edit.is_some() { "Edit comment" } else if self.reply.is_some() { "Reply" } else { "Comment" }, self.lines());
+        let mut form = Form::post(page.visitor(), page.url("/files/comment"))
+            .errors(errors)
+            .hidden("back", &self.back);
+        let (title, (_, position)) = (
+            if self.edit.is_some() {
+                "Edit comment"
+            } else if self.reply.is_some() {
+                "Reply"
+            } else {
+                "Comment"
+            },
+            self.lines(),
+        );
         form = match (self.edit, self.reply) {
             (Some(id), _) => form.hidden("edit", id),
             (_, Some(id)) => form.hidden("reply", id),
             _ => {
                 let hint = format!("The comment ends at line {}.", position.end_line);
-                let start = Field::input("number", "start", "First line").value(position.start_line.to_string()).hint(hint);
+                let start = Field::input("number", "start", "First line")
+                    .value(position.start_line.to_string())
+                    .hint(hint);
                 let form = form.hidden("path", &self.path).hidden("line", &self.line);
-                form.hidden("commit", &self.commit).hidden("base", &self.base).markup(html! { div.review-first-line { (start) } })
+                form.hidden("commit", &self.commit)
+                    .hidden("base", &self.base)
+                    .markup(html! { div.review-first-line { (start) } })
             }
         };
-        form = form.markup(Editor::new(page.repo(), "body", title).value(&self.body).placeholder("Leave a comment").required());
-        let is_pending_thread = thread.is_some_and(|it| it.comments.first().is_some_and(|first| first.is_pending));
+        form = form.markup(
+            Editor::new(page.repo(), "body", title)
+                .value(&self.body)
+                .placeholder("Leave a comment")
+                .required(),
+        );
+        let is_pending_thread =
+            thread.is_some_and(|it| it.comments.first().is_some_and(|first| first.is_pending));
         form = match (self.edit, pending) {
             (Some(_), _) => form.submit("Save"),
             (_, Some(_)) => form.submit("Add review comment"),
@@ -80,11 +135,13 @@ impl CommentForm {
             form = form.button(Button::submit("Add single comment").value("single", "true"));
         }
         // The text of long lines is cut, and must not end up in a suggestion.
-        let is_whole = |it: &&Thread| it.quoted.matches('\n').count() > (it.end_line - it.start_line) as usize;
+        let is_whole =
+            |it: &&Thread| it.quoted.matches('\n').count() > (it.end_line - it.start_line) as usize;
         if let Some(thread) = thread.filter(|it| it.side == Side::New).filter(is_whole) {
             form = form.button(html! { button.button.review-suggest.needs-script type="button" data-lines=(thread.quoted) { "Suggest a change" } });
         }
-        let form = form.button(Button::link("Cancel", back_url(page, &self.back)).class("review-cancel"));
+        let form =
+            form.button(Button::link("Cancel", back_url(page, &self.back)).class("review-cancel"));
         let content = html! {
             div.review-form-page {
                 (Heading::section(title))
@@ -103,7 +160,9 @@ impl CommentForm {
 
 /// `GET /{owner}/{repo}/pulls/{index}/files/comment`
 pub(super) async fn show(_: CurrentUser, page: PullPage) -> Result<Response, PageError> {
-    page.reviews().participant(page.viewer(), page.repo(), &page.pull).await?;
+    page.reviews()
+        .participant(page.viewer(), page.repo(), &page.pull)
+        .await?;
     let query = |name| page.visitor().query(name).unwrap_or_default();
     let mut form = CommentForm {
         edit: query("edit").parse().ok(),
@@ -117,27 +176,49 @@ pub(super) async fn show(_: CurrentUser, page: PullPage) -> Result<Response, Pag
         ..CommentForm::default()
     };
     let thread = Box::pin(form.thread(&page)).await?;
-    if let Some(edited) = thread.comments.iter().find(|comment| Some(comment.id.0) == form.edit) {
+    if let Some(edited) = thread
+        .comments
+        .iter()
+        .find(|comment| Some(comment.id.0) == form.edit)
+    {
         form.body.clone_from(&edited.body);
     }
     Box::pin(form.render(&page, Some(&thread), &Errors::new())).await
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/comment`
-pub(super) async fn save(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfForm<CommentForm, FORM_BYTES>) -> Result<Response, PageError> {
+pub(super) async fn save(
+    _: CurrentUser,
+    page: PullPage,
+    CsrfForm(form): CsrfForm<CommentForm, FORM_BYTES>,
+) -> Result<Response, PageError> {
     let (reviews, viewer, repo, pull) = (page.reviews(), page.viewer(), page.repo(), &page.pull);
     let (side, position) = form.lines();
-    let target = form.reply.map_or(Target::Lines(side, position), |id| Target::Reply(CommentId(id)));
+    let target = form.reply.map_or(Target::Lines(side, position), |id| {
+        Target::Reply(CommentId(id))
+    });
     let input = ReviewInput {
         commit: parse_commit(&form.commit)?,
         base: parse_commit(&form.base)?.filter(|_| side == Side::Old),
-        comments: vec![NewComment { target, body: form.body.clone() }],
+        comments: vec![NewComment {
+            target,
+            body: form.body.clone(),
+        }],
         ..ReviewInput::default()
     };
     let saved: Result<Vec<CommentId>, ReviewError> = match form.edit.map(CommentId) {
-        Some(id) => reviews.edit_comment(viewer, repo, pull, id, &form.body).await.map(|()| vec![id]),
-        None if form.single => reviews.publish(viewer, repo, pull, input).await.map(|(_, ids)| ids),
-        None => reviews.save(viewer, repo, pull, input).await.map(|(_, ids)| ids),
+        Some(id) => reviews
+            .edit_comment(viewer, repo, pull, id, &form.body)
+            .await
+            .map(|()| vec![id]),
+        None if form.single => reviews
+            .publish(viewer, repo, pull, input)
+            .await
+            .map(|(_, ids)| ids),
+        None => reviews
+            .save(viewer, repo, pull, input)
+            .await
+            .map(|(_, ids)| ids),
     };
     match saved {
         Ok(ids) => {
@@ -146,7 +227,12 @@ pub(super) async fn save(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfFor
         }
         Err(error) if is_refusal(&error) => {
             let thread = Box::pin(form.thread(&page)).await.ok();
-            Box::pin(form.render(&page, thread.as_ref(), &Errors::from_failure("form", &error))).await
+            Box::pin(form.render(
+                &page,
+                thread.as_ref(),
+                &Errors::from_failure("form", &error),
+            ))
+            .await
         }
         Err(error) => Err(error.into()),
     }

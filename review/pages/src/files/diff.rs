@@ -16,8 +16,8 @@ use review_pulls::Analysis;
 use review_reviews::{Span, file_version, replay, tree_of};
 
 use super::limits::{
-    CACHE_BYTES, FILE_BYTES, FILES_PER_PAGE, LINE_CHARS, LISTED_COMMITS, PAGE_BYTES, ROWS_PER_PIECE,
-    SUBJECT_CHARS,
+    CACHE_BYTES, FILE_BYTES, FILES_PER_PAGE, LINE_CHARS, LISTED_COMMITS, PAGE_BYTES,
+    ROWS_PER_PIECE, SUBJECT_CHARS,
 };
 use crate::frame::PullPage;
 
@@ -71,7 +71,10 @@ pub(super) struct File {
 impl Weight for Diff {
     fn weight(&self) -> usize {
         // The summary has the paths, which the header and its links repeat.
-        let files = self.files.iter().map(|file| file.rendered.size() + 8 * file.header.links.file.len());
+        let files = self
+            .files
+            .iter()
+            .map(|file| file.rendered.size() + 8 * file.header.links.file.len());
         files.sum::<usize>() + self.commits.len() * 4 * SUBJECT_CHARS
     }
 }
@@ -81,7 +84,8 @@ impl Request {
         let load = async {
             let (request, analysis) = (self.clone(), page.pull.analysis.clone());
             let view = View::open(&page.visitor().state().git, page.repo()).await?;
-            view.run(move |services| request.read(services, &analysis).map(Arc::new)).await
+            view.run(move |services| request.read(services, &analysis).map(Arc::new))
+                .await
         };
         Ok(DIFFS.get_or_insert_async(self, Box::pin(load)).await?)
     }
@@ -92,41 +96,99 @@ impl Request {
         if let Some(since) = self.since {
             let replayed = replay(services, &draft, since, self.span.base)?;
             diff.warning = match replayed {
-                None => Some("The earlier commits are no longer available, so all changes are shown."),
+                None => {
+                    Some("The earlier commits are no longer available, so all changes are shown.")
+                }
                 Some(replayed) if replayed.is_clean => None,
-                Some(_) => Some("The earlier changes conflict with the new base. The old side shows these conflicts between markers."),
+                Some(_) => Some(
+                    "The earlier changes conflict with the new base. The old side shows these conflicts between markers.",
+                ),
             };
             if let Some(replayed) = replayed {
                 (old_commit, old_tree) = (since.head, replayed.tree);
             }
         }
         let (objects, new_tree) = (draft.objects(), tree_of(services, self.span.head)?);
-        let changes = diff_trees(objects, Some(&old_tree), Some(&new_tree), &DiffOptions::default(), services.cancel())?;
-        let (first, count) = self.file.map_or((self.offset, FILES_PER_PAGE as usize), |index| (index, 1));
+        let changes = diff_trees(
+            objects,
+            Some(&old_tree),
+            Some(&new_tree),
+            &DiffOptions::default(),
+            services.cancel(),
+        )?;
+        let (first, count) = self
+            .file
+            .map_or((self.offset, FILES_PER_PAGE as usize), |index| (index, 1));
         let (mut highlighter, mut budget) = (Highlighter::new(), PAGE_BYTES);
         for (index, change) in changes.iter().enumerate().skip(first).take(count) {
             if services.cancel().load(Ordering::Relaxed) {
                 return Err(ReadError::Cancelled);
             }
-            let most_bytes = if self.file.is_some() { usize::MAX } else { budget.min(FILE_BYTES) };
-            let whitespace = if self.ignores_whitespace { Whitespace::IgnoreAll } else { Whitespace::Exact };
-            let mut options = LineOptions { most_bytes, whitespace, ..LineOptions::default() };
+            let most_bytes = if self.file.is_some() {
+                usize::MAX
+            } else {
+                budget.min(FILE_BYTES)
+            };
+            let whitespace = if self.ignores_whitespace {
+                Whitespace::IgnoreAll
+            } else {
+                Whitespace::Exact
+            };
+            let mut options = LineOptions {
+                most_bytes,
+                whitespace,
+                ..LineOptions::default()
+            };
             let commits = (Some(old_commit), self.span.head);
-            let mut header = load_file_diff(objects, &self.url, commits, (index, change), self.layout, &mut options)?;
+            let mut header = load_file_diff(
+                objects,
+                &self.url,
+                commits,
+                (index, change),
+                self.layout,
+                &mut options,
+            )?;
             budget = budget.saturating_sub(most_bytes - options.most_bytes);
             if self.file.is_some() {
                 diff.rows = keep_piece(&mut header, self.offset);
             }
-            let rendered = RenderedFile::new(&header, self.layout, self.has_comment_buttons, &mut highlighter);
+            let rendered = RenderedFile::new(
+                &header,
+                self.layout,
+                self.has_comment_buttons,
+                &mut highlighter,
+            );
             let body = std::mem::replace(&mut header.body, Body::Notice(String::new()));
             let is_long = matches!(body, Body::Notice(_)) && header.added + header.removed > 0;
-            diff.files.push(File { index, header, version: file_version(change), is_long, rendered });
+            diff.files.push(File {
+                index,
+                header,
+                version: file_version(change),
+                is_long,
+                rendered,
+            });
         }
         diff.total = changes.len();
-        for id in analysis.commit_ids(services)?.into_iter().take(LISTED_COMMITS).rev() {
-            let message = read_decoded_commit(objects, &id)?.map(|commit| commit.message).unwrap_or_default();
+        for id in analysis
+            .commit_ids(services)?
+            .into_iter()
+            .take(LISTED_COMMITS)
+            .rev()
+        {
+            let message = read_decoded_commit(objects, &id)?
+                .map(|commit| commit.message)
+                .unwrap_or_default();
             let message = String::from_utf8_lossy(&message);
-            diff.commits.push((id, message.lines().next().unwrap_or_default().chars().take(SUBJECT_CHARS).collect()));
+            diff.commits.push((
+                id,
+                message
+                    .lines()
+                    .next()
+                    .unwrap_or_default()
+                    .chars()
+                    .take(SUBJECT_CHARS)
+                    .collect(),
+            ));
         }
         Ok(diff)
     }
@@ -134,23 +196,39 @@ impl Request {
 
 /// Keeps the rows of one piece, from `offset`, and cuts long lines. Returns the number of all rows.
 fn keep_piece(file: &mut FileDiff, offset: usize) -> usize {
-    let Body::Text(text) = &mut file.body else { return 0 };
+    let Body::Text(text) = &mut file.body else {
+        return 0;
+    };
     let (end, mut rows) = (offset.saturating_add(ROWS_PER_PIECE as usize), 0);
     text.hunks.retain_mut(|hunk: &mut Hunk| {
         let within = |row: usize| row.saturating_sub(rows).min(hunk.lines.len());
-        let (above, kept) = (&hunk.lines[..within(offset)], &hunk.lines[within(offset)..within(end)]);
+        let (above, kept) = (
+            &hunk.lines[..within(offset)],
+            &hunk.lines[within(offset)..within(end)],
+        );
         let range = |start: usize, other: LineKind| {
             let count = |lines: &[LineKind]| lines.iter().filter(|kind| **kind != other).count();
             start + count(above)..start + count(above) + count(kept)
         };
         rows += hunk.lines.len();
-        (hunk.old, hunk.new) = (range(hunk.old.start, LineKind::Added), range(hunk.new.start, LineKind::Removed));
+        (hunk.old, hunk.new) = (
+            range(hunk.old.start, LineKind::Added),
+            range(hunk.new.start, LineKind::Removed),
+        );
         hunk.lines = kept.to_vec();
         !hunk.lines.is_empty()
     });
     for version in [&mut text.old, &mut text.new] {
-        let cut = |line: &str| match line.char_indices().nth(LINE_CHARS).filter(|(end, _)| line.len() - end > 2) {
-            Some((end, _)) => format!("{} … [{} more bytes]\n", &line[..end], number((line.len() - end) as u64)),
+        let cut = |line: &str| match line
+            .char_indices()
+            .nth(LINE_CHARS)
+            .filter(|(end, _)| line.len() - end > 2)
+        {
+            Some((end, _)) => format!(
+                "{} … [{} more bytes]\n",
+                &line[..end],
+                number((line.len() - end) as u64)
+            ),
             None => line.to_owned(),
         };
         *version = version.split_inclusive('\n').map(cut).collect();

@@ -51,5 +51,10 @@ fn back_url(page: &PullPage, back: &str) -> String {
 /// Parses a commit id in a form or a query, where it may be empty.
 fn parse_commit(text: &str) -> Result<Option<ObjectId>, PageError> {
     let parsed = (!text.is_empty()).then(|| text.parse()).transpose();
-    parsed.map_err(|_| PageError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{text:?} is not the full id of a commit.")))
+    parsed.map_err(|_| {
+        PageError::new(
+            StatusCode::UNPROCESSABLE_ENTITY,
+            format!("{text:?} is not the full id of a commit."),
+        )
+    })
 }

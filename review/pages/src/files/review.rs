@@ -23,9 +23,21 @@ use super::{back_url, parse_commit};
 use crate::frame::{PullPage, Tab};
 
 const VERDICTS: [(Verdict, &str, &str); 3] = [
-    (Verdict::Commented, "Comment", "Give feedback without a verdict."),
-    (Verdict::Approved, "Approve", "Agree to merging these changes."),
-    (Verdict::ChangesRequested, "Request changes", "Ask for changes before this is merged."),
+    (
+        Verdict::Commented,
+        "Comment",
+        "Give feedback without a verdict.",
+    ),
+    (
+        Verdict::Approved,
+        "Approve",
+        "Agree to merging these changes.",
+    ),
+    (
+        Verdict::ChangesRequested,
+        "Request changes",
+        "Ask for changes before this is merged.",
+    ),
 ];
 
 #[derive(Debug, Default, Deserialize)]
@@ -41,26 +53,41 @@ pub(super) struct ReviewForm {
 
 impl ReviewForm {
     fn verdict(&self) -> Verdict {
-        let found = VERDICTS.iter().find(|(verdict, ..)| verdict.as_str() == self.verdict);
+        let found = VERDICTS
+            .iter()
+            .find(|(verdict, ..)| verdict.as_str() == self.verdict);
         found.map_or(Verdict::Commented, |(verdict, ..)| *verdict)
     }
 
     pub(super) fn render(&self, page: &PullPage, errors: &Errors) -> Form {
-        let has_verdict = page.pull.is_open() && page.viewer().account() != Some(page.pull.issue.author_id);
-        let choices = VERDICTS.map(|(verdict, label, text)| Choice::new(verdict.as_str(), label).description(text));
+        let has_verdict =
+            page.pull.is_open() && page.viewer().account() != Some(page.pull.issue.author_id);
+        let choices = VERDICTS
+            .map(|(verdict, label, text)| Choice::new(verdict.as_str(), label).description(text));
         Form::post(page.visitor(), page.url("/files/review"))
             .errors(errors)
             .hidden("commit", &self.commit)
             .hidden("base", &self.base)
             .hidden("back", &self.back)
-            .markup(Editor::new(page.repo(), "body", "Summary").value(&self.body).placeholder("Leave a summary"))
-            .field_if(has_verdict, Field::radios("verdict", "Verdict", choices).value(self.verdict().as_str()))
+            .markup(
+                Editor::new(page.repo(), "body", "Summary")
+                    .value(&self.body)
+                    .placeholder("Leave a summary"),
+            )
+            .field_if(
+                has_verdict,
+                Field::radios("verdict", "Verdict", choices).value(self.verdict().as_str()),
+            )
             .submit("Submit review")
     }
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/review`
-pub(super) async fn submit(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfForm<ReviewForm, FORM_BYTES>) -> Result<Response, PageError> {
+pub(super) async fn submit(
+    _: CurrentUser,
+    page: PullPage,
+    CsrfForm(form): CsrfForm<ReviewForm, FORM_BYTES>,
+) -> Result<Response, PageError> {
     let (repo, pull) = (page.repo(), &page.pull);
     let input = ReviewInput {
         verdict: Some(form.verdict()),
@@ -70,15 +97,25 @@ pub(super) async fn submit(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfF
         comments: Vec::new(),
     };
     match page.reviews().save(page.viewer(), repo, pull, input).await {
-        Ok((review, _)) if review.commit == pull.head() => Ok(redirect(review.path(repo, pull)).into_response()),
+        Ok((review, _)) if review.commit == pull.head() => {
+            Ok(redirect(review.path(repo, pull)).into_response())
+        }
         Ok((review, _)) => {
-            let notice = format!("Your review is of {}, which is not the last commit.", short_id(&review.commit));
-            Ok(redirect(review.path(repo, pull)).info(notice).into_response())
+            let notice = format!(
+                "Your review is of {}, which is not the last commit.",
+                short_id(&review.commit)
+            );
+            Ok(redirect(review.path(repo, pull))
+                .info(notice)
+                .into_response())
         }
         Err(error) if is_refusal(&error) => {
             let errors = Errors::from_failure("form", &error);
-            let form = form.render(&page, &errors).cancel(back_url(&page, &form.back));
-            let content = html! { div.review-form-page { (Heading::section("Submit your review")) (form) } };
+            let form = form
+                .render(&page, &errors)
+                .cancel(back_url(&page, &form.back));
+            let content =
+                html! { div.review-form-page { (Heading::section("Submit your review")) (form) } };
             page.render(Tab::Files, content, &errors).await
         }
         Err(error) => Err(error.into()),
@@ -86,7 +123,10 @@ pub(super) async fn submit(_: CurrentUser, page: PullPage, CsrfForm(form): CsrfF
 }
 
 /// Renders the reviews among timeline entries, each with the threads that it starts.
-pub(crate) async fn timeline_reviews(page: &PullPage, entries: &[TimelineEntry]) -> Result<HashMap<EntryId, Markup>, PageError> {
+pub(crate) async fn timeline_reviews(
+    page: &PullPage,
+    entries: &[TimelineEntry],
+) -> Result<HashMap<EntryId, Markup>, PageError> {
     let (viewer, repo, pull) = (page.viewer(), page.repo(), &page.pull);
     let submitted = entries.iter().filter_map(|entry| match entry.change {
         Change::ReviewSubmitted { review, .. } => Some((ReviewId(review), entry)),
@@ -98,31 +138,58 @@ pub(crate) async fn timeline_reviews(page: &PullPage, entries: &[TimelineEntry])
     }
     let ids: Vec<_> = submitted.keys().copied().collect();
     let reviews = page.reviews().find(viewer, repo, pull, &ids).await?;
-    let threads = page.reviews().threads(viewer, repo, pull, Span::of(pull)).await?;
-    let is_shown = |thread: &&Thread| thread.comments.first().is_some_and(|first| submitted.contains_key(&first.review_id));
+    let threads = page
+        .reviews()
+        .threads(viewer, repo, pull, Span::of(pull))
+        .await?;
+    let is_shown = |thread: &&Thread| {
+        thread
+            .comments
+            .first()
+            .is_some_and(|first| submitted.contains_key(&first.review_id))
+    };
     let shown: Vec<&Thread> = threads.iter().filter(is_shown).collect();
     let view = Box::pin(ThreadView::load(page, &shown, String::new(), true)).await?;
     let bodies: Vec<&str> = reviews.iter().map(|review| review.body.as_str()).collect();
     let bodies = page.context.tracker.render(viewer, repo, &bodies).await?;
     // A deleted review leaves nothing.
-    let mut rendered: HashMap<_, _> = submitted.values().map(|entry| (entry.id, html! {})).collect();
+    let mut rendered: HashMap<_, _> = submitted
+        .values()
+        .map(|entry| (entry.id, html! {}))
+        .collect();
     for (review, body) in reviews.iter().zip(bodies) {
         let entry = submitted[&review.id];
-        rendered.insert(entry.id, render(page, &view, entry, (review, body), &threads));
+        rendered.insert(
+            entry.id,
+            render(page, &view, entry, (review, body), &threads),
+        );
     }
     Ok(rendered)
 }
 
-fn render(page: &PullPage, view: &ThreadView<'_>, entry: &TimelineEntry, (review, body): (&Review, Markup), threads: &[Thread]) -> Markup {
+fn render(
+    page: &PullPage,
+    view: &ThreadView<'_>,
+    entry: &TimelineEntry,
+    (review, body): (&Review, Markup),
+    threads: &[Thread],
+) -> Markup {
     let (mut started, mut replies) = (Vec::new(), Vec::new());
     for thread in threads {
-        match thread.comments.iter().position(|comment| comment.review_id == review.id) {
+        match thread
+            .comments
+            .iter()
+            .position(|comment| comment.review_id == review.id)
+        {
             Some(0) => started.push(thread),
             Some(index) => replies.push((thread, thread.comments[index].anchor())),
             None => {}
         }
     }
-    let (anchor, has_body) = (format!("pullrequestreview-{}", review.id), !review.body.trim().is_empty());
+    let (anchor, has_body) = (
+        format!("pullrequestreview-{}", review.id),
+        !review.body.trim().is_empty(),
+    );
     let has_verdict = review.verdict != Some(Verdict::Commented);
     if !has_verdict && !has_body && started.is_empty() {
         // Its replies are shown in their threads.
@@ -156,19 +223,41 @@ fn render(page: &PullPage, view: &ThreadView<'_>, entry: &TimelineEntry, (review
 fn menu(page: &PullPage, view: &ThreadView<'_>, review: &Review, has_verdict: bool) -> Menu {
     let confirm = |change: &str, label: &str| {
         let confirm = Confirm::new(page.visitor(), page.url("/files/change"), label);
-        confirm.hidden("change", change).hidden("id", review.id).hidden("back", "")
+        confirm
+            .hidden("change", change)
+            .hidden("id", review.id)
+            .hidden("back", "")
     };
-    let mut menu = Menu::icon_only(icons::LuEllipsis, "Actions for this review").class("quiet small").right();
-    menu = menu.item(Button::link("Reviewed changes", page.url(&format!("/files?to={}", review.commit))));
+    let mut menu = Menu::icon_only(icons::LuEllipsis, "Actions for this review")
+        .class("quiet small")
+        .right();
+    menu = menu.item(Button::link(
+        "Reviewed changes",
+        page.url(&format!("/files?to={}", review.commit)),
+    ));
     if review.commit != page.pull.head() {
-        menu = menu.item(Button::link("Changes since", page.url(&format!("/files?from={}", review.commit))));
+        menu = menu.item(Button::link(
+            "Changes since",
+            page.url(&format!("/files?from={}", review.commit)),
+        ));
     }
-    if has_verdict && review.is_latest && page.pull.is_open() && view.permissions.may_set_dismissed(!review.is_dismissed) {
-        let (change, label) = if review.is_dismissed { ("undismiss", "Restore review") } else { ("dismiss", "Dismiss review") };
+    if has_verdict
+        && review.is_latest
+        && page.pull.is_open()
+        && view.permissions.may_set_dismissed(!review.is_dismissed)
+    {
+        let (change, label) = if review.is_dismissed {
+            ("undismiss", "Restore review")
+        } else {
+            ("dismiss", "Dismiss review")
+        };
         menu = menu.item(confirm(change, label).field(Field::text("message", "Reason")));
     }
     if view.permissions.may_delete(review) {
-        menu = menu.item(confirm("delete_review", "Delete review").message("Its inline comments are deleted too."));
+        menu = menu.item(
+            confirm("delete_review", "Delete review")
+                .message("Its inline comments are deleted too."),
+        );
     }
     menu
 }

@@ -35,27 +35,51 @@ pub(super) struct FilesTab<'a> {
 /// Returns the page's address after the pull request's path, without some parameters.
 pub(super) fn address(page: &PullPage, without: &[&str]) -> String {
     let kept = PARAMETERS.iter().filter(|name| !without.contains(name));
-    let pairs = kept.filter_map(|name| Some(format!("{name}={}", encode_query(&page.visitor().query(name)?))));
-    format!("/files?{}", pairs.collect::<Vec<_>>().join("&")).trim_end_matches('?').to_owned()
+    let pairs = kept.filter_map(|name| {
+        Some(format!(
+            "{name}={}",
+            encode_query(&page.visitor().query(name)?)
+        ))
+    });
+    format!("/files?{}", pairs.collect::<Vec<_>>().join("&"))
+        .trim_end_matches('?')
+        .to_owned()
 }
 
-async fn parse_request(page: &PullPage, last: Option<&Review>) -> Result<(Request, Pager<'_>), PageError> {
+async fn parse_request(
+    page: &PullPage,
+    last: Option<&Review>,
+) -> Result<(Request, Pager<'_>), PageError> {
     let (reviews, repo, pull) = (page.reviews(), page.repo(), &page.pull);
     let query = |name| page.visitor().query(name).unwrap_or_default();
     let since = match parse_commit(&query("from"))? {
         Some(from) => Some(reviews.span_at(repo, pull, Some(from)).await?),
-        None => last.filter(|_| query("since") == "review").map(Review::span),
+        None => last
+            .filter(|_| query("since") == "review")
+            .map(Review::span),
     };
     let file = query("file").parse().ok();
-    let pager = Pager::new(page.visitor()).rows(if file.is_some() { ROWS_PER_PIECE } else { FILES_PER_PAGE });
+    let pager = Pager::new(page.visitor()).rows(if file.is_some() {
+        ROWS_PER_PIECE
+    } else {
+        FILES_PER_PAGE
+    });
     let request = Request {
         url: format!("/{}", repo.full_name()),
         whole: Span::of(pull),
-        span: reviews.span_at(repo, pull, parse_commit(&query("to"))?).await?,
+        span: reviews
+            .span_at(repo, pull, parse_commit(&query("to"))?)
+            .await?,
         since,
-        layout: if query("style") == "split" { Layout::Split } else { Layout::Unified },
+        layout: if query("style") == "split" {
+            Layout::Split
+        } else {
+            Layout::Unified
+        },
         ignores_whitespace: query("whitespace") == "ignore-all",
-        has_comment_buttons: Permissions::of(page.viewer(), repo, pull).participant.is_some(),
+        has_comment_buttons: Permissions::of(page.viewer(), repo, pull)
+            .participant
+            .is_some(),
         file,
         offset: usize::try_from(pager.slice().offset).unwrap_or(usize::MAX),
     };
@@ -70,30 +94,72 @@ pub(super) async fn show(page: PullPage) -> Result<Response, PageError> {
 
 async fn content(page: &PullPage) -> Result<Markup, PageError> {
     let (reviews, viewer, pull) = (page.reviews(), page.viewer(), &page.pull);
-    let ([pending, last], viewed) = futures_util::try_join!(reviews.own(viewer, pull), reviews.viewed_files(viewer, pull))?;
+    let ([pending, last], viewed) = futures_util::try_join!(
+        reviews.own(viewer, pull),
+        reviews.viewed_files(viewer, pull)
+    )?;
     let (request, pager) = parse_request(page, last.as_ref()).await?;
-    let (diff, all) = futures_util::join!(request.load(page), reviews.threads(viewer, page.repo(), pull, request.span));
+    let (diff, all) = futures_util::join!(
+        request.load(page),
+        reviews.threads(viewer, page.repo(), pull, request.span)
+    );
     let (diff, all) = (diff?, all?);
     let (mut threads, mut other_pending) = (vec![Vec::new(); diff.files.len()], Vec::new());
     for thread in &all {
         let has_thread = |file: &File| {
             let path = match thread.side {
-                Side::Old => file.header.old_path.as_ref().filter(|_| request.since.is_none()),
+                Side::Old => file
+                    .header
+                    .old_path
+                    .as_ref()
+                    .filter(|_| request.since.is_none()),
                 Side::New => file.header.new_path.as_ref(),
             };
-            thread.position.as_ref().is_some_and(|position| Some(&position.path) == path)
+            thread
+                .position
+                .as_ref()
+                .is_some_and(|position| Some(&position.path) == path)
         };
         match diff.files.iter().position(has_thread) {
             Some(index) => threads[index].push(thread),
-            None if thread.comments.iter().any(|comment| comment.is_pending) => other_pending.push(thread),
+            None if thread.comments.iter().any(|comment| comment.is_pending) => {
+                other_pending.push(thread)
+            }
             None => {}
         }
     }
-    let shown: Vec<&Thread> = threads.iter().flatten().chain(&other_pending).copied().collect();
-    let view = ThreadView::load(page, &shown, address(page, &[]), request.span == request.whole).await?;
-    let outdated = all.iter().filter(|thread| thread.position.is_none() && thread.resolver_id.is_none()).count();
-    let total = if request.file.is_some() { diff.rows } else { diff.total };
-    let tab = FilesTab { page, request, diff: &diff, pending, has_reviewed: last.is_some(), view, viewed, threads };
+    let shown: Vec<&Thread> = threads
+        .iter()
+        .flatten()
+        .chain(&other_pending)
+        .copied()
+        .collect();
+    let view = ThreadView::load(
+        page,
+        &shown,
+        address(page, &[]),
+        request.span == request.whole,
+    )
+    .await?;
+    let outdated = all
+        .iter()
+        .filter(|thread| thread.position.is_none() && thread.resolver_id.is_none())
+        .count();
+    let total = if request.file.is_some() {
+        diff.rows
+    } else {
+        diff.total
+    };
+    let tab = FilesTab {
+        page,
+        request,
+        diff: &diff,
+        pending,
+        has_reviewed: last.is_some(),
+        view,
+        viewed,
+        threads,
+    };
     Ok(html! {
         div.review-files.wide.review-range[tab.request.since.is_some()] {
             (tab.toolbar())
@@ -154,12 +220,23 @@ impl FilesTab<'_> {
 
     fn file(&self, file: &File, threads: &[&Thread]) -> Markup {
         let below_lines = threads.iter().map(|thread| {
-            let side = if thread.side == Side::Old { diff::Side::Old } else { diff::Side::New };
+            let side = if thread.side == Side::Old {
+                diff::Side::Old
+            } else {
+                diff::Side::New
+            };
             let line = thread.lines().1 as usize;
-            let place = if file.rendered.shows(side, line) { Place::Inline } else { Place::Apart };
+            let place = if file.rendered.shows(side, line) {
+                Place::Inline
+            } else {
+                Place::Apart
+            };
             (side, line, self.view.thread(thread, place))
         });
-        let pieces = self.page.visitor().query_with("file", &file.index.to_string());
+        let pieces = self
+            .page
+            .visitor()
+            .query_with("file", &file.index.to_string());
         file.rendered.render(&Annotations {
             controls: html! { @if self.request.has_comment_buttons { (self.controls(file)) } },
             is_collapsed: self.is_viewed(file) && self.request.file.is_none(),
@@ -170,7 +247,11 @@ impl FilesTab<'_> {
 
     /// Renders the form that the comment buttons submit, and the mark for a viewed file.
     fn controls(&self, file: &File) -> Markup {
-        let (span, anchor, is_viewed) = (self.request.span, &file.header.links.anchor, self.is_viewed(file));
+        let (span, anchor, is_viewed) = (
+            self.request.span,
+            &file.header.links.anchor,
+            self.is_viewed(file),
+        );
         let fields = html! {
             input type="hidden" name="path" value=(file.header.path());
             input type="hidden" name="commit" value=(span.head.to_string());

@@ -43,7 +43,8 @@ fn suggestion<'a>(thread: &Thread, comment: &'a ReviewComment) -> Option<Suggest
 }
 
 fn is_applicable(thread: &Thread, comment: &ReviewComment) -> bool {
-    let is_open = thread.position.is_some() && !comment.is_pending && comment.applied_commit.is_none();
+    let is_open =
+        thread.position.is_some() && !comment.is_pending && comment.applied_commit.is_none();
     is_open && suggestion(thread, comment).is_some()
 }
 
@@ -59,13 +60,24 @@ pub(super) fn line_label(thread: &Thread) -> String {
 /// Renders the part of the diff that a thread quotes.
 pub(super) fn hunk(thread: &Thread) -> Markup {
     let (header, rows) = thread.hunk.split_once('\n').unwrap_or_default();
-    let first = |sign: char| header.split(sign).nth(1).and_then(|rest| rest.split(',').next()?.parse().ok());
+    let first = |sign: char| {
+        header
+            .split(sign)
+            .nth(1)
+            .and_then(|rest| rest.split(',').next()?.parse().ok())
+    };
     let mut numbers: [u32; 2] = [first('-').unwrap_or(1), first('+').unwrap_or(1)];
-    let rows = rows.split('\n').filter_map(|row| row.split_at_checked(1)).map(|(sign, text)| {
-        let own = [(sign != "+").then_some(numbers[0]), (sign != "-").then_some(numbers[1])];
-        numbers = [0, 1].map(|side| numbers[side] + u32::from(own[side].is_some()));
-        (own, Line::plain(text))
-    });
+    let rows = rows
+        .split('\n')
+        .filter_map(|row| row.split_at_checked(1))
+        .map(|(sign, text)| {
+            let own = [
+                (sign != "+").then_some(numbers[0]),
+                (sign != "-").then_some(numbers[1]),
+            ];
+            numbers = [0, 1].map(|side| numbers[side] + u32::from(own[side].is_some()));
+            (own, Line::plain(text))
+        });
     table(rows)
 }
 
@@ -87,14 +99,27 @@ fn table<'a>(rows: impl Iterator<Item = ([Option<u32>; 2], Line<'a>)>) -> Markup
 
 impl<'a> ThreadView<'a> {
     /// Loads the authors and renders the texts. `is_at_head` says that the threads' positions are current.
-    pub(super) async fn load(page: &'a PullPage, threads: &[&Thread], back: String, is_at_head: bool) -> Result<Self, PageError> {
-        let (tracker, viewer, repo, pull) = (&page.context.tracker, page.viewer(), page.repo(), &page.pull);
+    pub(super) async fn load(
+        page: &'a PullPage,
+        threads: &[&Thread],
+        back: String,
+        is_at_head: bool,
+    ) -> Result<Self, PageError> {
+        let (tracker, viewer, repo, pull) = (
+            &page.context.tracker,
+            page.viewer(),
+            page.repo(),
+            &page.pull,
+        );
         let permissions = Permissions::of(viewer, repo, pull);
         let (mut ids, mut sources, mut may_commit) = (Vec::new(), Vec::new(), false);
         for thread in threads {
             for comment in &thread.comments {
                 ids.push(comment.id);
-                sources.extend(suggestion(thread, comment).map_or([comment.body.as_str(), ""], |it| [it.before, it.after]));
+                sources.extend(
+                    suggestion(thread, comment)
+                        .map_or([comment.body.as_str(), ""], |it| [it.before, it.after]),
+                );
                 may_commit |= is_applicable(thread, comment);
             }
         }
@@ -102,15 +127,46 @@ impl<'a> ThreadView<'a> {
             && is_at_head
             && pull.is_open()
             && permissions.participant.is_some()
-            && page.pulls().head_branch(viewer, repo, pull).await?.writer.is_some();
-        let filled: Vec<&str> = sources.iter().copied().filter(|text| !text.trim().is_empty()).collect();
+            && page
+                .pulls()
+                .head_branch(viewer, repo, pull)
+                .await?
+                .writer
+                .is_some();
+        let filled: Vec<&str> = sources
+            .iter()
+            .copied()
+            .filter(|text| !text.trim().is_empty())
+            .collect();
         let mut rendered = tracker.render(viewer, repo, &filled).await?.into_iter();
-        let mut next = |source: &str| if source.trim().is_empty() { None } else { rendered.next() }.unwrap_or_default();
-        let texts = ids.into_iter().zip(sources.chunks(2)).map(|(id, pair)| (id, [next(pair[0]), next(pair[1])])).collect();
-        let authors: Vec<_> = threads.iter().flat_map(|thread| thread.accounts()).collect();
+        let mut next = |source: &str| {
+            if source.trim().is_empty() {
+                None
+            } else {
+                rendered.next()
+            }
+            .unwrap_or_default()
+        };
+        let texts = ids
+            .into_iter()
+            .zip(sources.chunks(2))
+            .map(|(id, pair)| (id, [next(pair[0]), next(pair[1])]))
+            .collect();
+        let authors: Vec<_> = threads
+            .iter()
+            .flat_map(|thread| thread.accounts())
+            .collect();
         let accounts = tracker.accounts(authors).await?;
         let has_batch = may_commit && !back.is_empty();
-        Ok(Self { page, back, permissions, has_batch, may_commit, accounts, texts })
+        Ok(Self {
+            page,
+            back,
+            permissions,
+            has_batch,
+            may_commit,
+            accounts,
+            texts,
+        })
     }
 
     pub(super) fn thread(&self, thread: &Thread, place: Place) -> Markup {
@@ -148,7 +204,10 @@ impl<'a> ThreadView<'a> {
     }
 
     fn form_url(&self, parameter: &str, id: CommentId) -> String {
-        self.page.url(&format!("/files/comment?{parameter}={id}&back={}", encode_query(&self.back)))
+        self.page.url(&format!(
+            "/files/comment?{parameter}={id}&back={}",
+            encode_query(&self.back)
+        ))
     }
 
     fn comment(&self, thread: &Thread, comment: &ReviewComment) -> Markup {
@@ -159,8 +218,14 @@ impl<'a> ThreadView<'a> {
                 .hidden("change", "delete_comment")
                 .hidden("id", comment.id)
                 .hidden("back", &self.back);
-            let edit = Button::link("Edit", self.form_url("edit", comment.id)).icon(icons::LuPencil).class("review-open");
-            Menu::icon_only(icons::LuEllipsis, "Actions").class("quiet small").right().item(edit).item(delete)
+            let edit = Button::link("Edit", self.form_url("edit", comment.id))
+                .icon(icons::LuPencil)
+                .class("review-open");
+            Menu::icon_only(icons::LuEllipsis, "Actions")
+                .class("quiet small")
+                .right()
+                .item(edit)
+                .item(delete)
         });
         let [before, after] = self.texts.get(&comment.id).cloned().unwrap_or_default();
         let card = CommentCard {
@@ -191,8 +256,12 @@ impl<'a> ThreadView<'a> {
             old.mark(old_marks);
             new.mark(new_marks);
         }
-        let removed = (first..).zip(old).map(|(number, line)| ([Some(number), None], line));
-        let added = (first..).zip(new).map(|(number, line)| ([None, Some(number)], line));
+        let removed = (first..)
+            .zip(old)
+            .map(|(number, line)| ([Some(number), None], line));
+        let added = (first..)
+            .zip(new)
+            .map(|(number, line)| ([None, Some(number)], line));
         html! {
             div.review-suggestion {
                 p.faint.small { "Suggested change" }

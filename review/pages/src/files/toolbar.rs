@@ -18,7 +18,11 @@ impl FilesTab<'_> {
         let option = |label: &str, name: &str, value: &str| {
             let others = address(self.page, &[name]);
             let separator = if others.contains('?') { '&' } else { '?' };
-            Button::link(label, self.page.url(&format!("{others}{separator}{name}={value}"))).small()
+            Button::link(
+                label,
+                self.page.url(&format!("{others}{separator}{name}={value}")),
+            )
+            .small()
         };
         let is_split = request.layout == Layout::Split;
         let viewed = files.iter().filter(|file| self.is_viewed(file)).count();
@@ -54,16 +58,26 @@ impl FilesTab<'_> {
 
     fn range_menu(&self) -> Menu {
         let (visitor, request) = (self.page.visitor(), &self.request);
-        let all = self.page.url(&address(self.page, &["since", "from", "to", "file", "page"]));
+        let all = self.page.url(&address(
+            self.page,
+            &["since", "from", "to", "file", "page"],
+        ));
         let is_all = request.since.is_none() && request.span == request.whole;
         let is_since_review = request.since.is_some() && visitor.query("from").is_none();
         let label = match request.since {
             _ if is_all => "All commits".to_owned(),
             _ if is_since_review => "Since your last review".to_owned(),
-            Some(since) => format!("{} … {}", short_id(&since.head), short_id(&request.span.head)),
+            Some(since) => format!(
+                "{} … {}",
+                short_id(&since.head),
+                short_id(&request.span.head)
+            ),
             None => format!("Up to {}", short_id(&request.span.head)),
         };
-        let since = format!("{all}{}since=review", if all.contains('?') { '&' } else { '?' });
+        let since = format!(
+            "{all}{}since=review",
+            if all.contains('?') { '&' } else { '?' }
+        );
         let select = |name: &str, label: &str, default: &str, chosen: Option<ObjectId>| {
             html! {
                 label { (label)
@@ -89,13 +103,16 @@ impl FilesTab<'_> {
         Menu::new(label)
             .class("small")
             .item(Link::new("All commits", all).current(is_all))
-            .links(self.has_reviewed.then(|| Link::new("Changes since your last review", since).current(is_since_review)))
+            .links(self.has_reviewed.then(|| {
+                Link::new("Changes since your last review", since).current(is_since_review)
+            }))
             .divider()
             .item(form)
     }
 
     fn batch_dialog(&self) -> Markup {
-        let message = Field::text("message", "Commit message").placeholder("Apply suggestions from code review");
+        let message = Field::text("message", "Commit message")
+            .placeholder("Apply suggestions from code review");
         html! {
             button.button.small.review-batch type="button" popovertarget="review-batch-dialog" { "Commit suggestions" }
             dialog #review-batch-dialog popover aria-label="Commit suggestions" {
@@ -115,7 +132,9 @@ impl FilesTab<'_> {
         let (page, pending) = (self.page, self.pending.as_ref());
         let count = pending.map_or(0, |pending| pending.comment_count);
         let form = ReviewForm {
-            body: pending.map(|pending| pending.body.clone()).unwrap_or_default(),
+            body: pending
+                .map(|pending| pending.body.clone())
+                .unwrap_or_default(),
             verdict: String::new(),
             commit: self.request.span.head.to_string(),
             base: self.request.span.base.to_string(),

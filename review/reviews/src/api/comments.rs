@@ -59,40 +59,91 @@ pub(super) struct AppliedSuggestions {
 impl CreatePullReviewComment {
     pub(super) fn parse(self) -> Result<NewComment, ApiError> {
         if self.commit_id.is_some() {
-            return Err(ApiError::invalid("`commit_id` belongs to the review, not to its comments"));
+            return Err(ApiError::invalid(
+                "`commit_id` belongs to the review, not to its comments",
+            ));
         }
         let given = |line: Option<u32>| line.filter(|line| *line > 0);
         let lines = |side, end_line| {
-            let (path, start_line) = (self.path.unwrap_or_default(), given(self.start_line).unwrap_or(end_line));
-            Target::Lines(side, Position { path, start_line, end_line })
+            let (path, start_line) = (
+                self.path.unwrap_or_default(),
+                given(self.start_line).unwrap_or(end_line),
+            );
+            Target::Lines(
+                side,
+                Position {
+                    path,
+                    start_line,
+                    end_line,
+                },
+            )
         };
-        let target = match (given(self.new_position), given(self.old_position), self.in_reply_to) {
+        let target = match (
+            given(self.new_position),
+            given(self.old_position),
+            self.in_reply_to,
+        ) {
             (Some(line), None, None) => lines(Side::New, line),
             (None, Some(line), None) => lines(Side::Old, line),
             (None, None, Some(id)) => Target::Reply(CommentId(id)),
-            _ => return Err(ApiError::invalid("a comment needs exactly one of `new_position`, `old_position` and `in_reply_to`")),
+            _ => {
+                return Err(ApiError::invalid(
+                    "a comment needs exactly one of `new_position`, `old_position` and `in_reply_to`",
+                ));
+            }
         };
-        Ok(NewComment { target, body: self.body })
+        Ok(NewComment {
+            target,
+            body: self.body,
+        })
     }
 }
 
 impl Context {
     async fn comment_model(&self, id: CommentId) -> Result<Json<PullReviewComment>, ApiError> {
-        let Self { reviews, viewer, repo, pull, base, .. } = self;
+        let Self {
+            reviews,
+            viewer,
+            repo,
+            pull,
+            base,
+            ..
+        } = self;
         let (thread, _) = reviews.comment(viewer, repo, pull, id).await?;
-        let mut models = reviews.models_of_threads(repo, pull, vec![thread], |it| it.id == id, base).await?;
+        let mut models = reviews
+            .models_of_threads(repo, pull, vec![thread], |it| it.id == id, base)
+            .await?;
         models.pop().map(Json).ok_or_else(ApiError::not_found)
     }
 
-    async fn publish(&self, comment: NewComment, commit: Option<String>) -> Result<Created, ApiError> {
-        let input = ReviewInput { commit: parse_commit(commit)?, comments: vec![comment], ..ReviewInput::default() };
-        let (_, mut ids) = self.reviews.publish(&self.viewer, &self.repo, &self.pull, input).await?;
+    async fn publish(
+        &self,
+        comment: NewComment,
+        commit: Option<String>,
+    ) -> Result<Created, ApiError> {
+        let input = ReviewInput {
+            commit: parse_commit(commit)?,
+            comments: vec![comment],
+            ..ReviewInput::default()
+        };
+        let (_, mut ids) = self
+            .reviews
+            .publish(&self.viewer, &self.repo, &self.pull, input)
+            .await?;
         let id = ids.pop().ok_or_else(ApiError::not_found)?;
         Ok((StatusCode::CREATED, self.comment_model(id).await?))
     }
 
     async fn resolve(&self, is_resolved: bool) -> Result<StatusCode, ApiError> {
-        self.reviews.resolve(&self.viewer, &self.repo, &self.pull, CommentId(self.id), is_resolved).await?;
+        self.reviews
+            .resolve(
+                &self.viewer,
+                &self.repo,
+                &self.pull,
+                CommentId(self.id),
+                is_resolved,
+            )
+            .await?;
         Ok(StatusCode::NO_CONTENT)
     }
 }
@@ -106,8 +157,18 @@ impl Context {
     responses((status = 200, body = [PullReviewComment])),
 )]
 pub(super) async fn of_review(context: Context) -> Result<Json<Vec<PullReviewComment>>, ApiError> {
-    let Context { reviews, repo, pull, base, .. } = &context;
-    Ok(Json(reviews.comment_models(repo, pull, &context.review().await?, base).await?))
+    let Context {
+        reviews,
+        repo,
+        pull,
+        base,
+        ..
+    } = &context;
+    Ok(Json(
+        reviews
+            .comment_models(repo, pull, &context.review().await?, base)
+            .await?,
+    ))
 }
 
 /// Lists the inline comments of a pull request, thread by thread.
@@ -120,12 +181,30 @@ pub(super) async fn of_review(context: Context) -> Result<Json<Vec<PullReviewCom
     responses((status = 200, body = [PullReviewComment])),
 )]
 pub(super) async fn list(context: Context, paging: Paging) -> Result<Response, ApiError> {
-    let Context { reviews, viewer, repo, pull, base, .. } = &context;
+    let Context {
+        reviews,
+        viewer,
+        repo,
+        pull,
+        base,
+        ..
+    } = &context;
     let threads = reviews.load_threads(pull, viewer.account(), None).await?;
-    let (ids, total) = paging.cut(threads.iter().flat_map(|it| &it.comments).map(|it| it.id).collect());
+    let (ids, total) = paging.cut(
+        threads
+            .iter()
+            .flat_map(|it| &it.comments)
+            .map(|it| it.id)
+            .collect(),
+    );
     let ids: HashSet<CommentId> = ids.into_iter().collect();
     let is_chosen = |comment: &ReviewComment| ids.contains(&comment.id);
-    Ok(paging.respond(&reviews.models_of_threads(repo, pull, threads, is_chosen, base).await?, total))
+    Ok(paging.respond(
+        &reviews
+            .models_of_threads(repo, pull, threads, is_chosen, base)
+            .await?,
+        total,
+    ))
 }
 
 /// Publishes a single comment.
@@ -137,7 +216,10 @@ pub(super) async fn list(context: Context, paging: Paging) -> Result<Response, A
     request_body = CreatePullReviewComment,
     responses((status = 201, body = PullReviewComment)),
 )]
-pub(super) async fn create(context: Context, Body(mut comment): Body<CreatePullReviewComment, REQUEST_BYTES>) -> Result<Created, ApiError> {
+pub(super) async fn create(
+    context: Context,
+    Body(mut comment): Body<CreatePullReviewComment, REQUEST_BYTES>,
+) -> Result<Created, ApiError> {
     let commit = comment.commit_id.take();
     context.publish(comment.parse()?, commit).await
 }
@@ -151,9 +233,20 @@ pub(super) async fn create(context: Context, Body(mut comment): Body<CreatePullR
     request_body = CreatePullReviewCommentReplyOptions,
     responses((status = 201, body = PullReviewComment)),
 )]
-pub(super) async fn reply(context: Context, Body(options): Body<CreatePullReviewCommentReplyOptions, REQUEST_BYTES>) -> Result<Created, ApiError> {
+pub(super) async fn reply(
+    context: Context,
+    Body(options): Body<CreatePullReviewCommentReplyOptions, REQUEST_BYTES>,
+) -> Result<Created, ApiError> {
     let target = Target::Reply(CommentId(context.id));
-    context.publish(NewComment { target, body: options.body }, None).await
+    context
+        .publish(
+            NewComment {
+                target,
+                body: options.body,
+            },
+            None,
+        )
+        .await
 }
 
 /// Returns an inline comment.
@@ -177,9 +270,21 @@ pub(super) async fn get(context: Context) -> Result<Json<PullReviewComment>, Api
     request_body = CreatePullReviewCommentReplyOptions,
     responses((status = 200, body = PullReviewComment)),
 )]
-pub(super) async fn edit(context: Context, Body(options): Body<CreatePullReviewCommentReplyOptions, REQUEST_BYTES>) -> Result<Json<PullReviewComment>, ApiError> {
-    let Context { reviews, viewer, repo, pull, id, .. } = &context;
-    reviews.edit_comment(viewer, repo, pull, CommentId(*id), &options.body).await?;
+pub(super) async fn edit(
+    context: Context,
+    Body(options): Body<CreatePullReviewCommentReplyOptions, REQUEST_BYTES>,
+) -> Result<Json<PullReviewComment>, ApiError> {
+    let Context {
+        reviews,
+        viewer,
+        repo,
+        pull,
+        id,
+        ..
+    } = &context;
+    reviews
+        .edit_comment(viewer, repo, pull, CommentId(*id), &options.body)
+        .await?;
     context.comment_model(CommentId(*id)).await
 }
 
@@ -192,8 +297,17 @@ pub(super) async fn edit(context: Context, Body(options): Body<CreatePullReviewC
     responses((status = 204, description = "Deleted")),
 )]
 pub(super) async fn delete(context: Context) -> Result<StatusCode, ApiError> {
-    let Context { reviews, viewer, repo, pull, id, .. } = &context;
-    reviews.delete_comment(viewer, repo, pull, CommentId(*id)).await?;
+    let Context {
+        reviews,
+        viewer,
+        repo,
+        pull,
+        id,
+        ..
+    } = &context;
+    reviews
+        .delete_comment(viewer, repo, pull, CommentId(*id))
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -230,9 +344,31 @@ pub(super) async fn unresolve(context: Context) -> Result<StatusCode, ApiError> 
     request_body = ApplySuggestionsOptions,
     responses((status = 201, body = AppliedSuggestions), (status = 409, description = "Outdated or overlapping")),
 )]
-pub(super) async fn apply_suggestions(context: Context, Body(options): Body<ApplySuggestionsOptions>) -> Result<(StatusCode, Json<AppliedSuggestions>), ApiError> {
-    let Context { reviews, viewer, repo, pull, .. } = &context;
+pub(super) async fn apply_suggestions(
+    context: Context,
+    Body(options): Body<ApplySuggestionsOptions>,
+) -> Result<(StatusCode, Json<AppliedSuggestions>), ApiError> {
+    let Context {
+        reviews,
+        viewer,
+        repo,
+        pull,
+        ..
+    } = &context;
     let ids: Vec<_> = options.comments.into_iter().map(CommentId).collect();
-    let commit = reviews.apply_suggestions(viewer, repo, pull, &ids, &options.message.unwrap_or_default()).await?;
-    Ok((StatusCode::CREATED, Json(AppliedSuggestions { commit_id: commit.to_string() })))
+    let commit = reviews
+        .apply_suggestions(
+            viewer,
+            repo,
+            pull,
+            &ids,
+            &options.message.unwrap_or_default(),
+        )
+        .await?;
+    Ok((
+        StatusCode::CREATED,
+        Json(AppliedSuggestions {
+            commit_id: commit.to_string(),
+        }),
+    ))
 }

@@ -58,28 +58,51 @@ struct Parameters {
 impl FromRequestParts<Arc<AppState>> for Context {
     type Rejection = ApiError;
 
-    async fn from_request_parts(parts: &mut Parts, state: &Arc<AppState>) -> Result<Self, ApiError> {
-        let repo = Repo::<Read, PullsUnit>::from_request_parts(parts, state).await?.into_inner();
+    async fn from_request_parts(
+        parts: &mut Parts,
+        state: &Arc<AppState>,
+    ) -> Result<Self, ApiError> {
+        let repo = Repo::<Read, PullsUnit>::from_request_parts(parts, state)
+            .await?
+            .into_inner();
         let viewer: Viewer = parts.extensions.get().cloned().unwrap_or(Viewer::Anonymous);
         if !parts.method.is_safe() {
             authorize_participant(&viewer, &repo, Kind::Pull)?;
         }
-        let mut reviews: Reviews = parts.extensions.get().cloned().ok_or_else(ApiError::not_found)?;
+        let mut reviews: Reviews = parts
+            .extensions
+            .get()
+            .cloned()
+            .ok_or_else(ApiError::not_found)?;
         let base = BaseUrl::from_parts(parts);
-        reviews.pulls.tracker = reviews.pulls.tracker.clone().with_base(&base);
+        reviews.pulls.tracker = reviews.pulls.tracker.with_base(&base);
         let Parameters { index, id } = path_parameters(parts).await?;
-        let id = id.map_or(Ok(0), |id| id.parse()).map_err(|_| ApiError::not_found())?;
+        let id = id
+            .map_or(Ok(0), |id| id.parse())
+            .map_err(|_| ApiError::not_found())?;
         let number = match index {
             Some(index) => index.parse().map_err(|_| ApiError::not_found())?,
             None => reviews.pull_of_comment(&repo, CommentId(id)).await?,
         };
         let pull = Box::pin(reviews.pulls.get(&viewer, &repo, number)).await?;
-        Ok(Self { reviews, viewer, repo, pull, base, id })
+        Ok(Self {
+            reviews,
+            viewer,
+            repo,
+            pull,
+            base,
+            id,
+        })
     }
 }
 
 /// Parses the field `commit_id`, which clients leave empty for the head.
 fn parse_commit(text: Option<String>) -> Result<Option<ObjectId>, ReviewError> {
-    let parsed = text.filter(|text| !text.is_empty()).map(|text| text.parse()).transpose();
-    parsed.map_err(|_| ReviewError::invalid("commit_id", "`commit_id` must be the full id of a commit"))
+    let parsed = text
+        .filter(|text| !text.is_empty())
+        .map(|text| text.parse())
+        .transpose();
+    parsed.map_err(|_| {
+        ReviewError::invalid("commit_id", "`commit_id` must be the full id of a commit")
+    })
 }

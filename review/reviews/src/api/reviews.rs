@@ -55,34 +55,61 @@ pub(super) struct ViewedFile {
 }
 
 fn parse_event(event: Option<&str>) -> Result<Option<Verdict>, ApiError> {
-    Ok(match event.unwrap_or_default().to_ascii_uppercase().as_str() {
-        "" | "PENDING" => None,
-        "APPROVED" | "APPROVE" => Some(Verdict::Approved),
-        "REQUEST_CHANGES" => Some(Verdict::ChangesRequested),
-        "COMMENT" => Some(Verdict::Commented),
-        _ => return Err(ApiError::invalid("`event` must be APPROVED, REQUEST_CHANGES, COMMENT or PENDING")),
-    })
+    Ok(
+        match event.unwrap_or_default().to_ascii_uppercase().as_str() {
+            "" | "PENDING" => None,
+            "APPROVED" | "APPROVE" => Some(Verdict::Approved),
+            "REQUEST_CHANGES" => Some(Verdict::ChangesRequested),
+            "COMMENT" => Some(Verdict::Commented),
+            _ => {
+                return Err(ApiError::invalid(
+                    "`event` must be APPROVED, REQUEST_CHANGES, COMMENT or PENDING",
+                ));
+            }
+        },
+    )
 }
 
 impl Context {
     pub(super) async fn review(&self) -> Result<Review, ApiError> {
-        Ok(self.reviews.get(&self.viewer, &self.repo, &self.pull, ReviewId(self.id)).await?)
+        Ok(self
+            .reviews
+            .get(&self.viewer, &self.repo, &self.pull, ReviewId(self.id))
+            .await?)
     }
 
     async fn model(&self, review: Review) -> Result<Json<PullReview>, ApiError> {
-        let mut models = self.reviews.models(&self.repo, &self.pull, vec![review], &self.base).await?;
+        let mut models = self
+            .reviews
+            .models(&self.repo, &self.pull, vec![review], &self.base)
+            .await?;
         models.pop().map(Json).ok_or_else(ApiError::not_found)
     }
 
     async fn save(&self, input: ReviewInput) -> Result<Json<PullReview>, ApiError> {
-        let (review, _) = self.reviews.save(&self.viewer, &self.repo, &self.pull, input).await?;
+        let (review, _) = self
+            .reviews
+            .save(&self.viewer, &self.repo, &self.pull, input)
+            .await?;
         self.model(review).await
     }
 
-    async fn set_dismissed(&self, is_dismissed: bool, options: DismissPullReviewOptions) -> Result<Json<PullReview>, ApiError> {
-        let (message, priors) = (options.message.unwrap_or_default(), options.priors.unwrap_or_default());
+    async fn set_dismissed(
+        &self,
+        is_dismissed: bool,
+        options: DismissPullReviewOptions,
+    ) -> Result<Json<PullReview>, ApiError> {
+        let (message, priors) = (
+            options.message.unwrap_or_default(),
+            options.priors.unwrap_or_default(),
+        );
         let scope = (&self.viewer, &self.repo, &self.pull);
-        self.model(self.reviews.set_dismissed(scope, ReviewId(self.id), is_dismissed, &message, priors).await?).await
+        self.model(
+            self.reviews
+                .set_dismissed(scope, ReviewId(self.id), is_dismissed, &message, priors)
+                .await?,
+        )
+        .await
     }
 }
 
@@ -96,9 +123,19 @@ impl Context {
     responses((status = 200, body = [PullReview])),
 )]
 pub(super) async fn list(context: Context, paging: Paging) -> Result<Response, ApiError> {
-    let Context { reviews, viewer, repo, pull, base, .. } = &context;
+    let Context {
+        reviews,
+        viewer,
+        repo,
+        pull,
+        base,
+        ..
+    } = &context;
     let page = reviews.list(viewer, repo, pull, paging.slice()).await?;
-    Ok(paging.respond(&reviews.models(repo, pull, page.items, base).await?, page.total))
+    Ok(paging.respond(
+        &reviews.models(repo, pull, page.items, base).await?,
+        page.total,
+    ))
 }
 
 /// Writes a review. It continues the caller's pending review, if there is one.
@@ -110,8 +147,15 @@ pub(super) async fn list(context: Context, paging: Paging) -> Result<Response, A
     request_body = CreatePullReviewOptions,
     responses((status = 200, body = PullReview)),
 )]
-pub(super) async fn create(context: Context, Body(options): Body<CreatePullReviewOptions, REQUEST_BYTES>) -> Result<Json<PullReview>, ApiError> {
-    let comments = options.comments.into_iter().flatten().map(CreatePullReviewComment::parse);
+pub(super) async fn create(
+    context: Context,
+    Body(options): Body<CreatePullReviewOptions, REQUEST_BYTES>,
+) -> Result<Json<PullReview>, ApiError> {
+    let comments = options
+        .comments
+        .into_iter()
+        .flatten()
+        .map(CreatePullReviewComment::parse);
     let input = ReviewInput {
         verdict: parse_event(options.event.as_deref())?,
         body: options.body.filter(|body| !body.is_empty()),
@@ -143,7 +187,10 @@ pub(super) async fn get(context: Context) -> Result<Json<PullReview>, ApiError> 
     request_body = SubmitPullReviewOptions,
     responses((status = 200, body = PullReview)),
 )]
-pub(super) async fn submit(context: Context, Body(options): Body<SubmitPullReviewOptions, REQUEST_BYTES>) -> Result<Json<PullReview>, ApiError> {
+pub(super) async fn submit(
+    context: Context,
+    Body(options): Body<SubmitPullReviewOptions, REQUEST_BYTES>,
+) -> Result<Json<PullReview>, ApiError> {
     let review = context.review().await?;
     if review.verdict.is_some() {
         return Err(ApiError::invalid("this review is already submitted"));
@@ -169,7 +216,14 @@ pub(super) async fn submit(context: Context, Body(options): Body<SubmitPullRevie
     responses((status = 204, description = "Deleted")),
 )]
 pub(super) async fn delete(context: Context) -> Result<StatusCode, ApiError> {
-    let Context { reviews, viewer, repo, pull, id, .. } = &context;
+    let Context {
+        reviews,
+        viewer,
+        repo,
+        pull,
+        id,
+        ..
+    } = &context;
     reviews.delete(viewer, repo, pull, ReviewId(*id)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -183,7 +237,10 @@ pub(super) async fn delete(context: Context) -> Result<StatusCode, ApiError> {
     request_body = DismissPullReviewOptions,
     responses((status = 200, body = PullReview)),
 )]
-pub(super) async fn dismiss(context: Context, Body(options): Body<DismissPullReviewOptions>) -> Result<Json<PullReview>, ApiError> {
+pub(super) async fn dismiss(
+    context: Context,
+    Body(options): Body<DismissPullReviewOptions>,
+) -> Result<Json<PullReview>, ApiError> {
     context.set_dismissed(true, options).await
 }
 
@@ -196,7 +253,10 @@ pub(super) async fn dismiss(context: Context, Body(options): Body<DismissPullRev
     request_body = Option<DismissPullReviewOptions>,
     responses((status = 200, body = PullReview)),
 )]
-pub(super) async fn undismiss(context: Context, Body(options): Body<DismissPullReviewOptions>) -> Result<Json<PullReview>, ApiError> {
+pub(super) async fn undismiss(
+    context: Context,
+    Body(options): Body<DismissPullReviewOptions>,
+) -> Result<Json<PullReview>, ApiError> {
     context.set_dismissed(false, options).await
 }
 
@@ -210,7 +270,13 @@ pub(super) async fn undismiss(context: Context, Body(options): Body<DismissPullR
     responses((status = 200, body = [ViewedFile])),
 )]
 pub(super) async fn viewed_files(context: Context, paging: Paging) -> Result<Response, ApiError> {
-    let Context { reviews, viewer, repo, pull, .. } = &context;
+    let Context {
+        reviews,
+        viewer,
+        repo,
+        pull,
+        ..
+    } = &context;
     let (files, total) = paging.cut(reviews.file_versions(repo, Span::of(pull)).await?);
     let marks = reviews.viewed_files(viewer, pull).await?;
     let model = |(path, version): (String, String)| ViewedFile {
@@ -230,9 +296,20 @@ pub(super) async fn viewed_files(context: Context, paging: Paging) -> Result<Res
     request_body = ViewedFile,
     responses((status = 204, description = "Saved")),
 )]
-pub(super) async fn set_viewed(context: Context, Body(file): Body<ViewedFile>) -> Result<StatusCode, ApiError> {
-    let Context { reviews, viewer, repo, pull, .. } = &context;
+pub(super) async fn set_viewed(
+    context: Context,
+    Body(file): Body<ViewedFile>,
+) -> Result<StatusCode, ApiError> {
+    let Context {
+        reviews,
+        viewer,
+        repo,
+        pull,
+        ..
+    } = &context;
     let commit = parse_commit(file.commit_id)?;
-    reviews.set_viewed(viewer, repo, pull, (&file.path, commit), file.viewed).await?;
+    reviews
+        .set_viewed(viewer, repo, pull, (&file.path, commit), file.viewed)
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }

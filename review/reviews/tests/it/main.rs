@@ -48,39 +48,67 @@ impl Harness {
             let tracker = Tracker::new(state);
             let pulls = Pulls::new(&tracker);
             let reviews = shared.get_or_init(|| Reviews::new(&pulls)).clone();
-            vec![Box::new(CodeModule), Box::new(tracker), Box::new(pulls), Box::new(reviews)]
+            vec![
+                Box::new(CodeModule),
+                Box::new(tracker),
+                Box::new(pulls),
+                Box::new(reviews),
+            ]
         });
         let project = Project::create(builder.start().await).await;
         project.commit("main", &[("a.txt", &lines(&[]))]).await;
-        project.commit("topic", &[("a.txt", &lines(&[(10, "ten")]))]).await;
+        project
+            .commit("topic", &[("a.txt", &lines(&[(10, "ten")]))])
+            .await;
         project.open("bob", "topic").await;
-        Self { project, reviews: service.get().unwrap().clone() }
+        Self {
+            project,
+            reviews: service.get().unwrap().clone(),
+        }
     }
 
     async fn review(&self, user: &str, options: Value) -> Value {
-        self.send(user, "POST /pulls/1/reviews", options, 200).await.json()
+        self.send(user, "POST /pulls/1/reviews", options, 200)
+            .await
+            .json()
     }
 
     /// Publishes alice's comment on new lines, and returns its id.
     async fn comment(&self, path: &str, [start, end]: [u32; 2], body: &str) -> Value {
         let comment = json!({"path": path, "start_line": start, "new_position": end, "body": body});
-        self.send("alice", "POST /pulls/1/comments", comment, 201).await.json()["id"].clone()
+        self.send("alice", "POST /pulls/1/comments", comment, 201)
+            .await
+            .json()["id"]
+            .clone()
     }
 
     /// Lists fields of the items that a user gets at a path, as `a:b a:b`.
     async fn listed(&self, user: &str, path: &str, fields: &[&str]) -> String {
         let items = self.call(user, &format!("GET {path}"), 200).await.json();
         let item = |item: &Value| {
-            let texts = fields.iter().map(|field| item[field].to_string().trim_matches('"').to_owned());
+            let texts = fields
+                .iter()
+                .map(|field| item[field].to_string().trim_matches('"').to_owned());
             texts.collect::<Vec<_>>().join(":")
         };
-        items.as_array().unwrap().iter().map(item).collect::<Vec<_>>().join(" ")
+        items
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(item)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     /// Returns the summary of pull request 1 without waiting for any job.
     async fn summary(&self) -> ReviewSummary {
         let repository = self.repository().await;
-        let pull = self.reviews.pulls.get(&domain::Viewer::Anonymous, &repository, 1).await.unwrap();
+        let pull = self
+            .reviews
+            .pulls
+            .get(&domain::Viewer::Anonymous, &repository, 1)
+            .await
+            .unwrap();
         self.reviews.summary(&repository, &pull).await.unwrap()
     }
 
