@@ -7,6 +7,8 @@ mod issues;
 mod privacy;
 mod triage;
 
+use frontend_home::ActivityModule;
+use frontend_orgs::OrgsModule;
 use platform_testkit::script::Script;
 use platform_testkit::{TestForge, manual_clock};
 use runtime::ManualClock;
@@ -19,6 +21,8 @@ async fn start_with_clock() -> (Script, ManualClock) {
     let builder = TestForge::builder().runtime(runtime).modules(|state| {
         let tracker = Tracker::new(state);
         vec![
+            Box::new(OrgsModule::new(state)),
+            Box::new(ActivityModule::new(state)),
             Box::new(tracker.clone()),
             Box::new(IssueApiModule::new(&tracker)),
         ]

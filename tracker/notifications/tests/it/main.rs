@@ -7,6 +7,8 @@ mod inbox;
 mod mail;
 
 use frontend_core::config::Config;
+use frontend_home::ActivityModule;
+use frontend_orgs::OrgsModule;
 use platform_db::sql;
 use platform_testkit::script::Script;
 use platform_testkit::{TestForge, manual_clock};
@@ -24,7 +26,13 @@ async fn start_with(change: impl FnOnce(&mut Config)) -> (Script, ManualClock) {
             IssueApiModule::new(&tracker),
             NotificationsModule::new(&tracker),
         );
-        vec![Box::new(tracker), Box::new(api), Box::new(notifications)]
+        vec![
+            Box::new(OrgsModule::new(state)),
+            Box::new(ActivityModule::new(state)),
+            Box::new(tracker),
+            Box::new(api),
+            Box::new(notifications),
+        ]
     });
     let mut script = Script::new(builder.start_with(change).await);
     for name in ["alice", "bob", "carol"] {
