@@ -199,12 +199,23 @@ async fn clients_write_mirrored_refs_but_not_those_of_a_pull_request() {
         "HEAD:refs/pull/12/merge",
     ])
     .await;
-    let pushed = run(&h.work, &["push", &h.url("alice"), "HEAD:refs/heads/a+b"]).await;
+    let pushed = run(
+        &h.work,
+        &["push", "--progress", &h.url("alice"), "HEAD:refs/heads/a+b"],
+    )
+    .await;
     let hint = format!(
         "http://{}/alice/project/pulls/new?head=a%2Bb",
         h.forge.address
     );
     assert!(String::from_utf8_lossy(&pushed.stderr).contains(&hint));
+    for page in ["branches", "compare/main...a+b"] {
+        let html = h.forge.get(&format!("/alice/project/{page}")).await.text();
+        assert!(
+            html.contains("/alice/project/pulls/new?base=main&amp;head=a%2Bb"),
+            "{page}"
+        );
+    }
     assert_eq!(h.open("bob", "a+b").await, 13);
 
     // A fork keeps the mirrored refs, and loses those of pull requests.
