@@ -1,4 +1,5 @@
 use std::fs;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,6 +34,8 @@ pub(super) struct Field {
     pub(super) cluster: Cluster,
     /// Nothing where this process may not make one.
     pub(super) network: Option<Network>,
+    /// The address at which the cluster reaches its clients.
+    pub(super) client_address: Ipv4Addr,
     /// For each node.
     pub(super) shims: Vec<Shim>,
     /// The region of each host, in their order; none if there are no regions.
@@ -53,6 +56,8 @@ pub(super) struct Needs {
     pub(super) hibernate_after: Option<Duration>,
     /// The settings of the image workload: collection every few seconds.
     pub(super) images: bool,
+    /// The setting of the merge workload: webhooks may go to the clients' address.
+    pub(super) merges: bool,
 }
 
 impl Field {
@@ -86,11 +91,17 @@ impl Field {
             variables: variables(nodes, frontends, needs, &regions),
             ..Layout::default()
         };
+        let mut client_address = Ipv4Addr::LOCALHOST;
         if let Some(network) = &network {
+            client_address = network.host(nodes + frontends)?.address();
             for number in 0..nodes + frontends {
                 layout.hosts.push(Arc::clone(network.host(number)?));
             }
             network.host(nodes + frontends)?.enter()?;
+        }
+        for own in layout.variables[nodes..].iter_mut().filter(|_| needs.merges) {
+            let allowed = format!("{client_address}/32");
+            own.push(("DEVFLOW_OUTBOUND__ALLOW".to_owned(), allowed));
         }
         let shims = match needs.shims {
             true => prepare_shims(directory, &mut layout.variables[..nodes])?,
@@ -108,6 +119,7 @@ impl Field {
         let field = Self {
             cluster: Cluster::start_as(directory, nodes, frontends, layout)?,
             network,
+            client_address,
             shims,
             regions,
         };

@@ -18,16 +18,20 @@
 //! | `images` | every acknowledged image that was not deleted is pulled whole through every frontend; deleted ones are absent |
 //! | `manifests` | no manifest was ever visible with a missing or wrong blob |
 //! | `collection` | unreferenced blobs (layers and parts of uploads) were removed, and the nodes completed a collection |
+//! | `merges` | every acknowledged merge is on the base branch exactly once, and pull requests agree with the branch |
+//! | `webhooks` | the opening and the merge of every pull request were delivered, and no merge that did not happen |
 //! | `progress`, `survivors` | writes went on while a region was lost, and every call through a frontend elsewhere was answered |
 //! | `liveness` | in the end every register is read, and new ones are written, through every frontend |
 //! | `replicas` | all replicas of a group have one state hash at one index, and no node lacks a chunk |
 //! | `content` | every node that placement names holds every chunk, intact |
 //! | `faults` | every fault could be mended, and no process ended by itself |
 
+mod background;
 mod bug;
 mod field;
 mod foreign;
 mod images;
+mod merges;
 mod nemesis;
 mod options;
 mod page;

@@ -10,6 +10,7 @@ use super::bug::STALE_FOR;
 use super::field::{Field, NODES, Needs};
 use super::foreign::{self, Foreign};
 use super::images::Images;
+use super::merges::Merges;
 use super::nemesis::{self, KINDS, Kind};
 use super::schedule::{self, Hand};
 use super::trial::Trial;
@@ -85,20 +86,16 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
             held: Arc::new(Mutex::default()),
         });
     }
-    let names: Vec<&str> = kinds.iter().map(|kind| kind.name).collect();
-    println!(
-        "{} nodes, {} frontends; seed {}; faults: {}",
-        field.cluster.nodes.len(),
-        field.cluster.frontends.len(),
-        options.seed,
-        names.join(", ")
-    );
+    announce(&field.cluster, options.seed, &kinds);
     let clients = field.clients()?;
     let loses_regions = kinds.iter().any(|kind| kind.name == REGION);
-    let images = needs
-        .images
-        .then(|| Images::connect(doors.clone()))
-        .transpose()?;
+    let workloads = match needs.images && needs.merges {
+        true => Some((
+            Images::connect(doors.clone())?,
+            Merges::connect(doors.clone(), field.client_address)?,
+        )),
+        false => None,
+    };
     let mut hand = Hand::Field(&mut field, kinds);
     let run_trial = || {
         Trial::run(options, place.path(), doors, clients, |recorder| {
@@ -109,8 +106,8 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
             schedule::run(&mut hand, recorder, options.length, options.seed)
         })
     };
-    let mut trial = match &images {
-        Some(images) => images.run_during(run_trial),
+    let mut trial = match &workloads {
+        Some((images, merges)) => images.run_during(|| merges.run_during(run_trial)),
         None => run_trial(),
     }?;
     let report = &mut trial.report;
@@ -124,10 +121,10 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
         true => PATIENCE,
         false => NO_PATIENCE,
     };
-    if let Some(images) = &images {
-        report
-            .verdicts
-            .extend(images.judge(&field.cluster.operator(), patience));
+    if let Some((images, merges)) = &workloads {
+        let operator = field.cluster.operator();
+        report.verdicts.extend(images.judge(&operator, patience));
+        report.verdicts.extend(merges.judge(patience));
     }
     let settled = Verdict::of("replicas", field.settle(patience));
     report.verdicts.push(settled);
@@ -137,11 +134,23 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     trial.finish()
 }
 
-/// Returns the requirements of the faults and of the image workload.
+/// Prints what the run consists of.
+fn announce(cluster: &Cluster, seed: u64, kinds: &[Kind]) {
+    let names: Vec<&str> = kinds.iter().map(|kind| kind.name).collect();
+    println!(
+        "{} nodes, {} frontends; seed {seed}; faults: {}",
+        cluster.nodes.len(),
+        cluster.frontends.len(),
+        names.join(", ")
+    );
+}
+
+/// Returns the requirements of the faults and of the image and merge workloads.
 fn combine_needs(options: &Options, kinds: &[Kind]) -> Needs {
     // A planted bug is aimed at the other checkers.
     let base = Needs {
         images: options.bug.is_none(),
+        merges: options.bug.is_none(),
         ..Needs::default()
     };
     kinds.iter().fold(base, |all, kind| all.and(kind.needs))

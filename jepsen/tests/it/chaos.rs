@@ -34,7 +34,7 @@ pub(crate) fn judge_seed(seed: u64, faults: &[&str], length: Duration, bug: Opti
 fn promises_are_kept_while_processes_are_killed() {
     let report = judge(&["kill"], Duration::from_secs(8), None);
     assert!(report.is_kept());
-    for checker in ["images", "manifests", "collection"] {
+    for checker in ["images", "manifests", "collection", "merges", "webhooks"] {
         assert!(report.verdict(checker).is_some(), "{checker}");
     }
 }

@@ -2,13 +2,13 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use rand::Rng;
-use serde_json::json;
 
 use super::image::{Image, MANIFEST_TYPE, digest};
+use crate::chaos::background::{require, use_token};
 use crate::chaos::workload::{Answer, Door, Request};
-use crate::harness::{ADMINISTRATOR, Http};
+use crate::harness::ADMINISTRATOR;
 
 const BYTES: &str = "Content-Type: application/octet-stream";
 
@@ -32,16 +32,9 @@ pub(super) enum Pull {
 }
 
 impl Client {
-    /// Creates an access token, which spares the frontends a password hash per request.
+    /// Creates a client with an access token of its own.
     pub(super) fn connect(mut frontends: Vec<Door>) -> anyhow::Result<Self> {
-        let http = Http::new(&frontends.first().context("no frontend")?.base);
-        let body = json!({"name": "images", "scopes": ["write:package", "write:user"]});
-        let path = format!("/api/v1/users/{ADMINISTRATOR}/tokens");
-        let created = http.call("POST", &path, Some(&body))?;
-        let token = created["sha1"].as_str().context("no token was returned")?;
-        for frontend in &mut frontends {
-            frontend.credentials = format!("{ADMINISTRATOR}:{token}");
-        }
+        use_token(&mut frontends, "images", &["write:package", "write:user"])?;
         Ok(Self {
             frontends,
             moved_uploads: AtomicU64::new(0),
@@ -191,14 +184,4 @@ impl Client {
 
 fn v2(package: &str, rest: &str) -> String {
     format!("/v2/{ADMINISTRATOR}/{package}/{rest}")
-}
-
-fn require(response: Answer, status: u16) -> anyhow::Result<Answer> {
-    ensure!(
-        response.status == status,
-        "status {} instead of {status}: {:.200}",
-        response.status,
-        response.text()
-    );
-    Ok(response)
 }

@@ -5,18 +5,18 @@ mod client;
 mod image;
 mod ledger;
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::sync::Mutex;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use rand::Rng;
 use rand::seq::IndexedRandom;
 
 use self::client::Client;
 use self::image::Image;
 use self::ledger::{Ledger, State};
+use super::background::{ensure_none, lock, repeat_during, retry};
 use super::workload::Door;
 use crate::checkers::Verdict;
 use crate::harness::Operator;
@@ -34,11 +34,9 @@ pub(super) const FRONTEND_SETTINGS: &[(&str, &str)] = &[
     ("DEVFLOW_REGISTRY__UNCLAIMED_BLOB_EXPIRY", "15s"),
 ];
 
-const CLIENTS: usize = 2;
 const PACKAGES: usize = 3;
 /// The number of acknowledged images above which clients delete one.
 const LIVE_IMAGES: usize = 6;
-const PAUSE: Duration = Duration::from_millis(300);
 
 /// The state that the image clients share.
 pub(super) struct Images {
@@ -52,15 +50,6 @@ struct Collected {
     total: u64,
     /// The last value read from each frontend.
     last: Vec<u64>,
-}
-
-/// Sets a flag when dropped, so that the clients also stop after a panic.
-struct StopGuard<'a>(&'a AtomicBool);
-
-impl Drop for StopGuard<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::SeqCst);
-    }
 }
 
 impl Images {
@@ -77,19 +66,7 @@ impl Images {
 
     /// Runs the clients, in the calling thread's network, until `work` returns.
     pub(super) fn run_during<T>(&self, work: impl FnOnce() -> T) -> T {
-        let stop = AtomicBool::new(false);
-        thread::scope(|scope| {
-            let _guard = StopGuard(&stop);
-            for _ in 0..CLIENTS {
-                scope.spawn(|| {
-                    while !stop.load(Ordering::SeqCst) {
-                        self.run_round();
-                        thread::sleep(PAUSE);
-                    }
-                });
-            }
-            work()
-        })
+        repeat_during(|| self.run_round(), work)
     }
 
     /// Judges the run once all faults are healed. Each step is retried for up to `timeout`.
@@ -231,25 +208,4 @@ impl Images {
         }
         Ok(())
     }
-}
-
-fn retry<T>(timeout: Duration, attempt: impl Fn() -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let start = Instant::now();
-    loop {
-        match attempt() {
-            Err(_) if start.elapsed() < timeout => thread::sleep(PAUSE),
-            result => return result,
-        }
-    }
-}
-
-fn ensure_none(violations: &[String]) -> anyhow::Result<()> {
-    match violations.first() {
-        Some(first) => bail!("{} violations, the first: {first}", violations.len()),
-        None => Ok(()),
-    }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -75,6 +75,7 @@ const NOTHING: Needs = Needs {
     fast_disk: false,
     hibernate_after: None,
     images: false,
+    merges: false,
 };
 const NETWORK: Needs = Needs {
     network: true,
@@ -247,6 +248,7 @@ impl Needs {
             fast_disk: self.fast_disk || other.fast_disk,
             hibernate_after: self.hibernate_after.or(other.hibernate_after),
             images: self.images || other.images,
+            merges: self.merges || other.merges,
         }
     }
 }
