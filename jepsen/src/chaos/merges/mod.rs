@@ -158,7 +158,7 @@ impl Merges {
         }
         let directory = tempfile::tempdir()?;
         let git = Git::at(directory.path());
-        let url = Git::url(&self.frontends[0].base, &format!("{ADMINISTRATOR}/{REPOSITORY}"));
+        let url = Git::url(&self.frontends[0].base, &format!("{ADMINISTRATOR}/{REPOSITORY}.git"));
         git.run(&["clone", "--quiet", "--bare", "--single-branch", &url, "."])?;
         let log = git.run(&["log", "--first-parent", "--min-parents=1", "--format=%H %s"])?;
         for line in log.lines() {
