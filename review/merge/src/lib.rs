@@ -1,18 +1,141 @@
-//! Merging pull requests, and the merge queue.
+//! Merging pull requests: requirements, merge methods, auto-merge, the merge queue and reverts.
+//!
+//! * [`Merger::requirements`] says whether and how a viewer can merge.
+//! * [`Merger::merge`] merges, enables auto-merge or joins the queue; [`Merger::cancel`] undoes the
+//!   last two, and [`Merger::pending`] and [`Merger::queue`] show them.
+//! * [`Merger::mark_merged`] records a merge that was pushed, and [`Merger::revert`] proposes to undo
+//!   one.
+//!
+//! Refs and rows cannot change in one transaction. `intent.rs` explains how a merge still happens
+//! exactly once.
 
-use frontend_core::Module;
+mod after;
+mod api;
+mod approvals;
+mod auto;
+mod commit;
+mod error;
+mod events;
+mod intent;
+pub mod limits;
+mod manual;
+mod merge;
+mod model;
+mod pending;
+mod queue;
+mod queue_refs;
+mod requirements;
+mod revert;
+mod schema;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use domain::repositories::PurgeStep;
+use domain::{AccountId, Repository, RepositoryKey, Viewer};
+use frontend_core::{AppState, Module};
+use git_store::{PushCheck, View};
+use platform_db::{Db, ReadPoint, Schema};
+use platform_jobs::Registry;
 use review_protection::Protection;
+use review_pulls::Pulls;
 use review_reviews::Reviews;
+use tracker_core::Tracker;
+use utoipa_axum::router::OpenApiRouter;
 
-/// Merging pull requests, and the merge queue.
+pub use crate::error::MergeError;
+use crate::error::Result;
+pub use crate::model::{
+    CommitMessage, DestroyReason, MergeGroup, MergeGroupAction, MergeGroupChanged, MergeOptions,
+    MergeRequest, Outcome, PendingMerge, QueueEntry, Requirement, RequirementKind, Requirements,
+};
+
+/// The use cases of merging, and their module. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Merger;
+pub struct Merger {
+    /// The reviews, and through them the pull requests.
+    pub reviews: Reviews,
+    /// The branch rules.
+    pub protection: Protection,
+    locks: Arc<merge::BranchLocks>,
+}
 
 impl Merger {
-    /// Creates the module.
-    pub fn new(_reviews: &Reviews, _protection: &Protection) -> Self {
-        Self
+    /// Creates the service.
+    pub fn new(reviews: &Reviews, protection: &Protection) -> Self {
+        Self {
+            reviews: reviews.clone(),
+            protection: protection.clone(),
+            locks: Arc::default(),
+        }
+    }
+
+    fn pulls(&self) -> &Pulls {
+        &self.reviews.pulls
+    }
+
+    fn tracker(&self) -> &Tracker {
+        &self.pulls().tracker
+    }
+
+    fn state(&self) -> &AppState {
+        &self.tracker().state
+    }
+
+    fn db(&self) -> &Db {
+        &self.state().forge.db
+    }
+
+    async fn view(&self, repository: &Repository) -> Result<View> {
+        Ok(View::open(&self.state().git, repository).await?)
+    }
+
+    /// Loads a repository for a job, unless it was deleted.
+    async fn repository(&self, key: RepositoryKey) -> Result<Option<Repository>> {
+        Ok(self.state().forge.repositories.by_key(key).await?)
+    }
+
+    /// Returns an account as a viewer with its present rights, and the repository as it sees it. A
+    /// disabled or deleted account is anonymous.
+    async fn act_as(&self, account: AccountId, key: RepositoryKey) -> Result<(Viewer, Repository)> {
+        let forge = &self.state().forge;
+        let user = forge.accounts.by_id(account, ReadPoint::Linearizable).await?;
+        let viewer = user.map_or(Viewer::Anonymous, Viewer::with_password);
+        let repository = forge.repositories.by_key_as(&viewer, key).await?;
+        Ok((viewer, repository.ok_or(MergeError::NotFound)?))
     }
 }
 
-impl Module for Merger {}
+impl Module for Merger {
+    fn schema(&self) -> Option<Schema> {
+        Some(schema::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(self.clone()))
+    }
+
+    fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
+        let state = Arc::downgrade(&self.tracker().state);
+        vec![Arc::new(queue_refs::QueueBranches(state))]
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.register(self.clone(), intent::recover);
+        registry.register(self.clone(), after::run);
+        registry.register(self.clone(), auto::run);
+        registry.register(self.clone(), queue::run);
+        registry.subscribe("merge", self.clone(), events::issue_changed);
+        registry.subscribe("merge", self.clone(), events::reviews_changed);
+        registry.subscribe("merge", self.clone(), events::status_set);
+        registry.subscribe("merge", self.clone(), events::refs_pushed);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        let forge = &self.state().forge;
+        vec![Arc::new(schema::Purge {
+            db: forge.db.clone(),
+            blobs: forge.blobs.clone(),
+        })]
+    }
+}

@@ -1,0 +1,120 @@
+//! Auto-merge: the job that looks at a pending merge after its pull request changed.
+
+use domain::{Repository, RepositoryKey};
+use platform_db::{Batch, Slice, sql};
+use platform_jobs::{Job, JobError, Progress};
+use review_pulls::Pull;
+use serde::{Deserialize, Serialize};
+
+use crate::error::Result;
+use crate::intent::busy_if_guarded;
+use crate::limits::{PULLS_PER_QUERY, RECHECK_INTERVAL};
+use crate::pending::Pending;
+use crate::{MergeError, MergeRequest, Merger, Outcome};
+
+/// Merges a pull request whose auto-merge is due, or ends a pending merge that no longer applies.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ResumeMerge {
+    pub(crate) repository: RepositoryKey,
+    pub(crate) number: u64,
+}
+
+impl Job for ResumeMerge {
+    const NAME: &'static str = "merge.resume";
+
+    fn dedup_key(&self) -> Option<String> {
+        Some(format!("{}/{}", self.repository, self.number))
+    }
+}
+
+pub(crate) async fn run(merger: Merger, job: ResumeMerge) -> Result<Progress, JobError> {
+    let repository = merger.repository(job.repository).await?;
+    let row = merger.pending_row(job.repository, job.number).await?;
+    let Some((repository, row)) = repository.zip(row) else {
+        return Ok(Progress::Done);
+    };
+    let result = match Box::pin(merger.resume(&repository, &row, &job)).await {
+        Err(error) => merger.end(&repository, &row, error).await.map(|()| Progress::Done),
+        progress => progress,
+    };
+    match result {
+        Err(MergeError::Busy | MergeError::HeadMoved(_)) => Ok(Progress::More),
+        result => Ok(result?),
+    }
+}
+
+impl Pending {
+    /// Fails if the pull request is no longer the one that was set to merge.
+    pub(crate) fn require_same(&self, pull: &Pull) -> Result<()> {
+        if pull.base_branch != self.branch {
+            return Err(MergeError::cancelled("the base branch was changed"));
+        }
+        if pull.issue.is_draft {
+            return Err(MergeError::cancelled("the pull request became a draft"));
+        }
+        if self.is_queued() && pull.head().to_string() != self.head {
+            return Err(MergeError::cancelled("new commits were pushed"));
+        }
+        Ok(())
+    }
+}
+
+impl Merger {
+    async fn resume(&self, repository: &Repository, row: &Pending, job: &ResumeMerge) -> Result<Progress> {
+        let pull = self.candidate(repository, row.number).await?.pull;
+        row.require_same(&pull)?;
+        let mut batch = Batch::new();
+        let head = pull.head().to_string();
+        let has_moved = head != row.head;
+        if row.is_queued() {
+            row.wake_queue(self.db(), &mut batch)?;
+        } else if has_moved {
+            self.require_trusted_pushes(repository, &pull, row).await?;
+            let update = "UPDATE pending_merges SET id = $1, head = $2";
+            batch.push(row.only(sql!(update, self.db().new_id(), head)));
+        } else {
+            let (viewer, repository) = self.act_for(row).await?;
+            let request = MergeRequest {
+                options: row.options()?,
+                head: Some(pull.head()),
+                force: false,
+                when_ready: true,
+            };
+            let merge = self.merge_from(&viewer, &repository, row.number, request, Some(row));
+            if merge.await? != Outcome::Scheduled {
+                // The event of the merge removes the row.
+                return Ok(Progress::Done);
+            }
+            job.enqueue_after(self.db(), &mut batch, RECHECK_INTERVAL)?;
+        }
+        self.db().execute(batch).await.map_err(busy_if_guarded)?;
+        Ok(Progress::more_if(has_moved))
+    }
+
+    /// Acts as the user who asked for a pending merge, who must still have write access.
+    pub(crate) async fn act_for(&self, row: &Pending) -> Result<(domain::Viewer, Repository)> {
+        let (viewer, repository) = self.act_as(row.actor_id, row.repository_id).await?;
+        match crate::merge::authorize(&viewer, &repository) {
+            Ok(_) => Ok((viewer, repository)),
+            Err(_) => Err(MergeError::cancelled("the user who asked for it may no longer merge")),
+        }
+    }
+
+    /// Fails unless users with write access made every push since the head that the row names.
+    async fn require_trusted_pushes(&self, repository: &Repository, pull: &Pull, row: &Pending) -> Result<()> {
+        let latest = Slice {
+            limit: PULLS_PER_QUERY,
+            offset: 0,
+        };
+        let revisions = self.pulls().revisions(pull, latest).await?.items;
+        let since = revisions.iter().position(|it| it.head.to_string() == row.head);
+        let pushers = since.and_then(|since| revisions[..since].iter().map(|it| it.actor).collect());
+        let pushers: Vec<_> = pushers.unwrap_or_default();
+        let people = self.protection.people(repository, &pushers).await?;
+        let may_write = |id| people.get(id).is_some_and(review_protection::Person::may_write);
+        match !pushers.is_empty() && pushers.iter().all(may_write) {
+            true => Ok(()),
+            false => Err(MergeError::cancelled("a user without write access pushed to the branch")),
+        }
+    }
+}

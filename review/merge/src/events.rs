@@ -1,0 +1,83 @@
+//! Reactions to changes of pull requests, statuses and refs.
+
+use domain::statuses::StatusSet;
+use platform_db::{Batch, sql};
+use platform_jobs::{JobError, Progress, RefsPushed};
+use review_reviews::ReviewsChanged;
+use tracker_core::{Change, IssueChanged, IssueId};
+
+use crate::Merger;
+use crate::error::Result;
+use crate::limits::PULLS_PER_QUERY;
+use crate::pending::Pending;
+
+impl Merger {
+    async fn wake(&self, issue: IssueId) -> Result<()> {
+        self.wake_all(&self.pending_rows(sql!("WHERE issue_id = $1", issue)).await?).await
+    }
+
+    async fn wake_all(&self, rows: &[Pending]) -> Result<()> {
+        let mut batch = Batch::new();
+        for row in rows {
+            row.wake(self.db(), &mut batch)?;
+        }
+        if !batch.is_empty() {
+            self.db().execute(batch).await?;
+        }
+        Ok(())
+    }
+}
+
+pub(crate) async fn issue_changed(merger: Merger, event: IssueChanged) -> Result<Progress, JobError> {
+    if !event.is_pull {
+        return Ok(Progress::Done);
+    }
+    merger.wake(event.issue).await?;
+    if matches!(event.change, Change::HeadPushed { .. } | Change::BaseChanged { .. }) {
+        let repository = merger.repository(event.repository).await?;
+        if let Some((repository, pull)) = repository.zip(merger.pulls().by_id(event.issue).await?) {
+            Box::pin(merger.dismiss_stale_approvals(&repository, pull, event.actor)).await?;
+        }
+    }
+    Ok(Progress::Done)
+}
+
+pub(crate) async fn reviews_changed(merger: Merger, event: ReviewsChanged) -> Result<Progress, JobError> {
+    merger.wake(event.issue).await?;
+    Ok(Progress::Done)
+}
+
+pub(crate) async fn status_set(merger: Merger, event: StatusSet) -> Result<Progress, JobError> {
+    for column in ["head", "group_commit"] {
+        let condition = format!("WHERE repository_id = $1 AND {column} = $2 LIMIT $3");
+        let condition = sql!(condition, event.repository, event.commit, PULLS_PER_QUERY);
+        merger.wake_all(&merger.pending_rows(condition).await?).await?;
+    }
+    Ok(Progress::Done)
+}
+
+pub(crate) async fn refs_pushed(merger: Merger, push: RefsPushed) -> Result<Progress, JobError> {
+    // A new branch is the base of no pull request that could be affected.
+    let changes = push.updates.iter().filter_map(|update| {
+        let branch = update.name.strip_prefix("refs/heads/")?;
+        let new = update.new.as_ref().and_then(|id| id.parse().ok());
+        Some((branch, update.old.as_ref()?.parse().ok()?, new))
+    });
+    let changes: Vec<_> = changes.collect();
+    if changes.is_empty() {
+        return Ok(Progress::Done);
+    }
+    let repositories = &merger.state().forge.repositories;
+    let Some(repository) = repositories.by_storage(push.repository).await? else {
+        return Ok(Progress::Done);
+    };
+    let actor = domain::AccountId(push.actor.cast_signed());
+    for (branch, old, new) in changes {
+        merger.wake_all(&merger.queue_rows(repository.key, branch, 1).await?).await?;
+        match new {
+            Some(new) => merger.detect_merges(&repository, branch, [old, new], actor).await?,
+            None => merger.retarget_after_deletion(&repository, branch, old).await?,
+        }
+    }
+    Ok(Progress::Done)
+}

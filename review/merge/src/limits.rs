@@ -1,0 +1,30 @@
+//! Fixed limits and intervals.
+
+use std::time::Duration;
+
+/// The most characters of the title, and of the rest, of a commit message.
+pub const MESSAGE_CHARS: usize = 65_536;
+
+/// The most pull requests in one merge queue.
+pub const QUEUE_LENGTH: usize = 100;
+
+/// The most commits that the default message of a squash lists, and the most co-authors.
+pub(crate) const LISTED_COMMITS: usize = 100;
+
+/// The most names that a requirement's message lists.
+pub(crate) const LISTED_NAMES: usize = 5;
+
+/// The number of attempts to merge while other frontends and pushes move the base branch.
+pub(crate) const ATTEMPTS: usize = 10;
+
+/// The number of pull requests that one query of a job loads.
+pub(crate) const PULLS_PER_QUERY: u32 = 100;
+
+/// The time limit for computing a merge.
+pub(crate) const BUILD_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The delay of the job that completes an interrupted merge.
+pub const RECOVERY_DELAY: Duration = Duration::from_secs(10);
+
+/// How often a pending merge is checked for changes that have no event, such as that of a rule.
+pub const RECHECK_INTERVAL: Duration = Duration::from_secs(120);

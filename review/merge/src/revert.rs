@@ -1,0 +1,72 @@
+//! Proposing to undo a merged pull request.
+
+use domain::{Repository, Viewer};
+use frontend_core::new_commit::{NewCommit, now, signature};
+use git_id::ObjectId;
+use git_pack::ReadError;
+use git_services::merge_trees;
+use git_store::{CommitWriteError, PushOrigin};
+use review_pulls::{NewPull, Pull};
+use tracker_core::NewIssue;
+use tracker_core::limits::TITLE_CHARS;
+
+use crate::commit::{LABELS, tip};
+use crate::error::Result;
+use crate::limits::ATTEMPTS;
+use crate::merge::authorize;
+use crate::{MergeError, Merger};
+
+impl Merger {
+    /// Creates a branch with one commit that undoes a merged pull request, and opens a pull request
+    /// for it.
+    pub async fn revert(&self, viewer: &Viewer, repository: &Repository, number: u64) -> Result<Pull> {
+        let user = authorize(viewer, repository)?;
+        let pull = self.pulls().get(viewer, repository, number).await?;
+        let after = pull.merge.as_ref().ok_or(MergeError::NotMerged)?.commit;
+        let before = pull.analysis.base;
+        let view = self.view(repository).await?;
+        let first = format!("revert-{number}-{}", pull.head_branch.replace('/', "-"));
+        let numbered = (2..=ATTEMPTS).map(|suffix| format!("{first}-{suffix}"));
+        let mut names = [first.clone()].into_iter().chain(numbered);
+        let head = names.find(|name| tip(&view, name).is_none()).unwrap_or(first.clone());
+
+        let title = format!("Revert \"{}\"", pull.issue.title);
+        let message = format!("{title}\n\nThis reverts pull request #{number}, merged as {after}.");
+        let commit = NewCommit {
+            branch: Some(pull.base_branch.clone()),
+            new_branch: Some(head.clone()),
+            ..NewCommit::on_default_branch(signature(user, now(self.state())), &message)
+        };
+        let writer = self.state().writer_for(viewer.clone(), repository.clone(), PushOrigin::Client);
+        let write = writer.write(move |context| {
+            let tree = |id: ObjectId| {
+                let missing = ReadError::Missing { id, referrer: None };
+                Ok::<_, ReadError>(context.draft.objects().commit(&id)?.ok_or(missing)?.tree)
+            };
+            commit.create(context, |current| {
+                let (draft, cancel) = (context.draft, context.services.cancel);
+                let merged = merge_trees(draft, &tree(after)?, current, &tree(before)?, &LABELS, cancel)?;
+                if !merged.is_clean() {
+                    let conflicts = merged.conflicts;
+                    return Err(CommitWriteError::Conflicts { conflicts });
+                }
+                Some(merged.tree).filter(|tree| tree != current).ok_or(CommitWriteError::NoChanges)
+            })
+        });
+        match write.await {
+            Err(CommitWriteError::NoChanges) => return Err(MergeError::NothingToRevert),
+            result => drop(result?),
+        }
+        let new = NewPull {
+            issue: NewIssue {
+                title: title.chars().take(TITLE_CHARS).collect(),
+                body: format!("Reverts #{number}."),
+                ..NewIssue::default()
+            },
+            base: pull.base_branch,
+            head,
+            ..NewPull::default()
+        };
+        Ok(Box::pin(self.pulls().create(viewer, repository, new)).await?)
+    }
+}

@@ -1,0 +1,95 @@
+//! What follows a merge, and merges that were pushed.
+
+use serde_json::json;
+use tracker_core::NewIssue;
+
+use crate::World;
+
+#[tokio::test]
+async fn a_merge_closes_issues_deletes_the_branch_and_retargets_the_stack() {
+    let world = World::start().await;
+    let (tracker, repository) = (world.merger().reviews.pulls.tracker, world.repository().await);
+    let alice = world.forge.forge.accounts.by_name("alice").await.unwrap();
+    let alice = domain::Viewer::with_password(alice.unwrap());
+    let new = NewIssue { title: "Bug".to_owned(), ..NewIssue::default() };
+    tracker.create_issue(&alice, &repository, new).await.unwrap();
+    let (lower, _) = world.propose("lower").await;
+    world.send("bob", "PATCH /pulls/2", json!({"body": "Fixes #1"}), 201).await;
+    world.commit_here(&[("upper", "upper")]).await;
+    world.push("upper").await;
+    let upper = json!({"title": "Upper", "head": "upper", "base": "lower"});
+    world.send("bob", "POST /pulls", upper, 201).await;
+
+    world.send("alice", "PATCH ", json!({"default_delete_branch_after_merge": true}), 200).await;
+    world.merge("bob", lower, json!({"do": "merge"}), 200).await;
+    world.forge.run_jobs().await;
+    assert!(tracker.issue(&alice, &repository, 1).await.unwrap().is_closed);
+    assert_eq!(world.tip("alice", "refs/heads/lower").await, None);
+    let upper = world.get("/pulls/3").await;
+    assert_eq!([&upper["state"], &upper["base"]["ref"]], ["open", "main"]);
+    assert_eq!(upper["changed_files"], 1);
+    world.merge("bob", 3, json!({"do": "merge", "delete_branch_after_merge": false}), 200).await;
+    world.forge.run_jobs().await;
+    assert!(world.tip("alice", "refs/heads/upper").await.is_some());
+}
+
+#[tokio::test]
+async fn default_protected_and_shared_branches_are_kept() {
+    let world = World::start().await;
+    world.commit("release", &[("release", "1")]).await;
+    let (protected, _) = world.propose("protected").await;
+    let rule = json!({"rule_name": "protected", "enable_push": true, "enable_deletion": true});
+    world.send("alice", "POST /branch_protections", rule, 201).await;
+    let (shared, _) = world.propose("shared").await;
+    world.commit("main", &[("main", "2")]).await;
+    for head in ["shared", "main"] {
+        let pull = json!({"title": "Backport", "head": head, "base": "release"});
+        world.send("bob", "POST /pulls", pull, 201).await;
+    }
+    for (number, branch) in [(protected, "protected"), (shared, "shared"), (4, "main")] {
+        let body = json!({"do": "squash", "delete_branch_after_merge": true});
+        world.merge("alice", number, body, 200).await;
+        assert!(world.is_merged(number).await);
+        assert!(world.tip("alice", &format!("refs/heads/{branch}")).await.is_some());
+    }
+}
+
+#[tokio::test]
+async fn a_head_that_is_pushed_to_the_base_is_merged() {
+    let world = World::start().await;
+    for (branch, option) in [("a", "--ff-only"), ("b", "--no-ff")] {
+        let (number, head) = world.propose(branch).await;
+        world.checkout("main").await;
+        world.git(&["merge", option, "-m", "merge", &head]).await;
+        let commit = world.git(&["rev-parse", "HEAD"]).await;
+        world.commit_here(&[("later", branch)]).await;
+        world.push("main").await;
+        assert!(world.is_merged(number).await);
+        let pull = world.get(&format!("/pulls/{number}")).await;
+        assert_eq!([&pull["merge_commit_sha"], &pull["merged_by"]["login"]], [&commit, "alice"]);
+        assert_eq!(pull["changed_files"], 1);
+    }
+    // A branch that is reset to its base was not merged.
+    let (number, _) = world.propose("reset").await;
+    world.checkout("main").await;
+    world.push("reset").await;
+    world.commit("main", &[("later", "again")]).await;
+    assert!(!world.is_merged(number).await);
+}
+
+#[tokio::test]
+async fn a_pull_request_is_marked_as_merged_by_a_commit_of_its_base() {
+    let world = World::start().await;
+    let settings = json!({"allow_manual_merge": true, "autodetect_manual_merge": false});
+    world.send("alice", "PATCH ", settings, 200).await;
+    let (number, head) = world.propose("a").await;
+    let mark = |commit: &str| json!({"do": "manually-merged", "merge_commit_id": commit});
+    for commit in ["", "main", &head, &"1".repeat(40), &"1".repeat(64)] {
+        world.merge("bob", number, mark(commit), 422).await;
+    }
+    world.push("main").await;
+    assert!(!world.is_merged(number).await);
+    world.merge("bob", number, mark(&head), 200).await;
+    assert_eq!(world.get("/pulls/1").await["merge_commit_sha"], head);
+    world.merge("bob", number, mark(&head), 405).await;
+}
