@@ -63,7 +63,10 @@ pub(super) fn require(response: Answer, status: u16) -> anyhow::Result<Answer> {
     Ok(response)
 }
 
-pub(super) fn retry<T>(timeout: Duration, attempt: impl Fn() -> anyhow::Result<T>) -> anyhow::Result<T> {
+pub(super) fn retry<T>(
+    timeout: Duration,
+    attempt: impl Fn() -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     let start = Instant::now();
     loop {
         match attempt() {

@@ -99,7 +99,10 @@ impl Field {
             }
             network.host(nodes + frontends)?.enter()?;
         }
-        for own in layout.variables[nodes..].iter_mut().filter(|_| needs.merges) {
+        for own in layout.variables[nodes..]
+            .iter_mut()
+            .filter(|_| needs.merges)
+        {
             let allowed = format!("{client_address}/32");
             own.push(("DEVFLOW_OUTBOUND__ALLOW".to_owned(), allowed));
         }

@@ -46,7 +46,10 @@ pub(crate) async fn run(merger: Merger, job: AfterMerge) -> Result<Progress, Job
     };
     let view = merger.view(&repository).await?;
     if view.refs().head_target().and_then(RefName::as_branch) == Some(&pull.base_branch) {
-        merger.tracker().close_referenced(&pull.issue, job.actor).await?;
+        merger
+            .tracker()
+            .close_referenced(&pull.issue, job.actor)
+            .await?;
     }
     if job.delete_branch {
         unless_refused(Box::pin(merger.delete_head(&pull, job.actor)).await)?;
@@ -71,16 +74,28 @@ impl Merger {
         let Some(source) = self.repository(pull.head_repository).await? else {
             return Ok(());
         };
-        if self.protection.branch_rule(&source, &pull.head_branch).await?.is_none() {
+        if self
+            .protection
+            .branch_rule(&source, &pull.head_branch)
+            .await?
+            .is_none()
+        {
             let (viewer, repository) = self.act_as(actor, pull.issue.repository_id).await?;
-            self.pulls().delete_branch(&viewer, &repository, pull).await?;
+            self.pulls()
+                .delete_branch(&viewer, &repository, pull)
+                .await?;
         }
         Ok(())
     }
 
     /// If a deleted branch was merged at `commit`, moves the pull requests into it to the branch that
     /// it was merged into.
-    pub(crate) async fn retarget_after_deletion(&self, repository: &Repository, branch: &str, commit: ObjectId) -> Result<()> {
+    pub(crate) async fn retarget_after_deletion(
+        &self,
+        repository: &Repository,
+        branch: &str,
+        commit: ObjectId,
+    ) -> Result<()> {
         let select = sql!(
             "SELECT base_branch, merged_by FROM pulls WHERE head_repository_id = $1 \
              AND head_branch = $2 AND repository_id = $1 AND head_commit = $3 \
@@ -99,13 +114,17 @@ impl Merger {
         }
         let mut after = 0;
         loop {
-            let stacked = self.pulls().open_pulls(repository.key, By::Base(branch), after, PULLS_PER_QUERY).await?;
+            let stacked = self
+                .pulls()
+                .open_pulls(repository.key, By::Base(branch), after, PULLS_PER_QUERY)
+                .await?;
             let Some(last) = stacked.last() else {
                 return Ok(());
             };
             after = last.number();
             for pull in stacked {
-                let moved = Box::pin(self.pulls().retarget(repository, pull, &base, Some(actor))).await;
+                let moved =
+                    Box::pin(self.pulls().retarget(repository, pull, &base, Some(actor))).await;
                 unless_refused(moved.map(drop).map_err(Into::into))?;
             }
         }

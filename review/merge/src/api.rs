@@ -125,7 +125,10 @@ impl MergePullRequestOption {
         let method = MergeMethod::parse(self.style.trim());
         if method.is_none() && !self.style.trim().eq_ignore_ascii_case(MANUALLY_MERGED) {
             let names = MergeMethod::ALL.map(MergeMethod::as_str).join(", ");
-            return Err(MergeError::invalid("do", format!("must be {names} or {MANUALLY_MERGED}")));
+            return Err(MergeError::invalid(
+                "do",
+                format!("must be {names} or {MANUALLY_MERGED}"),
+            ));
         }
         let head = Some(self.head_commit_id.trim()).filter(|head| !head.is_empty());
         let head = head.map(str::parse).transpose();
@@ -136,7 +139,8 @@ impl MergePullRequestOption {
                 message: self.merge_message_field.clone(),
                 delete_branch: self.delete_branch_after_merge,
             },
-            head: head.map_err(|_| MergeError::invalid("head_commit_id", "must be a full commit id"))?,
+            head: head
+                .map_err(|_| MergeError::invalid("head_commit_id", "must be a full commit id"))?,
             force: self.force_merge,
             when_ready: self.merge_when_checks_succeed,
         })
@@ -191,8 +195,14 @@ async fn is_merged(
     Extension(merger): Extension<Merger>,
     Path(PullPath { index }): Path<PullPath>,
 ) -> Result<StatusCode, ApiError> {
-    let merge = merger.pulls().find(&repo, index).await?.and_then(|pull| pull.merge);
-    merge.map(|_| StatusCode::NO_CONTENT).ok_or_else(ApiError::not_found)
+    let merge = merger
+        .pulls()
+        .find(&repo, index)
+        .await?
+        .and_then(|pull| pull.merge);
+    merge
+        .map(|_| StatusCode::NO_CONTENT)
+        .ok_or_else(ApiError::not_found)
 }
 
 /// Disables auto-merge, or takes a pull request out of the merge queue.
@@ -241,7 +251,11 @@ async fn requirements(
         head_commit_id: found.head.to_string(),
         ready: found.is_ready() && !found.methods.is_empty(),
         can_override: found.may_override,
-        styles: found.methods.iter().map(|method| method.as_str().to_owned()).collect(),
+        styles: found
+            .methods
+            .iter()
+            .map(|method| method.as_str().to_owned())
+            .collect(),
         requirements: items.collect(),
         auto_merge: matches!(pending, Some(PendingMerge::Auto { .. })),
         queue_position: match pending {
@@ -264,12 +278,19 @@ async fn revert(
     repo: Repo<Write>,
     Extension(merger): Extension<Merger>,
     Extension(viewer): Extension<Viewer>,
-    base: BaseUrl,
+    Extension(base): Extension<BaseUrl>,
     Path(PullPath { index }): Path<PullPath>,
 ) -> Result<(StatusCode, Json<PullRequest>), ApiError> {
     let pull = Box::pin(merger.revert(&viewer, &repo, index)).await?;
-    let model = merger.pulls().models(&viewer, &repo, vec![pull], &base).await?.pop();
-    Ok((StatusCode::CREATED, Json(model.ok_or_else(ApiError::not_found)?)))
+    let model = merger
+        .pulls()
+        .models(&viewer, &repo, vec![pull], &base)
+        .await?
+        .pop();
+    Ok((
+        StatusCode::CREATED,
+        Json(model.ok_or_else(ApiError::not_found)?),
+    ))
 }
 
 /// Lists the merge queue of a branch, next to merge first.
@@ -290,8 +311,14 @@ async fn queue(
 ) -> Result<Response, ApiError> {
     let refs = merger.view(&repo).await?.snapshot();
     let default = refs.head_target().and_then(RefName::as_branch);
-    let branch = query.branch.as_deref().filter(|branch| !branch.is_empty()).or(default);
-    let entries = merger.queue(&viewer, &repo, branch.unwrap_or_default()).await?;
+    let branch = query
+        .branch
+        .as_deref()
+        .filter(|branch| !branch.is_empty())
+        .or(default);
+    let entries = merger
+        .queue(&viewer, &repo, branch.unwrap_or_default())
+        .await?;
     let actors = Vec::from_iter(entries.iter().map(|entry| entry.actor));
     let accounts = merger.tracker().accounts(actors).await?;
     let models = entries.into_iter().map(|entry| MergeQueueEntry {
@@ -301,7 +328,10 @@ async fn queue(
         queued_by: accounts.get(entry.actor).name,
         queued_at: frontend_core::time::rfc3339(entry.queued),
         style: entry.method.as_str().to_owned(),
-        head_ref: entry.group.as_ref().map(|group| format!("refs/heads/{}", group.branch)),
+        head_ref: entry
+            .group
+            .as_ref()
+            .map(|group| format!("refs/heads/{}", group.branch)),
         head_sha: entry.group.as_ref().map(|group| group.commit.to_string()),
         base_sha: entry.group.as_ref().map(|group| group.parent.to_string()),
     });

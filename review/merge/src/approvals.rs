@@ -21,7 +21,9 @@ struct Tally<'a> {
 
 impl Tally<'_> {
     fn counts(&self, account: AccountId) -> bool {
-        self.people.get(&account).is_some_and(|person| self.rule.counts_review(person))
+        self.people
+            .get(&account)
+            .is_some_and(|person| self.rule.counts_review(person))
     }
 
     fn with(&self, verdict: Verdict) -> impl Iterator<Item = &StandingVerdict> {
@@ -33,20 +35,28 @@ impl Tally<'_> {
     }
 
     fn approvals(&self) -> Requirement {
-        let counted = self.with(Verdict::Approved).filter(|it| self.counts(it.reviewer));
+        let counted = self
+            .with(Verdict::Approved)
+            .filter(|it| self.counts(it.reviewer));
         let (stale, valid): (Vec<_>, Vec<_>) = counted.partition(|it| self.is_outdated(it));
         let (valid, required) = (valid.len() as u64, u64::from(self.rule.required_approvals));
-        let tally = format!("It has {valid} of {}.", count(required, "required approval"));
+        let tally = format!(
+            "It has {valid} of {}.",
+            count(required, "required approval")
+        );
         let note = match stale.is_empty() {
             true => "",
             false => " Approvals of earlier changes no longer count.",
         };
-        RequirementKind::Approvals.item((valid < required).then(|| format!("{tally}{note}")), &tally)
+        RequirementKind::Approvals
+            .item((valid < required).then(|| format!("{tally}{note}")), &tally)
     }
 
     fn code_owners(&self, owned: &[OwnedFiles], author: AccountId) -> Requirement {
         let is_approved = |files: &OwnedFiles| {
-            let mut approvals = self.with(Verdict::Approved).filter(|it| !self.is_outdated(it));
+            let mut approvals = self
+                .with(Verdict::Approved)
+                .filter(|it| !self.is_outdated(it));
             approvals.any(|approval| {
                 self.people.get(&approval.reviewer).is_some_and(|person| {
                     let is_in_team = files.teams.iter().any(|team| person.teams.contains(team));
@@ -57,15 +67,25 @@ impl Tally<'_> {
         };
         // Nobody could approve the files that only the author owns.
         let is_own = |files: &OwnedFiles| files.teams.is_empty() && files.users == [author];
-        let waiting = owned.iter().filter(|files| !is_own(files) && !is_approved(files));
-        let problem = naming("A code owner must approve", waiting.flat_map(|files| &files.paths));
+        let waiting = owned
+            .iter()
+            .filter(|files| !is_own(files) && !is_approved(files));
+        let problem = naming(
+            "A code owner must approve",
+            waiting.flat_map(|files| &files.paths),
+        );
         RequirementKind::CodeOwners.item(problem, "No file waits for a code owner's approval.")
     }
 }
 
 impl Merger {
     /// Returns what the rule requires of approvals, review requests and threads.
-    pub(crate) async fn review_items(&self, repository: &Repository, pull: &Pull, rule: &BranchSettings) -> Result<Vec<Requirement>> {
+    pub(crate) async fn review_items(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+        rule: &BranchSettings,
+    ) -> Result<Vec<Requirement>> {
         let is_needed = rule.required_approvals > 0
             || rule.block_on_rejected_reviews
             || rule.block_on_official_review_requests
@@ -83,7 +103,13 @@ impl Merger {
             Reviewer::User(account) => Some(*account),
             Reviewer::Team(_) => None,
         });
-        let accounts = Vec::from_iter(summary.verdicts.iter().map(|it| it.reviewer).chain(requested));
+        let accounts = Vec::from_iter(
+            summary
+                .verdicts
+                .iter()
+                .map(|it| it.reviewer)
+                .chain(requested),
+        );
         let tally = Tally {
             rule,
             people: self.protection.people(repository, &accounts).await?,
@@ -91,9 +117,17 @@ impl Merger {
         };
         let mut items = Vec::from_iter((rule.required_approvals > 0).then(|| tally.approvals()));
         if rule.block_on_rejected_reviews {
-            let objections = tally.with(Verdict::ChangesRequested).filter(|it| tally.counts(it.reviewer));
-            let problem = some(objections.count() as u64, "Changes are requested by", "reviewer");
-            items.push(RequirementKind::RequestedChanges.item(problem, "No reviewer requests changes."));
+            let objections = tally
+                .with(Verdict::ChangesRequested)
+                .filter(|it| tally.counts(it.reviewer));
+            let problem = some(
+                objections.count() as u64,
+                "Changes are requested by",
+                "reviewer",
+            );
+            items.push(
+                RequirementKind::RequestedChanges.item(problem, "No reviewer requests changes."),
+            );
         }
         if rule.block_on_official_review_requests {
             let pending = requests.iter().filter(|(_, reviewer)| match reviewer {
@@ -101,22 +135,36 @@ impl Merger {
                 Reviewer::Team(team) => rule.counts_team(*team),
             });
             let problem = some(pending.count() as u64, "It waits for", "requested review");
-            items.push(RequirementKind::ReviewRequests.item(problem, "No requested review is pending."));
+            items.push(
+                RequirementKind::ReviewRequests.item(problem, "No requested review is pending."),
+            );
         }
         if rule.require_code_owner_approval {
             let owned = self.pulls().code_owners(repository, pull).await?;
             items.push(tally.code_owners(&owned, pull.issue.author_id));
         }
         if rule.require_resolved_threads {
-            let problem = some(summary.unresolved_threads, "It has", "unresolved conversation");
+            let problem = some(
+                summary.unresolved_threads,
+                "It has",
+                "unresolved conversation",
+            );
             items.push(RequirementKind::Threads.item(problem, "All conversations are resolved."));
         }
         Ok(items)
     }
 
     /// Dismisses the approvals of earlier changes, if the rule says so. They already do not count.
-    pub(crate) async fn dismiss_stale_approvals(&self, repository: &Repository, pull: Pull, pusher: AccountId) -> Result<()> {
-        let rule = self.protection.branch_rule(repository, &pull.base_branch).await?;
+    pub(crate) async fn dismiss_stale_approvals(
+        &self,
+        repository: &Repository,
+        pull: Pull,
+        pusher: AccountId,
+    ) -> Result<()> {
+        let rule = self
+            .protection
+            .branch_rule(repository, &pull.base_branch)
+            .await?;
         if !pull.is_open() || !rule.is_some_and(|rule| rule.dismiss_stale_approvals) {
             return Ok(());
         }
@@ -124,7 +172,9 @@ impl Merger {
         for approval in self.reviews.summary(repository, &pull).await?.verdicts {
             if approval.is_stale && approval.verdict == Verdict::Approved {
                 let message = "The changes are no longer those that were approved.";
-                self.reviews.dismiss_as(&pull, approval.review, pusher, message).await?;
+                self.reviews
+                    .dismiss_as(&pull, approval.review, pusher, message)
+                    .await?;
             }
         }
         Ok(())

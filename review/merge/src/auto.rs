@@ -34,7 +34,10 @@ pub(crate) async fn run(merger: Merger, job: ResumeMerge) -> Result<Progress, Jo
         return Ok(Progress::Done);
     };
     let result = match Box::pin(merger.resume(&repository, &row, &job)).await {
-        Err(error) => merger.end(&repository, &row, error).await.map(|()| Progress::Done),
+        Err(error) => merger
+            .end(&repository, &row, error)
+            .await
+            .map(|()| Progress::Done),
         progress => progress,
     };
     match result {
@@ -60,7 +63,12 @@ impl Pending {
 }
 
 impl Merger {
-    async fn resume(&self, repository: &Repository, row: &Pending, job: &ResumeMerge) -> Result<Progress> {
+    async fn resume(
+        &self,
+        repository: &Repository,
+        row: &Pending,
+        job: &ResumeMerge,
+    ) -> Result<Progress> {
         let pull = self.candidate(repository, row.number).await?.pull;
         row.require_same(&pull)?;
         let mut batch = Batch::new();
@@ -96,25 +104,40 @@ impl Merger {
         let (viewer, repository) = self.act_as(row.actor_id, row.repository_id).await?;
         match crate::merge::authorize(&viewer, &repository) {
             Ok(_) => Ok((viewer, repository)),
-            Err(_) => Err(MergeError::cancelled("the user who asked for it may no longer merge")),
+            Err(_) => Err(MergeError::cancelled(
+                "the user who asked for it may no longer merge",
+            )),
         }
     }
 
     /// Fails unless users with write access made every push since the head that the row names.
-    async fn require_trusted_pushes(&self, repository: &Repository, pull: &Pull, row: &Pending) -> Result<()> {
+    async fn require_trusted_pushes(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+        row: &Pending,
+    ) -> Result<()> {
         let latest = Slice {
             limit: PULLS_PER_QUERY,
             offset: 0,
         };
         let revisions = self.pulls().revisions(pull, latest).await?.items;
-        let since = revisions.iter().position(|it| it.head.to_string() == row.head);
-        let pushers = since.and_then(|since| revisions[..since].iter().map(|it| it.actor).collect());
+        let since = revisions
+            .iter()
+            .position(|it| it.head.to_string() == row.head);
+        let pushers = since.map(|since| revisions[..since].iter().map(|it| it.actor).collect());
         let pushers: Vec<_> = pushers.unwrap_or_default();
         let people = self.protection.people(repository, &pushers).await?;
-        let may_write = |id| people.get(id).is_some_and(review_protection::Person::may_write);
+        let may_write = |id| {
+            people
+                .get(id)
+                .is_some_and(review_protection::Person::may_write)
+        };
         match !pushers.is_empty() && pushers.iter().all(may_write) {
             true => Ok(()),
-            false => Err(MergeError::cancelled("a user without write access pushed to the branch")),
+            false => Err(MergeError::cancelled(
+                "a user without write access pushed to the branch",
+            )),
         }
     }
 }

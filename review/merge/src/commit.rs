@@ -37,7 +37,10 @@ pub(crate) struct Recipe {
 
 impl MergeOptions {
     pub(crate) fn validate(&self) -> Result<()> {
-        let texts = [("merge_title_field", &self.title), ("merge_message_field", &self.message)];
+        let texts = [
+            ("merge_title_field", &self.title),
+            ("merge_message_field", &self.message),
+        ];
         for (field, text) in texts {
             let text = text.as_deref().unwrap_or_default();
             if text.chars().count() > MESSAGE_CHARS || text.contains('\0') {
@@ -52,7 +55,11 @@ impl MergeOptions {
 fn default_title(pull: &Pull, method: MergeMethod) -> String {
     match method {
         MergeMethod::Squash => format!("{} (#{})", pull.issue.title, pull.number()),
-        _ => format!("Merge pull request #{} from {}", pull.number(), pull.head_branch),
+        _ => format!(
+            "Merge pull request #{} from {}",
+            pull.number(),
+            pull.head_branch
+        ),
     }
 }
 
@@ -70,7 +77,11 @@ impl Merger {
             let body = pull.issue.title.clone();
             return Ok(CommitMessage { title, body });
         }
-        let (view, base, head) = (self.view(repository).await?, pull.analysis.base, pull.head());
+        let (view, base, head) = (
+            self.view(repository).await?,
+            pull.analysis.base,
+            pull.head(),
+        );
         let read = view.run(move |services| {
             let body = squash_body(&title, None, &own_commits(services, base, head)?);
             Ok(CommitMessage { title, body })
@@ -86,11 +97,16 @@ impl Merger {
         options: &MergeOptions,
     ) -> Recipe {
         let given = |text: &Option<String>| {
-            let text = text.as_deref().map(str::trim).filter(|text| !text.is_empty());
+            let text = text
+                .as_deref()
+                .map(str::trim)
+                .filter(|text| !text.is_empty());
             text.map(|text| text.replace("\r\n", "\n"))
         };
         let default_body = (method != MergeMethod::Squash).then(|| pull.issue.title.clone());
-        let Signature { name, email, time, .. } = signature(user, now(self.state()));
+        let Signature {
+            name, email, time, ..
+        } = signature(user, now(self.state()));
         Recipe {
             method,
             title: given(&options.title).unwrap_or_else(|| default_title(pull, method)),

@@ -108,7 +108,9 @@ impl MergeError {
     /// Returns whether a job that tries again would be refused again.
     pub(crate) fn is_final(&self) -> bool {
         match self {
-            Self::Busy | Self::HeadMoved(_) | Self::Db(_)
+            Self::Busy
+            | Self::HeadMoved(_)
+            | Self::Db(_)
             | Self::Write(CommitWriteError::Busy { .. })
             | Self::Pull(PullError::Tracker(TrackerError::Changed) | PullError::Db(_)) => false,
             _ => matches!(
@@ -142,7 +144,9 @@ impl ToFailure for MergeError {
             Self::Invalid { .. } => Failure::Invalid,
             // Gitea reports a closed pull request with 404.
             Self::NotFound | Self::Closed | Self::NotPending => Failure::NotFound,
-            _ => self.source_failure().map_or(Failure::Conflict, ToFailure::failure),
+            _ => self
+                .source_failure()
+                .map_or(Failure::Conflict, ToFailure::failure),
         }
     }
 

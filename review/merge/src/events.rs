@@ -13,7 +13,12 @@ use crate::pending::Pending;
 
 impl Merger {
     async fn wake(&self, issue: IssueId) -> Result<()> {
-        self.wake_all(&self.pending_rows(sql!("WHERE issue_id = $1", issue)).await?).await
+        self.wake_all(
+            &self
+                .pending_rows(sql!("WHERE issue_id = $1", issue))
+                .await?,
+        )
+        .await
     }
 
     async fn wake_all(&self, rows: &[Pending]) -> Result<()> {
@@ -28,12 +33,18 @@ impl Merger {
     }
 }
 
-pub(crate) async fn issue_changed(merger: Merger, event: IssueChanged) -> Result<Progress, JobError> {
+pub(crate) async fn issue_changed(
+    merger: Merger,
+    event: IssueChanged,
+) -> Result<Progress, JobError> {
     if !event.is_pull {
         return Ok(Progress::Done);
     }
     merger.wake(event.issue).await?;
-    if matches!(event.change, Change::HeadPushed { .. } | Change::BaseChanged { .. }) {
+    if matches!(
+        event.change,
+        Change::HeadPushed { .. } | Change::BaseChanged { .. }
+    ) {
         let repository = merger.repository(event.repository).await?;
         if let Some((repository, pull)) = repository.zip(merger.pulls().by_id(event.issue).await?) {
             Box::pin(merger.dismiss_stale_approvals(&repository, pull, event.actor)).await?;
@@ -42,7 +53,10 @@ pub(crate) async fn issue_changed(merger: Merger, event: IssueChanged) -> Result
     Ok(Progress::Done)
 }
 
-pub(crate) async fn reviews_changed(merger: Merger, event: ReviewsChanged) -> Result<Progress, JobError> {
+pub(crate) async fn reviews_changed(
+    merger: Merger,
+    event: ReviewsChanged,
+) -> Result<Progress, JobError> {
     merger.wake(event.issue).await?;
     Ok(Progress::Done)
 }
@@ -51,7 +65,9 @@ pub(crate) async fn status_set(merger: Merger, event: StatusSet) -> Result<Progr
     for column in ["head", "group_commit"] {
         let condition = format!("WHERE repository_id = $1 AND {column} = $2 LIMIT $3");
         let condition = sql!(condition, event.repository, event.commit, PULLS_PER_QUERY);
-        merger.wake_all(&merger.pending_rows(condition).await?).await?;
+        merger
+            .wake_all(&merger.pending_rows(condition).await?)
+            .await?;
     }
     Ok(Progress::Done)
 }
@@ -73,10 +89,20 @@ pub(crate) async fn refs_pushed(merger: Merger, push: RefsPushed) -> Result<Prog
     };
     let actor = domain::AccountId(push.actor.cast_signed());
     for (branch, old, new) in changes {
-        merger.wake_all(&merger.queue_rows(repository.key, branch, 1).await?).await?;
+        merger
+            .wake_all(&merger.queue_rows(repository.key, branch, 1).await?)
+            .await?;
         match new {
-            Some(new) => merger.detect_merges(&repository, branch, [old, new], actor).await?,
-            None => merger.retarget_after_deletion(&repository, branch, old).await?,
+            Some(new) => {
+                merger
+                    .detect_merges(&repository, branch, [old, new], actor)
+                    .await?
+            }
+            None => {
+                merger
+                    .retarget_after_deletion(&repository, branch, old)
+                    .await?
+            }
         }
     }
     Ok(Progress::Done)

@@ -84,13 +84,16 @@ impl Intent {
     async fn is_on_branch(&self, view: &View) -> Result<bool> {
         let commit = self.commit;
         match tip(view, &self.branch).filter(|tip| *tip != self.base) {
-            Some(tip) => Ok(view.run(move |services| contains(services, tip, commit)).await?),
+            Some(tip) => Ok(view
+                .run(move |services| contains(services, tip, commit))
+                .await?),
             None => Ok(false),
         }
     }
 
     fn delete(&self) -> Statement {
-        let delete = "DELETE FROM merge_intents WHERE repository_id = $1 AND number = $2 AND id = $3";
+        let delete =
+            "DELETE FROM merge_intents WHERE repository_id = $1 AND number = $2 AND id = $3";
         sql!(delete, self.repository, self.number, self.id)
     }
 }
@@ -175,7 +178,9 @@ impl Merger {
             actor: intent.actor,
         };
         let mut batch = Batch::new();
-        self.pulls().record_merge(&mut batch, repository, pull, merged).await?;
+        self.pulls()
+            .record_merge(&mut batch, repository, pull, merged)
+            .await?;
         batch.push(intent.delete());
         AfterMerge::of(intent).enqueue(self.db(), &mut batch)?;
         match self.db().execute(batch).await {
@@ -229,7 +234,9 @@ impl Merger {
     async fn repeat(&self, view: &View, pull: &Pull, intent: &Intent) -> Result<()> {
         let (viewer, repository) = self.act_as(intent.actor, intent.repository).await?;
         let pack = intent.pack(view).await?.ok_or(MergeError::Busy)?;
-        let writer = self.state().writer_for(viewer, repository, PushOrigin::Merge);
+        let writer = self
+            .state()
+            .writer_for(viewer, repository, PushOrigin::Merge);
         self.swap(&writer, pull, intent, pack).await
     }
 }

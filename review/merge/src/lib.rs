@@ -99,7 +99,10 @@ impl Merger {
     /// disabled or deleted account is anonymous.
     async fn act_as(&self, account: AccountId, key: RepositoryKey) -> Result<(Viewer, Repository)> {
         let forge = &self.state().forge;
-        let user = forge.accounts.by_id(account, ReadPoint::Linearizable).await?;
+        let user = forge
+            .accounts
+            .by_id(account, ReadPoint::Linearizable)
+            .await?;
         let viewer = user.map_or(Viewer::Anonymous, Viewer::with_password);
         let repository = forge.repositories.by_key_as(&viewer, key).await?;
         Ok((viewer, repository.ok_or(MergeError::NotFound)?))

@@ -22,7 +22,13 @@ pub(crate) const MANUALLY_MERGED: &str = "manually-merged";
 
 impl Merger {
     /// Marks a pull request as merged by a commit of its base branch, given by its full id.
-    pub async fn mark_merged(&self, viewer: &Viewer, repository: &Repository, number: u64, commit: &str) -> Result<()> {
+    pub async fn mark_merged(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        number: u64,
+        commit: &str,
+    ) -> Result<()> {
         let request = MergeRequest::default();
         Box::pin(self.mark_merged_with(viewer, repository, number, commit, &request)).await
     }
@@ -44,8 +50,12 @@ impl Merger {
             let method = MANUALLY_MERGED;
             return Err(MergeError::Method { method, allowed });
         }
-        let mut found = self.evaluate(viewer, repository, &candidate, Purpose::default()).await?;
-        found.items.retain(|item| item.kind == RequirementKind::Permission);
+        let mut found = self
+            .evaluate(viewer, repository, &candidate, Purpose::default())
+            .await?;
+        found
+            .items
+            .retain(|item| item.kind == RequirementKind::Permission);
         if !found.is_ready() {
             return Err(found.refusal());
         }
@@ -63,7 +73,9 @@ impl Merger {
             _ => Ok(None),
         });
         let message = format!("must be the full id of a commit of {}", pull.base_branch);
-        let commits = found.await?.ok_or(MergeError::invalid("merge_commit_id", message))?;
+        let commits = found
+            .await?
+            .ok_or(MergeError::invalid("merge_commit_id", message))?;
         let intent = Intent {
             delete_branch: request.options.delete_branch == Some(true),
             ..Intent::new(self.db().new_id(), pull, user.id, commits)
@@ -80,15 +92,23 @@ impl Merger {
         actor: AccountId,
     ) -> Result<()> {
         let (mut after, mut pushed) = (0, None);
-        while repository.merge_settings.has(MergeOption::DetectManualMerge) {
-            let pulls = self.pulls().open_pulls(repository.key, By::Base(branch), after, PULLS_PER_QUERY).await?;
+        while repository
+            .merge_settings
+            .has(MergeOption::DetectManualMerge)
+        {
+            let pulls = self
+                .pulls()
+                .open_pulls(repository.key, By::Base(branch), after, PULLS_PER_QUERY)
+                .await?;
             let Some(last) = pulls.last() else { break };
             after = last.number();
             let view = self.view(repository).await?;
             let commits: &HashSet<ObjectId> = match &pushed {
                 Some(commits) => commits,
                 None => {
-                    let compared = view.run(move |services| services.compare(&old, &new)).await?;
+                    let compared = view
+                        .run(move |services| services.compare(&old, &new))
+                        .await?;
                     pushed.insert(compared.ahead.into_iter().collect())
                 }
             };
@@ -103,7 +123,12 @@ impl Merger {
         Ok(())
     }
 
-    async fn record_detected(&self, repository: &Repository, seen: &Pull, actor: AccountId) -> Result<()> {
+    async fn record_detected(
+        &self,
+        repository: &Repository,
+        seen: &Pull,
+        actor: AccountId,
+    ) -> Result<()> {
         // The push may be that of a merge that is not finished. It is settled first.
         self.settle_any(repository, seen.number()).await?;
         let Candidate { pull, view, .. } = match self.candidate(repository, seen.number()).await {
@@ -129,7 +154,11 @@ impl Merger {
 }
 
 /// Returns the oldest commit on the first-parent line of `tip` that contains `head`.
-fn merge_commit(services: &dyn Services, tip: ObjectId, head: ObjectId) -> Result<Option<ObjectId>, ReadError> {
+fn merge_commit(
+    services: &dyn Services,
+    tip: ObjectId,
+    head: ObjectId,
+) -> Result<Option<ObjectId>, ReadError> {
     let mut found = None;
     let mut next = Some(tip);
     while let Some(commit) = next {
@@ -142,7 +171,12 @@ fn merge_commit(services: &dyn Services, tip: ObjectId, head: ObjectId) -> Resul
 }
 
 /// Returns the base's commit before a merge. `start` is where the pull request's commits begin.
-fn before(services: &dyn Services, commit: ObjectId, head: ObjectId, start: ObjectId) -> Result<ObjectId, ReadError> {
+fn before(
+    services: &dyn Services,
+    commit: ObjectId,
+    head: ObjectId,
+    start: ObjectId,
+) -> Result<ObjectId, ReadError> {
     let parent = first_parent(services, commit)?;
     Ok(parent.filter(|_| commit != head).unwrap_or(start))
 }

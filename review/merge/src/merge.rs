@@ -135,7 +135,10 @@ impl Merger {
                     continue;
                 }
             }
-            match self.attempt(viewer, repository, &candidate, &request, source).await {
+            match self
+                .attempt(viewer, repository, &candidate, &request, source)
+                .await
+            {
                 Err(MergeError::Busy) => {}
                 result => return result,
             }
@@ -144,7 +147,11 @@ impl Merger {
     }
 
     /// Loads an open pull request, after settling an earlier attempt to merge it.
-    pub(crate) async fn candidate(&self, repository: &Repository, number: u64) -> Result<Candidate> {
+    pub(crate) async fn candidate(
+        &self,
+        repository: &Repository,
+        number: u64,
+    ) -> Result<Candidate> {
         let find = || async {
             let pull = self.pulls().find(repository, number).await?;
             pull.ok_or(MergeError::NotFound)
@@ -156,10 +163,14 @@ impl Merger {
             (pull, view) = tokio::try_join!(find(), self.view(repository))?;
         }
         require_open(&pull)?;
-        let rule = self.protection.branch_rule(repository, &pull.base_branch).await?;
+        let rule = self
+            .protection
+            .branch_rule(repository, &pull.base_branch)
+            .await?;
         // Without a rule, the merge itself shows whether a base that moved conflicts.
-        let is_base_known = tip(&view, &pull.base_branch)
-            .is_some_and(|base| base == pull.analysis.base || (rule.is_none() && pull.is_mergeable()));
+        let is_base_known = tip(&view, &pull.base_branch).is_some_and(|base| {
+            base == pull.analysis.base || (rule.is_none() && pull.is_mergeable())
+        });
         let is_head_known = tip(&view, &pull.head_branch) == Some(pull.head());
         if pull.is_from_fork() || !is_base_known || !is_head_known || !pull.has_base_branch {
             let branch = pull.base_branch.clone();
@@ -186,7 +197,9 @@ impl Merger {
             method: request.options.method,
             awaits_all_statuses: request.when_ready,
         };
-        let found = self.evaluate(viewer, repository, candidate, purpose).await?;
+        let found = self
+            .evaluate(viewer, repository, candidate, purpose)
+            .await?;
         if !found.may_merge() {
             return Err(found.refusal());
         }
@@ -194,7 +207,8 @@ impl Merger {
         let is_forced = request.force && found.may_override && !request.when_ready;
         let later = || Pending::new(self.db(), pull, user.id, method, &request.options);
         if !found.is_ready() && !is_forced {
-            let is_hopeless = found.lacks(RequirementKind::Open) || found.lacks(RequirementKind::Draft);
+            let is_hopeless =
+                found.lacks(RequirementKind::Open) || found.lacks(RequirementKind::Draft);
             if !request.when_ready || is_hopeless {
                 return Err(found.refusal());
             }
@@ -218,8 +232,11 @@ impl Merger {
             delete_branch: request.options.deletes_branch(repository),
             ..Intent::new(self.db().new_id(), pull, user.id, [base, commit])
         };
-        let writer = self.state().writer_for(viewer.clone(), repository.clone(), PushOrigin::Merge);
-        self.carry_out(&writer, pull, (&intent, pack), source).await?;
+        let writer = self
+            .state()
+            .writer_for(viewer.clone(), repository.clone(), PushOrigin::Merge);
+        self.carry_out(&writer, pull, (&intent, pack), source)
+            .await?;
         Ok(Outcome::Merged(commit))
     }
 }

@@ -8,7 +8,7 @@ use review_pulls::Pull;
 use runtime::Timestamp;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tracker_core::{Change, IssueId, record};
+use tracker_core::{Change, IssueId};
 
 use crate::auto::ResumeMerge;
 use crate::error::Result;
@@ -146,7 +146,9 @@ impl Pending {
 
     fn insert(&self, issue: IssueId, is_queued: bool) -> Statement {
         let sequence = match is_queued {
-            true => format!("(SELECT coalesce(max(sequence), 0) + 1 FROM pending_merges {IN_QUEUE})"),
+            true => {
+                format!("(SELECT coalesce(max(sequence), 0) + 1 FROM pending_merges {IN_QUEUE})")
+            }
             false => "0".to_owned(),
         };
         let insert = format!(
@@ -155,8 +157,17 @@ impl Pending {
              VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, {sequence}) ON CONFLICT DO NOTHING"
         );
         let insert = sql!(
-            insert, self.repository_id, self.branch, self.number, self.id, issue, self.actor_id,
-            self.head, self.method, self.options, self.created
+            insert,
+            self.repository_id,
+            self.branch,
+            self.number,
+            self.id,
+            issue,
+            self.actor_id,
+            self.head,
+            self.method,
+            self.options,
+            self.created
         );
         insert.guarded(Guard::Rows(1))
     }
@@ -169,19 +180,38 @@ impl Merger {
         Ok(self.db().fetch_all(select).await?)
     }
 
-    pub(crate) async fn pending_row(&self, key: RepositoryKey, number: u64) -> Result<Option<Pending>> {
+    pub(crate) async fn pending_row(
+        &self,
+        key: RepositoryKey,
+        number: u64,
+    ) -> Result<Option<Pending>> {
         let condition = sql!("WHERE repository_id = $1 AND number = $2", key, number);
         Ok(self.pending_rows(condition).await?.pop())
     }
 
-    pub(crate) async fn queue_rows(&self, key: RepositoryKey, branch: &str, limit: usize) -> Result<Vec<Pending>> {
+    pub(crate) async fn queue_rows(
+        &self,
+        key: RepositoryKey,
+        branch: &str,
+        limit: usize,
+    ) -> Result<Vec<Pending>> {
         let condition = format!("{IN_QUEUE} ORDER BY sequence, number LIMIT $3");
         self.pending_rows(sql!(condition, key, branch, limit)).await
     }
 
     /// Lists the merge queue of a branch, next to merge first.
-    pub async fn queue(&self, viewer: &Viewer, repository: &Repository, branch: &str) -> Result<Vec<QueueEntry>> {
-        tracker_core::authorize(viewer, repository, tracker_core::Kind::Pull, domain::Action::Read)?;
+    pub async fn queue(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        branch: &str,
+    ) -> Result<Vec<QueueEntry>> {
+        tracker_core::authorize(
+            viewer,
+            repository,
+            tracker_core::Kind::Pull,
+            domain::Action::Read,
+        )?;
         self.entries(repository, branch).await
     }
 
@@ -189,7 +219,9 @@ impl Merger {
         if git_id::RefName::branch(branch).is_err() {
             return Ok(Vec::new());
         }
-        let rows = self.queue_rows(repository.key, branch, QUEUE_LENGTH).await?;
+        let rows = self
+            .queue_rows(repository.key, branch, QUEUE_LENGTH)
+            .await?;
         let open = "SELECT number, title FROM issues WHERE repository_id = $1 AND is_closed = 0";
         let mut open = SqlBuilder::new(sql!(open, repository.key));
         open.push_in("AND number", rows.iter().map(|row| row.number));
@@ -211,7 +243,11 @@ impl Merger {
     }
 
     /// Returns the auto-merge or queue entry of a pull request that the caller loaded for a viewer.
-    pub async fn pending(&self, repository: &Repository, pull: &Pull) -> Result<Option<PendingMerge>> {
+    pub async fn pending(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+    ) -> Result<Option<PendingMerge>> {
         let row = self.pending_row(repository.key, pull.number()).await?;
         let Some(row) = row.filter(|_| pull.is_open()) else {
             return Ok(None);
@@ -221,21 +257,33 @@ impl Merger {
             return Ok(Some(PendingMerge::Auto { actor, method }));
         }
         let mut entries = self.entries(repository, &row.branch).await?.into_iter();
-        Ok(entries.find(|entry| entry.number == row.number).map(PendingMerge::Queued))
+        Ok(entries
+            .find(|entry| entry.number == row.number)
+            .map(PendingMerge::Queued))
     }
 
     /// Disables auto-merge, or takes the pull request out of the merge queue.
-    pub async fn cancel(&self, viewer: &Viewer, repository: &Repository, number: u64) -> Result<()> {
+    pub async fn cancel(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        number: u64,
+    ) -> Result<()> {
         let user = authorize(viewer, repository)?;
         for _ in 0..ATTEMPTS {
             self.settle_any(repository, number).await?;
             let pull = self.pulls().find(repository, number).await?;
             let pull = pull.ok_or(MergeError::NotFound)?;
             let row = self.pending_row(repository.key, number).await?;
-            let row = row.filter(|_| pull.is_open()).ok_or(MergeError::NotPending)?;
+            let row = row
+                .filter(|_| pull.is_open())
+                .ok_or(MergeError::NotPending)?;
             let mut batch = Batch::new();
             batch.push(still_open(&pull));
-            match self.remove(batch, &row, &pull, (user.id, String::new())).await {
+            match self
+                .remove(batch, &row, &pull, (user.id, String::new()))
+                .await
+            {
                 Err(MergeError::Busy) => {}
                 result => return result,
             }
@@ -249,7 +297,8 @@ impl Merger {
         let insert = batch.push(row.insert(pull.issue.id, false));
         let method = row.method.as_str().to_owned();
         let change = Change::AutoMergeEnabled { method };
-        record(&mut batch, &pull.issue, row.actor_id, change)?;
+        self.tracker()
+            .record(&mut batch, &pull.issue, row.actor_id, change)?;
         row.wake(self.db(), &mut batch)?;
         match self.db().execute(batch).await {
             Err(error) if error.failed_guard() == Some(insert) => Err(MergeError::AlreadyPending),
@@ -258,7 +307,12 @@ impl Merger {
     }
 
     /// Appends a pull request to the queue, which ends its auto-merge.
-    pub(crate) async fn join_queue(&self, pull: &Pull, row: &Pending, source: Option<&Pending>) -> Result<()> {
+    pub(crate) async fn join_queue(
+        &self,
+        pull: &Pull,
+        row: &Pending,
+        source: Option<&Pending>,
+    ) -> Result<()> {
         let mut batch = Batch::new();
         batch.push(still_open(pull));
         if let Some(source) = source {
@@ -270,7 +324,8 @@ impl Merger {
         let excess = format!("SELECT id FROM pending_merges {IN_QUEUE} LIMIT 1 OFFSET $3");
         let excess = sql!(excess, row.repository_id, row.branch, QUEUE_LENGTH);
         let excess = batch.push(excess.guarded(Guard::Rows(0)));
-        record(&mut batch, &pull.issue, row.actor_id, Change::Queued)?;
+        self.tracker()
+            .record(&mut batch, &pull.issue, row.actor_id, Change::Queued)?;
         row.wake_queue(self.db(), &mut batch)?;
         match self.db().execute(batch).await {
             Err(error) if error.failed_guard() == Some(insert) => Err(MergeError::AlreadyPending),
@@ -280,7 +335,12 @@ impl Merger {
     }
 
     /// Ends a pending merge for the reason that an error gives. Transient errors are returned.
-    pub(crate) async fn end(&self, repository: &Repository, row: &Pending, error: MergeError) -> Result<()> {
+    pub(crate) async fn end(
+        &self,
+        repository: &Repository,
+        row: &Pending,
+        error: MergeError,
+    ) -> Result<()> {
         if !error.is_final() {
             return Err(error);
         }
@@ -290,7 +350,8 @@ impl Merger {
             MergeError::Closed => "the pull request was closed".to_owned(),
             error => error.to_string(),
         };
-        self.remove(Batch::new(), row, &pull, (row.actor_id, reason)).await
+        self.remove(Batch::new(), row, &pull, (row.actor_id, reason))
+            .await
     }
 
     /// Deletes a pending merge. Unless the pull request is merged, its timeline gets the reason.
@@ -310,18 +371,28 @@ impl Merger {
                 true => Change::Dequeued { reason },
                 false => Change::AutoMergeDisabled { reason },
             };
-            record(&mut batch, &pull.issue, actor, change)?;
+            self.tracker()
+                .record(&mut batch, &pull.issue, actor, change)?;
         }
         if let Some(group) = row.group() {
             let reason = match merged == Some(group.commit) {
                 true => DestroyReason::Merged,
                 false => DestroyReason::Dequeued,
             };
-            row.announce(self.db(), &mut batch, &group, MergeGroupAction::Destroyed(reason))?;
+            row.announce(
+                self.db(),
+                &mut batch,
+                &group,
+                MergeGroupAction::Destroyed(reason),
+            )?;
         }
         if row.is_queued() {
             row.wake_queue(self.db(), &mut batch)?;
         }
-        self.db().execute(batch).await.map(drop).map_err(busy_if_guarded)
+        self.db()
+            .execute(batch)
+            .await
+            .map(drop)
+            .map_err(busy_if_guarded)
     }
 }

@@ -20,9 +20,7 @@ use crate::merge::{Candidate, authorize};
 use crate::pending::Pending;
 use crate::queue_refs::group_branch;
 use crate::requirements::{Purpose, list};
-use crate::{
-    DestroyReason, MergeError, MergeGroup, MergeGroupAction, Merger, RequirementKind,
-};
+use crate::{DestroyReason, MergeError, MergeGroup, MergeGroupAction, Merger, RequirementKind};
 
 /// Brings a merge queue up to date with its branch, its pull requests and their statuses.
 #[derive(Debug, Serialize, Deserialize)]
@@ -52,8 +50,12 @@ pub(crate) async fn run(merger: Merger, job: AdvanceQueue) -> Result<Progress, J
 impl Merger {
     async fn advance(&self, repository: &Repository, job: &AdvanceQueue) -> Result<Progress> {
         let rule = self.protection.branch_rule(repository, &job.branch).await?;
-        let builds = rule.as_ref().map_or(1, |rule| rule.merge_queue_builds.max(1));
-        let rows = self.queue_rows(repository.key, &job.branch, builds as usize).await?;
+        let builds = rule
+            .as_ref()
+            .map_or(1, |rule| rule.merge_queue_builds.max(1));
+        let rows = self
+            .queue_rows(repository.key, &job.branch, builds as usize)
+            .await?;
         let mut groups: Vec<MergeGroup> = Vec::new();
         let mut is_new = false;
         for row in &rows {
@@ -69,9 +71,13 @@ impl Merger {
                 }
             }
         }
-        self.keep_group_branches(repository, &job.branch, &groups).await?;
+        self.keep_group_branches(repository, &job.branch, &groups)
+            .await?;
         if let Some((first, rule)) = rows.first().zip(rule) {
-            let deadline = first.group_built.unwrap_or(self.db().now()).plus(rule.queue_timeout());
+            let deadline = first
+                .group_built
+                .unwrap_or(self.db().now())
+                .plus(rule.queue_timeout());
             let left = deadline.millis().saturating_sub(self.db().now().millis());
             let mut batch = Batch::new();
             let delay = RECHECK_INTERVAL.min(std::time::Duration::from_millis(left));
@@ -84,10 +90,18 @@ impl Merger {
 
     /// Returns the group of an entry that stays in the queue. `before` is the commit of the entry
     /// before it. An entry that leaves, merged or not, gives the error that says why.
-    async fn step(&self, repository: &Repository, row: &Pending, before: Option<ObjectId>) -> Result<MergeGroup> {
+    async fn step(
+        &self,
+        repository: &Repository,
+        row: &Pending,
+        before: Option<ObjectId>,
+    ) -> Result<MergeGroup> {
         let candidate = self.candidate(repository, row.number).await?;
         row.require_same(&candidate.pull)?;
-        let rule = candidate.rule.as_ref().filter(|rule| rule.enable_merge_queue);
+        let rule = candidate
+            .rule
+            .as_ref()
+            .filter(|rule| rule.enable_merge_queue);
         let rule = rule.ok_or_else(|| MergeError::cancelled("the merge queue was turned off"))?;
         let parent = before.or(tip(&candidate.view, &row.branch));
         let parent = parent.ok_or_else(|| MergeError::cancelled("the base branch was deleted"))?;
@@ -105,17 +119,26 @@ impl Merger {
     }
 
     /// Builds an entry's commit and branch, and then records and announces them.
-    async fn build_group(&self, row: &Pending, candidate: &Candidate, parent: ObjectId) -> Result<MergeGroup> {
+    async fn build_group(
+        &self,
+        row: &Pending,
+        candidate: &Candidate,
+        parent: ObjectId,
+    ) -> Result<MergeGroup> {
         let (viewer, repository) = self.act_for(row).await?;
         let user = authorize(&viewer, &repository)?;
         let recipe = self.recipe(user, &candidate.pull, row.method, &row.options()?);
-        let (commit, pack) = recipe.build(&candidate.view, parent, candidate.pull.head()).await?;
+        let (commit, pack) = recipe
+            .build(&candidate.view, parent, candidate.pull.head())
+            .await?;
         let group = MergeGroup {
             branch: group_branch(&row.branch, row.number, parent),
             commit,
             parent,
         };
-        let writer = self.state().writer_for(viewer, repository, PushOrigin::Server);
+        let writer = self
+            .state()
+            .writer_for(viewer, repository, PushOrigin::Server);
         crate::queue_refs::set_branch(&writer, &candidate.view, &group, pack).await?;
 
         let (db, mut batch) = (self.db(), Batch::new());
@@ -136,31 +159,51 @@ impl Merger {
     }
 
     /// Returns whether a group's required statuses passed. Fails if one failed or time is up.
-    async fn has_passed(&self, row: &Pending, rule: &BranchRule, group: &MergeGroup) -> Result<bool> {
+    async fn has_passed(
+        &self,
+        row: &Pending,
+        rule: &BranchRule,
+        group: &MergeGroup,
+    ) -> Result<bool> {
         let statuses = &self.state().forge.statuses;
-        let checks = rule.required_checks(&statuses.latest(row.repository_id, &group.commit).await?);
-        let failed = checks.iter().filter(|check| check.state.is_some_and(StatusState::has_failed));
+        let checks =
+            rule.required_checks(&statuses.latest(row.repository_id, &group.commit).await?);
+        let failed = checks
+            .iter()
+            .filter(|check| check.state.is_some_and(StatusState::has_failed));
         let failed = list(failed.map(|check| &check.pattern));
         let waiting = checks.iter().filter(|check| !check.has_passed());
         let waiting = list(waiting.map(|check| &check.pattern));
-        let is_late = |built: runtime::Timestamp| built.plus(rule.queue_timeout()) <= self.db().now();
+        let is_late =
+            |built: runtime::Timestamp| built.plus(rule.queue_timeout()) <= self.db().now();
         if !failed.is_empty() {
-            Err(MergeError::Cancelled(format!("required checks failed: {failed}")))
+            Err(MergeError::Cancelled(format!(
+                "required checks failed: {failed}"
+            )))
         } else if !waiting.is_empty() && row.group_built.is_some_and(is_late) {
-            Err(MergeError::Cancelled(format!("required checks timed out: {waiting}")))
+            Err(MergeError::Cancelled(format!(
+                "required checks timed out: {waiting}"
+            )))
         } else {
             Ok(waiting.is_empty())
         }
     }
 
     /// Moves the base branch to the tested commit, if the other requirements still hold.
-    async fn merge_group(&self, row: &Pending, candidate: &Candidate, group: &MergeGroup) -> Result<()> {
+    async fn merge_group(
+        &self,
+        row: &Pending,
+        candidate: &Candidate,
+        group: &MergeGroup,
+    ) -> Result<()> {
         let (viewer, repository) = self.act_for(row).await?;
         let purpose = Purpose {
             method: Some(row.method),
             awaits_all_statuses: false,
         };
-        let mut found = self.evaluate(&viewer, &repository, candidate, purpose).await?;
+        let mut found = self
+            .evaluate(&viewer, &repository, candidate, purpose)
+            .await?;
         // The group's commit and statuses stand for those of the head.
         let replaced = [RequirementKind::Statuses, RequirementKind::Conflicts];
         found.items.retain(|item| !replaced.contains(&item.kind));
@@ -172,8 +215,14 @@ impl Merger {
             delete_branch: row.options()?.deletes_branch(&repository),
             ..Intent::new(self.db().new_id(), &candidate.pull, row.actor_id, commits)
         };
-        let pack = intent.pack(&candidate.view).await?.ok_or(MergeError::Busy)?;
-        let writer = self.state().writer_for(viewer, repository, PushOrigin::Merge);
-        self.carry_out(&writer, &candidate.pull, (&intent, pack), Some(row)).await
+        let pack = intent
+            .pack(&candidate.view)
+            .await?
+            .ok_or(MergeError::Busy)?;
+        let writer = self
+            .state()
+            .writer_for(viewer, repository, PushOrigin::Merge);
+        self.carry_out(&writer, &candidate.pull, (&intent, pack), Some(row))
+            .await
     }
 }

@@ -32,7 +32,12 @@ fn base_of(name: &RefName) -> Option<&str> {
 }
 
 /// Points a group's branch to its commit.
-pub(crate) async fn set_branch(writer: &CommitWriter, view: &View, group: &MergeGroup, pack: DraftPack) -> Result<()> {
+pub(crate) async fn set_branch(
+    writer: &CommitWriter,
+    view: &View,
+    group: &MergeGroup,
+    pack: DraftPack,
+) -> Result<()> {
     let update = RefUpdate {
         name: branch_name(&group.branch)?,
         old: tip(view, &group.branch),
@@ -41,18 +46,30 @@ pub(crate) async fn set_branch(writer: &CommitWriter, view: &View, group: &Merge
     if update.old == update.new {
         return Ok(());
     }
-    writer.push(&update, pack).await?.map_err(|rejection| match rejection {
-        RefRejection::StaleOldValue | RefRejection::Exists | RefRejection::Missing => MergeError::Busy,
-        rejection => CommitWriteError::Rejected(rejection).into(),
-    })
+    writer
+        .push(&update, pack)
+        .await?
+        .map_err(|rejection| match rejection {
+            RefRejection::StaleOldValue | RefRejection::Exists | RefRejection::Missing => {
+                MergeError::Busy
+            }
+            rejection => CommitWriteError::Rejected(rejection).into(),
+        })
 }
 
 impl Merger {
     /// Deletes the branches of a queue, except those of these groups.
-    pub(crate) async fn keep_group_branches(&self, repository: &Repository, base: &str, groups: &[MergeGroup]) -> Result<()> {
+    pub(crate) async fn keep_group_branches(
+        &self,
+        repository: &Repository,
+        base: &str,
+        groups: &[MergeGroup],
+    ) -> Result<()> {
         let base = base.to_owned();
         let kept: Vec<String> = groups.iter().map(|group| group.branch.clone()).collect();
-        let writer = self.state().writer_for(Viewer::Anonymous, repository.clone(), PushOrigin::Server);
+        let writer =
+            self.state()
+                .writer_for(Viewer::Anonymous, repository.clone(), PushOrigin::Server);
         let write = writer.write_all(move |context| {
             let is_kept = |name: &RefName| kept.iter().any(|it| name.as_branch() == Some(it));
             let all = context.refs.refs().iter();
@@ -82,11 +99,14 @@ impl PushCheck for QueueBranches {
     async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
         let mut verdicts = vec![Verdict::Allow; push.updates.len()];
         for (update, verdict) in push.updates.iter().zip(&mut verdicts) {
-            let Some(base) = base_of(&update.name).filter(|_| push.origin != PushOrigin::Server) else {
+            let Some(base) = base_of(&update.name).filter(|_| push.origin != PushOrigin::Server)
+            else {
                 continue;
             };
             let state = self.0.upgrade().ok_or("the frontend is shutting down")?;
-            let rule = Protection::new(&state).branch_rule(push.repository, base).await?;
+            let rule = Protection::new(&state)
+                .branch_rule(push.repository, base)
+                .await?;
             if rule.is_some_and(|rule| rule.enable_merge_queue) {
                 *verdict = Verdict::Deny(format!(
                     "the merge queue of {base} keeps this branch; push to the pull request instead"

@@ -41,7 +41,10 @@ impl RequirementKind {
 /// Joins the first few names, and counts the others.
 pub(crate) fn list(names: impl IntoIterator<Item: Display>) -> String {
     let mut names = names.into_iter();
-    let shown = names.by_ref().take(LISTED_NAMES).map(|name| name.to_string());
+    let shown = names
+        .by_ref()
+        .take(LISTED_NAMES)
+        .map(|name| name.to_string());
     let shown = Vec::from_iter(shown).join(", ");
     match names.count() {
         0 => shown,
@@ -64,10 +67,18 @@ impl Merger {
     /// Evaluates whether the viewer can merge a pull request that [`Pulls::get`] returned.
     ///
     /// [`Pulls::get`]: review_pulls::Pulls::get
-    pub async fn requirements(&self, viewer: &Viewer, repository: &Repository, pull: &Pull) -> Result<Requirements> {
+    pub async fn requirements(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+    ) -> Result<Requirements> {
         tracker_core::authorize(viewer, repository, Kind::Pull, Action::Read)?;
         let candidate = Candidate {
-            rule: self.protection.branch_rule(repository, &pull.base_branch).await?,
+            rule: self
+                .protection
+                .branch_rule(repository, &pull.base_branch)
+                .await?,
             view: self.view(repository).await?,
             pull: pull.clone(),
         };
@@ -89,7 +100,9 @@ impl Merger {
             may_override: false,
         };
         if found.lacks(RequirementKind::Open) {
-            found.items.extend(permission_item(viewer, repository, None));
+            found
+                .items
+                .extend(permission_item(viewer, repository, None));
             return Ok(found);
         }
         let method = purpose.method.or(found.methods.first().copied());
@@ -97,20 +110,28 @@ impl Merger {
         let statuses = self.status_item(repository, candidate, purpose);
         let by_rule = async {
             match rule {
-                Some(rule) => Box::pin(self.rule_items(viewer, repository, candidate, rule, method)).await.map(Some),
+                Some(rule) => {
+                    Box::pin(self.rule_items(viewer, repository, candidate, rule, method))
+                        .await
+                        .map(Some)
+                }
                 None => Ok(None),
             }
         };
         let (blockers, statuses, by_rule) = tokio::try_join!(blockers, statuses, by_rule)?;
         if blockers > 0 {
             let message = format!("It is blocked by {}.", count(blockers, "open issue"));
-            found.items.push(RequirementKind::Dependencies.unmet(message));
+            found
+                .items
+                .push(RequirementKind::Dependencies.unmet(message));
         }
         found.items.extend(statuses);
         let (person, items) = by_rule.unzip();
         found.items.extend(items.into_iter().flatten());
         let ruled = rule.zip(person.as_ref());
-        found.items.extend(permission_item(viewer, repository, ruled));
+        found
+            .items
+            .extend(permission_item(viewer, repository, ruled));
         let unmet = || found.items.iter().filter(|item| !item.is_met);
         found.may_override = ruled.is_some_and(|(rule, person)| rule.may_override(person))
             && unmet().next().is_some()
@@ -129,52 +150,101 @@ impl Merger {
         let range = (pull.analysis.base, pull.head());
         let (person, violations, mut items) = tokio::try_join!(
             async { Ok(self.protection.person(viewer, repository).await?) },
-            async { Ok(self.protection.violations(viewer, view, rule, range).await?) },
+            async {
+                Ok(self
+                    .protection
+                    .violations(viewer, view, rule, range)
+                    .await?)
+            },
             self.review_items(repository, pull, rule),
         )?;
         items.extend(commit_items(rule, &violations, method));
         if rule.enable_merge_queue {
-            let message = format!("Pull requests reach {} through its merge queue.", pull.base_branch);
+            let message = format!(
+                "Pull requests reach {} through its merge queue.",
+                pull.base_branch
+            );
             items.push(RequirementKind::Queue.unmet(message));
         } else if rule.block_on_outdated_branch {
             let behind = pull.analysis.behind as u64;
             let problem = (behind > 0).then(|| {
-                format!("The branch is {} behind its base; update it.", count(behind, "commit"))
+                format!(
+                    "The branch is {} behind its base; update it.",
+                    count(behind, "commit")
+                )
             });
-            items.push(RequirementKind::UpToDate.item(problem, "The branch is up to date with its base."));
+            items.push(
+                RequirementKind::UpToDate.item(problem, "The branch is up to date with its base."),
+            );
         }
         Ok((person, items))
     }
 
-    async fn status_item(&self, repository: &Repository, candidate: &Candidate, purpose: Purpose) -> Result<Option<Requirement>> {
-        let rule = candidate.rule.as_deref().filter(|rule| rule.enable_status_check);
+    async fn status_item(
+        &self,
+        repository: &Repository,
+        candidate: &Candidate,
+        purpose: Purpose,
+    ) -> Result<Option<Requirement>> {
+        let rule = candidate
+            .rule
+            .as_deref()
+            .filter(|rule| rule.enable_status_check);
         if rule.is_none() && !purpose.awaits_all_statuses {
             return Ok(None);
         }
         let head = candidate.pull.head();
-        let statuses = self.state().forge.statuses.latest(repository.key, &head).await?;
+        let statuses = self
+            .state()
+            .forge
+            .statuses
+            .latest(repository.key, &head)
+            .await?;
         let checks: Vec<(String, Option<StatusState>)> = match rule {
-            Some(rule) => rule.required_checks(&statuses).into_iter().map(|it| (it.pattern, it.state)).collect(),
-            None => statuses.into_iter().map(|it| (it.context, Some(it.state))).collect(),
+            Some(rule) => rule
+                .required_checks(&statuses)
+                .into_iter()
+                .map(|it| (it.pattern, it.state))
+                .collect(),
+            None => statuses
+                .into_iter()
+                .map(|it| (it.context, Some(it.state)))
+                .collect(),
         };
         let sentence = |text: &str, applies: fn(Option<StatusState>) -> bool| {
             let names = checks.iter().filter(|(_, state)| applies(*state));
-            naming(text, names.map(|(name, _)| if name == "*" { "all checks" } else { name }))
+            naming(
+                text,
+                names.map(|(name, _)| if name == "*" { "all checks" } else { name }),
+            )
         };
         let problems = [
-            sentence("Required checks failed", |state| state.is_some_and(StatusState::has_failed)),
-            sentence("Required checks are running", |state| state == Some(StatusState::Pending)),
-            sentence("Required checks have not been reported", |state| state.is_none()),
+            sentence("Required checks failed", |state| {
+                state.is_some_and(StatusState::has_failed)
+            }),
+            sentence("Required checks are running", |state| {
+                state == Some(StatusState::Pending)
+            }),
+            sentence("Required checks have not been reported", |state| {
+                state.is_none()
+            }),
         ];
-        let problem = problems.into_iter().flatten().reduce(|all, next| format!("{all} {next}"));
-        Ok(Some(RequirementKind::Statuses.item(problem, "All required checks have passed.")))
+        let problem = problems
+            .into_iter()
+            .flatten()
+            .reduce(|all, next| format!("{all} {next}"));
+        Ok(Some(
+            RequirementKind::Statuses.item(problem, "All required checks have passed."),
+        ))
     }
 }
 
 /// Returns the allowed methods, the default first.
 fn methods(repository: &Repository, rule: Option<&BranchRule>) -> Vec<MergeMethod> {
     let settings = repository.merge_settings;
-    let of_queue = rule.filter(|rule| rule.enable_merge_queue).and_then(|rule| rule.queue_method());
+    let of_queue = rule
+        .filter(|rule| rule.enable_merge_queue)
+        .and_then(|rule| rule.queue_method());
     let mut methods = of_queue.map_or_else(|| settings.methods().collect(), |only| vec![only]);
     methods.retain(|method| rule.is_none_or(|rule| rule.allows_method(*method)));
     methods.sort_by_key(|method| *method != settings.default_method());
@@ -198,23 +268,40 @@ fn state_items(pull: &Pull) -> Vec<Requirement> {
             let paths = list(pull.analysis.conflicts.iter().map(|it| &it.path));
             Some(format!("The branch has conflicts with its base: {paths}."))
         }
-        Mergeability::UpToDate => Some("The base branch already has all of its commits.".to_owned()),
+        Mergeability::UpToDate => {
+            Some("The base branch already has all of its commits.".to_owned())
+        }
         Mergeability::Unrelated => Some("The branches have no common history.".to_owned()),
-        Mergeability::TooLarge => Some("The change is too large to merge here; merge it with git and push.".to_owned()),
+        Mergeability::TooLarge => {
+            Some("The change is too large to merge here; merge it with git and push.".to_owned())
+        }
     };
     let draft = "The pull request is a draft; mark it as ready for review.";
-    let draft = pull.issue.is_draft.then(|| RequirementKind::Draft.unmet(draft));
-    let conflicts = RequirementKind::Conflicts.item(problem, "The branch has no conflicts with its base.");
+    let draft = pull
+        .issue
+        .is_draft
+        .then(|| RequirementKind::Draft.unmet(draft));
+    let conflicts =
+        RequirementKind::Conflicts.item(problem, "The branch has no conflicts with its base.");
     draft.into_iter().chain([conflicts]).collect()
 }
 
 /// Returns the unmet requirement, if the viewer may not merge.
-fn permission_item(viewer: &Viewer, repository: &Repository, ruled: Option<(&BranchRule, &Person)>) -> Option<Requirement> {
+fn permission_item(
+    viewer: &Viewer,
+    repository: &Repository,
+    ruled: Option<(&BranchRule, &Person)>,
+) -> Option<Requirement> {
     let message = match ruled {
         _ if repository.archived.is_some() => "The repository is archived.".to_owned(),
-        _ if authorize(viewer, repository).is_err() => "Only users with write access can merge.".to_owned(),
+        _ if authorize(viewer, repository).is_err() => {
+            "Only users with write access can merge.".to_owned()
+        }
         Some((rule, person)) if !rule.may_merge(person) => {
-            format!("The branch rule \"{}\" does not allow you to merge.", rule.pattern)
+            format!(
+                "The branch rule \"{}\" does not allow you to merge.",
+                rule.pattern
+            )
         }
         _ => return None,
     };
@@ -222,20 +309,30 @@ fn permission_item(viewer: &Viewer, repository: &Repository, ruled: Option<(&Bra
 }
 
 /// Returns what the rule requires of commits and files.
-fn commit_items(rule: &BranchSettings, violations: &Violations, method: Option<MergeMethod>) -> Vec<Requirement> {
+fn commit_items(
+    rule: &BranchSettings,
+    violations: &Violations,
+    method: Option<MergeMethod>,
+) -> Vec<Requirement> {
     let mut items = Vec::new();
     let is_fast_forward = method == Some(MergeMethod::FastForward);
     if rule.require_signed_commits {
-        let unsigned = violations.unsigned_commit.map(|id| format!("The commit {id} has no verified signature."));
-        let rewritten = (!is_fast_forward).then(|| "Only a fast-forward keeps all commits signed.".to_owned());
-        items.push(RequirementKind::SignedCommits.item(unsigned.or(rewritten), "All commits have verified signatures."));
+        let unsigned = violations
+            .unsigned_commit
+            .map(|id| format!("The commit {id} has no verified signature."));
+        let rewritten =
+            (!is_fast_forward).then(|| "Only a fast-forward keeps all commits signed.".to_owned());
+        items.push(RequirementKind::SignedCommits.item(
+            unsigned.or(rewritten),
+            "All commits have verified signatures.",
+        ));
     }
     if rule.require_linear_history {
         let problem = match method {
             Some(MergeMethod::Squash | MergeMethod::Rebase) => None,
-            Some(MergeMethod::FastForward) => violations.merge_commit.map(|id| {
-                format!("The history must be linear, and {id} is a merge commit.")
-            }),
+            Some(MergeMethod::FastForward) => violations
+                .merge_commit
+                .map(|id| format!("The history must be linear, and {id} is a merge commit.")),
             _ => Some("The history must be linear; squash or rebase.".to_owned()),
         };
         items.push(RequirementKind::LinearHistory.item(problem, "The history stays linear."));

@@ -19,7 +19,12 @@ use crate::{MergeError, Merger};
 impl Merger {
     /// Creates a branch with one commit that undoes a merged pull request, and opens a pull request
     /// for it.
-    pub async fn revert(&self, viewer: &Viewer, repository: &Repository, number: u64) -> Result<Pull> {
+    pub async fn revert(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        number: u64,
+    ) -> Result<Pull> {
         let user = authorize(viewer, repository)?;
         let pull = self.pulls().get(viewer, repository, number).await?;
         let after = pull.merge.as_ref().ok_or(MergeError::NotMerged)?.commit;
@@ -28,7 +33,9 @@ impl Merger {
         let first = format!("revert-{number}-{}", pull.head_branch.replace('/', "-"));
         let numbered = (2..=ATTEMPTS).map(|suffix| format!("{first}-{suffix}"));
         let mut names = [first.clone()].into_iter().chain(numbered);
-        let head = names.find(|name| tip(&view, name).is_none()).unwrap_or(first.clone());
+        let head = names
+            .find(|name| tip(&view, name).is_none())
+            .unwrap_or(first.clone());
 
         let title = format!("Revert \"{}\"", pull.issue.title);
         let message = format!("{title}\n\nThis reverts pull request #{number}, merged as {after}.");
@@ -37,7 +44,9 @@ impl Merger {
             new_branch: Some(head.clone()),
             ..NewCommit::on_default_branch(signature(user, now(self.state())), &message)
         };
-        let writer = self.state().writer_for(viewer.clone(), repository.clone(), PushOrigin::Client);
+        let writer =
+            self.state()
+                .writer_for(viewer.clone(), repository.clone(), PushOrigin::Client);
         let write = writer.write(move |context| {
             let tree = |id: ObjectId| {
                 let missing = ReadError::Missing { id, referrer: None };
@@ -45,12 +54,21 @@ impl Merger {
             };
             commit.create(context, |current| {
                 let (draft, cancel) = (context.draft, context.services.cancel);
-                let merged = merge_trees(draft, &tree(after)?, current, &tree(before)?, &LABELS, cancel)?;
+                let merged = merge_trees(
+                    draft,
+                    &tree(after)?,
+                    current,
+                    &tree(before)?,
+                    &LABELS,
+                    cancel,
+                )?;
                 if !merged.is_clean() {
                     let conflicts = merged.conflicts;
                     return Err(CommitWriteError::Conflicts { conflicts });
                 }
-                Some(merged.tree).filter(|tree| tree != current).ok_or(CommitWriteError::NoChanges)
+                Some(merged.tree)
+                    .filter(|tree| tree != current)
+                    .ok_or(CommitWriteError::NoChanges)
             })
         });
         match write.await {

@@ -34,7 +34,10 @@ impl Observed {
     /// Returns the merges that were lost, doubled or made up, or whose row and ref disagree.
     pub(super) fn merge_violations(&self, ledger: &BTreeMap<u64, Requests>) -> Vec<String> {
         let landed = self.commits.iter().map(|(number, _)| number);
-        let numbers: BTreeSet<_> = landed.chain(ledger.keys()).chain(self.pulls.keys()).collect();
+        let numbers: BTreeSet<_> = landed
+            .chain(ledger.keys())
+            .chain(self.pulls.keys())
+            .collect();
         let violations = numbers.into_iter().filter_map(|number| {
             let requests = ledger.get(number).copied().unwrap_or_default();
             let commits = self.commits.iter().filter(|(other, _)| other == number);
@@ -44,7 +47,9 @@ impl Observed {
                 _ if commits.len() > 1 => "is on the base branch twice",
                 _ if requests.acknowledged > 1 => "was acknowledged as merged twice",
                 _ if requests.was_stale => "was read as open after its merge",
-                Some(row) if row.as_ref() != commits.first().copied() => "disagrees with the branch",
+                Some(row) if row.as_ref() != commits.first().copied() => {
+                    "disagrees with the branch"
+                }
                 Some(None) if requests.acknowledged > 0 => "lost its merge",
                 Some(Some(_)) if requests.acknowledged + requests.unknown == 0 => {
                     "was merged although every request was refused"
@@ -87,17 +92,42 @@ mod tests {
             (0, 1, Some(None), "", ""),
             (0, 0, None, "", "#1 is lost"),
             (1, 0, Some(None), "", "#1 lost its merge"),
-            (1, 1, Some(Some("a")), "ab", "#1 is on the base branch twice"),
-            (2, 0, Some(Some("a")), "a", "#1 was acknowledged as merged twice"),
+            (
+                1,
+                1,
+                Some(Some("a")),
+                "ab",
+                "#1 is on the base branch twice",
+            ),
+            (
+                2,
+                0,
+                Some(Some("a")),
+                "a",
+                "#1 was acknowledged as merged twice",
+            ),
             (0, 1, Some(None), "a", "#1 disagrees with the branch"),
             (1, 0, Some(Some("a")), "", "#1 disagrees with the branch"),
             (1, 0, Some(Some("a")), "b", "#1 disagrees with the branch"),
-            (0, 0, Some(Some("a")), "a", "#1 was merged although every request was refused"),
+            (
+                0,
+                0,
+                Some(Some("a")),
+                "a",
+                "#1 was merged although every request was refused",
+            ),
         ];
         for (acknowledged, unknown, row, commits, expected) in cases {
-            let requests = Requests { acknowledged, unknown, was_stale: false };
+            let requests = Requests {
+                acknowledged,
+                unknown,
+                was_stale: false,
+            };
             let observed = Observed {
-                pulls: row.map(|row| (1, row.map(str::to_owned))).into_iter().collect(),
+                pulls: row
+                    .map(|row| (1, row.map(str::to_owned)))
+                    .into_iter()
+                    .collect(),
                 commits: commits.chars().map(|id| (1, id.to_string())).collect(),
                 ..Observed::default()
             };

@@ -94,7 +94,10 @@ impl Merges {
         let name = format!("change-{:x}", random.random::<u64>());
         let first = random.random_range(0..self.frontends.len());
         let file = json!({"content": "eAo=", "message": format!("add {name}"), "new_branch": name});
-        require(self.send(first, "POST", &format!("contents/{name}"), Some(&file))?, 201)?;
+        require(
+            self.send(first, "POST", &format!("contents/{name}"), Some(&file))?,
+            201,
+        )?;
         let pull = json!({"title": name, "head": name, "base": "main"});
         let opened = require(self.send(first + 1, "POST", "pulls", Some(&pull))?, 201)?;
         let opened: Value = serde_json::from_slice(&opened.body)?;
@@ -124,7 +127,8 @@ impl Merges {
             if (400..500).contains(&status) {
                 break;
             }
-            let is_stale = status == 200 && self.send(frontend + 1, "GET", &route, None)?.status == 404;
+            let is_stale =
+                status == 200 && self.send(frontend + 1, "GET", &route, None)?.status == 404;
             let mut ledger = lock(&self.ledger);
             let requests = ledger.entry(number).or_default();
             requests.was_stale |= is_stale;
@@ -158,7 +162,10 @@ impl Merges {
         }
         let directory = tempfile::tempdir()?;
         let git = Git::at(directory.path());
-        let url = Git::url(&self.frontends[0].base, &format!("{ADMINISTRATOR}/{REPOSITORY}.git"));
+        let url = Git::url(
+            &self.frontends[0].base,
+            &format!("{ADMINISTRATOR}/{REPOSITORY}.git"),
+        );
         git.run(&["clone", "--quiet", "--bare", "--single-branch", &url, "."])?;
         let log = git.run(&["log", "--first-parent", "--min-parents=1", "--format=%H %s"])?;
         for line in log.lines() {

@@ -8,27 +8,58 @@ use crate::World;
 #[tokio::test]
 async fn a_merge_closes_issues_deletes_the_branch_and_retargets_the_stack() {
     let world = World::start().await;
-    let (tracker, repository) = (world.merger().reviews.pulls.tracker, world.repository().await);
+    let (tracker, repository) = (
+        world.merger().reviews.pulls.tracker,
+        world.repository().await,
+    );
     let alice = world.forge.forge.accounts.by_name("alice").await.unwrap();
     let alice = domain::Viewer::with_password(alice.unwrap());
-    let new = NewIssue { title: "Bug".to_owned(), ..NewIssue::default() };
-    tracker.create_issue(&alice, &repository, new).await.unwrap();
+    let new = NewIssue {
+        title: "Bug".to_owned(),
+        ..NewIssue::default()
+    };
+    tracker
+        .create_issue(&alice, &repository, new)
+        .await
+        .unwrap();
     let (lower, _) = world.propose("lower").await;
-    world.send("bob", "PATCH /pulls/2", json!({"body": "Fixes #1"}), 201).await;
+    world
+        .send("bob", "PATCH /pulls/2", json!({"body": "Fixes #1"}), 201)
+        .await;
     world.commit_here(&[("upper", "upper")]).await;
     world.push("upper").await;
     let upper = json!({"title": "Upper", "head": "upper", "base": "lower"});
     world.send("bob", "POST /pulls", upper, 201).await;
 
-    world.send("alice", "PATCH ", json!({"default_delete_branch_after_merge": true}), 200).await;
+    world
+        .send(
+            "alice",
+            "PATCH ",
+            json!({"default_delete_branch_after_merge": true}),
+            200,
+        )
+        .await;
     world.merge("bob", lower, json!({"do": "merge"}), 200).await;
     world.forge.run_jobs().await;
-    assert!(tracker.issue(&alice, &repository, 1).await.unwrap().is_closed);
+    assert!(
+        tracker
+            .issue(&alice, &repository, 1)
+            .await
+            .unwrap()
+            .is_closed
+    );
     assert_eq!(world.tip("alice", "refs/heads/lower").await, None);
     let upper = world.get("/pulls/3").await;
     assert_eq!([&upper["state"], &upper["base"]["ref"]], ["open", "main"]);
     assert_eq!(upper["changed_files"], 1);
-    world.merge("bob", 3, json!({"do": "merge", "delete_branch_after_merge": false}), 200).await;
+    world
+        .merge(
+            "bob",
+            3,
+            json!({"do": "merge", "delete_branch_after_merge": false}),
+            200,
+        )
+        .await;
     world.forge.run_jobs().await;
     assert!(world.tip("alice", "refs/heads/upper").await.is_some());
 }
@@ -39,7 +70,9 @@ async fn default_protected_and_shared_branches_are_kept() {
     world.commit("release", &[("release", "1")]).await;
     let (protected, _) = world.propose("protected").await;
     let rule = json!({"rule_name": "protected", "enable_push": true, "enable_deletion": true});
-    world.send("alice", "POST /branch_protections", rule, 201).await;
+    world
+        .send("alice", "POST /branch_protections", rule, 201)
+        .await;
     let (shared, _) = world.propose("shared").await;
     world.commit("main", &[("main", "2")]).await;
     for head in ["shared", "main"] {
@@ -50,7 +83,12 @@ async fn default_protected_and_shared_branches_are_kept() {
         let body = json!({"do": "squash", "delete_branch_after_merge": true});
         world.merge("alice", number, body, 200).await;
         assert!(world.is_merged(number).await);
-        assert!(world.tip("alice", &format!("refs/heads/{branch}")).await.is_some());
+        assert!(
+            world
+                .tip("alice", &format!("refs/heads/{branch}"))
+                .await
+                .is_some()
+        );
     }
 }
 
@@ -66,7 +104,10 @@ async fn a_head_that_is_pushed_to_the_base_is_merged() {
         world.push("main").await;
         assert!(world.is_merged(number).await);
         let pull = world.get(&format!("/pulls/{number}")).await;
-        assert_eq!([&pull["merge_commit_sha"], &pull["merged_by"]["login"]], [&commit, "alice"]);
+        assert_eq!(
+            [&pull["merge_commit_sha"], &pull["merged_by"]["login"]],
+            [&commit, "alice"]
+        );
         assert_eq!(pull["changed_files"], 1);
     }
     // A branch that is reset to its base was not merged.

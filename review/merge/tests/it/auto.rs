@@ -11,7 +11,9 @@ fn auto() -> Value {
 
 async fn start() -> World {
     let world = World::start().await;
-    world.protect(json!({"enable_status_check": true, "status_check_contexts": ["ci"]})).await;
+    world
+        .protect(json!({"enable_status_check": true, "status_check_contexts": ["ci"]}))
+        .await;
     world
 }
 
@@ -21,7 +23,10 @@ async fn it_follows_pushes_of_writers_and_merges_when_the_checks_pass() {
     let (number, old) = world.propose("a").await;
     world.merge("bob", number, auto(), 201).await;
     world.merge("bob", number, auto(), 409).await;
-    assert_eq!(world.get("/pulls/1/merge/requirements").await["auto_merge"], true);
+    assert_eq!(
+        world.get("/pulls/1/merge/requirements").await["auto_merge"],
+        true
+    );
     let head = world.commit("a", &[("a", "fixed")]).await;
     world.report(&old, "success").await;
     world.report(&head, "failure").await;
@@ -50,7 +55,9 @@ async fn it_notices_a_changed_rule() {
     let (number, _) = world.propose("a").await;
     world.merge("bob", number, auto(), 201).await;
     assert!(!world.is_merged(number).await);
-    world.call("alice", "DELETE /branch_protections/main", 204).await;
+    world
+        .call("alice", "DELETE /branch_protections/main", 204)
+        .await;
     world.clock.advance(RECHECK_INTERVAL);
     assert!(world.is_merged(number).await);
 }
@@ -69,11 +76,22 @@ async fn it_ends_with_a_reason() {
     world.merge("bob", number, auto(), 201).await;
     let head = world.commit("carol:a", &[("a", "unseen")]).await;
     world.wait_for_head(number, &head).await;
-    assert_eq!(world.take_reasons().await, ["a user without write access pushed to the branch"]);
+    assert_eq!(
+        world.take_reasons().await,
+        ["a user without write access pushed to the branch"]
+    );
 
     for (change, undo, reason) in [
-        (json!({"state": "closed"}), json!({"state": "open"}), "the pull request was closed"),
-        (json!({"title": "WIP: a"}), json!({"title": "a"}), "the pull request became a draft"),
+        (
+            json!({"state": "closed"}),
+            json!({"state": "open"}),
+            "the pull request was closed",
+        ),
+        (
+            json!({"title": "WIP: a"}),
+            json!({"title": "a"}),
+            "the pull request became a draft",
+        ),
     ] {
         world.merge("bob", number, auto(), 201).await;
         world.send("carol", "PATCH /pulls/1", change, 201).await;
@@ -84,6 +102,9 @@ async fn it_ends_with_a_reason() {
     world.merge("bob", number, auto(), 201).await;
     world.call("alice", "DELETE /collaborators/bob", 204).await;
     world.report(&head, "success").await;
-    assert_eq!(world.take_reasons().await, ["the user who asked for it may no longer merge"]);
+    assert_eq!(
+        world.take_reasons().await,
+        ["the user who asked for it may no longer merge"]
+    );
     assert!(!world.is_merged(number).await);
 }

@@ -11,7 +11,8 @@ use review_merge::{MergeRequest, Outcome};
 use runtime::Runtime;
 use serde_json::json;
 use storage_node_api::metadata::{
-    Batch, ExecuteError, Executed, MigrateError, Migration, QueryError, Rows, Statement, WatchCursor,
+    Batch, ExecuteError, Executed, MigrateError, Migration, QueryError, Rows, Statement,
+    WatchCursor,
 };
 use storage_node_api::{Metadata, ReadPoint};
 use storage_node_memory::MemoryStorage;
@@ -62,7 +63,11 @@ impl Metadata for Gate {
         self.inner.migrate(migrations).await
     }
 
-    async fn migrate_module(&self, module: &str, migrations: &[Migration]) -> Result<(), MigrateError> {
+    async fn migrate_module(
+        &self,
+        module: &str,
+        migrations: &[Migration],
+    ) -> Result<(), MigrateError> {
         self.inner.migrate_module(module, migrations).await
     }
 
@@ -92,7 +97,8 @@ async fn hold(world: &World, gate: &Gate, number: u64, method: MergeMethod, step
     let mut request = MergeRequest::default();
     (request.options.method, request.options.delete_branch) = (Some(method), Some(true));
     *gate.step.lock().unwrap() = Some(step);
-    let task = tokio::spawn(async move { merger.merge(&alice, &repository, number, request).await });
+    let task =
+        tokio::spawn(async move { merger.merge(&alice, &repository, number, request).await });
     gate.reached.notified().await;
     task
 }
@@ -111,7 +117,10 @@ async fn recover(world: &World) {
 async fn assert_merged_once(world: &World, number: u64, before: &str) {
     let main = world.main().await;
     assert_eq!(world.log("%H", 2).await, format!("{main}\n{before}"));
-    assert_eq!(world.get(&format!("/pulls/{number}")).await["merge_commit_sha"], main);
+    assert_eq!(
+        world.get(&format!("/pulls/{number}")).await["merge_commit_sha"],
+        main
+    );
     let mut changes = std::mem::take(&mut *world.events.changes.lock().unwrap());
     changes.retain(|change| matches!(change, Change::Merged { .. }));
     let base = "main".to_owned();
@@ -122,7 +131,9 @@ async fn assert_merged_once(world: &World, number: u64, before: &str) {
 async fn a_job_or_a_retry_completes_a_merge_that_crashed() {
     let (world, gate) = start().await;
     let steps = [BEFORE_INTENT, AFTER_INTENT, AFTER_REF, AFTER_ROW];
-    let cases = steps.into_iter().flat_map(|step| [(step, false), (step, true)]);
+    let cases = steps
+        .into_iter()
+        .flat_map(|step| [(step, false), (step, true)]);
     for (index, (step, is_retried)) in cases.enumerate() {
         let branch = format!("branch{index}");
         let (number, _) = world.propose(&branch).await;
@@ -140,19 +151,32 @@ async fn a_job_or_a_retry_completes_a_merge_that_crashed() {
         }
         recover(&world).await;
         assert_merged_once(&world, number, &before).await;
-        assert_eq!(world.tip("alice", &format!("refs/heads/{branch}")).await, None);
+        assert_eq!(
+            world.tip("alice", &format!("refs/heads/{branch}")).await,
+            None
+        );
     }
 }
 
 #[tokio::test]
 async fn a_frontend_that_was_only_slow_does_not_merge_again() {
     let (world, gate) = start().await;
-    for (index, step) in [BEFORE_INTENT, AFTER_INTENT, AFTER_REF].into_iter().enumerate() {
+    for (index, step) in [BEFORE_INTENT, AFTER_INTENT, AFTER_REF]
+        .into_iter()
+        .enumerate()
+    {
         let (number, _) = world.propose(&format!("branch{index}")).await;
         let before = world.main().await;
         let task = hold(&world, &gate, number, MergeMethod::Squash, step).await;
         let is_first = step != BEFORE_INTENT;
-        world.merge("bob", number, json!({"do": "merge"}), if is_first { 405 } else { 200 }).await;
+        world
+            .merge(
+                "bob",
+                number,
+                json!({"do": "merge"}),
+                if is_first { 405 } else { 200 },
+            )
+            .await;
         gate.resume.notify_one();
         assert_eq!(task.await.unwrap().is_ok(), is_first);
         recover(&world).await;
@@ -186,9 +210,13 @@ async fn recovery_respects_what_happened_after_the_crash() {
     // The pull request was closed.
     let main = world.main().await;
     crash(hold(&world, &gate, 3, MergeMethod::Squash, AFTER_INTENT).await).await;
-    world.send("bob", "PATCH /pulls/3", json!({"state": "closed"}), 201).await;
+    world
+        .send("bob", "PATCH /pulls/3", json!({"state": "closed"}), 201)
+        .await;
     recover(&world).await;
     assert_eq!(world.main().await, main);
-    world.send("bob", "PATCH /pulls/3", json!({"state": "open"}), 201).await;
+    world
+        .send("bob", "PATCH /pulls/3", json!({"state": "open"}), 201)
+        .await;
     world.merge("bob", 3, json!({"do": "merge"}), 200).await;
 }

@@ -86,7 +86,11 @@ impl World {
             ]
         });
         let project = Box::pin(Project::create(Box::pin(builder.start()).await)).await;
-        Self { project, clock, events }
+        Self {
+            project,
+            clock,
+            events,
+        }
     }
 
     /// Returns a service on the first frontend, with locks of its own.
@@ -101,12 +105,16 @@ impl World {
     }
 
     async fn merge(&self, user: &str, number: u64, body: Value, status: u16) -> Response {
-        self.send(user, &format!("POST /pulls/{number}/merge"), body, status).await
+        self.send(user, &format!("POST /pulls/{number}/merge"), body, status)
+            .await
     }
 
     /// Asserts that bob's request for a merge commit is refused with this text.
     async fn refused(&self, number: u64, text: &str) {
-        let refusal = self.merge("bob", number, json!({"do": "merge"}), 405).await.text();
+        let refusal = self
+            .merge("bob", number, json!({"do": "merge"}), 405)
+            .await
+            .text();
         assert!(refusal.contains(text), "{refusal}");
     }
 
@@ -120,17 +128,21 @@ impl World {
     async fn protect(&self, mut rule: Value) {
         rule["rule_name"] = json!("main");
         rule["enable_push"] = json!(true);
-        self.send("alice", "POST /branch_protections", rule, 201).await;
+        self.send("alice", "POST /branch_protections", rule, 201)
+            .await;
     }
 
     async fn report(&self, commit: &str, state: &str) {
         let status = json!({"context": "ci", "state": state});
-        self.send("alice", &format!("POST /statuses/{commit}"), status, 201).await;
+        self.send("alice", &format!("POST /statuses/{commit}"), status, 201)
+            .await;
     }
 
     async fn review(&self, user: &str, number: u64, event: &str) -> Value {
         let review = json!({"event": event, "body": "reviewed"});
-        self.send(user, &format!("POST /pulls/{number}/reviews"), review, 200).await.json()
+        self.send(user, &format!("POST /pulls/{number}/reviews"), review, 200)
+            .await
+            .json()
     }
 
     async fn main(&self) -> String {
