@@ -18,6 +18,7 @@ pub mod models;
 mod reviews;
 mod schema;
 mod span;
+mod store;
 mod submit;
 mod suggestion;
 mod summary;

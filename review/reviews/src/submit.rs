@@ -3,36 +3,20 @@
 use domain::{AccountId, Repository, Slice, Viewer};
 use git_id::ObjectId;
 use git_services::Services as _;
-use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
+use platform_db::{Batch, Guard, sql};
 use review_pulls::Pull;
 use tracker_core::limits::BODY_CHARS;
-use tracker_core::{Change, Verdict, validate_text};
+use tracker_core::{Verdict, validate_text};
 
 use crate::anchor::start_thread;
 use crate::error::{Result, ReviewError};
 use crate::limits::{COMMENT_BYTES_PER_REQUEST, COMMENTS_PER_REQUEST, REVISIONS};
 use crate::span::changed_files;
+use crate::store::{Prepared, insert_review};
 use crate::{
     CommentId, NewComment, Permissions, Position, Review, ReviewId, ReviewInput, Reviews, Side,
     Span, Target, Thread,
 };
-
-/// A checked comment that is not stored yet.
-struct Prepared {
-    id: CommentId,
-    thread_id: CommentId,
-    /// The thread that it starts.
-    thread: Option<Thread>,
-    body: String,
-}
-
-impl Prepared {
-    fn quoted_size(&self) -> usize {
-        let size =
-            |it: &Thread| it.hunk.len() + it.quoted.len() + it.path.len() + it.anchor_path.len();
-        self.thread.as_ref().map_or(0, size)
-    }
-}
 
 pub(crate) fn check_comment(body: &str) -> Result<String> {
     if body.trim().is_empty() {
@@ -120,22 +104,14 @@ impl Reviews {
         pending: Option<Review>,
         input: ReviewInput,
     ) -> Result<(Review, Vec<CommentId>)> {
-        let (author, tracker) = (
-            self.participant(viewer, repository, pull).await?,
-            &self.pulls.tracker,
-        );
+        let author = self.participant(viewer, repository, pull).await?;
         let permissions = Permissions::of(viewer, repository, pull);
         let kept = pending.as_ref().map(|pending| pending.body.as_str());
         let body = check_body(input.body.as_deref().or(kept).unwrap_or_default())?;
         if let Some(verdict) = input.verdict {
-            let has_comments =
-                !input.comments.is_empty() || pending.iter().any(|it| it.comment_count > 0);
-            check_verdict(
-                verdict,
-                permissions,
-                pull,
-                !has_comments && body.trim().is_empty(),
-            )?;
+            let stored = pending.as_ref().map_or(0, |it| it.comment_count);
+            let is_empty = stored == 0 && input.comments.is_empty() && body.trim().is_empty();
+            check_verdict(verdict, permissions, pull, is_empty)?;
         }
         let span = self.span_at(repository, pull, input.commit).await?;
         if input.base.is_some_and(|base| base != span.base) {
@@ -152,13 +128,7 @@ impl Reviews {
             .map_or_else(|| ReviewId(self.db().new_id()), |pending| pending.id);
         let mut batch = Batch::new();
         if pending.is_none() {
-            // The sequence -1 keeps the row apart from a pending review until the update below.
-            batch.push(sql!(
-                "INSERT INTO reviews (id, repository_id, issue_id, author_id, sequence, is_latest, is_official, \
-                 is_dismissed, commit_id, carried_head, carried_base, submitted, updated, body) \
-                 VALUES ($1, $2, $3, $4, -1, 0, 0, 0, '', '', '', 0, 0, '')",
-                id, repository.key, pull.issue.id, author
-            ));
+            batch.push(insert_review(pull, id, author));
         }
         let update = sql!(
             "UPDATE reviews SET verdict = $2, body = $3, is_official = $4, commit_id = $5, carried_head = $5, \
@@ -179,34 +149,12 @@ impl Reviews {
         self.insert_comments(&mut batch, pull, id, &comments)
             .await?;
         if let Some(verdict) = input.verdict {
-            if verdict != Verdict::Commented {
-                batch.push(sql!(
-                    "UPDATE reviews SET is_latest = CASE WHEN id = $1 THEN 1 ELSE 0 END \
-                     WHERE issue_id = $2 AND author_id = $3 AND (id = $1 OR is_latest = 1)",
-                    id,
-                    pull.issue.id,
-                    author
-                ));
-            }
-            let earlier = sql!(
-                "SELECT body FROM review_comments WHERE review_id = $1 ORDER BY ordinal",
-                id
-            );
-            let earlier: Vec<String> = self.db().fetch_all(earlier).await?;
-            let texts = [&body]
-                .into_iter()
-                .chain(&earlier)
-                .chain(comments.iter().map(|it| &it.body));
-            let texts: Vec<&str> = texts.map(String::as_str).collect();
-            let mentioned = tracker
-                .link_text(&mut batch, viewer, repository, &pull.issue, &texts)
-                .await?;
-            batch.push(crate::threads::recount(pull));
-            let change = Change::ReviewSubmitted {
-                review: id.0,
-                verdict,
-            };
-            tracker.record_with_mentions(&mut batch, &pull.issue, author, change, mentioned)?;
+            let mut texts = self.comment_texts(id).await?;
+            texts.extend(comments.iter().map(|comment| comment.body.clone()));
+            let texts: Vec<&str> = [&body].into_iter().chain(&texts).map(String::as_str).collect();
+            let linked = self.pulls.tracker.link_text(&mut batch, viewer, repository, &pull.issue, &texts);
+            let mentioned = linked.await?;
+            self.record_submission(&mut batch, pull, (id, author, verdict), mentioned)?;
         }
         self.commit_within_limits(batch, pull, author).await?;
         let review = self.get(viewer, repository, pull, id).await?;
@@ -343,86 +291,5 @@ impl Reviews {
         (size <= COMMENT_BYTES_PER_REQUEST)
             .then_some(prepared)
             .ok_or_else(too_many)
-    }
-
-    async fn insert_comments(
-        &self,
-        batch: &mut Batch,
-        pull: &Pull,
-        review: ReviewId,
-        comments: &[Prepared],
-    ) -> Result<()> {
-        if comments.is_empty() {
-            return Ok(());
-        }
-        let (repository, now) = (pull.issue.repository_id, self.db().now());
-        let last = sql!(
-            "SELECT coalesce(max(ordinal), 0) FROM review_comments WHERE review_id = $1",
-            review
-        );
-        let last: u64 = self.db().fetch_one(last).await?;
-        let insert = |table: &str, rows: Vec<Statement>| {
-            let values = rows.into_iter().map(|row| row.params);
-            SqlBuilder::new(sql!(format!("INSERT INTO {table}")))
-                .push_values(values)
-                .build()
-        };
-        let threads = comments
-            .iter()
-            .filter_map(|comment| comment.thread.as_ref())
-            .map(|it| {
-                sql!(
-                    "",
-                    it.id,
-                    repository,
-                    pull.issue.id,
-                    it.side,
-                    it.path,
-                    it.start_line,
-                    it.end_line,
-                    it.commit.to_string(),
-                    it.anchor_commit.to_string(),
-                    it.anchor_path,
-                    it.anchor_line,
-                    it.hunk,
-                    it.quoted
-                )
-            });
-        let threads: Vec<_> = threads.collect();
-        if !threads.is_empty() {
-            batch.push(insert(
-                "review_threads (id, repository_id, issue_id, side, path, start_line, end_line, commit_id, \
-                 anchor_commit, anchor_path, anchor_line, hunk, quoted)",
-                threads,
-            ));
-        }
-        for reply in comments.iter().filter(|comment| comment.thread.is_none()) {
-            batch.push(
-                sql!(
-                    "SELECT id FROM review_threads WHERE id = $1",
-                    reply.thread_id
-                )
-                .guarded(Guard::Rows(1)),
-            );
-        }
-        let rows = comments.iter().zip(last + 1..).map(|(it, ordinal)| {
-            sql!(
-                "",
-                it.id,
-                repository,
-                review,
-                it.thread_id,
-                ordinal,
-                it.quoted_size(),
-                it.body.len(),
-                now,
-                it.body
-            )
-        });
-        batch.push(insert(
-            "review_comments (id, repository_id, review_id, thread_id, ordinal, quoted_size, body_size, created, body)",
-            rows.collect(),
-        ));
-        Ok(())
     }
 }
