@@ -32,15 +32,29 @@ pub(crate) fn insert_review(pull: &Pull, id: ReviewId, author: AccountId) -> Sta
         "INSERT INTO reviews (id, repository_id, issue_id, author_id, sequence, is_latest, is_official, \
          is_dismissed, commit_id, carried_head, carried_base, submitted, updated, body) \
          VALUES ($1, $2, $3, $4, -1, 0, 0, 0, '', '', '', 0, 0, '')",
-        id, pull.issue.repository_id, pull.issue.id, author
+        id,
+        pull.issue.repository_id,
+        pull.issue.id,
+        author
     )
 }
 
 fn insert_threads(pull: &Pull, threads: &[&Thread]) -> Statement {
     let rows = threads.iter().map(|it| {
         let row: [&dyn ToValue; 13] = [
-            &it.id, &pull.issue.repository_id, &pull.issue.id, &it.side, &it.path, &it.start_line, &it.end_line,
-            &it.commit.to_string(), &it.anchor_commit.to_string(), &it.anchor_path, &it.anchor_line, &it.hunk, &it.quoted,
+            &it.id,
+            &pull.issue.repository_id,
+            &pull.issue.id,
+            &it.side,
+            &it.path,
+            &it.start_line,
+            &it.end_line,
+            &it.commit.to_string(),
+            &it.anchor_commit.to_string(),
+            &it.anchor_path,
+            &it.anchor_line,
+            &it.hunk,
+            &it.quoted,
         ];
         row.map(ToValue::to_value)
     });
@@ -57,11 +71,20 @@ impl Reviews {
         self.db().fetch_all(sql!(query, review)).await
     }
 
-    pub(crate) async fn insert_comments(&self, batch: &mut Batch, pull: &Pull, review: ReviewId, comments: &[Prepared]) -> Result<(), DbError> {
+    pub(crate) async fn insert_comments(
+        &self,
+        batch: &mut Batch,
+        pull: &Pull,
+        review: ReviewId,
+        comments: &[Prepared],
+    ) -> Result<(), DbError> {
         if comments.is_empty() {
             return Ok(());
         }
-        let threads: Vec<_> = comments.iter().filter_map(|it| it.thread.as_ref()).collect();
+        let threads: Vec<_> = comments
+            .iter()
+            .filter_map(|it| it.thread.as_ref())
+            .collect();
         if !threads.is_empty() {
             batch.push(insert_threads(pull, &threads));
         }
@@ -73,8 +96,15 @@ impl Reviews {
         let last: u64 = self.db().fetch_one(sql!(last, review)).await?;
         let rows = comments.iter().zip(last + 1..).map(|(it, ordinal)| {
             let row: [&dyn ToValue; 9] = [
-                &it.id, &pull.issue.repository_id, &review, &it.thread_id, &ordinal, &it.quoted_size(),
-                &it.body.len(), &self.db().now(), &it.body,
+                &it.id,
+                &pull.issue.repository_id,
+                &review,
+                &it.thread_id,
+                &ordinal,
+                &it.quoted_size(),
+                &it.body.len(),
+                &self.db().now(),
+                &it.body,
             ];
             row.map(ToValue::to_value)
         });
@@ -87,12 +117,20 @@ impl Reviews {
     }
 
     /// Adds the effects of submitting a review: its author's verdict, the count and the timeline entry.
-    pub(crate) fn record_submission(&self, batch: &mut Batch, pull: &Pull, (id, author, verdict): (ReviewId, AccountId, Verdict), mentioned: Vec<AccountId>) -> Result<(), DbError> {
+    pub(crate) fn record_submission(
+        &self,
+        batch: &mut Batch,
+        pull: &Pull,
+        (id, author, verdict): (ReviewId, AccountId, Verdict),
+        mentioned: Vec<AccountId>,
+    ) -> Result<(), DbError> {
         if verdict != Verdict::Commented {
             batch.push(sql!(
                 "UPDATE reviews SET is_latest = CASE WHEN id = $1 THEN 1 ELSE 0 END \
                  WHERE issue_id = $2 AND author_id = $3 AND (id = $1 OR is_latest = 1)",
-                id, pull.issue.id, author
+                id,
+                pull.issue.id,
+                author
             ));
         }
         batch.push(recount(pull));

@@ -151,8 +151,15 @@ impl Reviews {
         if let Some(verdict) = input.verdict {
             let mut texts = self.comment_texts(id).await?;
             texts.extend(comments.iter().map(|comment| comment.body.clone()));
-            let texts: Vec<&str> = [&body].into_iter().chain(&texts).map(String::as_str).collect();
-            let linked = self.pulls.tracker.link_text(&mut batch, viewer, repository, &pull.issue, &texts);
+            let texts: Vec<&str> = [&body]
+                .into_iter()
+                .chain(&texts)
+                .map(String::as_str)
+                .collect();
+            let linked =
+                self.pulls
+                    .tracker
+                    .link_text(&mut batch, viewer, repository, &pull.issue, &texts);
             let mentioned = linked.await?;
             self.record_submission(&mut batch, pull, (id, author, verdict), mentioned)?;
         }

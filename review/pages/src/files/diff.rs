@@ -9,7 +9,7 @@ use frontend_markup::highlight::Highlighter;
 use frontend_ui::error::PageError;
 use frontend_ui::format::number;
 use git_id::ObjectId;
-use git_pack::ReadError;
+use git_pack::{Draft, ReadError};
 use git_services::{DiffOptions, LineOptions, Services, Whitespace, diff_trees};
 use git_store::View;
 use review_pulls::Analysis;
@@ -20,6 +20,10 @@ use super::limits::{
     ROWS_PER_PIECE, SUBJECT_CHARS,
 };
 use crate::frame::PullPage;
+
+const PRUNED: &str = "The earlier commits are no longer available, so all changes are shown.";
+const CONFLICTS: &str = "The earlier changes conflict with the new base. \
+    The old side shows these conflicts between markers.";
 
 static DIFFS: LazyLock<SizedCache<Request, Diff>> = LazyLock::new(|| sized_cache(CACHE_BYTES));
 
@@ -92,22 +96,7 @@ impl Request {
 
     fn read(&self, services: &dyn Services, analysis: &Analysis) -> Result<Diff, ReadError> {
         let (draft, mut diff) = (services.draft(), Diff::default());
-        let (mut old_commit, mut old_tree) = (self.span.base, tree_of(services, self.span.base)?);
-        if let Some(since) = self.since {
-            let replayed = replay(services, &draft, since, self.span.base)?;
-            diff.warning = match replayed {
-                None => {
-                    Some("The earlier commits are no longer available, so all changes are shown.")
-                }
-                Some(replayed) if replayed.is_clean => None,
-                Some(_) => Some(
-                    "The earlier changes conflict with the new base. The old side shows these conflicts between markers.",
-                ),
-            };
-            if let Some(replayed) = replayed {
-                (old_commit, old_tree) = (since.head, replayed.tree);
-            }
-        }
+        let (old_commit, old_tree) = self.old_side(services, &draft, &mut diff.warning)?;
         let (objects, new_tree) = (draft.objects(), tree_of(services, self.span.head)?);
         let changes = diff_trees(
             objects,
@@ -169,29 +158,42 @@ impl Request {
             });
         }
         diff.total = changes.len();
-        for id in analysis
-            .commit_ids(services)?
-            .into_iter()
-            .take(LISTED_COMMITS)
-            .rev()
-        {
-            let message = read_decoded_commit(objects, &id)?
-                .map(|commit| commit.message)
-                .unwrap_or_default();
-            let message = String::from_utf8_lossy(&message);
-            diff.commits.push((
-                id,
-                message
-                    .lines()
-                    .next()
-                    .unwrap_or_default()
-                    .chars()
-                    .take(SUBJECT_CHARS)
-                    .collect(),
-            ));
-        }
+        diff.commits = list_commits(services, analysis)?;
         Ok(diff)
     }
+
+    /// Returns the commit to which the old side links, and the tree that it shows.
+    fn old_side(
+        &self,
+        services: &dyn Services,
+        draft: &Draft,
+        warning: &mut Option<&'static str>,
+    ) -> Result<(ObjectId, ObjectId), ReadError> {
+        let base = self.span.base;
+        if let Some(since) = self.since {
+            if let Some(replayed) = replay(services, draft, since, base)? {
+                *warning = (!replayed.is_clean).then_some(CONFLICTS);
+                return Ok((since.head, replayed.tree));
+            }
+            *warning = Some(PRUNED);
+        }
+        Ok((base, tree_of(services, base)?))
+    }
+}
+
+fn list_commits(
+    services: &dyn Services,
+    analysis: &Analysis,
+) -> Result<Vec<(ObjectId, String)>, ReadError> {
+    let describe = |id: ObjectId| {
+        let commit = read_decoded_commit(services.objects(), &id)?;
+        let message = commit.map(|commit| commit.message).unwrap_or_default();
+        let message = String::from_utf8_lossy(&message);
+        let subject = message.lines().next().unwrap_or_default();
+        Ok((id, subject.chars().take(SUBJECT_CHARS).collect()))
+    };
+    let ids = analysis.commit_ids(services)?.into_iter();
+    ids.take(LISTED_COMMITS).rev().map(describe).collect()
 }
 
 /// Keeps the rows of one piece, from `offset`, and cuts long lines. Returns the number of all rows.

@@ -46,10 +46,10 @@ pub(super) fn address(page: &PullPage, without: &[&str]) -> String {
         .to_owned()
 }
 
-async fn parse_request(
-    page: &PullPage,
+async fn parse_request<'a>(
+    page: &'a PullPage,
     last: Option<&Review>,
-) -> Result<(Request, Pager<'_>), PageError> {
+) -> Result<(Request, Pager<'a>), PageError> {
     let (reviews, repo, pull) = (page.reviews(), page.repo(), &page.pull);
     let query = |name| page.visitor().query(name).unwrap_or_default();
     let since = match parse_commit(&query("from"))? {
@@ -92,20 +92,14 @@ pub(super) async fn show(page: PullPage) -> Result<Response, PageError> {
     page.render(Tab::Files, content, &Errors::new()).await
 }
 
-async fn content(page: &PullPage) -> Result<Markup, PageError> {
-    let (reviews, viewer, pull) = (page.reviews(), page.viewer(), &page.pull);
-    let ([pending, last], viewed) = futures_util::try_join!(
-        reviews.own(viewer, pull),
-        reviews.viewed_files(viewer, pull)
-    )?;
-    let (request, pager) = parse_request(page, last.as_ref()).await?;
-    let (diff, all) = futures_util::join!(
-        request.load(page),
-        reviews.threads(viewer, page.repo(), pull, request.span)
-    );
-    let (diff, all) = (diff?, all?);
+/// Returns the threads of each file, and the other threads that have pending comments.
+fn distribute<'a>(
+    all: &'a [Thread],
+    diff: &Diff,
+    request: &Request,
+) -> (Vec<Vec<&'a Thread>>, Vec<&'a Thread>) {
     let (mut threads, mut other_pending) = (vec![Vec::new(); diff.files.len()], Vec::new());
-    for thread in &all {
+    for thread in all {
         let has_thread = |file: &File| {
             let path = match thread.side {
                 Side::Old => file
@@ -128,6 +122,22 @@ async fn content(page: &PullPage) -> Result<Markup, PageError> {
             None => {}
         }
     }
+    (threads, other_pending)
+}
+
+async fn content(page: &PullPage) -> Result<Markup, PageError> {
+    let (reviews, viewer, pull) = (page.reviews(), page.viewer(), &page.pull);
+    let ([pending, last], viewed) = futures_util::try_join!(
+        reviews.own(viewer, pull),
+        reviews.viewed_files(viewer, pull)
+    )?;
+    let (request, pager) = parse_request(page, last.as_ref()).await?;
+    let (diff, all) = futures_util::join!(
+        request.load(page),
+        reviews.threads(viewer, page.repo(), pull, request.span)
+    );
+    let (diff, all) = (diff?, all?);
+    let (threads, other_pending) = distribute(&all, &diff, &request);
     let shown: Vec<&Thread> = threads
         .iter()
         .flatten()

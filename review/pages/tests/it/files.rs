@@ -114,7 +114,17 @@ async fn a_review_goes_from_pending_comments_to_a_verdict() {
         )
         .await;
     assert_in_order(&own.text(), &["your own pull request", "Kept text"]);
+}
 
+#[tokio::test]
+async fn the_conversation_has_replies_edits_resolving_and_dismissal() {
+    let (project, alice) = with_pull().await;
+    let bob = Browser::sign_in(&project.forge, "bob").await;
+    let first = json!({"path": "a.txt", "old_position": 2, "body": "Why remove?"});
+    let review = json!({"event": "REQUEST_CHANGES", "comments": [first]});
+    project
+        .send("alice", "POST /pulls/1/reviews", review, 200)
+        .await;
     let id = project.get("/pulls/1/comments").await[0]["id"].to_string();
     comment(
         &bob,
