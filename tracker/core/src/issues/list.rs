@@ -265,25 +265,24 @@ impl Tracker {
     ) -> Result<Vec<Vec<LabelId>>> {
         let keys = filter_keys("labels", names)?;
         let readable = readable_owners(viewer, repository)?;
+        let select = "SELECT l.name_key, l.id, CASE WHEN EXISTS (SELECT 1 FROM issue_labels x \
+             WHERE x.label_id = l.id) THEN 1 ELSE 0 END AS is_used FROM labels l WHERE l.name_key";
+        let of_organization = ") OR (l.is_organization = 1 \
+             AND l.owner_id IN (SELECT o.owner_id FROM repositories o WHERE o.id IN";
         let query = concat([
-            is_in(
-                sql!("SELECT l.name_key, l.id FROM labels l WHERE l.name_key"),
-                &keys,
-            ),
+            is_in(sql!(select), &keys),
             sql!("AND ((l.is_organization = 0 AND l.owner_id IN"),
             readable.clone(),
-            sql!(
-                ") OR (l.is_organization = 1 AND l.owner_id IN (SELECT o.owner_id FROM repositories o WHERE o.id IN"
-            ),
+            sql!(of_organization),
             readable,
-            sql!("))) ORDER BY l.id LIMIT $1", FILTER_VALUES + 1),
+            sql!("))) ORDER BY is_used DESC, l.id LIMIT $1", SCANNED_ROWS),
         ]);
-        let rows: Vec<(String, LabelId)> = self.db.fetch_all(query).await?;
+        let rows: Vec<(String, LabelId, bool)> = self.db.fetch_all(query).await?;
+        // Many repositories have the same unused labels, which would only fill the filter.
         let named = |key: &String| {
-            rows.iter()
-                .filter(|row| row.0 == *key)
-                .map(|row| row.1)
-                .collect()
+            let rows = rows.iter().filter(|row| row.0 == *key).enumerate();
+            let needed = rows.filter(|(index, row)| row.2 || *index == 0 || repository.is_some());
+            needed.map(|(_, row)| row.1).collect()
         };
         Ok(keys.iter().map(named).collect())
     }

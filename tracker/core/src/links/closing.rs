@@ -4,7 +4,7 @@ use domain::{AccountId, DbError, Failure, Repository, RepositoryKey, Viewer};
 use git_id::ObjectId;
 use git_services::{LogOptions, Services as _};
 use git_store::{View, ViewError};
-use platform_db::{Batch, ReadPoint};
+use platform_db::{Batch, ReadPoint, sql};
 use platform_jobs::{JobError, Progress, RefUpdate, RefsPushed};
 use runtime::Timestamp;
 
@@ -14,6 +14,7 @@ use crate::error::Result;
 use crate::limits::{
     BODY_CHARS, BRANCHES_PER_PUSH, COMMITS_PER_PUSH, REFERENCES, REFERENCES_PER_PUSH, TITLE_CHARS,
 };
+use crate::query::exists;
 use crate::{Change, CloseReason, Issue, Post, Source, Tracker};
 
 /// The prefix of the merge queue's temporary branches.
@@ -184,7 +185,17 @@ impl Tracker {
             .iter()
             .map(|it| (it.address.clone(), it.closes))
             .collect();
-        let targets = self.targets(viewer, repository, &addresses).await?;
+        let mut targets = self.targets(viewer, repository, &addresses).await?;
+        // A push with a deploy key counts as one by the account that added the key. The key must not
+        // reach that account's other repositories.
+        let keys =
+            "SELECT id FROM keys WHERE user_id = $1 AND repository_id = $2 AND read_only = 0";
+        let is_own = |target: &Issue| target.repository_id == repository.key;
+        if !targets.values().all(|it| is_own(&it.1))
+            && exists(&self.db, sql!(keys, viewer.account(), repository.key)).await?
+        {
+            targets.retain(|_, it| is_own(&it.1));
+        }
         for CommitReference {
             id,
             subject,

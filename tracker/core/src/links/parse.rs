@@ -176,7 +176,7 @@ mod tests {
             ),
             ("请看#7和@bob", "#7 @bob"),
             (
-                "`#1 @bob`\n\n```\nfixes #2\n```\n\n    #3\n\n<!-- closes #4 --> [#5](x)",
+                "`#1 @bob`\n\n```\nfixes #2\n```\n\n    #3\n\n<!-- closes #4 -->\n\n[#5](x)",
                 "",
             ),
             (

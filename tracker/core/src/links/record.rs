@@ -54,7 +54,12 @@ impl Tracker {
         texts: &[&str],
     ) -> Result<Vec<AccountId>, DbError> {
         attach_linked(batch, viewer, issue, 0, texts);
-        let words = self.words("", texts).await?;
+        let mut words = self.words("", texts).await?;
+        for word in &mut words {
+            if let Word::Issue { closes, .. } = word {
+                *closes = false;
+            }
+        }
         Box::pin(self.link_words(batch, viewer, repository, Post::body(issue), &words, &[])).await
     }
 

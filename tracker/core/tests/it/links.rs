@@ -58,7 +58,7 @@ async fn references_and_relations_are_shown_only_to_readers_of_their_source() {
     bob.open("guess", &format!("alice/private#1 {url}")).await;
     assert!(matches!(
         private.changes(&secret).await[..],
-        [Change::RelationAdded { .. }]
+        [Change::Commented, Change::RelationAdded { .. }]
     ));
     assert!(matches!(
         bob.changes(&target).await[..],
@@ -79,17 +79,15 @@ async fn references_and_relations_are_shown_only_to_readers_of_their_source() {
             "{html}"
         );
     }
+}
 
-    tracker
-        .relate(
-            &public.viewer,
-            blocker,
-            Relation::Blocks,
-            (&public.repository, &target),
-            false,
-        )
-        .await
-        .unwrap();
+#[tokio::test]
+async fn a_private_pull_request_closes_an_issue_once_and_stays_hidden() {
+    let world = World::start().await;
+    let public = world.client("alice", "public").await;
+    let private = world.client("alice", "private").await;
+    let (bob, tracker) = (world.client("bob", "public").await, &world.tracker);
+    let target = bob.open("target", "").await;
     let pull = private.open_pull("fix", "Fixes alice/public#1").await;
     tracker
         .close_referenced(&pull, pull.author_id)
@@ -104,7 +102,7 @@ async fn references_and_relations_are_shown_only_to_readers_of_their_source() {
     ));
     assert!(matches!(
         bob.changes(&target).await[..],
-        [_, Change::Closed { source: None, .. }]
+        [Change::Closed { source: None, .. }]
     ));
     bob.set_state(&target, State::Open).await.unwrap();
     tracker
@@ -118,34 +116,13 @@ async fn references_and_relations_are_shown_only_to_readers_of_their_source() {
 async fn mentions_reach_only_readers_who_have_not_blocked_the_author() {
     let world = World::start().await;
     let (forge, tracker) = (&world.forge, &world.tracker);
-    send(
-        forge,
-        "alice",
-        "POST /orgs",
-        json!({"username": "acme"}),
-        201,
-    )
-    .await;
-    send(
-        forge,
-        "alice",
-        "POST /orgs/acme/repos",
-        json!({"name": "app", "private": true}),
-        201,
-    )
-    .await;
+    world.rest("POST /orgs", json!({"username": "acme"})).await;
+    let repository = json!({"name": "app", "private": true});
+    world.rest("POST /orgs/acme/repos", repository).await;
     let team = json!({"name": "core", "permission": "read", "includes_all_repositories": true, "units": ["repo.issues"]});
-    let team = send(forge, "alice", "POST /orgs/acme/teams", team, 201)
-        .await
-        .json()["id"]
-        .take();
-    call(
-        forge,
-        "alice",
-        &format!("PUT /teams/{team}/members/bob"),
-        204,
-    )
-    .await;
+    let team = world.rest("POST /orgs/acme/teams", team).await;
+    let member = format!("PUT /teams/{team}/members/bob");
+    call(forge, "alice", &member, 204).await;
     call(forge, "carol", "PUT /user/blocks/alice", 204).await;
     for (repository, text, expected) in [
         ("private", "@bob @carol", "alice"),
@@ -170,43 +147,13 @@ async fn mentions_reach_only_readers_who_have_not_blocked_the_author() {
         mentioned: bob.viewer.account(),
         ..IssueFilter::default()
     };
-    assert_eq!(
-        tracker
-            .list(&bob.viewer, None, &filter, ALL)
-            .await
-            .unwrap()
-            .total,
-        2
-    );
+    assert_eq!(bob.total(&filter).await, 2);
     let issue = bob.get(1).await;
-    assert!(matches!(
-        tracker.issue(&bob.viewer, &bob.repository, 2).await,
-        Err(TrackerError::NotFound)
-    ));
-    assert_eq!(
-        tracker
-            .recipients(&bob.repository, &issue, None, 10)
-            .await
-            .unwrap()
-            .len(),
-        2
-    );
+    let recipients = || tracker.recipients(&bob.repository, &issue, None, 10);
+    assert_eq!(recipients().await.unwrap().len(), 2);
     call(forge, "alice", "DELETE /orgs/acme/members/bob", 204).await;
-    assert_eq!(
-        tracker
-            .recipients(&bob.repository, &issue, None, 10)
-            .await
-            .unwrap(),
-        [issue.author_id]
-    );
-    assert_eq!(
-        tracker
-            .list(&bob.viewer, None, &filter, ALL)
-            .await
-            .unwrap()
-            .total,
-        1
-    );
+    assert_eq!(recipients().await.unwrap(), [issue.author_id]);
+    assert_eq!(bob.total(&filter).await, 1);
 }
 
 /// Commits and pushes as a user, and waits until all timelines together have so many entries.

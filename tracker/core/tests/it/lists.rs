@@ -1,11 +1,11 @@
 //! Filters, orders and search.
 
-use domain::Slice;
+use domain::{AccountId, Slice};
 use platform_db::{Batch, sql};
 use runtime::Timestamp;
 use tracker_core::{
-    Change, IssueEdit, IssueFilter, Kind, LabelOwner, Match, MilestoneEdit, NewIssue, Post,
-    Reviewer, Sort, State, Verdict,
+    Change, IssueEdit, IssueFilter, Kind, LabelId, LabelOwner, Match, MilestoneEdit, MilestoneId,
+    Post, Reviewer, Sort, State, Verdict,
 };
 
 use crate::{ALL, Client, World, containing, new_issue};
@@ -16,43 +16,27 @@ fn filter(change: impl FnOnce(&mut IssueFilter)) -> IssueFilter {
     filter
 }
 
-#[tokio::test]
-async fn filters_and_orders_agree_in_one_repository_and_across_all() {
-    let world = World::start().await;
-    let (alice, bob) = (
-        world.client("alice", "public").await,
-        world.client("bob", "public").await,
-    );
+/// Opens four public issues that differ in every filter, and a private one.
+async fn fill(world: &World) -> ([AccountId; 2], Vec<LabelId>, MilestoneId) {
+    let alice = world.client("alice", "public").await;
+    let bob = world.client("bob", "public").await;
     let (tracker, viewer, repository) = (&world.tracker, &alice.viewer, &alice.repository);
     let [a, b] = [&alice, &bob].map(|it| it.viewer.account().unwrap());
-    tracker
-        .apply_label_set(viewer, LabelOwner::Repository(repository), "default")
-        .await
-        .unwrap();
-    let bug = tracker
-        .label_ids(viewer, None, &["BUG".to_owned()])
-        .await
-        .unwrap()
-        .remove(0);
+    let owner = LabelOwner::Repository(repository);
+    let applied = tracker.apply_label_set(viewer, owner, "default").await;
+    applied.unwrap();
+    let bug = tracker.label_ids(viewer, None, &["BUG".to_owned()]).await;
+    let bug = bug.unwrap().remove(0);
     let edit = MilestoneEdit {
         title: Some("v1".to_owned()),
         ..MilestoneEdit::default()
     };
-    let milestone = tracker
-        .create_milestone(viewer, repository, edit)
-        .await
-        .unwrap()
-        .id;
-    let (labels, due) = (bug.clone(), Some(Timestamp(5000)));
-    alice
-        .create(NewIssue {
-            labels,
-            assignees: vec![a],
-            milestone: Some(milestone),
-            due,
-            ..new_issue("1", "")
-        })
-        .await;
+    let milestone = tracker.create_milestone(viewer, repository, edit).await;
+    let milestone = milestone.unwrap().id;
+    let mut first = new_issue("1", "");
+    (first.labels, first.assignees) = (bug.clone(), vec![a]);
+    (first.milestone, first.due) = (Some(milestone), Some(Timestamp(5000)));
+    alice.create(first).await;
     let second = bob.open("2", "").await;
     tracker
         .react(viewer, repository, Post::body(&second), "+1", true)
@@ -60,36 +44,28 @@ async fn filters_and_orders_agree_in_one_repository_and_across_all() {
         .unwrap();
     let pull = alice.open_pull("3", "").await;
     bob.comment(&pull, "hello").await;
-    alice
-        .create(NewIssue {
-            is_closed: true,
-            due: Some(Timestamp(9000)),
-            ..new_issue("4", "")
-        })
-        .await;
-    world
-        .client("alice", "private")
-        .await
-        .open("hidden", "")
-        .await;
+    let mut fourth = new_issue("4", "");
+    (fourth.is_closed, fourth.due) = (true, Some(Timestamp(9000)));
+    alice.create(fourth).await;
+    let private = world.client("alice", "private").await;
+    private.open("hidden", "").await;
     let mut batch = Batch::new();
     for reviewer in [a, b].map(Reviewer::User) {
-        tracker
-            .record(&mut batch, &pull, a, Change::ReviewRequested { reviewer })
-            .unwrap();
+        let change = Change::ReviewRequested { reviewer };
+        tracker.record(&mut batch, &pull, a, change).unwrap();
     }
-    tracker
-        .record(
-            &mut batch,
-            &pull,
-            b,
-            Change::ReviewSubmitted {
-                review: 1,
-                verdict: Verdict::Approved,
-            },
-        )
-        .unwrap();
+    let (review, verdict) = (1, Verdict::Approved);
+    let change = Change::ReviewSubmitted { review, verdict };
+    tracker.record(&mut batch, &pull, b, change).unwrap();
     tracker.db.execute(batch).await.unwrap();
+    ([a, b], bug, milestone)
+}
+
+#[tokio::test]
+async fn filters_and_orders_agree_in_one_repository_and_across_all() {
+    let world = World::start().await;
+    let ([a, b], bug, milestone) = fill(&world).await;
+    let (bob, tracker) = (world.client("bob", "public").await, &world.tracker);
     let cases: [(IssueFilter, &[u64]); 18] = [
         (filter(|_| {}), &[4, 3, 2, 1]),
         (
@@ -134,15 +110,8 @@ async fn filters_and_orders_agree_in_one_repository_and_across_all() {
             "{filter:?}"
         );
         let counts = tracker.counts(&bob.viewer, None, &filter).await.unwrap();
-        assert_eq!(
-            counts.open
-                + if filter.state.is_none() {
-                    counts.closed
-                } else {
-                    0
-                },
-            across.total
-        );
+        let closed = filter.state.map_or(counts.closed, |_| 0);
+        assert_eq!(counts.open + closed, across.total);
     }
 }
 
@@ -165,39 +134,18 @@ async fn a_search_through_any_frontend_sees_earlier_writes_and_outlives_its_inde
         .open("Crash in private", "")
         .await;
     assert_eq!(other.numbers(&containing("crash")).await, [1]);
-    assert_eq!(
-        other
-            .tracker
-            .list(&other.viewer, None, &containing("crash"), ALL)
-            .await
-            .unwrap()
-            .total,
-        1
-    );
+    assert_eq!(other.total(&containing("crash")).await, 1);
 
     let comment = alice.comment(&issue, "Only on Mondays").await;
     assert_eq!(other.numbers(&containing("crash monday")).await, [1]);
-    let comment = tracker
-        .edit_comment(
-            viewer,
-            repository,
-            &issue,
-            &comment,
-            "Only on Fridays",
-            Some(0),
-        )
-        .await
-        .unwrap();
-    alice
-        .edit(
-            &issue,
-            IssueEdit {
-                title: Some("Hang".to_owned()),
-                ..IssueEdit::default()
-            },
-        )
-        .await
-        .unwrap();
+    let text = "Only on Fridays";
+    let edited = tracker.edit_comment(viewer, repository, &issue, &comment, text, Some(0));
+    let comment = edited.await.unwrap();
+    let edit = IssueEdit {
+        title: Some("Hang".to_owned()),
+        ..IssueEdit::default()
+    };
+    alice.edit(&issue, edit).await.unwrap();
     for (text, count) in [("crash", 0), ("monday", 0), ("hang friday", 1), ("#1", 1)] {
         assert_eq!(
             other.numbers(&containing(text)).await.len(),

@@ -12,11 +12,12 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use domain::{Repository, Slice, Viewer};
+use frontend_orgs::OrgsModule;
 use platform_db::sql;
-use platform_testkit::api::send;
+use platform_testkit::api::{request, send};
 use platform_testkit::{TestForge, manual_clock};
 use runtime::ManualClock;
-use serde_json::json;
+use serde_json::{Value, json};
 use tracker_core::{
     Attachment, Change, Issue, IssueEdit, IssueFilter, NewIssue, Period, Post, State, Tracker,
     TrackerError,
@@ -52,7 +53,7 @@ impl World {
         let builder = builder.modules(move |state| {
             let tracker = Tracker::new(state);
             *slot.lock().unwrap() = Some(tracker.clone());
-            vec![Box::new(tracker)]
+            vec![Box::new(tracker), Box::new(OrgsModule::new(state))]
         });
         let forge = builder.start().await;
         for name in ["alice", "bob", "carol"] {
@@ -89,6 +90,13 @@ impl World {
             viewer,
             repository,
         }
+    }
+
+    /// Sends a REST request as alice, and returns the `id` of what it created.
+    async fn rest(&self, line: &str, body: Value) -> Value {
+        let response = self.forge.send(request("alice", line).json(&body)).await;
+        assert!(response.status < 300, "{line}: {}", response.text());
+        serde_json::from_slice::<Value>(&response.body).unwrap_or_default()["id"].clone()
     }
 
     async fn count(&self, rows: &str) -> u64 {
@@ -190,6 +198,12 @@ impl Client {
         let page = timeline.await.unwrap();
         assert_eq!(page.total, page.items.len() as u64);
         page.items.into_iter().map(|entry| entry.change).collect()
+    }
+
+    /// Counts the matches in all repositories.
+    async fn total(&self, filter: &IssueFilter) -> u64 {
+        let page = self.tracker.list(&self.viewer, None, filter, ALL).await;
+        page.unwrap().total
     }
 
     async fn numbers(&self, filter: &IssueFilter) -> Vec<u64> {

@@ -7,9 +7,7 @@ use platform_testkit::Request;
 use platform_testkit::api::{call, send};
 use serde_json::json;
 use tracker_core::limits::UPLOAD_LIFETIME;
-use tracker_core::{
-    Issue, IssueEdit, LabelOwner, MilestoneEdit, NewIssue, Post, Relation, SetEdit,
-};
+use tracker_core::{Issue, LabelOwner, MilestoneEdit, NewIssue, Post, Relation};
 
 use crate::{ALL, Client, World, new_issue};
 
@@ -208,85 +206,37 @@ async fn attachments_are_for_readers_and_unattached_uploads_expire() {
 async fn issues_outlive_their_authors_and_their_organization() {
     let world = World::start().await;
     let (forge, tracker) = (&world.forge, &world.tracker);
-    send(
-        forge,
-        "alice",
-        "POST /orgs",
-        json!({"username": "acme"}),
-        201,
-    )
-    .await;
-    send(
-        forge,
-        "alice",
-        "POST /orgs/acme/repos",
-        json!({"name": "app"}),
-        201,
-    )
-    .await;
-    send(
-        forge,
-        "alice",
-        "PUT /repos/acme/app/collaborators/bob",
-        json!({}),
-        204,
-    )
-    .await;
-    let (alice, bob) = (
-        world.client("alice", "acme/app").await,
-        world.client("bob", "acme/app").await,
-    );
-    let acme = forge
-        .forge
-        .organizations
-        .namespace(&alice.viewer, "acme")
-        .await
-        .unwrap()
-        .unwrap();
+    world.rest("POST /orgs", json!({"username": "acme"})).await;
+    world
+        .rest("POST /orgs/acme/repos", json!({"name": "app"}))
+        .await;
+    world
+        .rest("PUT /repos/acme/app/collaborators/bob", json!({}))
+        .await;
+    let alice = world.client("alice", "acme/app").await;
+    let bob = world.client("bob", "acme/app").await;
+    let organizations = &forge.forge.organizations;
+    let acme = organizations.namespace(&alice.viewer, "acme").await;
+    let acme = acme.unwrap().unwrap();
     let owner = LabelOwner::Organization(&acme);
     tracker
         .apply_label_set(&alice.viewer, owner, "Default")
         .await
         .unwrap();
     let label = tracker.labels(&bob.viewer, owner, ALL).await.unwrap().items[0].id;
-    let issue = bob
-        .create(NewIssue {
-            assignees: Vec::from_iter(bob.viewer.account()),
-            ..new_issue("issue", "")
-        })
-        .await;
-    bob.edit(
-        &issue,
-        IssueEdit {
-            labels: Some(SetEdit::Replace(vec![label])),
-            ..IssueEdit::default()
-        },
-    )
-    .await
-    .unwrap();
-    assert_eq!(
-        tracker
-            .detail(&bob.repository, issue.clone())
-            .await
-            .unwrap()
-            .labels
-            .len(),
-        1
-    );
+    let mut new = new_issue("issue", "");
+    (new.labels, new.assignees) = (vec![label], Vec::from_iter(bob.viewer.account()));
+    let issue = bob.create(new).await;
+    let details = tracker.detail(&bob.repository, issue.clone()).await;
+    assert_eq!(details.unwrap().labels.len(), 1);
 
     let accounts = &forge.frontend().forge().accounts;
     accounts
         .delete(bob.viewer.user().unwrap(), false)
         .await
         .unwrap();
-    send(
-        forge,
-        "alice",
-        "POST /repos/acme/app/transfer",
-        json!({"new_owner": "alice"}),
-        202,
-    )
-    .await;
+    let transfer = json!({"new_owner": "alice"});
+    world.rest("POST /repos/acme/app/transfer", transfer).await;
     let details = tracker
         .detail(&world.client("alice", "app").await.repository, issue)
         .await
