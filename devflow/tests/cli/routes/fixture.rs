@@ -1,4 +1,5 @@
-//! A private organisation with a team, repositories and a package, set up over REST.
+//! A private organisation with a team, repositories, an issue, a pull request, webhooks and a
+//! package, set up over REST.
 
 use std::net::SocketAddr;
 
@@ -48,6 +49,8 @@ impl Fixture {
             fixture.tokens.push((caller, token));
         }
         fixture.ids = fixture.create_organization(&owner).await;
+        let ids = fixture.create_conversations(&owner).await;
+        fixture.ids.extend(ids);
         fixture.push_image(&owner).await;
         fixture
     }
@@ -102,6 +105,51 @@ impl Fixture {
         ]
     }
 
+    /// Creates the issue 1 and the pull request 2 with their parts, all by the owner, and webhooks.
+    async fn create_conversations(&self, owner: &str) -> Vec<(&'static str, Value)> {
+        let repository = format!("/repos/{SECRET}/{SECRET}-app");
+        let post = async |path: &str, body| {
+            let line = format!("POST {}", path.replace('~', &repository));
+            self.call(owner, &line, body).await["id"].take()
+        };
+        let label = json!({ "name": SECRET, "color": "000000" });
+        // It is inactive, so nothing is sent.
+        let url = format!("http://{}/{SECRET}", self.address);
+        let hook = json!({ "type": "gitea", "config": { "url": url, "content_type": "json" } });
+        let text = json!({ "title": SECRET, "body": format!("{SECRET}, @outsider") });
+        post("~/issues", text.clone()).await;
+        let file = json!({ "content": "YQo=", "new_branch": SECRET });
+        post("~/contents/new.txt", file).await;
+        post(
+            "~/pulls",
+            json!({ "title": SECRET, "head": SECRET, "base": "main" }),
+        )
+        .await;
+        let remark = json!({ "body": SECRET, "path": "new.txt", "new_position": 1 });
+        let review = json!({ "event": "COMMENT", "body": SECRET });
+        vec![
+            ("/issues/", json!(1)),
+            ("/pulls/", json!(2)),
+            (
+                "/issues/comments/",
+                post("~/issues/1/comments", text.clone()).await,
+            ),
+            ("{repo}/milestones/", post("~/milestones", text).await),
+            ("{repo}/labels/", post("~/labels", label.clone()).await),
+            (
+                "{org}/labels/",
+                post(&format!("/orgs/{SECRET}/labels"), label).await,
+            ),
+            ("/reviews/", post("~/pulls/2/reviews", review).await),
+            ("/pulls/comments/", post("~/pulls/2/comments", remark).await),
+            ("{repo}/hooks/", post("~/hooks", hook.clone()).await),
+            (
+                "{org}/hooks/",
+                post(&format!("/orgs/{SECRET}/hooks"), hook).await,
+            ),
+        ]
+    }
+
     async fn push_image(&self, owner: &str) {
         let image = format!("/v2/{SECRET}/{SECRET}-image");
         let blob = Request::new("POST", &format!("{image}/blobs/uploads/?digest={DIGEST}"));
@@ -121,11 +169,17 @@ impl Fixture {
 
     /// Returns the value of a path parameter that names something of the fixture.
     pub(super) fn parameter(&self, path: &str, name: &str) -> Option<String> {
+        // A comment that is addressed below its issue or pull request is the same one.
+        let path = match name {
+            "index" => path.to_owned(),
+            _ => path.replace("/{index}/comments/", "/comments/"),
+        };
         let follows = |segment: &str| path.contains(&format!("{segment}{{{name}}}"));
+        let is_id = ["id", "index", "comment_id", "milestone"].contains(&name);
         if let Some((_, id)) = self
             .ids
             .iter()
-            .find(|(segment, _)| name == "id" && follows(segment))
+            .find(|(segment, _)| is_id && follows(segment))
         {
             return Some(id.to_string());
         }
@@ -133,12 +187,15 @@ impl Fixture {
             "org" | "owner" => SECRET.to_owned(),
             "repo" | "repo_name" => format!("{SECRET}-app"),
             "team" => format!("{SECRET}-team"),
+            "base" => "main".to_owned(),
+            "head" | "label" => SECRET.to_owned(),
             "type" => "container".to_owned(),
             "name" if path.starts_with("/packages/") => format!("{SECRET}-image"),
+            "version" if follows("/history/") => "0".to_owned(),
             "version" | "tag" => "v1".to_owned(),
             "filepath" | "path" => "README.md".to_owned(),
             _ if follows("/users/") => ADMINISTRATOR.to_owned(),
-            "username" | "collaborator" => "colleague".to_owned(),
+            "username" | "collaborator" | "user" => "colleague".to_owned(),
             _ => return None,
         })
     }

@@ -15,6 +15,23 @@ use crate::support::{Sandbox, http_address};
 /// The changes that reading a repository permits.
 const CHANGES_BY_READERS: [&str; 4] = ["/forks", "/generate", "/subscription", "/user/starred/"];
 
+/// The operations below a repository by which its readers take part. They may not change what others
+/// wrote, so no operation on the fixture's own texts is listed.
+const PARTICIPATION: [(&str, &str); 12] = [
+    ("post", "/issues"),
+    ("post", "/issues/{index}/comments"),
+    ("post", "/issues/{index}/reactions"),
+    ("delete", "/issues/{index}/reactions"),
+    ("post", "/issues/comments/{comment_id}/reactions"),
+    ("delete", "/issues/comments/{comment_id}/reactions"),
+    ("put", "/notifications"),
+    ("post", "/pulls"),
+    ("post", "/pulls/{index}/comments"),
+    ("post", "/pulls/{index}/comments/{id}/replies"),
+    ("post", "/pulls/{index}/reviews"),
+    ("put", "/pulls/{index}/viewed_files"),
+];
+
 /// The routes on which a token of any scope reads public accounts.
 const PUBLIC_PROFILES: [&str; 2] = ["/users/{name}", "/users/{name}/keys"];
 
@@ -61,6 +78,13 @@ fn expected(caller: Caller, operation: &Operation<'_>) -> Expected {
     let is_public = !is_private && PUBLIC_TAGS.contains(&operation.tag());
     let is_of_other_user = path.starts_with("/users/");
     let is_change = operation.is_change() && !is_public;
+    let below_repository = path
+        .strip_prefix("/repos/{owner}/{repo}")
+        .unwrap_or_default();
+    let is_for_readers = PARTICIPATION.contains(&(operation.method, below_repository))
+        || CHANGES_BY_READERS
+            .iter()
+            .any(|part| path.contains(part) && !path.contains("/issues/"));
     match caller {
         _ if is_public => Expected::NoSecret,
         Caller::WrongScope if PUBLIC_PROFILES.contains(&path) && !is_change => Expected::NoSecret,
@@ -72,9 +96,8 @@ fn expected(caller: Caller, operation: &Operation<'_>) -> Expected {
         Caller::Anonymous | Caller::Outsider | Caller::PublicOnly if !is_change => {
             Expected::NoSecret
         }
-        Caller::Reader if CHANGES_BY_READERS.iter().any(|part| path.contains(part)) => {
-            Expected::Permitted
-        }
+        Caller::Reader if is_for_readers => Expected::Permitted,
+        Caller::Reader if is_private && path.contains("/hooks") => Expected::Forbidden,
         // Only its owners know of a deleted repository.
         Caller::Reader if path.contains("/deleted/") && is_private => Expected::Hidden,
         Caller::Reader if is_admin || (is_private && is_change) => Expected::Forbidden,
@@ -147,6 +170,11 @@ async fn every_route_checks_its_permission_and_its_token_scope() {
     for path in [
         "/repos/{owner}/{repo}",
         "/repos/search",
+        "/repos/issues/search",
+        "/repos/{owner}/{repo}/issues/{index}",
+        "/repos/{owner}/{repo}/issues/comments/{comment_id}",
+        "/repos/{owner}/{repo}/pulls/{index}",
+        "/repos/{owner}/{repo}/pulls/{index}/reviews/{id}",
         "/teams/{id}",
         "/packages/{owner}",
     ] {
