@@ -9,7 +9,6 @@ mod threads;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
-use frontend_code::CodeModule;
 use platform_testkit::TestForge;
 use platform_testkit::pulls::Project;
 use review_pulls::Pulls;
@@ -48,12 +47,7 @@ impl Harness {
             let tracker = Tracker::new(state);
             let pulls = Pulls::new(&tracker);
             let reviews = shared.get_or_init(|| Reviews::new(&pulls)).clone();
-            vec![
-                Box::new(CodeModule),
-                Box::new(tracker),
-                Box::new(pulls),
-                Box::new(reviews),
-            ]
+            vec![Box::new(tracker), Box::new(pulls), Box::new(reviews)]
         });
         let project = Project::create(builder.start().await).await;
         project.commit("main", &[("a.txt", &lines(&[]))]).await;
