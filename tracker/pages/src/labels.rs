@@ -155,10 +155,10 @@ impl Labels {
                     @if label.is_exclusive { (badge(Tone::Neutral, "exclusive")) }
                     @if label.is_archived { (badge(Tone::Warning, "archived")) }
                     @if let Some(count) = usage.get(&label.id) { span.faint.small { (count) " open" } }
-                    @if is_editable {
+                    @if is_editable { div.row.end {
                         (Button::link("Edit", self.path(&format!("/{}", label.id))).small().aria_label(format!("Edit {}", label.name)))
                         (delete(label))
-                    }
+                    } }
                 }
             } } }
         }

@@ -82,14 +82,14 @@ pub fn label_chip(label: &Label) -> Markup {
     }
 }
 
-/// Returns whether black has more contrast than white on a colour. The better one has at least 4.5:1.
+/// Returns whether white text has a contrast below 4.5:1 on a colour. Black text then has more.
 fn is_light(color: &str) -> bool {
     let [_, red, green, blue] = u32::from_str_radix(color, 16).unwrap_or(0).to_be_bytes();
     let linear = |channel: u8| match f64::from(channel) / 255.0 {
         value if value <= 0.04045 => value / 12.92,
         value => ((value + 0.055) / 1.055).powf(2.4),
     };
-    0.2126 * linear(red) + 0.7152 * linear(green) + 0.0722 * linear(blue) > 0.179
+    0.2126 * linear(red) + 0.7152 * linear(green) + 0.0722 * linear(blue) > 1.05 / 4.5 - 0.05
 }
 
 /// Returns the address of the list at `path` with a search.
@@ -182,13 +182,13 @@ pub(crate) fn progress(milestone: &Milestone) -> Markup {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn text_takes_the_colour_with_more_contrast() {
+    fn text_is_white_where_that_is_readable() {
         for (color, is_light) in [
             ("ffffff", true),
             ("fbca04", true),
             ("ff0000", true),
-            ("767676", true),
-            ("747474", false),
+            ("777777", true),
+            ("767676", false),
             ("0000ff", false),
         ] {
             assert_eq!(super::is_light(color), is_light, "{color}");

@@ -71,6 +71,7 @@ fn of_state(entry: &TimelineEntry) -> Option<Look> {
         Relation::Blocks => "blocking",
         Relation::Related => "related to",
     };
+    let other = html! { @if let Some(other) = &entry.source_issue { " #" (other.issue.number) } };
     Some(match &entry.change {
         Change::Closed { reason, .. } => match reason {
             CloseReason::Completed => (
@@ -113,12 +114,12 @@ fn of_state(entry: &TimelineEntry) -> Option<Look> {
         Change::RelationAdded { relation: it, .. } => (
             icons::LuLink,
             "",
-            html! { "marked this as " (relation(*it)) " another" },
+            html! { "marked this as " (relation(*it)) (other) },
         ),
         Change::RelationRemoved { relation: it, .. } => (
             icons::LuLink,
             "",
-            html! { "marked this as no longer " (relation(*it)) " another" },
+            html! { "marked this as no longer " (relation(*it)) (other) },
         ),
         _ => return None,
     })
@@ -203,6 +204,9 @@ fn of_review(entry: &TimelineEntry) -> Option<Look> {
         Change::ReviewRequested { .. } => html! { "requested a review from " (subject(entry)) },
         Change::ReviewRequestRemoved { .. } => {
             html! { "withdrew the request for a review from " (subject(entry)) }
+        }
+        Change::ReviewRestored { message, .. } => {
+            html! { "restored the review by " (subject(entry)) (because(message)) }
         }
         Change::ReviewDismissed { message, .. } => {
             html! { "dismissed the review by " (subject(entry)) (because(message)) }

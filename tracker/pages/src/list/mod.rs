@@ -257,15 +257,15 @@ impl<'a> List<'a> {
         } else {
             icons::LuCircleDot
         };
+        if self.is_site_wide && self.visitor.query("q").is_none() {
+            let text = "Those that you open in any repository are listed here.";
+            return EmptyState::new(symbol, format!("You have no open {noun}"), text);
+        }
         if is_searched || self.total > 0 {
             let text = "Try other words, or qualifiers such as label:bug, author:@me, no:assignee and sort:votes.";
             let clear = Button::link("Clear the search", self.visitor.path());
-            let empty = EmptyState::new(icons::LuSearch, format!("No {noun} match"), text);
-            return if self.visitor.query("q").is_some() {
-                empty.action(clear)
-            } else {
-                empty
-            };
+            return EmptyState::new(icons::LuSearch, format!("No {noun} match"), text)
+                .action(clear);
         }
         let state = self
             .state

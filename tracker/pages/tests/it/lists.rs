@@ -111,7 +111,7 @@ async fn a_search_that_cannot_work_says_why() {
     let Site { forge, bob, .. } = start().await;
     check(
         &bob.page("/pulls").await,
-        &["Review requested", "No pull requests match"],
+        &["Review requested", "You have no open pull requests"],
     );
     for (query, message) in [
         ("is:odd", "does not support “is:odd”"),

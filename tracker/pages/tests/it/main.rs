@@ -4,6 +4,7 @@
 mod conversation;
 mod lists;
 mod planning;
+mod pulls;
 mod templates;
 
 use platform_testkit::api::send;

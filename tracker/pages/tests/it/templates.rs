@@ -25,7 +25,7 @@ body:
 ";
 const CONFIG: &str = "blank_issues_enabled: false\ncontact_links: [{name: Forum, url: 'https://example.org/forum'}]\n";
 
-async fn push(forge: &TestForge, files: &[(&str, &str)]) {
+pub(crate) async fn push(forge: &TestForge, files: &[(&str, &str)]) {
     let work = forge.path("work");
     for (path, content) in files {
         std::fs::create_dir_all(work.join(path).parent().unwrap()).unwrap();
