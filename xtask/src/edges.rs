@@ -224,6 +224,8 @@ const FEATURES: &[(&str, &[&str])] = &[
         &[
             "frontend-code",
             "frontend-releases",
+            "frontend-wiki",
+            "review-merge",
             "review-pulls",
             "review-reviews",
             "tracker-core",

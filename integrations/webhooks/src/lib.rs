@@ -1,17 +1,104 @@
-//! Webhooks.
+//! Webhooks of repositories, accounts and the instance.
+//!
+//! A subscriber looks up the hooks of an event's repository, builds the [`payload`] and stores one
+//! delivery per hook. A job per hook hands its due deliveries to a task, which sends them and stores
+//! the results, so that no worker waits for a target.
 
-use frontend_core::Module;
+mod api;
+mod change;
+mod cleanup;
+mod context;
+mod delivery;
+mod error;
+mod filter;
+mod hook;
+mod limits;
+mod metrics;
+mod pages;
+pub mod payload;
+mod schema;
+mod subscribers;
+
+use std::sync::Arc;
+
+use axum::{Extension, Router};
+use domain::accounts::OwnedData;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Asset, Module, NavigationEntry};
+use platform_db::{Db, Schema};
+use platform_jobs::{Registry, Schedule};
+use platform_outbound::HttpClient;
 use review_reviews::Reviews;
+use tokio::sync::Semaphore;
+use utoipa_axum::router::OpenApiRouter;
 
-/// Webhooks.
+use crate::limits::{CONCURRENT_HOOKS, SWEEP_INTERVAL};
+use crate::metrics::Metrics;
+
+/// The webhooks module. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct WebhooksModule;
+pub struct WebhooksModule {
+    state: Arc<AppState>,
+    db: Db,
+    reviews: Reviews,
+    client: HttpClient,
+    /// One permit for each hook whose target this process is calling.
+    senders: Arc<Semaphore>,
+    metrics: Metrics,
+}
 
 impl WebhooksModule {
     /// Creates the module.
-    pub fn new(_reviews: &Reviews, _client: platform_outbound::HttpClient) -> Self {
-        Self
+    pub fn new(reviews: &Reviews, client: HttpClient) -> Self {
+        let state = &reviews.pulls.tracker.state;
+        Self {
+            state: Arc::clone(state),
+            db: state.forge.db.clone(),
+            reviews: reviews.clone(),
+            client,
+            senders: Arc::new(Semaphore::new(CONCURRENT_HOOKS)),
+            metrics: Metrics::new(),
+        }
     }
 }
 
-impl Module for WebhooksModule {}
+impl Module for WebhooksModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(schema::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(self.clone()))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(self.clone()))
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        subscribers::register(self, registry);
+        registry.register(self.clone(), delivery::deliver);
+        let sweeps = Schedule::every(SWEEP_INTERVAL);
+        registry.schedule(sweeps, self.db.clone(), cleanup::sweep);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(cleanup::PurgeHooks(self.db.clone()))]
+    }
+
+    fn owned_data(&self) -> Vec<OwnedData> {
+        vec![cleanup::OWNED_DATA]
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        pages::navigation()
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(include_str!("pages/webhooks.css"))]
+    }
+
+    fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {
+        self.metrics.register(registry);
+    }
+}

@@ -1,0 +1,81 @@
+//! Removing old deliveries, and the hooks of deleted repositories and accounts.
+
+use async_trait::async_trait;
+use domain::Repository;
+use domain::accounts::OwnedData;
+use domain::repositories::PurgeStep;
+use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
+use platform_jobs::{Job, JobError, Progress};
+use serde::{Deserialize, Serialize};
+use storage_node_api::metadata::QueryError;
+
+use crate::hook::{AUTHORIZATION, HookId, SECRET};
+use crate::limits::{DELETED_DELIVERIES, RETENTION};
+
+/// An account's hooks never prevent its deletion. Their deliveries are left to [`sweep`].
+pub(crate) const OWNED_DATA: OwnedData = OwnedData {
+    name: "webhooks",
+    exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete: &[
+        "DELETE FROM module_secrets WHERE kind IN ('webhook.secret', 'webhook.authorization') \
+         AND holder IN (SELECT id FROM webhooks \
+         WHERE holder_id = $1 AND scope IN ('user', 'organization'))",
+        "DELETE FROM webhooks WHERE holder_id = $1 AND scope IN ('user', 'organization')",
+    ],
+};
+
+/// Returns the batch that deletes a hook and its secrets.
+pub(crate) fn delete_hook(id: HookId) -> Batch {
+    let secrets = "DELETE FROM module_secrets WHERE kind IN ($1, $2) AND holder = $3";
+    Batch::from(vec![
+        sql!(secrets, SECRET, AUTHORIZATION, id),
+        sql!("DELETE FROM webhooks WHERE id = $1", id),
+    ])
+}
+
+/// Deletes some of the deliveries that meet a condition.
+pub(crate) async fn delete_deliveries(db: &Db, condition: Statement) -> Result<Progress, DbError> {
+    let start =
+        "DELETE FROM webhook_deliveries WHERE id IN (SELECT id FROM webhook_deliveries WHERE";
+    let delete = SqlBuilder::new(sql!(start))
+        .push(condition)
+        .push(sql!("LIMIT $1)", DELETED_DELIVERIES))
+        .build();
+    let deleted = db.execute(delete).await?.changed(0);
+    Ok(Progress::more_if(deleted == DELETED_DELIVERIES))
+}
+
+/// Deletes the deliveries that are older than [`RETENTION`].
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Sweep;
+
+impl Job for Sweep {
+    const NAME: &'static str = "webhook.sweep";
+}
+
+pub(crate) async fn sweep(db: Db, _: Sweep) -> Result<Progress, JobError> {
+    let cutoff = db.now().millis().saturating_sub(RETENTION.as_secs() * 1000);
+    Ok(delete_deliveries(&db, sql!("created < $1", cutoff)).await?)
+}
+
+#[derive(Debug)]
+pub(crate) struct PurgeHooks(pub(crate) Db);
+
+#[async_trait]
+impl PurgeStep for PurgeHooks {
+    async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
+        let query = "SELECT id FROM webhooks WHERE holder_id = $1 AND scope = 'repository'";
+        let hooks: Vec<HookId> = match self.0.fetch_all(sql!(query, repository.key)).await {
+            // A cluster upgrade delays the tables.
+            Err(DbError::Query(QueryError::BadStatement { .. })) => Vec::new(),
+            hooks => hooks?,
+        };
+        for hook in hooks {
+            if delete_deliveries(&self.0, sql!("hook_id = $1", hook)).await? == Progress::More {
+                return Ok(Progress::More);
+            }
+            self.0.execute(delete_hook(hook)).await?;
+        }
+        Ok(Progress::Done)
+    }
+}

@@ -1,0 +1,139 @@
+//! The extractor through which routes and pages reach the hooks of a scope.
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use domain::permissions::Reason;
+use domain::tokens::{Category, Level};
+use domain::{AccountId, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::lookup::signed_in;
+use frontend_core::api::{ApiError, SiteAdmin};
+use frontend_core::permission::{Administer, Org, Owners, Repo, path_parameters};
+use frontend_core::request::BaseUrl;
+use http::request::Parts;
+use serde::Deserialize;
+
+use crate::WebhooksModule;
+use crate::delivery::{Cause, DeliveryId};
+use crate::error::HookError;
+use crate::hook::{Hook, HookId, Scope, ScopeKind};
+use crate::payload;
+
+/// A request by someone who administers the scope that the route's [`ScopeKind`] extension names.
+pub(crate) struct Context {
+    pub(crate) webhooks: WebhooksModule,
+    pub(crate) scope: Scope,
+    pub(crate) base: BaseUrl,
+    actor: Option<AccountId>,
+    ids: Ids,
+}
+
+/// The path parameters below `hooks`.
+#[derive(Deserialize)]
+struct Ids {
+    id: Option<String>,
+    delivery_id: Option<String>,
+}
+
+impl FromRequestParts<Arc<AppState>> for Context {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        state: &Arc<AppState>,
+    ) -> Result<Self, ApiError> {
+        let viewer = parts.extensions.get().cloned().unwrap_or(Viewer::Anonymous);
+        let kind = parts.extensions.get::<ScopeKind>().copied();
+        let scope = match kind.ok_or_else(ApiError::not_found)? {
+            ScopeKind::Repository => {
+                let repo = Repo::<Administer>::from_request_parts(parts, state).await?;
+                Scope::Repository(Box::new(repo.into_inner()))
+            }
+            ScopeKind::Organization => {
+                let org = Org::<Owners>::from_request_parts(parts, state).await?;
+                Scope::Organization(Box::new(org.into_inner()))
+            }
+            ScopeKind::User => {
+                let level = match parts.method.is_safe() {
+                    true => Level::Read,
+                    false => Level::Write,
+                };
+                Scope::User(Box::new(signed_in(&viewer, level, Category::User)?.clone()))
+            }
+            ScopeKind::Instance => {
+                SiteAdmin::from_request_parts(parts, state).await?;
+                Scope::Instance
+            }
+        };
+        // A hook also reports on repositories that are private, or that become so.
+        if viewer.signed_in().is_some_and(|it| it.scopes.public_only()) {
+            return Err(ApiError::forbidden(Reason::PublicOnly));
+        }
+        let webhooks = parts.extensions.get::<WebhooksModule>().cloned();
+        Ok(Self {
+            webhooks: webhooks.ok_or_else(ApiError::not_found)?,
+            scope,
+            base: BaseUrl::from_parts(parts),
+            actor: viewer.account(),
+            ids: path_parameters(parts).await?,
+        })
+    }
+}
+
+fn parse_id(text: Option<&str>) -> Result<i64, HookError> {
+    let id = text.and_then(|text| text.parse().ok());
+    id.ok_or(HookError::NotFound)
+}
+
+impl Context {
+    /// Loads the hook that the path names.
+    pub(crate) async fn hook(&self) -> Result<Hook, HookError> {
+        let id = HookId(parse_id(self.ids.id.as_deref())?);
+        self.webhooks.get(&self.scope, id).await
+    }
+
+    /// Returns the id of the delivery that the path names.
+    pub(crate) fn delivery_id(&self) -> Result<DeliveryId, HookError> {
+        parse_id(self.ids.delivery_id.as_deref()).map(DeliveryId)
+    }
+
+    /// Queues a `ping`, whatever events the hook has chosen.
+    pub(crate) async fn ping(&self, hook: &Hook) -> Result<(), HookError> {
+        let (state, model) = (&self.webhooks.state, crate::api::HookModel::new(hook));
+        let (repository, owner) = match &self.scope {
+            Scope::Repository(repository) => (Some(&**repository), Some(&repository.owner)),
+            Scope::Organization(namespace) => (None, Some(&namespace.owner)),
+            Scope::User(_) | Scope::Instance => (None, None),
+        };
+        let envelope = match repository {
+            Some(it) => {
+                payload::Context::new(state, it.clone(), self.actor, &self.base)
+                    .await?
+                    .envelope
+            }
+            None => payload::Envelope::new(state, owner, self.actor, &self.base).await?,
+        };
+        let ping = serde_json::json!({ "hook_id": hook.id, "hook": model });
+        self.send(hook, &envelope.wrap(payload::EventType::Ping, ping))
+            .await
+    }
+
+    /// Queues a `push` of the commit at a ref, by default the default branch.
+    pub(crate) async fn test(&self, hook: &Hook, name: Option<&str>) -> Result<(), HookError> {
+        let Scope::Repository(repository) = &self.scope else {
+            return Err(HookError::NotFound);
+        };
+        let (state, repository) = (&self.webhooks.state, (**repository).clone());
+        let context = payload::Context::new(state, repository, self.actor, &self.base).await?;
+        self.send(hook, &context.sample_push(name).await?).await
+    }
+
+    async fn send(&self, hook: &Hook, payload: &payload::Payload) -> Result<(), HookError> {
+        let occurrence = self.webhooks.db.new_id().to_string();
+        let queued = self
+            .webhooks
+            .enqueue(hook, payload, &occurrence, Cause::Test);
+        Ok(queued.await?)
+    }
+}

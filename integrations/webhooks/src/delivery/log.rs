@@ -1,0 +1,198 @@
+//! The table of deliveries, which is both the queue and the log.
+
+use std::collections::BTreeMap;
+
+use domain::{DbError, Page, Slice};
+use platform_db::{Batch, Statement, id_type, sql, text_enum};
+use platform_jobs::Job;
+use ring::digest::{SHA256, digest};
+use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::{Deliver, slack};
+use crate::WebhooksModule;
+use crate::error::HookError;
+use crate::hook::{Format, Hook};
+use crate::limits::{CONCURRENT_DELIVERIES, PAYLOAD_BYTES};
+use crate::payload::{EventType, Payload};
+
+const COLUMNS: &str = "id, guid, event, event_action, repository_id, cause, state, attempts, \
+    next_attempt, created, attempted, millis, status_code, error";
+
+const INSERT: &str = "INSERT INTO webhook_deliveries (state, attempts, millis, status_code, error, \
+    exchange, id, cause, created, next_attempt, hook_id, guid, event, event_action, repository_id, \
+    payload) SELECT 'pending', 0, 0, 0, '', '{}', $1, $2, $3, $3,";
+
+id_type! {
+    /// The id of a delivery.
+    pub(crate) struct DeliveryId;
+}
+
+text_enum! {
+    /// Why a delivery was made. Only those of events are retried.
+    pub(crate) enum Cause {
+        Event = "event",
+        Test = "test",
+        Replay = "replay",
+    }
+}
+
+text_enum! {
+    /// The state of a delivery. A pending one waits for its first attempt or for a retry.
+    pub(crate) enum State {
+        Pending = "pending",
+        Succeeded = "succeeded",
+        Failed = "failed",
+    }
+}
+
+/// A payload for one hook, and the result of the last attempt to send it.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Delivery {
+    pub(crate) id: DeliveryId,
+    /// The id that the target sees. Retries and replays keep it.
+    pub(crate) guid: String,
+    pub(crate) event: EventType,
+    pub(crate) event_action: Option<String>,
+    pub(crate) repository_id: Option<i64>,
+    pub(crate) cause: Cause,
+    pub(crate) state: State,
+    pub(crate) attempts: u32,
+    pub(crate) next_attempt: Option<Timestamp>,
+    pub(crate) created: Timestamp,
+    pub(crate) attempted: Option<Timestamp>,
+    pub(crate) millis: u32,
+    /// The response's status, or 0 if there was none.
+    pub(crate) status_code: u16,
+    /// Why there was no response; may be empty.
+    pub(crate) error: String,
+    /// The JSON of an [`Exchange`]. Lists leave it and the payload empty.
+    #[serde(default)]
+    exchange: String,
+    #[serde(default)]
+    pub(crate) payload: String,
+}
+
+/// What the last attempt sent and received, without secrets.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Exchange {
+    pub(crate) url: String,
+    pub(crate) request_headers: BTreeMap<String, String>,
+    pub(crate) response_headers: BTreeMap<String, String>,
+    pub(crate) response_body: String,
+}
+
+impl Delivery {
+    pub(crate) fn exchange(&self) -> Exchange {
+        serde_json::from_str(&self.exchange).unwrap_or_default()
+    }
+
+    /// Describes the result of the last attempt.
+    pub(crate) fn result(&self) -> String {
+        match self.status_code {
+            0 if self.error.is_empty() => "Not sent yet".to_owned(),
+            0 => self.error.clone(),
+            200..300 => "OK".to_owned(),
+            status @ 300..400 => format!("HTTP {status}; redirects are not followed"),
+            status => format!("HTTP {status}"),
+        }
+    }
+}
+
+/// Derives a delivery's id and its UUID from text that identifies it.
+fn derive_ids(identity: &str) -> (DeliveryId, String) {
+    let hash = digest(&SHA256, identity.as_bytes());
+    let (hash, part) = (hash.as_ref(), hex::encode(hash));
+    let id = (hash[16..23].iter()).fold(0, |id: i64, byte| (id << 8) | i64::from(*byte));
+    let [a, b, c, d, e] = [0..8, 8..12, 13..16, 17..20, 20..32].map(|range| &part[range]);
+    // 53 bits, like all ids.
+    (DeliveryId(id >> 3), format!("{a}-{b}-4{c}-8{d}-{e}"))
+}
+
+impl WebhooksModule {
+    /// Stores a delivery, unless the hook already has one of this event type and `occurrence`.
+    pub(crate) async fn enqueue(
+        &self,
+        hook: &Hook,
+        payload: &Payload,
+        occurrence: &str,
+        cause: Cause,
+    ) -> Result<(), DbError> {
+        let event = payload.event;
+        let (id, guid) = derive_ids(&format!("{} {} {occurrence}", hook.id, event.as_str()));
+        let text = match hook.format {
+            Format::Gitea | Format::Gogs => payload.to_json(PAYLOAD_BYTES),
+            Format::Slack => slack::message(hook, payload).to_string(),
+        };
+        let rest = "id, $5, $6, $7, $8, $9 FROM webhooks WHERE id = $4 ON CONFLICT DO NOTHING";
+        let insert = sql!(
+            format!("{INSERT} {rest}"),
+            id,
+            cause,
+            self.db.now(),
+            hook.id,
+            guid,
+            event,
+            payload.body["action"].as_str(),
+            payload.body["repository"]["id"].as_i64(),
+            text,
+        );
+        self.store(hook, insert).await.map(drop)
+    }
+
+    /// Queues a copy of a delivery.
+    pub(crate) async fn replay(&self, hook: &Hook, id: DeliveryId) -> Result<(), HookError> {
+        let rest = "hook_id, guid, event, event_action, repository_id, payload \
+                    FROM webhook_deliveries WHERE id = $4 AND hook_id = $5";
+        let (text, db) = (format!("{INSERT} {rest}"), &self.db);
+        let insert = sql!(text, db.new_id(), Cause::Replay, db.now(), id, hook.id);
+        let is_stored = self.store(hook, insert).await?;
+        is_stored.then_some(()).ok_or(HookError::NotFound)
+    }
+
+    async fn store(&self, hook: &Hook, insert: Statement) -> Result<bool, DbError> {
+        let mut batch = Batch::from(insert);
+        Deliver { hook: hook.id }.enqueue(&self.db, &mut batch)?;
+        let stored = self.db.execute(batch).await?.changed(0);
+        self.metrics.queued.inc_by(stored);
+        Ok(stored > 0)
+    }
+
+    /// Lists a hook's deliveries, the newest first.
+    pub(crate) async fn deliveries(
+        &self,
+        hook: &Hook,
+        slice: Slice,
+    ) -> Result<Page<Delivery>, DbError> {
+        let query = format!(
+            "SELECT {COLUMNS} FROM webhook_deliveries WHERE hook_id = $1 \
+             ORDER BY created DESC, id DESC"
+        );
+        self.db.fetch_page(sql!(query, hook.id), slice).await
+    }
+
+    /// Loads a whole delivery.
+    pub(crate) async fn delivery(
+        &self,
+        hook: &Hook,
+        id: DeliveryId,
+    ) -> Result<Delivery, HookError> {
+        let query = sql!(select_whole("id = $2"), hook.id, id);
+        let delivery = self.db.fetch_optional(query).await?;
+        delivery.ok_or(HookError::NotFound)
+    }
+
+    /// Loads the deliveries to send next.
+    pub(super) async fn due(&self, hook: &Hook) -> Result<Vec<Delivery>, DbError> {
+        let query = select_whole("next_attempt <= $2 ORDER BY next_attempt LIMIT $3");
+        let query = sql!(query, hook.id, self.db.now(), CONCURRENT_DELIVERIES);
+        self.db.fetch_all(query).await
+    }
+}
+
+fn select_whole(rest: &str) -> String {
+    format!(
+        "SELECT {COLUMNS}, exchange, payload FROM webhook_deliveries WHERE hook_id = $1 AND {rest}"
+    )
+}

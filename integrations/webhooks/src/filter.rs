@@ -1,0 +1,107 @@
+//! A hook's choice of events and branches.
+
+use globset::Glob;
+
+use crate::error::HookError;
+use crate::hook::Hook;
+use crate::payload::EventType;
+
+/// The name that stands for all events, including those of later releases.
+pub(crate) const EVERYTHING: &str = "*";
+
+/// The events that a hook can choose, with their labels and descriptions.
+#[rustfmt::skip]
+pub(crate) const CHOICES: [(&str, &str, &str); 25] = [
+    (EVERYTHING, "Everything", "All events, also future kinds"),
+    ("push", "Pushes", "To a branch or tag"),
+    ("create", "Branch or tag created", ""),
+    ("delete", "Branch or tag deleted", ""),
+    ("fork", "Forks", ""),
+    ("repository", "Repositories", "Created or deleted"),
+    ("release", "Releases", "Published, updated or deleted"),
+    ("wiki", "Wiki pages", "Created, edited or deleted"),
+    ("status", "Commit statuses", ""),
+    ("issues_only", "Issues", "Opened, edited, closed or reopened"),
+    ("issue_assign", "Issue assignees", ""),
+    ("issue_label", "Issue labels", ""),
+    ("issue_milestone", "Issue milestones", ""),
+    ("issue_comment", "Issue comments", ""),
+    ("pull_request_only", "Pull requests", "Opened, edited, merged or closed"),
+    ("pull_request_sync", "Pull request pushes", ""),
+    ("pull_request_assign", "Pull request assignees", ""),
+    ("pull_request_label", "Pull request labels", ""),
+    ("pull_request_milestone", "Pull request milestones", ""),
+    ("pull_request_comment", "Pull request comments", ""),
+    ("pull_request_review_request", "Review requests", ""),
+    ("pull_request_review_approved", "Reviews that approve", ""),
+    ("pull_request_review_rejected", "Reviews that request changes", ""),
+    ("pull_request_review_comment", "Reviews that comment", ""),
+    ("merge_group", "Merge groups", "Built or discarded by the queue"),
+];
+
+fn choices() -> impl Iterator<Item = &'static str> {
+    CHOICES.iter().map(|(name, ..)| *name)
+}
+
+/// Returns whether a name in a request stands for a choice. As in Gitea, some name a group.
+fn covers(name: &str, choice: &str) -> bool {
+    match name {
+        "issues" => choice.starts_with("issue"),
+        "pull_request" => choice.starts_with(name),
+        "pull_request_review" => choice.starts_with(name) && !choice.ends_with("_request"),
+        _ => name == choice,
+    }
+}
+
+/// Converts the names of events to the stored form: the choices, separated by spaces.
+pub(crate) fn parse_events(names: &[String]) -> Result<String, HookError> {
+    let names = Vec::from_iter(names.iter().map(|name| name.trim().to_ascii_lowercase()));
+    let is_unknown = |name: &&String| !choices().any(|choice| covers(name, choice));
+    if let Some(name) = names.iter().find(is_unknown) {
+        let problem = format!("has {name:?}, which this server does not send");
+        return Err(HookError::invalid("events", problem));
+    }
+    let chosen = choices().filter(|choice| names.iter().any(|name| covers(name, choice)));
+    match Vec::from_iter(chosen).as_slice() {
+        [] => Err(HookError::invalid("events", "needs at least one event")),
+        [EVERYTHING, ..] => Ok(EVERYTHING.to_owned()),
+        chosen => Ok(chosen.join(" ")),
+    }
+}
+
+/// Checks the syntax of a branch filter.
+pub(crate) fn check_branch_filter(filter: &str) -> Result<(), HookError> {
+    let problem = |error: globset::Error| format!("is not a valid pattern: {}", error.kind());
+    let glob = Glob::new(filter).map(drop);
+    glob.map_err(|error| HookError::invalid("branch_filter", problem(error)))
+}
+
+impl Hook {
+    /// Returns the chosen events.
+    pub(crate) fn choices(&self) -> impl Iterator<Item = &str> {
+        self.events.split_whitespace()
+    }
+
+    /// Returns the events under names that choose the same ones again: `issues` only if the whole
+    /// group is chosen.
+    pub(crate) fn event_names(&self) -> Vec<&str> {
+        let has = |choice| self.choices().any(|chosen| chosen == choice);
+        let is_whole = |group: &&str| choices().filter(|it| covers(group, it)).all(has);
+        let names = self.choices();
+        Vec::from_iter(names.map(|it| it.strip_suffix("_only").filter(is_whole).unwrap_or(it)))
+    }
+
+    /// Returns whether an event is chosen.
+    pub(crate) fn wants(&self, event: EventType) -> bool {
+        let mut names = self.choices().map(|it| it.trim_end_matches("_only"));
+        names.any(|name| name == EVERYTHING || name == event.as_str())
+    }
+
+    /// Returns whether the branch filter matches a ref's full name, or a branch's short one.
+    pub(crate) fn wants_ref(&self, name: &str) -> bool {
+        let branch = name.strip_prefix("refs/heads/").unwrap_or(name);
+        let matcher = || Glob::new(&self.branch_filter).map(|glob| glob.compile_matcher());
+        self.branch_filter.is_empty()
+            || matcher().is_ok_and(|glob| glob.is_match(branch) || glob.is_match(name))
+    }
+}

@@ -1,0 +1,173 @@
+//! Hooks, their scopes, and finding them.
+
+use domain::audit::Event;
+use domain::{DbError, Namespace, Page, Repository, Slice, User};
+use frontend_core::request::{BaseUrl, Scheme};
+use http::{HeaderMap, Uri};
+use platform_db::{SqlBuilder, Statement, id_type, sql, text_enum};
+use runtime::Timestamp;
+use serde::Deserialize;
+
+use crate::WebhooksModule;
+use crate::delivery::State;
+use crate::error::HookError;
+
+/// The kind, in `module_secrets`, of the key that signs a hook's requests.
+pub(crate) const SECRET: &str = "webhook.secret";
+
+/// The kind, in `module_secrets`, of a hook's `Authorization` header.
+pub(crate) const AUTHORIZATION: &str = "webhook.authorization";
+
+const COLUMNS: &str = "h.id, h.scope, h.holder_id, h.format, h.name, h.url, h.content_type, \
+    h.events, h.branch_filter, h.channel, h.username, h.icon_url, h.color, h.is_active, \
+    h.has_secret, h.has_authorization, h.base_url, h.last_state, h.busy_until, h.created, h.updated";
+
+id_type! {
+    /// The id of a hook.
+    pub(crate) struct HookId;
+}
+
+text_enum! {
+    /// What a hook belongs to, by the name in Gitea's headers.
+    pub(crate) enum ScopeKind {
+        Repository = "repository",
+        Organization = "organization",
+        User = "user",
+        Instance = "system",
+    }
+}
+
+text_enum! {
+    /// The form of a hook's payloads: its `type` in REST. Gogs's is the same as Gitea's.
+    pub(crate) enum Format {
+        Gitea = "gitea",
+        Gogs = "gogs",
+        Slack = "slack",
+    }
+}
+
+text_enum! {
+    /// How a payload becomes the body: as it is, or as the form field `payload`.
+    pub(crate) enum ContentType {
+        Json = "json",
+        Form = "form",
+    }
+}
+
+/// The holder of hooks.
+#[derive(Clone, Debug)]
+pub(crate) enum Scope {
+    Repository(Box<Repository>),
+    Organization(Box<Namespace>),
+    User(Box<User>),
+    Instance,
+}
+
+impl Scope {
+    pub(crate) fn key(&self) -> (ScopeKind, i64) {
+        match self {
+            Self::Repository(repository) => (ScopeKind::Repository, repository.key.0),
+            Self::Organization(namespace) => (ScopeKind::Organization, namespace.owner.id.0),
+            Self::User(user) => (ScopeKind::User, user.id.0),
+            Self::Instance => (ScopeKind::Instance, 0),
+        }
+    }
+
+    /// Returns an audit event about a hook. It names only the target's host, as a path may be secret.
+    pub(crate) fn audit(&self, action: &'static str, hook: &Hook) -> Event {
+        let event = match self {
+            Self::Repository(repository) => Event::for_repository(action, repository),
+            Self::Organization(it) => Event::new(action, &it.owner.name).owner(it.owner.id),
+            Self::User(user) => Event::new(action, &user.name).owner(user.id),
+            Self::Instance => Event::new(action, "instance"),
+        };
+        event.detail("id", hook.id).detail("host", hook.origin())
+    }
+}
+
+/// A webhook.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Hook {
+    pub(crate) id: HookId,
+    pub(crate) scope: ScopeKind,
+    pub(crate) holder_id: i64,
+    pub(crate) format: Format,
+    pub(crate) name: String,
+    pub(crate) url: String,
+    pub(crate) content_type: ContentType,
+    /// The chosen events, separated by spaces.
+    pub(crate) events: String,
+    pub(crate) branch_filter: String,
+    /// Slack's channel. It and the next three may be empty.
+    pub(crate) channel: String,
+    pub(crate) username: String,
+    pub(crate) icon_url: String,
+    pub(crate) color: String,
+    pub(crate) is_active: bool,
+    pub(crate) has_secret: bool,
+    pub(crate) has_authorization: bool,
+    /// The server's URL in the request that last saved the hook.
+    pub(crate) base_url: String,
+    /// The state in which the last attempt left its delivery.
+    pub(crate) last_state: Option<State>,
+    /// The end of the lease of the task that is sending its deliveries.
+    pub(crate) busy_until: Timestamp,
+    pub(crate) created: Timestamp,
+    pub(crate) updated: Timestamp,
+}
+
+impl Hook {
+    /// Returns the scheme, host and port of the URL, which is stored in normal form.
+    pub(crate) fn origin(&self) -> &str {
+        let third_slash = self.url.match_indices('/').nth(2);
+        third_slash.map_or("", |(at, _)| &self.url[..at])
+    }
+}
+
+fn select(rest: Statement) -> Statement {
+    SqlBuilder::new(sql!(format!("SELECT {COLUMNS} FROM")))
+        .push(rest)
+        .build()
+}
+
+impl WebhooksModule {
+    /// Returns the server's URL for a hook's payloads.
+    pub(crate) fn base_url(&self, hook: &Hook) -> BaseUrl {
+        let url = self.state.config.public_url.as_ref();
+        let url = Some(url.unwrap_or(&hook.base_url).as_str());
+        BaseUrl::of(url, Scheme::Http, &Uri::default(), &HeaderMap::new())
+    }
+
+    pub(crate) async fn by_id(&self, id: HookId) -> Result<Option<Hook>, DbError> {
+        let query = select(sql!("webhooks h WHERE h.id = $1", id));
+        self.db.fetch_optional(query).await
+    }
+
+    /// Finds a hook of a scope.
+    pub(crate) async fn get(&self, scope: &Scope, id: HookId) -> Result<Hook, HookError> {
+        let hook = self.by_id(id).await?;
+        let hook = hook.filter(|hook| (hook.scope, hook.holder_id) == scope.key());
+        hook.ok_or(HookError::NotFound)
+    }
+
+    /// Lists a scope's hooks, the oldest first.
+    pub(crate) async fn list(&self, scope: &Scope, slice: Slice) -> Result<Page<Hook>, DbError> {
+        let (kind, holder) = scope.key();
+        let rest = "webhooks h WHERE h.holder_id = $1 AND h.scope = $2 ORDER BY h.created, h.id";
+        let query = select(sql!(rest, holder, kind));
+        self.db.fetch_page(query, slice).await
+    }
+
+    /// Returns the active hooks that concern a repository, in one query. `repository` selects its
+    /// `id` and `owner_id`.
+    pub(crate) async fn active_hooks(&self, repository: Statement) -> Result<Vec<Hook>, DbError> {
+        let mut rest = SqlBuilder::new(sql!("("));
+        rest.push(repository).push(sql!(
+            ") AS r CROSS JOIN webhooks h WHERE h.holder_id IN (r.id, r.owner_id, 0) \
+             AND h.is_active = 1 AND (h.scope = 'system' \
+             OR (h.scope = 'repository' AND h.holder_id = r.id) \
+             OR (h.scope <> 'repository' AND h.holder_id = r.owner_id))"
+        ));
+        self.db.fetch_all(select(rest.build())).await
+    }
+}

@@ -1,0 +1,60 @@
+//! Limits and intervals.
+
+use std::time::Duration;
+
+/// The most hooks of one repository, account or instance.
+pub(crate) const HOOKS_PER_SCOPE: u32 = 50;
+
+/// The longest URL, secret or `Authorization` header, in bytes.
+pub(crate) const LONG_FIELD_BYTES: usize = 4096;
+
+/// The longest name, branch filter or Slack setting, in bytes.
+pub(crate) const SHORT_FIELD_BYTES: usize = 1024;
+
+/// The largest payload. It leaves room for the response in a row of the database.
+pub(crate) const PAYLOAD_BYTES: usize = 768 << 10;
+
+/// The most commits that a push's payload lists.
+pub(crate) const LISTED_COMMITS: usize = 20;
+
+/// The number at which counting a push's commits stops.
+pub(crate) const COUNTED_COMMITS: usize = 10_000;
+
+/// The most changed files that are listed for a commit, and the most wiki events of a push.
+pub(crate) const LISTED_FILES: usize = 3000;
+
+/// The longest text of a user in a Slack message, in characters.
+pub(crate) const SLACK_TEXT_CHARS: usize = 2000;
+
+/// The part of a response's body, and of its headers, that the log keeps.
+pub(crate) const LOGGED_BYTES: usize = 16 << 10;
+
+/// The most hooks whose targets one process calls at once.
+pub(crate) const CONCURRENT_HOOKS: usize = 128;
+
+/// The most requests to one hook's target at once, in the whole cluster.
+pub(crate) const CONCURRENT_DELIVERIES: u32 = 8;
+
+/// How long a hook's job waits while [`CONCURRENT_HOOKS`] others are being served.
+pub(crate) const BUSY_PAUSE: Duration = Duration::from_secs(1);
+
+/// How long after a request's time limit its sender is taken to have crashed.
+pub(crate) const LEASE_MARGIN: Duration = Duration::from_secs(5);
+
+/// The number of attempts after which a delivery has failed: about nine hours of retries.
+pub(crate) const MAX_ATTEMPTS: u32 = 20;
+
+/// The delay after the first failed attempt. It doubles with each further one.
+pub(crate) const MIN_BACKOFF: Duration = Duration::from_secs(2);
+
+/// The longest delay between two attempts.
+pub(crate) const MAX_BACKOFF: Duration = Duration::from_secs(3600);
+
+/// How long a delivery is kept.
+pub(crate) const RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
+
+/// How often old deliveries are deleted.
+pub(crate) const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// The most deliveries that one statement deletes.
+pub(crate) const DELETED_DELIVERIES: u64 = 200;

@@ -1,0 +1,303 @@
+//! Creating, editing and deleting a hook.
+
+use axum::response::{IntoResponse, Response};
+use frontend_core::error::ToFailure;
+use frontend_ui::components::{Button, Heading};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{Choice, Confirm, CsrfForm, Errors, Field, Form};
+use frontend_ui::redirect::redirect;
+use frontend_ui::visitor::{CurrentUser, Visitor};
+use maud::{Markup, html};
+use serde::Deserialize;
+
+use super::{deliveries, title};
+use crate::change::HookEdit;
+use crate::context::Context;
+use crate::error::HookError;
+use crate::filter::CHOICES;
+use crate::hook::{Format, Hook};
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct HookForm {
+    #[serde(rename = "type")]
+    format: String,
+    name: String,
+    url: String,
+    content_type: String,
+    secret: String,
+    remove_secret: bool,
+    authorization_header: String,
+    remove_authorization_header: bool,
+    events: Vec<String>,
+    branch_filter: String,
+    channel: String,
+    username: String,
+    icon_url: String,
+    color: String,
+    active: bool,
+}
+
+impl HookForm {
+    fn of(hook: &Hook) -> Self {
+        Self {
+            name: hook.name.clone(),
+            url: hook.url.clone(),
+            content_type: hook.content_type.as_str().to_owned(),
+            events: hook.choices().map(str::to_owned).collect(),
+            branch_filter: hook.branch_filter.clone(),
+            channel: hook.channel.clone(),
+            username: hook.username.clone(),
+            icon_url: hook.icon_url.clone(),
+            color: hook.color.clone(),
+            active: hook.is_active,
+            ..Self::default()
+        }
+    }
+
+    /// An empty field keeps a secret, since the form never shows it.
+    fn to_edit(&self) -> HookEdit {
+        let secret =
+            |text: &str, remove: bool| (remove || !text.is_empty()).then(|| text.to_owned());
+        HookEdit {
+            name: Some(self.name.clone()),
+            url: Some(self.url.clone()),
+            content_type: Some(self.content_type.clone()),
+            secret: secret(&self.secret, self.remove_secret),
+            authorization: secret(&self.authorization_header, self.remove_authorization_header),
+            events: Some(self.events.clone()),
+            branch_filter: Some(self.branch_filter.clone()),
+            channel: Some(self.channel.clone()),
+            username: Some(self.username.clone()),
+            icon_url: Some(self.icon_url.clone()),
+            color: Some(self.color.clone()),
+            is_active: Some(self.active),
+        }
+    }
+
+    fn errors(&self, error: &HookError) -> Errors {
+        let mut errors = match error {
+            // The Slack fields are folded away, so their errors go above the form.
+            HookError::Invalid { field, problem } if !SLACK_FIELDS.contains(field) => {
+                Errors::of(field, format!("This {problem}.")).with_status(error.status())
+            }
+            error => Errors::from_failure("", error),
+        };
+        let secrets = [&self.secret, &self.authorization_header];
+        for (field, text) in ["secret", "authorization_header"].into_iter().zip(secrets) {
+            if !text.is_empty() {
+                errors.add(field, "Enter it again: secrets are never sent back.");
+            }
+        }
+        errors
+    }
+}
+
+const SLACK_FIELDS: [&str; 4] = ["channel", "username", "icon_url", "color"];
+
+pub(super) async fn show_new(
+    visitor: Visitor,
+    _: CurrentUser,
+    context: Context,
+) -> Result<Response, PageError> {
+    let input = HookForm {
+        events: vec!["push".to_owned()],
+        active: true,
+        ..HookForm::default()
+    };
+    page(&visitor, &context, None, &input, &Errors::new()).await
+}
+
+pub(super) async fn create(
+    visitor: Visitor,
+    _: CurrentUser,
+    context: Context,
+    CsrfForm(input): CsrfForm<HookForm>,
+) -> Result<Response, PageError> {
+    let Context { scope, base, .. } = &context;
+    match context
+        .webhooks
+        .create(scope, base, &input.format, input.to_edit())
+        .await
+    {
+        Ok(hook) => Ok(redirect(context.path(&hook, "/deliveries"))
+            .success("The webhook was added. Send a ping to try it.")
+            .into_response()),
+        Err(error) => page(&visitor, &context, None, &input, &input.errors(&error)).await,
+    }
+}
+
+pub(super) async fn show(
+    visitor: Visitor,
+    _: CurrentUser,
+    context: Context,
+) -> Result<Response, PageError> {
+    let hook = context.hook().await?;
+    let input = HookForm::of(&hook);
+    page(&visitor, &context, Some(&hook), &input, &Errors::new()).await
+}
+
+pub(super) async fn edit(
+    visitor: Visitor,
+    _: CurrentUser,
+    context: Context,
+    CsrfForm(input): CsrfForm<HookForm>,
+) -> Result<Response, PageError> {
+    let (Context { scope, base, .. }, hook) = (&context, context.hook().await?);
+    match context
+        .webhooks
+        .edit(scope, base, hook.clone(), input.to_edit())
+        .await
+    {
+        Ok(_) => Ok(redirect(context.path(&hook, ""))
+            .success("The webhook was saved.")
+            .into_response()),
+        Err(error) => {
+            page(
+                &visitor,
+                &context,
+                Some(&hook),
+                &input,
+                &input.errors(&error),
+            )
+            .await
+        }
+    }
+}
+
+pub(super) async fn delete(
+    _: CurrentUser,
+    context: Context,
+    _: CsrfForm,
+) -> Result<Response, PageError> {
+    let hook = context.hook().await?;
+    context.webhooks.delete(&context.scope, &hook).await?;
+    let next = redirect(context.root()).success("The webhook was deleted.");
+    Ok(next.into_response())
+}
+
+pub(super) fn delete_button(visitor: &Visitor, context: &Context, hook: &Hook) -> Confirm {
+    let button = Button::plain("Delete").danger().small();
+    Confirm::new(visitor, context.path(hook, "/delete"), "Delete webhook")
+        .message(format!(
+            "“{}” gets no more events, and its deliveries are deleted.",
+            title(hook)
+        ))
+        .trigger(button.aria_label(format!("Delete {}", title(hook))))
+}
+
+async fn page(
+    visitor: &Visitor,
+    context: &Context,
+    hook: Option<&Hook>,
+    input: &HookForm,
+    errors: &Errors,
+) -> Result<Response, PageError> {
+    let action = hook.map_or_else(
+        || format!("{}/new", context.root()),
+        |it| context.path(it, ""),
+    );
+    let formats = [
+        ("gitea", "Gitea (with GitHub's headers)"),
+        ("gogs", "Gogs"),
+        ("slack", "Slack"),
+    ];
+    let types = [
+        ("json", "application/json"),
+        ("form", "application/x-www-form-urlencoded"),
+    ];
+    let url = Field::input("url", "url", "Payload URL").placeholder("https://ci.example.org/hook");
+    let events = CHOICES.map(|(name, label, text)| match text {
+        "" => Choice::new(name, label),
+        text => Choice::new(name, label).description(text),
+    });
+    let filter = Field::text("branch_filter", "Branch filter").value(&input.branch_filter).hint(
+        "Limits pushes and created or deleted refs, as in {main,release/*,refs/tags/v*}. Empty for all.",
+    );
+    let form = Form::post(visitor, action)
+        .errors(errors)
+        .field(url.value(&input.url).required())
+        .field(
+            Field::text("name", "Name")
+                .value(&input.name)
+                .hint("Optional."),
+        )
+        .field_if(
+            hook.is_none(),
+            Field::select("type", "Format", formats).value(&input.format),
+        )
+        .markup(slack_fields(hook, input))
+        .field(Field::select("content_type", "Content type", types).value(&input.content_type));
+    let form = secret_fields(form, hook, input)
+        .field(Field::checkboxes("events", "Events", events).values(&input.events))
+        .field(filter.monospace())
+        .field(
+            Field::checkbox("active", "Active", input.active)
+                .hint("An inactive webhook gets no events."),
+        )
+        .submit(hook.map_or("Add webhook", |_| "Save webhook"))
+        .cancel(context.root());
+    let content = html! {
+        @match hook {
+            Some(hook) => (deliveries::heading(visitor, context, hook, false)),
+            None => (Heading::page("Add webhook")),
+        }
+        (form)
+    };
+    let page = context.render(visitor, hook.map_or("Add webhook", title), content);
+    Ok((errors.status(), page.await?).into_response())
+}
+
+fn secret_fields(mut form: Form, hook: Option<&Hook>, input: &HookForm) -> Form {
+    let (has_secret, has_header) =
+        hook.map_or((false, false), |it| (it.has_secret, it.has_authorization));
+    let secret = ("secret", "Secret", "Optional. Requests are signed with it.");
+    let header = (
+        "authorization_header",
+        "Authorization header",
+        "Optional, as in “Bearer TOKEN”.",
+    );
+    for ((name, label, hint), is_set, remove) in [
+        (secret, has_secret, input.remove_secret),
+        (header, has_header, input.remove_authorization_header),
+    ] {
+        let hint = if is_set {
+            "It is set. Leave this empty to keep it."
+        } else {
+            hint
+        };
+        let removal = format!("Remove the {}", label.to_lowercase());
+        form = form
+            .field(
+                Field::password(name, label)
+                    .autocomplete("new-password")
+                    .hint(hint),
+            )
+            .field_if(
+                is_set,
+                Field::checkbox(&format!("remove_{name}"), &removal, remove),
+            );
+    }
+    form
+}
+
+fn slack_fields(hook: Option<&Hook>, input: &HookForm) -> Markup {
+    let values = [
+        &input.channel,
+        &input.username,
+        &input.icon_url,
+        &input.color,
+    ];
+    let labels = ["Channel", "User name", "Icon URL", "Colour"];
+    let is_open = hook.is_some() || values.iter().any(|value| !value.is_empty());
+    html! {
+        @if hook.is_none_or(|hook| hook.format == Format::Slack) {
+            details.webhook-slack open[is_open] {
+                summary { "Optional settings for Slack" }
+                @for ((name, label), value) in SLACK_FIELDS.into_iter().zip(labels).zip(values) {
+                    (Field::text(name, label).value(value))
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! The JSON payloads of events, in Gitea's shapes. Nothing here knows of hooks or deliveries.
+
+mod git;
+mod issue;
+mod repository;
+
+use std::sync::Arc;
+
+use domain::accounts::{OWNER_COLUMNS, Owner, read_owner};
+use domain::permissions::{Grant, Rights};
+use domain::{AccountId, DbError, Repository, User, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::repository::describe;
+use frontend_core::api::user::User as UserModel;
+use frontend_core::request::BaseUrl;
+use platform_db::text_enum;
+use runtime::Timestamp;
+use serde_json::{Map, Value, json};
+
+pub use crate::error::HookError;
+pub use git::ref_events;
+pub use issue::issue_event;
+pub use repository::repository_deleted;
+
+text_enum! {
+    /// A kind of event, by the name in `X-Gitea-Event-Type`.
+    #[expect(missing_docs, reason = "the names are Gitea's, and docs/webhooks.md explains them")]
+    pub enum EventType {
+        Ping = "ping",
+        Push = "push",
+        Create = "create",
+        Delete = "delete",
+        Fork = "fork",
+        Repository = "repository",
+        Release = "release",
+        Wiki = "wiki",
+        Status = "status",
+        Issues = "issues",
+        IssueAssign = "issue_assign",
+        IssueLabel = "issue_label",
+        IssueMilestone = "issue_milestone",
+        IssueComment = "issue_comment",
+        PullRequest = "pull_request",
+        PullRequestSync = "pull_request_sync",
+        PullRequestAssign = "pull_request_assign",
+        PullRequestLabel = "pull_request_label",
+        PullRequestMilestone = "pull_request_milestone",
+        PullRequestComment = "pull_request_comment",
+        PullRequestReviewRequest = "pull_request_review_request",
+        PullRequestReviewApproved = "pull_request_review_approved",
+        PullRequestReviewRejected = "pull_request_review_rejected",
+        PullRequestReviewComment = "pull_request_review_comment",
+        MergeGroup = "merge_group",
+    }
+}
+
+impl EventType {
+    /// Returns the name in `X-Gitea-Event`, which kinds with the same payload share.
+    pub fn family(self) -> &'static str {
+        match self {
+            Self::IssueAssign | Self::IssueLabel | Self::IssueMilestone => "issues",
+            Self::PullRequestSync
+            | Self::PullRequestAssign
+            | Self::PullRequestLabel
+            | Self::PullRequestMilestone
+            | Self::PullRequestReviewRequest => "pull_request",
+            Self::PullRequestComment => "issue_comment",
+            Self::PullRequestReviewApproved => "pull_request_approved",
+            Self::PullRequestReviewRejected => "pull_request_rejected",
+            Self::PullRequestReviewComment => "pull_request_comment",
+            _ => self.as_str(),
+        }
+    }
+}
+
+/// The description of one event.
+#[derive(Clone, Debug)]
+pub struct Payload {
+    /// Its kind.
+    pub event: EventType,
+    /// The JSON object.
+    pub body: Value,
+}
+
+impl Payload {
+    /// Serializes the body. While it is over `limit` bytes, its longest texts and lists are cut, and
+    /// it gets the field `truncated`.
+    pub fn to_json(&self, limit: usize) -> String {
+        let mut json = self.body.to_string();
+        let mut length = limit;
+        while json.len() > limit && length > 0 {
+            length /= 2;
+            let mut body = self.body.clone();
+            shorten(&mut body, length);
+            body["truncated"] = json!(true);
+            json = body.to_string();
+        }
+        json
+    }
+}
+
+/// Cuts each text to `length` bytes, and each list to a 16th as many items.
+fn shorten(value: &mut Value, length: usize) {
+    match value {
+        Value::String(text) => text.truncate(text.floor_char_boundary(length)),
+        Value::Array(items) => {
+            items.truncate(length / 16);
+            items.iter_mut().for_each(|item| shorten(item, length));
+        }
+        Value::Object(fields) => fields.values_mut().for_each(|it| shorten(it, length)),
+        _ => {}
+    }
+}
+
+/// Returns the placeholder for a deleted account and for the server itself.
+fn ghost() -> User {
+    User::new(AccountId(-1), "Ghost".to_owned(), Timestamp(0))
+}
+
+async fn load_account(state: &AppState, id: Option<AccountId>) -> Result<Owner, DbError> {
+    let query = format!("SELECT {OWNER_COLUMNS} FROM users u WHERE u.id = $1 AND u.is_deleted = 0");
+    let id = id.unwrap_or(AccountId(-1));
+    match state.forge.db.query(&query, [id.into()]).await?.pop() {
+        Some(mut row) => read_owner(&mut row),
+        None => Ok(Owner::from(&ghost())),
+    }
+}
+
+/// The fields that all payloads share: `sender`, and `organization` and `repository` if they apply.
+#[derive(Clone, Debug)]
+pub struct Envelope(Map<String, Value>);
+
+impl Envelope {
+    /// Describes the actor, and the owner if that is an organisation.
+    pub async fn new(
+        state: &AppState,
+        owner: Option<&Owner>,
+        actor: Option<AccountId>,
+        base: &BaseUrl,
+    ) -> Result<Self, DbError> {
+        let sender = load_account(state, actor).await?;
+        let organization = owner.filter(|owner| owner.is_organization);
+        let accounts = [("sender", Some(&sender)), ("organization", organization)];
+        let fields = accounts.into_iter().filter_map(|(name, account)| {
+            Some((name.to_owned(), json!(UserModel::owner(account?, base))))
+        });
+        Ok(Self(fields.collect()))
+    }
+
+    /// Adds the shared fields to those of an event, which must be a JSON object.
+    pub fn wrap(&self, event: EventType, mut body: Value) -> Payload {
+        for (name, value) in &self.0 {
+            body[name] = value.clone();
+        }
+        Payload { event, body }
+    }
+}
+
+/// What the payloads of an event in a repository are built from. Its methods build them.
+#[derive(Debug)]
+pub struct Context {
+    /// The shared fields.
+    pub envelope: Envelope,
+    state: Arc<AppState>,
+    repository: Repository,
+    /// A viewer who may read all of this repository, and no other private one.
+    viewer: Viewer,
+    base: BaseUrl,
+}
+
+impl Context {
+    /// Loads the shared fields.
+    pub async fn new(
+        state: &Arc<AppState>,
+        mut repository: Repository,
+        actor: Option<AccountId>,
+        base: &BaseUrl,
+    ) -> Result<Self, HookError> {
+        let reader = ghost();
+        repository.grant = Grant::new(reader.id, Rights::ALL);
+        let viewer = Viewer::with_password(reader);
+        let mut envelope = Envelope::new(state, Some(&repository.owner), actor, base).await?;
+        let model = describe(state, &repository, &viewer, base).await;
+        let model = json!(model.map_err(HookError::Model)?);
+        envelope.0.insert("repository".to_owned(), model);
+        Ok(Self {
+            envelope,
+            state: Arc::clone(state),
+            repository,
+            viewer,
+            base: base.clone(),
+        })
+    }
+
+    /// Returns the address of one of the repository's pages.
+    fn page_url(&self, path: &str) -> String {
+        format!(
+            "{}/{}/{path}",
+            self.base.as_str(),
+            self.repository.full_name()
+        )
+    }
+}

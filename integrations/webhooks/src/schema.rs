@@ -1,0 +1,60 @@
+//! The module's tables.
+
+use platform_db::Schema;
+
+pub(crate) const SCHEMA: Schema = Schema {
+    module: "webhooks",
+    migrations: &[("hooks and deliveries", TABLES)],
+};
+
+/// `holder_id` is the id of the repository or account, or 0 for the instance. Secrets are rows of
+/// `module_secrets`. A delivery's `next_attempt` is NULL once it has succeeded or failed. Deliveries
+/// outlive their hook until a job deletes them, so `hook_id` is no reference.
+const TABLES: &str = "
+CREATE TABLE webhooks (
+    id BIGINT NOT NULL PRIMARY KEY,
+    scope TEXT NOT NULL,
+    holder_id BIGINT NOT NULL,
+    format TEXT NOT NULL,
+    name TEXT NOT NULL,
+    url TEXT NOT NULL,
+    content_type TEXT NOT NULL,
+    events TEXT NOT NULL,
+    branch_filter TEXT NOT NULL,
+    channel TEXT NOT NULL,
+    username TEXT NOT NULL,
+    icon_url TEXT NOT NULL,
+    color TEXT NOT NULL,
+    is_active BIGINT NOT NULL,
+    has_secret BIGINT NOT NULL,
+    has_authorization BIGINT NOT NULL,
+    base_url TEXT NOT NULL,
+    last_state TEXT,
+    busy_until BIGINT NOT NULL,
+    created BIGINT NOT NULL,
+    updated BIGINT NOT NULL
+);
+CREATE INDEX webhooks_holder ON webhooks (holder_id, scope, created, id);
+CREATE TABLE webhook_deliveries (
+    id BIGINT NOT NULL PRIMARY KEY,
+    hook_id BIGINT NOT NULL,
+    guid TEXT NOT NULL,
+    event TEXT NOT NULL,
+    event_action TEXT,
+    repository_id BIGINT,
+    cause TEXT NOT NULL,
+    state TEXT NOT NULL,
+    attempts BIGINT NOT NULL,
+    next_attempt BIGINT,
+    created BIGINT NOT NULL,
+    attempted BIGINT,
+    millis BIGINT NOT NULL,
+    status_code BIGINT NOT NULL,
+    error TEXT NOT NULL,
+    exchange TEXT NOT NULL,
+    payload TEXT NOT NULL
+);
+CREATE INDEX webhook_deliveries_log ON webhook_deliveries (hook_id, created, id);
+CREATE INDEX webhook_deliveries_due ON webhook_deliveries (hook_id, next_attempt);
+CREATE INDEX webhook_deliveries_age ON webhook_deliveries (created)
+";

@@ -1,0 +1,257 @@
+//! The subscribers that turn events into deliveries.
+
+use std::collections::BTreeMap;
+
+use domain::repositories::{RepositoryCreated, RepositoryDeleted, wiki_counterpart};
+use domain::statuses::StatusSet;
+use domain::{AccountId, RepositoryKey};
+use frontend_releases::ReleaseChanged;
+use platform_db::{Statement, sql};
+use platform_jobs::{JobError, Progress, RefsPushed, Registry};
+use review_merge::MergeGroupChanged;
+use tracker_core::IssueChanged;
+
+use crate::WebhooksModule;
+use crate::delivery::Cause;
+use crate::error::HookError;
+use crate::hook::Hook;
+use crate::payload::{Context, EventType, Payload, issue_event, ref_events, repository_deleted};
+
+type JobResult = Result<Progress, JobError>;
+
+const ACTIVE: &str = "SELECT id, owner_id FROM repositories WHERE state = 'active' AND";
+
+pub(crate) fn register(webhooks: &WebhooksModule, registry: &mut Registry) {
+    const NAME: &str = "webhooks";
+    registry.subscribe(NAME, webhooks.clone(), on_push);
+    registry.subscribe(NAME, webhooks.clone(), on_creation);
+    registry.subscribe(NAME, webhooks.clone(), on_deletion);
+    registry.subscribe(NAME, webhooks.clone(), on_release);
+    registry.subscribe(NAME, webhooks.clone(), on_status);
+    registry.subscribe(NAME, webhooks.clone(), on_issue);
+    registry.subscribe(NAME, webhooks.clone(), on_merge_group);
+}
+
+/// Hooks that get the same payloads, because they know the server by the same URL.
+struct Audience {
+    context: Context,
+    hooks: Vec<Hook>,
+}
+
+fn by_key(repository: RepositoryKey) -> Statement {
+    sql!(format!("{ACTIVE} id = $1"), repository)
+}
+
+impl WebhooksModule {
+    /// Returns the hooks that have chosen an event of a repository.
+    async fn audiences(
+        &self,
+        repository: RepositoryKey,
+        event: EventType,
+        actor: Option<AccountId>,
+    ) -> Result<Vec<Audience>, HookError> {
+        let mut hooks = self.active_hooks(by_key(repository)).await?;
+        hooks.retain(|hook| hook.wants(event));
+        self.group(hooks, repository, actor).await
+    }
+
+    async fn group(
+        &self,
+        hooks: Vec<Hook>,
+        repository: RepositoryKey,
+        actor: Option<AccountId>,
+    ) -> Result<Vec<Audience>, HookError> {
+        let mut groups = BTreeMap::new();
+        for hook in hooks {
+            let base = self.base_url(&hook);
+            let group = groups.entry(base.as_str().to_owned());
+            group.or_insert((base, Vec::new())).1.push(hook);
+        }
+        let mut audiences = Vec::new();
+        for (base, hooks) in groups.into_values() {
+            if let Some(repository) = self.state.forge.repositories.by_key(repository).await? {
+                let context = Context::new(&self.state, repository, actor, &base).await?;
+                audiences.push(Audience { context, hooks });
+            }
+        }
+        Ok(audiences)
+    }
+
+    /// Stores the deliveries of a payload. `occurrence` tells events of one type apart.
+    async fn publish(
+        &self,
+        hooks: &[Hook],
+        payload: &Payload,
+        occurrence: &str,
+    ) -> Result<(), HookError> {
+        for hook in hooks {
+            self.enqueue(hook, payload, occurrence, Cause::Event)
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+async fn on_push(webhooks: WebhooksModule, mut push: RefsPushed) -> JobResult {
+    push.updates.retain(|update| !ref_events(update).is_empty());
+    if push.updates.is_empty() {
+        return Ok(Progress::Done);
+    }
+    let ids = [push.repository, wiki_counterpart(push.repository)];
+    let [own, counterpart] = ids.map(|id| id.to_string());
+    let either = sql!(format!("{ACTIVE} storage IN ($1, $2)"), own, counterpart);
+    let mut hooks = webhooks.active_hooks(either).await?;
+    if hooks.is_empty() {
+        return Ok(Progress::Done);
+    }
+    let repositories = &webhooks.state.forge.repositories;
+    let actor = Some(AccountId(push.actor.cast_signed()));
+    if let Some(repository) = repositories.by_storage(push.repository).await? {
+        let events = [EventType::Push, EventType::Create, EventType::Delete];
+        hooks.retain(|hook| events.iter().any(|event| hook.wants(*event)));
+        for audience in webhooks.group(hooks, repository.key, actor).await? {
+            publish_refs(&webhooks, &audience, &push).await?;
+        }
+    } else if let Some(wiki) = repositories.wiki_by_storage(push.repository).await? {
+        hooks.retain(|hook| hook.wants(EventType::Wiki));
+        for Audience { context, hooks } in webhooks.group(hooks, wiki.key, actor).await? {
+            for update in &push.updates {
+                for (path, payload) in context.wiki(update).await? {
+                    let occurrence = format!("{} {} {path}", push.request, push.number);
+                    webhooks.publish(&hooks, &payload, &occurrence).await?;
+                }
+            }
+        }
+    }
+    Ok(Progress::Done)
+}
+
+async fn publish_refs(
+    webhooks: &WebhooksModule,
+    audience: &Audience,
+    push: &RefsPushed,
+) -> Result<(), HookError> {
+    for update in &push.updates {
+        for &event in ref_events(update) {
+            let mut hooks = audience.hooks.clone();
+            hooks.retain(|hook| hook.wants(event) && hook.wants_ref(&update.name));
+            if !hooks.is_empty() {
+                let payload = audience.context.ref_update(event, update).await?;
+                let occurrence = format!("{} {} {}", push.request, push.number, update.name);
+                webhooks.publish(&hooks, &payload, &occurrence).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn on_creation(webhooks: WebhooksModule, event: RepositoryCreated) -> JobResult {
+    let repositories = &webhooks.state.forge.repositories;
+    let Some(repository) = repositories.by_key(event.repository).await? else {
+        return Ok(Progress::Done);
+    };
+    let (key, occurrence) = (repository.key, repository.key.to_string());
+    for it in webhooks
+        .audiences(key, EventType::Repository, event.actor)
+        .await?
+    {
+        let payload = it.context.repository_created();
+        webhooks.publish(&it.hooks, &payload, &occurrence).await?;
+    }
+    let Some(origin) = repository.fork_of else {
+        return Ok(Progress::Done);
+    };
+    // A hidden fork of a public repository is no business of the original's owner.
+    if !repository.is_public()
+        && repositories
+            .by_key(origin)
+            .await?
+            .is_none_or(|it| it.is_public())
+    {
+        return Ok(Progress::Done);
+    }
+    for it in webhooks
+        .audiences(origin, EventType::Fork, event.actor)
+        .await?
+    {
+        let payload = it.context.fork(&repository).await?;
+        webhooks.publish(&it.hooks, &payload, &occurrence).await?;
+    }
+    Ok(Progress::Done)
+}
+
+async fn on_deletion(webhooks: WebhooksModule, event: RepositoryDeleted) -> JobResult {
+    let row = "SELECT CAST($1 AS BIGINT) AS id, CAST($2 AS BIGINT) AS owner_id";
+    let mut hooks = webhooks
+        .active_hooks(sql!(row, event.repository, event.owner))
+        .await?;
+    hooks.retain(|hook| hook.wants(EventType::Repository));
+    let occurrence = format!("{} {}", event.repository, event.time.millis());
+    for hook in hooks {
+        let base = webhooks.base_url(&hook);
+        let payload = repository_deleted(&webhooks.state, &event, &base).await?;
+        webhooks.publish(&[hook], &payload, &occurrence).await?;
+    }
+    Ok(Progress::Done)
+}
+
+async fn on_release(webhooks: WebhooksModule, event: ReleaseChanged) -> JobResult {
+    for it in webhooks
+        .audiences(event.repository, EventType::Release, event.actor)
+        .await?
+    {
+        let payload = it.context.release(&event).await?;
+        webhooks
+            .publish(&it.hooks, &payload, &event.occurrence())
+            .await?;
+    }
+    Ok(Progress::Done)
+}
+
+async fn on_status(webhooks: WebhooksModule, event: StatusSet) -> JobResult {
+    let mut hooks = webhooks.active_hooks(by_key(event.repository)).await?;
+    hooks.retain(|hook| hook.wants(EventType::Status));
+    if !hooks.is_empty()
+        && let Some(status) = webhooks.state.forge.statuses.get(event.status).await?
+    {
+        for it in webhooks
+            .group(hooks, event.repository, status.creator_id)
+            .await?
+        {
+            let payload = it.context.status(&status).await?;
+            webhooks
+                .publish(&it.hooks, &payload, &status.id.to_string())
+                .await?;
+        }
+    }
+    Ok(Progress::Done)
+}
+
+async fn on_issue(webhooks: WebhooksModule, event: IssueChanged) -> JobResult {
+    let Some((kind, action)) = issue_event(&event) else {
+        return Ok(Progress::Done);
+    };
+    let occurrence = format!("{} {action}", event.entry);
+    for it in webhooks
+        .audiences(event.repository, kind, Some(event.actor))
+        .await?
+    {
+        if let Some(payload) = it.context.issue(&webhooks.reviews, &event).await? {
+            webhooks.publish(&it.hooks, &payload, &occurrence).await?;
+        }
+    }
+    Ok(Progress::Done)
+}
+
+async fn on_merge_group(webhooks: WebhooksModule, event: MergeGroupChanged) -> JobResult {
+    let (head, action) = (&event.head_sha, event.action.as_str());
+    let occurrence = format!("{} {} {head} {action}", event.repository, event.head_ref);
+    for it in webhooks
+        .audiences(event.repository, EventType::MergeGroup, Some(event.actor))
+        .await?
+    {
+        let payload = it.context.merge_group(&event).await?;
+        webhooks.publish(&it.hooks, &payload, &occurrence).await?;
+    }
+    Ok(Progress::Done)
+}
