@@ -100,7 +100,10 @@ async fn it_ends_with_a_reason() {
     }
 
     world.merge("bob", number, auto(), 201).await;
-    world.call("alice", "DELETE /collaborators/bob", 204).await;
+    let (forge, repository) = (&world.forge.forge, world.repository().await);
+    let bob = forge.accounts.by_name("bob").await.unwrap().unwrap();
+    let removal = forge.repositories.remove_collaborator(&repository, &bob);
+    removal.await.unwrap();
     world.report(&head, "success").await;
     assert_eq!(
         world.take_reasons().await,
