@@ -16,16 +16,6 @@ func titles(issues []*gitea.Issue) []string {
 	return result
 }
 
-// eventually waits for the effect of a background job.
-func eventually(t *testing.T, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the condition did not come true")
-		}
-	}
-}
-
 func TestIssues(t *testing.T) {
 	const o, r = "maintainer", "tracker"
 	owner, reporter := user(t, o), user(t, "reporter")
@@ -59,7 +49,7 @@ func TestIssues(t *testing.T) {
 		equal(t, titles(must(reporter.ListRepoIssues(o, r, gitea.ListIssueOption{
 			State: gitea.StateAll, Labels: []string{"bug"}, Milestones: []string{"v1"}, AssignedBy: o,
 		}))), []string{"Plan"})
-		eventually(t, func() bool { return len(must(owner.ListIssues(gitea.ListIssueOption{KeyWord: "segfault"}))) == 1 })
+		eventually("the search result", func() bool { return len(must(owner.ListIssues(gitea.ListIssueOption{KeyWord: "segfault"}))) == 1 })
 	})
 	step(t, "comments, reactions and attachments", func(t *testing.T) {
 		comment := must(owner.CreateIssueComment(o, r, 1, gitea.CreateIssueCommentOption{Body: "Which version?"}))
@@ -91,7 +81,7 @@ func TestIssues(t *testing.T) {
 		do(owner.UnlockIssue(o, r, 1))
 	})
 	step(t, "notifications", func(t *testing.T) {
-		eventually(t, func() bool { return must(reporter.CheckNotifications()) == 1 })
+		eventually("the notification", func() bool { return must(reporter.CheckNotifications()) == 1 })
 		thread := must(reporter.ListNotifications(gitea.ListNotificationOptions{}))[0]
 		equal(t, []any{thread.Subject.Title, thread.Subject.Type, thread.Repository.Name}, []any{"Crash", gitea.NotifySubjectIssue, r})
 		equal(t, status(owner.GetNotification(thread.ID)), 404)

@@ -35,7 +35,7 @@ async fn nothing_private_leaks_through_references_relations_mentions_or_search()
         bob GET /repos/issues/search?labels=secret-label => 200 []
         bob POST ~/issues/1/comments {"body":"Fixes alice/vault#1"} => 201
         jobs
-        alice GET /repos/alice/vault/issues/1/timeline => 200 !bob","username
+        alice GET /repos/alice/vault/issues/1/timeline => 200 !"bob"
         alice GET /repos/alice/vault/issues/1/subscriptions => 200 /login=alice
     "#).await;
 }
