@@ -5,12 +5,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 
-import { chromium } from 'playwright-core';
-
+import { NEEDS_BROWSER, launch } from './browser.js';
 import { crawl } from './pages.js';
 import { serve } from './server.js';
 
-const CHROMIUM = process.env.E2E_CHROMIUM ?? '/usr/bin/chromium';
 const PASSWORD = 'a long test password';
 const SCRIPT = '<img src=x onerror=alert(1)>';
 
@@ -40,41 +38,10 @@ pub fn delta_v(impulse: f64, wet: f64, dry: f64) -> f64 {
 `,
 };
 
-/** Opens a browser profile. Script errors, policy violations and alerts go to `errors`. */
-async function open(browser, baseURL, errors) {
-  const page = await browser.newPage({ baseURL, viewport: { width: 1280, height: 800 }, reducedMotion: 'reduce' });
-  page.on('pageerror', (error) => errors.push(`${page.url()}: ${error}`));
-  page.on('dialog', (dialog) => (errors.push(`${page.url()}: an injected script ran`), dialog.dismiss()));
-  page.on('console', (message) => {
-    const isPageStatus = message.location().url === page.url() && message.text().includes('status of 4');
-    if (message.type() === 'error' && !isPageStatus) errors.push(`${page.url()}: ${message.text()}`);
-  });
-  const visible = (locator) => locator.filter({ visible: true }).first();
-  const field = (label) => visible(page.getByRole('main').getByLabel(label));
-  return {
-    page,
-    field,
-    follow: (name) => visible(page.getByRole('link', { name })).click(),
-    press: (name) => visible(page.getByRole('button', { name })).click(),
-    sees: (text) => visible(page.getByText(text)).waitFor(),
-    async menu(label, name) {
-      await page.getByRole('banner').getByLabel(label, { exact: true }).click();
-      await page.getByRole('banner').getByRole('link', { name, exact: true }).click();
-    },
-    async submit(button, values = {}) {
-      for (const [label, value] of Object.entries(values)) await field(new RegExp(`^${label}`)).fill(value);
-      await visible(page.getByRole('main').getByRole('button', { name: button, exact: true })).click();
-      await page.waitForLoadState();
-    },
-  };
-}
-
-test('a team starts working', { skip: !fs.existsSync(CHROMIUM) && 'Chromium is not installed' }, async (t) => {
+test('a team starts working', NEEDS_BROWSER, async (t) => {
   const { url, password, directory, git } = await serve(t);
-  const browser = await chromium.launch({ executablePath: CHROMIUM });
-  t.after(() => browser.close());
-  const errors = [];
-  const [admin, alice, guest] = await Promise.all([1, 2, 3].map(() => open(browser, url, errors)));
+  const { people, errors } = await launch(t, url, 3);
+  const [admin, alice, guest] = people;
 
   await admin.page.goto('/');
   await admin.follow('Sign in');

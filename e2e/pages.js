@@ -18,7 +18,7 @@ function kindOf(url) {
   const selectors = url.pathname.endsWith('/audit') ? [] : ['tab', 'action', 'style'];
   const tab = selectors.flatMap((name) => url.searchParams.get(name) ?? []);
   const route = url.pathname
-    .replace(/[0-9a-f]{40}/g, 'id')
+    .replace(/[0-9a-f]{40}|\d{10,}/g, 'id')
     .replace(/\/(src|blame|commits|edit|_edit|_new|_delete|find|search)\/(branch|tag|commit)\/.*?(\.\w+)?$/, (...match) =>
       match[1] === 'src' && match[2] === 'branch' ? `/src${match[3] ?? ''}` : `/${match[1]}`,
     );

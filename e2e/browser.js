@@ -1,0 +1,48 @@
+// Drives Chromium as a person would: by the names of links, buttons and fields.
+
+import fs from 'node:fs';
+
+import { chromium } from 'playwright-core';
+
+const CHROMIUM = process.env.E2E_CHROMIUM ?? '/usr/bin/chromium';
+
+/** The options of a test that needs the browser. */
+export const NEEDS_BROWSER = { skip: !fs.existsSync(CHROMIUM) && 'Chromium is not installed' };
+
+/** Starts a browser that stops with the test `t`, and opens `count` profiles. */
+export async function launch(t, baseURL, count) {
+  const browser = await chromium.launch({ executablePath: CHROMIUM });
+  t.after(() => browser.close());
+  const errors = [];
+  const people = await Promise.all(Array.from({ length: count }, () => open(browser, baseURL, errors)));
+  return { people, errors };
+}
+
+/** Opens a browser profile. Script errors, policy violations and alerts go to `errors`. */
+async function open(browser, baseURL, errors) {
+  const page = await browser.newPage({ baseURL, viewport: { width: 1280, height: 800 }, reducedMotion: 'reduce' });
+  page.on('pageerror', (error) => errors.push(`${page.url()}: ${error}`));
+  page.on('dialog', (dialog) => (errors.push(`${page.url()}: an injected script ran`), dialog.dismiss()));
+  page.on('console', (message) => {
+    const isPageStatus = message.location().url === page.url() && message.text().includes('status of 4');
+    if (message.type() === 'error' && !isPageStatus) errors.push(`${page.url()}: ${message.text()}`);
+  });
+  const visible = (locator) => locator.filter({ visible: true }).first();
+  const field = (label) => visible(page.getByRole('main').getByLabel(label));
+  return {
+    page,
+    field,
+    follow: (name) => visible(page.getByRole('link', { name })).click(),
+    press: (name) => visible(page.getByRole('button', { name })).click(),
+    sees: (text) => visible(page.getByText(text)).waitFor(),
+    async menu(label, name) {
+      await page.getByRole('banner').getByLabel(label, { exact: true }).click();
+      await page.getByRole('banner').getByRole('link', { name, exact: true }).click();
+    },
+    async submit(button, values = {}) {
+      for (const [label, value] of Object.entries(values)) await field(new RegExp(`^${label}`)).fill(value);
+      await visible(page.getByRole('main').getByRole('button', { name: button, exact: true })).click();
+      await page.waitForLoadState();
+    },
+  };
+}
