@@ -1,17 +1,93 @@
-//! Pages of pull requests.
+//! Pages of pull requests: the list, a new one, its four tabs, and the merge queue.
+//!
+//! The list, the header, the timeline and most of the side bar come from `tracker-pages`, which also
+//! serves their forms. `frame.rs` has the extractor and the frame that all tabs share.
 
-use frontend_core::Module;
+mod actions;
+mod conversation;
+mod files;
+mod frame;
+mod limits;
+mod merge_box;
+mod merge_form;
+mod new;
+mod queue;
+mod reviewers;
+mod tabs;
+
+use std::sync::Arc;
+
+use axum::extract::Path;
+use axum::response::Response;
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+use domain::Unit;
+use frontend_core::request::encode_path;
+use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
+use frontend_ui::error::PageError;
+use frontend_ui::icons;
+use frontend_ui::redirect::{Redirect, redirect};
+use platform_db::Schema;
 use review_merge::Merger;
+use tracker_core::Kind;
+use tracker_pages::Context;
 
 /// Pages of pull requests.
 #[derive(Clone, Debug)]
-pub struct PullPagesModule;
+pub struct PullPagesModule(Merger);
 
 impl PullPagesModule {
     /// Creates the module.
-    pub fn new(_merger: &Merger) -> Self {
-        Self
+    pub fn new(merger: &Merger) -> Self {
+        Self(merger.clone())
     }
 }
 
-impl Module for PullPagesModule {}
+impl Module for PullPagesModule {
+    /// The pages have no tables, but must wait for those of pull requests.
+    fn schema(&self) -> Option<Schema> {
+        self.0.schema()
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        let pulls = |rest: &str| format!("/{{owner}}/{{repo}}/pulls{rest}");
+        Router::new()
+            .route(&pulls(""), get(list))
+            .route(&pulls("/new"), get(new::show).post(new::submit))
+            .route(&pulls("/{index}"), get(conversation::show))
+            .route(&pulls("/{index}/commits"), get(tabs::commits))
+            .route(&pulls("/{index}/checks"), get(tabs::checks))
+            .route(&pulls("/{index}/merge"), post(merge_form::submit))
+            .route(&pulls("/{index}/actions"), post(actions::apply))
+            .route("/{owner}/{repo}/pull/{*rest}", get(from_github))
+            .route("/{owner}/{repo}/queue/{*branch}", get(queue::show))
+            .merge(files::routes())
+            .layer(Extension(self.0.clone()))
+            .layer(Extension(self.0.reviews.pulls.tracker.clone()))
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let tab = NavigationEntry::new(NavigationArea::Repository, "Pull requests", "/pulls");
+        let tab = tab
+            .icon(icons::LuGitPullRequest)
+            .order(30)
+            .unit(Unit::Pulls);
+        vec![tab.count(|context| context.repository.map(|it| it.open_pull_count))]
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        let mut assets = files::assets();
+        assets.push(Asset::style(include_str!("../assets/pulls.css")));
+        assets
+    }
+}
+
+/// `GET /{owner}/{repo}/pulls`
+async fn list(context: Context) -> Result<Response, PageError> {
+    Box::pin(context.list(Kind::Pull)).await
+}
+
+/// `GET /{owner}/{repo}/pull/…`: GitHub's address of a pull request.
+async fn from_github(Path((owner, repo, rest)): Path<(String, String, String)>) -> Redirect {
+    redirect(encode_path(&format!("/{owner}/{repo}/pulls/{rest}")))
+}

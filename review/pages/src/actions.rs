@@ -1,0 +1,137 @@
+//! The buttons and small forms of the conversation tab.
+
+use frontend_core::error::{ToFailure, public_message};
+use frontend_ui::error::PageError;
+use frontend_ui::form::CsrfForm;
+use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::visitor::CurrentUser;
+use http::StatusCode;
+use review_pulls::{PullEdit, UpdateStyle};
+use review_reviews::ReviewId;
+use serde::Deserialize;
+
+use crate::frame::PullPage;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Action {
+    Ready,
+    Draft,
+    Base,
+    AllowEdits,
+    ForbidEdits,
+    Update,
+    DeleteBranch,
+    RestoreBranch,
+    Request,
+    RemoveRequest,
+    Dismiss,
+    Cancel,
+    MarkMerged,
+    Revert,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct ActionForm {
+    action: Action,
+    /// A branch, a commit, or the name of a further reviewer.
+    #[serde(default)]
+    name: String,
+    #[serde(default)]
+    style: UpdateStyle,
+    #[serde(default)]
+    user: Vec<String>,
+    #[serde(default)]
+    team: Vec<String>,
+    #[serde(default)]
+    review: i64,
+    #[serde(default)]
+    message: String,
+}
+
+/// The error of any use case.
+struct Refusal(Box<dyn ToFailure + Send>);
+
+impl<E: ToFailure + Send + 'static> From<E> for Refusal {
+    fn from(error: E) -> Self {
+        Self(Box::new(error))
+    }
+}
+
+/// `POST /{owner}/{repo}/pulls/{index}/actions`
+pub(crate) async fn apply(
+    _: CurrentUser,
+    page: PullPage,
+    CsrfForm(form): CsrfForm<ActionForm>,
+) -> Result<Redirect, PageError> {
+    let Refusal(error) = match Box::pin(perform(&page, form)).await {
+        Ok(next) => return Ok(next),
+        Err(refusal) => refusal,
+    };
+    let message = public_message(&*error);
+    match error.status() {
+        StatusCode::FORBIDDEN => Err(PageError::new(StatusCode::FORBIDDEN, message)),
+        _ => Ok(redirect(page.url("")).error(message)),
+    }
+}
+
+async fn perform(page: &PullPage, mut form: ActionForm) -> Result<Redirect, Refusal> {
+    let (viewer, repo, pull) = (page.viewer(), page.repo(), &page.pull);
+    let (pulls, merger, number) = (page.pulls(), &page.merger, pull.number());
+    let (action, name) = (form.action, form.name.trim());
+    match action {
+        Action::Ready | Action::Draft | Action::Base | Action::AllowEdits | Action::ForbidEdits => {
+            let switch = |on, off| (action == on || action == off).then_some(action == on);
+            let edit = PullEdit {
+                base: (action == Action::Base).then(|| name.to_owned()),
+                is_draft: switch(Action::Draft, Action::Ready),
+                allow_maintainer_edit: switch(Action::AllowEdits, Action::ForbidEdits),
+                ..PullEdit::default()
+            };
+            Box::pin(pulls.edit(viewer, repo, pull.clone(), edit)).await?;
+        }
+        Action::Update => {
+            drop(Box::pin(pulls.update_branch(viewer, repo, pull.clone(), form.style)).await?)
+        }
+        Action::DeleteBranch => Box::pin(pulls.delete_branch(viewer, repo, pull)).await?,
+        Action::RestoreBranch => Box::pin(pulls.restore_branch(viewer, repo, pull)).await?,
+        Action::Request => {
+            let typed = name.trim_start_matches('@');
+            form.user
+                .extend((!typed.is_empty()).then(|| typed.to_owned()));
+            Box::pin(pulls.request_reviews(viewer, repo, pull, &form.user, &form.team)).await?;
+        }
+        Action::RemoveRequest => {
+            Box::pin(pulls.remove_review_requests(viewer, repo, pull, &form.user, &form.team))
+                .await?
+        }
+        Action::Dismiss => {
+            let (review, scope) = (ReviewId(form.review), (viewer, repo, pull));
+            Box::pin(
+                page.reviews()
+                    .set_dismissed(scope, review, true, &form.message, false),
+            )
+            .await?;
+        }
+        Action::Cancel => Box::pin(merger.cancel(viewer, repo, number)).await?,
+        Action::MarkMerged => Box::pin(merger.mark_merged(viewer, repo, number, name)).await?,
+        Action::Revert => {
+            let revert = Box::pin(merger.revert(viewer, repo, number)).await?;
+            return Ok(redirect(revert.path(repo)));
+        }
+    }
+    let is_in_side_bar = matches!(
+        action,
+        Action::Base
+            | Action::AllowEdits
+            | Action::ForbidEdits
+            | Action::Request
+            | Action::RemoveRequest
+            | Action::Dismiss
+    );
+    Ok(redirect(page.url(if is_in_side_bar {
+        ""
+    } else {
+        "#merge"
+    })))
+}

@@ -1,0 +1,221 @@
+//! The reviewers in the side bar.
+
+use std::collections::HashMap;
+
+use domain::accounts::Owner;
+use domain::organizations::TeamFilter;
+use domain::permissions::{Rights, may_see_account};
+use domain::{AccountId, TeamId};
+use frontend_core::request::encode_path;
+use frontend_ui::components::{Alert, Avatar, Button, Tone, icon};
+use frontend_ui::error::PageError;
+use frontend_ui::form::{Confirm, Field};
+use frontend_ui::{Icon, icons};
+use maud::{Markup, Render, html};
+use platform_db::{SqlBuilder, sql};
+use review_reviews::{Permissions, StandingVerdict};
+use tracker_core::{Reviewer, Verdict};
+use tracker_pages::{picker, side_section, user_link};
+
+use crate::frame::{Frame, PullPage};
+use crate::limits::{OFFERED_REVIEWERS, SHOWN_OWNER_ERRORS};
+
+/// Renders those who reviewed or were asked to, and the errors of CODEOWNERS.
+pub(crate) async fn section(page: &PullPage, frame: &Frame) -> Result<Markup, PageError> {
+    let may_edit = frame.conversation.permissions.edit && page.pull.is_open();
+    let (requested, summary, errors) = tokio::join!(
+        page.pulls().requested(&page.pull),
+        Box::pin(page.reviews().summary(page.repo(), &page.pull)),
+        Box::pin(owner_errors(page))
+    );
+    let (requested, summary) = (requested?, summary?);
+    let mut users: Vec<AccountId> = summary.verdicts.iter().map(|it| it.reviewer).collect();
+    users.extend(&summary.commenters);
+    let mut teams = Vec::new();
+    for reviewer in &requested {
+        match *reviewer {
+            Reviewer::User(id) if users.contains(&id) => {}
+            Reviewer::User(id) => users.push(id),
+            Reviewer::Team(id) => teams.push(id),
+        }
+    }
+    let accounts = page.context.tracker.accounts(users.clone()).await?;
+    let team_names = team_names(page, &teams).await?;
+    let editor = match may_edit {
+        true => Some(request_form(page, &requested).await?),
+        false => None,
+    };
+    let content = html! {
+        @if users.is_empty() && teams.is_empty() { span.faint { "No reviews yet" } }
+        ul.pull-reviewers {
+            @for id in &users {
+                @let verdict = summary.verdicts.iter().find(|it| it.reviewer == *id);
+                (user_row(page, &accounts.get(*id), verdict, requested.contains(&Reviewer::User(*id)), may_edit))
+            }
+            @for name in teams.iter().map(|id| team_names.get(id)) {
+                li {
+                    (icon(icons::LuUsers))
+                    strong.grow { (name.map_or("A team", String::as_str)) }
+                    @if let Some(name) = name.filter(|_| may_edit) { (remove_button(page, "team", name)) }
+                    (mark(Tone::Warning, icons::LuCircleDot, "Review requested"))
+                }
+            }
+        }
+        (errors?)
+    };
+    Ok(side_section("Reviewers", editor, content))
+}
+
+fn mark(tone: Tone, symbol: Icon, label: &str) -> Markup {
+    html! { span class={ "status-mark " (tone.class()) } role="img" aria-label=(label) title=(label) { (icon(symbol)) } }
+}
+
+fn small(button: Button, symbol: Icon) -> Button {
+    button.icon_only(symbol).quiet().small()
+}
+
+fn remove_button(page: &PullPage, field: &str, name: &str) -> Markup {
+    let button = Button::submit(format!("Remove the request for {name}"));
+    page.form("remove_request")
+        .hidden(field, name)
+        .inline(small(button, icons::LuX))
+}
+
+fn user_row(
+    page: &PullPage,
+    user: &Owner,
+    verdict: Option<&StandingVerdict>,
+    is_requested: bool,
+    may_edit: bool,
+) -> Markup {
+    let (name, pull) = (&user.name, &page.pull);
+    let is_own = pull.is_open() && page.viewer().account() == Some(user.id);
+    let may_dismiss =
+        pull.is_open() && Permissions::of(page.viewer(), page.repo(), pull).may_set_dismissed(true);
+    let again = small(
+        Button::submit(format!("Request another review from {name}")),
+        icons::LuRefreshCw,
+    );
+    html! {
+        li {
+            (Avatar::from(user))
+            span.grow { (user_link(user)) @if verdict.is_some_and(|it| it.is_stale) { " " span.faint { "(earlier changes)" } } }
+            @if let Some(verdict) = verdict.filter(|_| may_dismiss) {
+                (Confirm::new(page.visitor(), page.url("/actions"), "Dismiss review")
+                    .message(format!("The review by {name} will no longer count."))
+                    .hidden("action", "dismiss")
+                    .hidden("review", verdict.review)
+                    .field(Field::text("message", "Reason").required())
+                    .trigger(small(Button::plain(format!("Dismiss the review by {name}")), icons::LuCircleSlash)))
+            }
+            @if is_requested && (may_edit || is_own) { (remove_button(page, "user", name)) }
+            @else if may_edit && user.is_active { (page.form("request").hidden("user", name).inline(again)) }
+            @match verdict.map(|it| it.verdict) {
+                Some(Verdict::Approved) => (mark(Tone::Success, icons::LuCheck, "Approved")),
+                Some(_) => (mark(Tone::Danger, icons::LuFileDiff, "Requested changes")),
+                None => @if !is_requested { (mark(Tone::Neutral, icons::LuMessageSquare, "Commented")) },
+            }
+            @if is_requested { (mark(Tone::Warning, icons::LuCircleDot, "Review requested")) }
+        }
+    }
+}
+
+/// Returns whether the visitor may know the teams of the repository's owner.
+fn sees_teams(page: &PullPage) -> bool {
+    let (repo, user) = (page.repo(), page.viewer().user());
+    repo.owner.is_organization
+        && user.is_some_and(|user| repo.rights_of(user).contains(Rights::MEMBER))
+}
+
+async fn team_names(
+    page: &PullPage,
+    teams: &[TeamId],
+) -> Result<HashMap<TeamId, String>, PageError> {
+    if teams.is_empty() || !sees_teams(page) {
+        return Ok(HashMap::new());
+    }
+    let select = sql!(
+        "SELECT id, name FROM teams WHERE organization_id = $1",
+        page.repo().owner.id
+    );
+    let select = SqlBuilder::new(select).push_in("AND id", teams).build();
+    let rows = page
+        .context
+        .tracker
+        .db
+        .fetch_all::<(TeamId, String)>(select)
+        .await?;
+    Ok(rows.into_iter().collect())
+}
+
+async fn request_form(page: &PullPage, requested: &[Reviewer]) -> Result<Markup, PageError> {
+    let (viewer, repo) = (page.viewer(), page.repo());
+    let users = page
+        .pulls()
+        .reviewer_candidates(viewer, repo, OFFERED_REVIEWERS)
+        .await?
+        .items;
+    let users = users.iter().filter(|user| {
+        user.id != page.pull.issue.author_id
+            && !requested.contains(&Reviewer::User(user.id))
+            && may_see_account(viewer, &Owner::from(*user))
+    });
+    let users = users.map(|user| {
+        (
+            user.name.clone(),
+            false,
+            html! { (Avatar::from(user)) (user.name) },
+        )
+    });
+    let users = picker("Users", "checkbox", "user", users);
+    let mut teams = Vec::new();
+    if sees_teams(page) {
+        let filter = TeamFilter {
+            organization: Some(repo.owner.id),
+            repository: Some(repo.key),
+            ..TeamFilter::default()
+        };
+        let organizations = &page.visitor().state().forge.organizations;
+        teams = organizations.teams(&filter, OFFERED_REVIEWERS).await?.items;
+        teams.retain(|team| !requested.contains(&Reviewer::Team(team.id)));
+    }
+    let options = teams.iter().map(|team| &team.settings.name);
+    let options =
+        options.map(|name| (name.clone(), false, html! { (icon(icons::LuUsers)) (name) }));
+    let form = page.form("request").markup(
+        html! { (users) @if !teams.is_empty() { (picker("Teams", "checkbox", "team", options)) } },
+    );
+    let other = Field::text("name", "Another user").autocomplete("off");
+    Ok(form.field(other).submit("Request review").render())
+}
+
+/// Renders the errors of the CODEOWNERS file that applies, and of the head's if they differ.
+async fn owner_errors(page: &PullPage) -> Result<Markup, PageError> {
+    let (repo, analysis) = (page.repo(), &page.pull.analysis);
+    if !page.pull.is_open() {
+        return Ok(html! {});
+    }
+    let read = |commit| Box::pin(page.pulls().codeowners_errors(repo, commit));
+    let (base, head) = tokio::try_join!(read(analysis.base), read(analysis.head))?;
+    let head = head.filter(|head| Some(head) != base.as_ref());
+    let files = [
+        (base, analysis.base, "the base branch"),
+        (head, analysis.head, "this pull request"),
+    ];
+    Ok(html! {
+        @for (file, commit, place) in files {
+            @if let Some((path, errors)) = file.filter(|(_, errors)| !errors.is_empty()) {
+                (Alert::warning(html! {
+                    strong { (path) " in " (place) " has errors" }
+                    @for error in errors.iter().take(SHOWN_OWNER_ERRORS) {
+                        p {
+                            a href={ "/" (repo.full_name()) "/src/commit/" (commit) "/" (encode_path(&path)) "#L" (error.line) } { "Line " (error.line) }
+                            ": " (error.kind) ". " (error.suggestion)
+                        }
+                    }
+                    @if errors.len() > SHOWN_OWNER_ERRORS { p { "And " (errors.len() - SHOWN_OWNER_ERRORS) " more." } }
+                }))
+            }
+        }
+    })
+}

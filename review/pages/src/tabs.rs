@@ -1,0 +1,121 @@
+//! The tabs of commits and of checks.
+
+use axum::response::Response;
+use domain::statuses::{Status, StatusState};
+use frontend_code::{commit_list, short_id, status_icon, status_rows};
+use frontend_ui::components::{EmptyState, Pager, Tone, badge};
+use frontend_ui::error::PageError;
+use frontend_ui::form::Errors;
+use frontend_ui::icons;
+use maud::{Markup, html};
+use review_protection::RequiredCheck;
+
+use crate::frame::{PullPage, Tab};
+use crate::limits::COMMITS_PER_PAGE;
+
+/// `GET /{owner}/{repo}/pulls/{index}/commits`: lists the commits, oldest first.
+pub(crate) async fn commits(page: PullPage) -> Result<Response, PageError> {
+    let (code, analysis) = (page.code().await?, page.pull.analysis.clone());
+    let ids = code
+        .view
+        .run(move |services| analysis.commit_ids(services))
+        .await?;
+    let pager = Pager::new(page.visitor()).rows(COMMITS_PER_PAGE);
+    let offset = usize::try_from(pager.slice().offset).unwrap_or(usize::MAX);
+    let shown = ids
+        .iter()
+        .rev()
+        .skip(offset)
+        .take(COMMITS_PER_PAGE as usize);
+    let list = Box::pin(commit_list(&code, shown.copied().collect(), "")).await?;
+    let content = html! { (list) (pager.links(ids.len() as u64)) };
+    Box::pin(page.render(Tab::Commits, content, &Errors::new())).await
+}
+
+/// `GET /{owner}/{repo}/pulls/{index}/checks`
+pub(crate) async fn checks(page: PullPage) -> Result<Response, PageError> {
+    let frame = page.frame().await?;
+    let checks = Checks::load(&page, &frame.statuses).await?;
+    let head = page.pull.head();
+    let content = html! {
+        @if checks.state().is_some() {
+            section.card {
+                header {
+                    h2.grow { (checks.title()) }
+                    a.commit-id href={ "/" (page.repo().full_name()) "/commit/" (head) } { (short_id(&head)) }
+                }
+                (checks.list())
+            }
+        } @else {
+            (EmptyState::new(icons::LuListChecks, "No checks yet", "A CI system reports them as commit statuses through the REST API. A webhook can tell it about new commits."))
+        }
+    };
+    frame
+        .render(&page, Tab::Checks, content, &Errors::new())
+        .await
+}
+
+/// The statuses of a pull request's head, and those that its base branch requires.
+pub(crate) struct Checks<'a> {
+    statuses: &'a [Status],
+    required: Vec<RequiredCheck>,
+}
+
+impl<'a> Checks<'a> {
+    pub(crate) async fn load(page: &PullPage, statuses: &'a [Status]) -> Result<Self, PageError> {
+        let rule = page
+            .merger
+            .protection
+            .branch_rule(page.repo(), &page.pull.base_branch)
+            .await?;
+        let required = rule
+            .filter(|_| page.pull.is_open())
+            .map(|rule| rule.required_checks(statuses));
+        Ok(Self {
+            statuses,
+            required: required.unwrap_or_default(),
+        })
+    }
+
+    fn missing(&self) -> impl Iterator<Item = &RequiredCheck> {
+        self.required.iter().filter(|check| check.state.is_none())
+    }
+
+    /// Returns the combined state, in which a missing check is pending.
+    pub(crate) fn state(&self) -> Option<StatusState> {
+        let reported = self.statuses.iter().map(|status| status.state);
+        StatusState::combine(reported.chain(self.missing().map(|_| StatusState::Pending)))
+    }
+
+    pub(crate) fn title(&self) -> &'static str {
+        match self.state() {
+            Some(StatusState::Success) => "All checks have passed",
+            Some(StatusState::Failure) => "Some checks have failed",
+            _ => "Some checks have not finished",
+        }
+    }
+
+    /// Renders the checks, those that need attention first.
+    pub(crate) fn list(&self) -> Markup {
+        let mut statuses = self.statuses.to_vec();
+        statuses.sort_by_key(|status| (status.state.has_passed(), !status.state.has_failed()));
+        let required = badge(Tone::Neutral, "Required");
+        let is_required = |status: &Status| {
+            self.required
+                .iter()
+                .any(|it| it.contexts.contains(&status.context))
+        };
+        html! {
+            ul.list {
+                @for check in self.missing() {
+                    li.row.status-row {
+                        (status_icon(StatusState::Pending))
+                        span.grow.wrap { strong { (check.pattern) } " " span.faint { "Waiting for a status to be reported" } }
+                        (required)
+                    }
+                }
+                (status_rows(&statuses, |status| html! { @if is_required(status) { (required) } }))
+            }
+        }
+    }
+}
