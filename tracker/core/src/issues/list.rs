@@ -5,7 +5,7 @@
 
 use domain::permissions::authorize_browsing;
 use domain::tokens::{Category, Level};
-use domain::{Action, Page, Repository, Slice, Viewer};
+use domain::{Action, DbError, Page, Repository, Slice, Viewer};
 use platform_db::{Statement, ToValue, sql};
 
 use crate::access::{
@@ -44,7 +44,8 @@ impl Selection<'_> {
         ])
     }
 
-    /// Returns a query for a slice of the ids. `is_sparse` says that few rows match.
+    /// Returns a query for a slice of the ids. With `is_sparse`, the rows are found by the index
+    /// of the author or the milestone, and then sorted.
     fn select_ids(&self, state: Option<State>, slice: Slice, is_sparse: bool) -> Statement {
         let (column, direction) = match self.filter.sort {
             Sort::Newest if self.is_one_repository => ("i.number", "DESC"),
@@ -61,12 +62,7 @@ impl Selection<'_> {
             Sort::FarthestDue => ("i.due", "DESC"),
             Sort::Priority => ("i.pin_order", "DESC"),
         };
-        let has_own_index = self.filter.author.is_some() || self.filter.milestone != Match::All;
-        let hint = if is_sparse && has_own_index {
-            " + 0"
-        } else {
-            ""
-        };
+        let hint = if is_sparse { " + 0" } else { "" };
         let ties = match (column, self.is_one_repository) {
             ("i.number", _) => String::new(),
             (_, true) => format!(", i.number {direction}"),
@@ -106,15 +102,7 @@ impl Tracker {
                 total,
             )
         } else {
-            let total: u64 = self
-                .db
-                .fetch_one(selection.select("count(*)", filter.state))
-                .await?;
-            let query = selection.select_ids(filter.state, slice, total <= SORTED_ROWS);
-            match slice.offset < total {
-                true => (self.db.fetch_all(query).await?, total),
-                false => (Vec::new(), total),
-            }
+            Box::pin(self.page_of_ids(&selection, slice)).await?
         };
         let items = match repository {
             Some(repository) => {
@@ -124,6 +112,27 @@ impl Tracker {
             None => self.readable_issues(viewer, &ids).await?,
         };
         Ok(Page { items, total })
+    }
+
+    /// Returns a slice of the ids, and their total.
+    async fn page_of_ids(
+        &self,
+        selection: &Selection<'_>,
+        slice: Slice,
+    ) -> Result<(Vec<IssueId>, u64), DbError> {
+        let filter = selection.filter;
+        let total = self
+            .db
+            .fetch_one::<u64>(selection.select("count(*)", filter.state));
+        let ids = |is_sparse| {
+            self.db
+                .fetch_all::<IssueId>(selection.select_ids(filter.state, slice, is_sparse))
+        };
+        if filter.author.is_none() && filter.milestone == Match::All {
+            return tokio::try_join!(ids(false), total);
+        }
+        let total = total.await?;
+        Ok((ids(total <= SORTED_ROWS).await?, total))
     }
 
     /// Counts the open and the closed issues that match the rest of a filter.
