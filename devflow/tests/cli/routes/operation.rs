@@ -55,6 +55,7 @@ impl<'a> Operation<'a> {
                 url.push_str(&format!("{name}={}&", made_up()));
             }
         }
+        assert!(!url.contains('{'), "{url} has an undeclared parameter");
         url
     }
 

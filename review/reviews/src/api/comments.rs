@@ -154,6 +154,10 @@ impl Context {
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews/{id}/comments",
     tag = "repository",
     operation_id = "repoGetPullReviewComments",
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        ("id" = i64, Path, description = "The id of the review"),
+    ),
     responses((status = 200, body = [PullReviewComment])),
 )]
 pub(super) async fn of_review(context: Context) -> Result<Json<Vec<PullReviewComment>>, ApiError> {
@@ -177,7 +181,10 @@ pub(super) async fn of_review(context: Context) -> Result<Json<Vec<PullReviewCom
     path = "/repos/{owner}/{repo}/pulls/{index}/comments",
     tag = "repository",
     operation_id = "repoListPullReviewComments",
-    params(PageQuery),
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        PageQuery,
+    ),
     responses((status = 200, body = [PullReviewComment])),
 )]
 pub(super) async fn list(context: Context, paging: Paging) -> Result<Response, ApiError> {
@@ -213,6 +220,7 @@ pub(super) async fn list(context: Context, paging: Paging) -> Result<Response, A
     path = "/repos/{owner}/{repo}/pulls/{index}/comments",
     tag = "repository",
     operation_id = "repoCreatePullReviewComment",
+    params(("index" = i64, Path, description = "The number of the pull request")),
     request_body = CreatePullReviewComment,
     responses((status = 201, body = PullReviewComment)),
 )]
@@ -230,6 +238,10 @@ pub(super) async fn create(
     path = "/repos/{owner}/{repo}/pulls/{index}/comments/{id}/replies",
     tag = "repository",
     operation_id = "repoCreatePullReviewCommentReply",
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        ("id" = i64, Path, description = "The id of the comment"),
+    ),
     request_body = CreatePullReviewCommentReplyOptions,
     responses((status = 201, body = PullReviewComment)),
 )]
@@ -255,6 +267,7 @@ pub(super) async fn reply(
     path = "/repos/{owner}/{repo}/pulls/comments/{id}",
     tag = "repository",
     operation_id = "repoGetPullReviewComment",
+    params(("id" = i64, Path, description = "The id of the comment")),
     responses((status = 200, body = PullReviewComment)),
 )]
 pub(super) async fn get(context: Context) -> Result<Json<PullReviewComment>, ApiError> {
@@ -267,6 +280,7 @@ pub(super) async fn get(context: Context) -> Result<Json<PullReviewComment>, Api
     path = "/repos/{owner}/{repo}/pulls/comments/{id}",
     tag = "repository",
     operation_id = "repoEditPullReviewComment",
+    params(("id" = i64, Path, description = "The id of the comment")),
     request_body = CreatePullReviewCommentReplyOptions,
     responses((status = 200, body = PullReviewComment)),
 )]
@@ -294,6 +308,7 @@ pub(super) async fn edit(
     path = "/repos/{owner}/{repo}/pulls/comments/{id}",
     tag = "repository",
     operation_id = "repoDeletePullReviewComment",
+    params(("id" = i64, Path, description = "The id of the comment")),
     responses((status = 204, description = "Deleted")),
 )]
 pub(super) async fn delete(context: Context) -> Result<StatusCode, ApiError> {
@@ -317,6 +332,7 @@ pub(super) async fn delete(context: Context) -> Result<StatusCode, ApiError> {
     path = "/repos/{owner}/{repo}/pulls/comments/{id}/resolve",
     tag = "repository",
     operation_id = "repoResolvePullReviewComment",
+    params(("id" = i64, Path, description = "The id of the comment")),
     responses((status = 204, description = "Resolved")),
 )]
 pub(super) async fn resolve(context: Context) -> Result<StatusCode, ApiError> {
@@ -329,6 +345,7 @@ pub(super) async fn resolve(context: Context) -> Result<StatusCode, ApiError> {
     path = "/repos/{owner}/{repo}/pulls/comments/{id}/unresolve",
     tag = "repository",
     operation_id = "repoUnresolvePullReviewComment",
+    params(("id" = i64, Path, description = "The id of the comment")),
     responses((status = 204, description = "No longer resolved")),
 )]
 pub(super) async fn unresolve(context: Context) -> Result<StatusCode, ApiError> {
@@ -341,6 +358,7 @@ pub(super) async fn unresolve(context: Context) -> Result<StatusCode, ApiError> 
     path = "/repos/{owner}/{repo}/pulls/{index}/suggestions",
     tag = "repository",
     operation_id = "repoApplyPullSuggestions",
+    params(("index" = i64, Path, description = "The number of the pull request")),
     request_body = ApplySuggestionsOptions,
     responses((status = 201, body = AppliedSuggestions), (status = 409, description = "Outdated or overlapping")),
 )]

@@ -119,7 +119,10 @@ impl Context {
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews",
     tag = "repository",
     operation_id = "repoListPullReviews",
-    params(PageQuery),
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        PageQuery,
+    ),
     responses((status = 200, body = [PullReview])),
 )]
 pub(super) async fn list(context: Context, paging: Paging) -> Result<Response, ApiError> {
@@ -144,6 +147,7 @@ pub(super) async fn list(context: Context, paging: Paging) -> Result<Response, A
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews",
     tag = "repository",
     operation_id = "repoCreatePullReview",
+    params(("index" = i64, Path, description = "The number of the pull request")),
     request_body = CreatePullReviewOptions,
     responses((status = 200, body = PullReview)),
 )]
@@ -172,6 +176,10 @@ pub(super) async fn create(
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews/{id}",
     tag = "repository",
     operation_id = "repoGetPullReview",
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        ("id" = i64, Path, description = "The id of the review"),
+    ),
     responses((status = 200, body = PullReview)),
 )]
 pub(super) async fn get(context: Context) -> Result<Json<PullReview>, ApiError> {
@@ -184,6 +192,10 @@ pub(super) async fn get(context: Context) -> Result<Json<PullReview>, ApiError> 
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews/{id}",
     tag = "repository",
     operation_id = "repoSubmitPullReview",
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        ("id" = i64, Path, description = "The id of the review"),
+    ),
     request_body = SubmitPullReviewOptions,
     responses((status = 200, body = PullReview)),
 )]
@@ -213,6 +225,10 @@ pub(super) async fn submit(
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews/{id}",
     tag = "repository",
     operation_id = "repoDeletePullReview",
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        ("id" = i64, Path, description = "The id of the review"),
+    ),
     responses((status = 204, description = "Deleted")),
 )]
 pub(super) async fn delete(context: Context) -> Result<StatusCode, ApiError> {
@@ -234,6 +250,10 @@ pub(super) async fn delete(context: Context) -> Result<StatusCode, ApiError> {
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews/{id}/dismissals",
     tag = "repository",
     operation_id = "repoDismissPullReview",
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        ("id" = i64, Path, description = "The id of the review"),
+    ),
     request_body = DismissPullReviewOptions,
     responses((status = 200, body = PullReview)),
 )]
@@ -250,6 +270,10 @@ pub(super) async fn dismiss(
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews/{id}/undismissals",
     tag = "repository",
     operation_id = "repoUnDismissPullReview",
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        ("id" = i64, Path, description = "The id of the review"),
+    ),
     request_body = Option<DismissPullReviewOptions>,
     responses((status = 200, body = PullReview)),
 )]
@@ -266,7 +290,10 @@ pub(super) async fn undismiss(
     path = "/repos/{owner}/{repo}/pulls/{index}/viewed_files",
     tag = "repository",
     operation_id = "repoListPullViewedFiles",
-    params(PageQuery),
+    params(
+        ("index" = i64, Path, description = "The number of the pull request"),
+        PageQuery,
+    ),
     responses((status = 200, body = [ViewedFile])),
 )]
 pub(super) async fn viewed_files(context: Context, paging: Paging) -> Result<Response, ApiError> {
@@ -293,6 +320,7 @@ pub(super) async fn viewed_files(context: Context, paging: Paging) -> Result<Res
     path = "/repos/{owner}/{repo}/pulls/{index}/viewed_files",
     tag = "repository",
     operation_id = "repoSetPullViewedFile",
+    params(("index" = i64, Path, description = "The number of the pull request")),
     request_body = ViewedFile,
     responses((status = 204, description = "Saved")),
 )]
