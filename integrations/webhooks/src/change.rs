@@ -15,7 +15,7 @@ use crate::WebhooksModule;
 use crate::cleanup::delete_hook;
 use crate::delivery::Deliver;
 use crate::error::HookError;
-use crate::filter::{check_branch_filter, parse_events};
+use crate::filter::{compile_branch_filter, parse_events};
 use crate::hook::{AUTHORIZATION, ContentType, Format, Hook, HookId, SECRET, Scope};
 use crate::limits::{HOOKS_PER_SCOPE, LONG_FIELD_BYTES, SHORT_FIELD_BYTES};
 
@@ -66,7 +66,7 @@ impl HookEdit {
             }
             new.clone_into(value);
         }
-        check_branch_filter(&hook.branch_filter)?;
+        compile_branch_filter(&hook.branch_filter)?;
         if let Some(events) = &self.events {
             hook.events = parse_events(events)?;
         }

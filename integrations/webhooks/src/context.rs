@@ -11,6 +11,7 @@ use frontend_core::api::lookup::signed_in;
 use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::permission::{Administer, Org, Owners, Repo, path_parameters};
 use frontend_core::request::BaseUrl;
+use http::Method;
 use http::request::Parts;
 use serde::Deserialize;
 
@@ -70,13 +71,21 @@ impl FromRequestParts<Arc<AppState>> for Context {
         if viewer.signed_in().is_some_and(|it| it.scopes.public_only()) {
             return Err(ApiError::forbidden(Reason::PublicOnly));
         }
+        let ids: Ids = path_parameters(parts).await?;
+        // The scopes for an account's settings alone must not reveal what is in its repositories.
+        let is_change = matches!(parts.method, Method::POST | Method::PATCH);
+        if kind != Some(ScopeKind::Repository) && (is_change || ids.delivery_id.is_some()) {
+            for category in [Category::Repository, Category::Issue] {
+                signed_in(&viewer, Level::Read, category)?;
+            }
+        }
         let webhooks = parts.extensions.get::<WebhooksModule>().cloned();
         Ok(Self {
             webhooks: webhooks.ok_or_else(ApiError::not_found)?,
             scope,
             base: BaseUrl::from_parts(parts),
             actor: viewer.account(),
-            ids: path_parameters(parts).await?,
+            ids,
         })
     }
 }

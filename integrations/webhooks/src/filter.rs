@@ -1,6 +1,6 @@
 //! A hook's choice of events and branches.
 
-use globset::Glob;
+use globset::{ErrorKind, Glob, GlobSet, GlobSetBuilder};
 
 use crate::error::HookError;
 use crate::hook::Hook;
@@ -69,11 +69,16 @@ pub(crate) fn parse_events(names: &[String]) -> Result<String, HookError> {
     }
 }
 
-/// Checks the syntax of a branch filter.
-pub(crate) fn check_branch_filter(filter: &str) -> Result<(), HookError> {
-    let problem = |error: globset::Error| format!("is not a valid pattern: {}", error.kind());
-    let glob = Glob::new(filter).map(drop);
-    glob.map_err(|error| HookError::invalid("branch_filter", problem(error)))
+/// Compiles a branch filter. Unlike a single glob's matcher, a set reports one that nests too deeply.
+pub(crate) fn compile_branch_filter(filter: &str) -> Result<GlobSet, HookError> {
+    let set = Glob::new(filter).and_then(|glob| GlobSetBuilder::new().add(glob).build());
+    set.map_err(|error| {
+        let problem = match error.kind() {
+            ErrorKind::Regex(_) => "is too complex".to_owned(),
+            kind => format!("is not a valid pattern: {kind}"),
+        };
+        HookError::invalid("branch_filter", problem)
+    })
 }
 
 impl Hook {
@@ -100,7 +105,7 @@ impl Hook {
     /// Returns whether the branch filter matches a ref's full name, or a branch's short one.
     pub(crate) fn wants_ref(&self, name: &str) -> bool {
         let branch = name.strip_prefix("refs/heads/").unwrap_or(name);
-        let matcher = || Glob::new(&self.branch_filter).map(|glob| glob.compile_matcher());
+        let matcher = || compile_branch_filter(&self.branch_filter);
         self.branch_filter.is_empty()
             || matcher().is_ok_and(|glob| glob.is_match(branch) || glob.is_match(name))
     }

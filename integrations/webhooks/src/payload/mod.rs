@@ -6,7 +6,7 @@ mod repository;
 
 use std::sync::Arc;
 
-use domain::accounts::{OWNER_COLUMNS, Owner, read_owner};
+use domain::accounts::{OWNER_COLUMNS, Owner, Visibility, read_owner};
 use domain::permissions::{Grant, Rights};
 use domain::{AccountId, DbError, Repository, User, Viewer};
 use frontend_core::AppState;
@@ -117,13 +117,25 @@ fn ghost() -> User {
     User::new(AccountId(-1), "Ghost".to_owned(), Timestamp(0))
 }
 
+/// Loads an account, without its profile unless that is public.
 async fn load_account(state: &AppState, id: Option<AccountId>) -> Result<Owner, DbError> {
     let query = format!("SELECT {OWNER_COLUMNS} FROM users u WHERE u.id = $1 AND u.is_deleted = 0");
     let id = id.unwrap_or(AccountId(-1));
-    match state.forge.db.query(&query, [id.into()]).await?.pop() {
-        Some(mut row) => read_owner(&mut row),
-        None => Ok(Owner::from(&ghost())),
-    }
+    let Some(mut row) = state.forge.db.query(&query, [id.into()]).await?.pop() else {
+        return Ok(Owner::from(&ghost()));
+    };
+    let account = read_owner(&mut row)?;
+    Ok(match account.visibility {
+        Visibility::Public => account,
+        _ => Owner {
+            full_name: String::new(),
+            description: String::new(),
+            website: String::new(),
+            location: String::new(),
+            social: Default::default(),
+            ..account
+        },
+    })
 }
 
 /// The fields that all payloads share: `sender`, and `organization` and `repository` if they apply.

@@ -1,6 +1,6 @@
 //! Which events reach which hooks, and their payloads.
 
-use platform_db::Batch;
+use platform_db::{Batch, sql};
 use platform_jobs::Event;
 use platform_testkit::api::send;
 use review_merge::{DestroyReason, MergeGroupAction, MergeGroupChanged};
@@ -316,6 +316,27 @@ async fn an_event_that_is_handled_twice_makes_one_delivery() {
     db.execute(batch).await.unwrap();
     let expected = json!({ "/reason": "merged", "/merge_group/head_commit/id": head, "/merge_group/base_ref": "refs/heads/main" });
     assert_fields(&world.expect(&["merge_group destroyed"]).await[0], expected);
+}
+
+#[tokio::test]
+async fn the_profile_of_a_private_account_is_left_out() {
+    let world = World::start().await;
+    world.hook(HOOKS, "/", json!({})).await;
+    for (visibility, location) in [("public", "Lisbon"), ("private", "")] {
+        let update = "UPDATE users SET location = 'Lisbon', visibility = $1 WHERE name = 'carol'";
+        world
+            .forge
+            .forge
+            .db
+            .execute(sql!(update, visibility))
+            .await
+            .unwrap();
+        world
+            .send("carol", "POST /issues", json!({ "title": "A" }), 201)
+            .await;
+        let expected = json!({ "/sender/login": "carol", "/sender/location": location });
+        assert_fields(&world.expect(&["issues opened"]).await[0], expected);
+    }
 }
 
 #[tokio::test]

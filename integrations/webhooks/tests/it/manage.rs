@@ -76,6 +76,48 @@ async fn every_scope_has_the_same_operations_and_only_its_own_hooks() {
 }
 
 #[tokio::test]
+async fn an_accounts_hooks_need_a_token_that_reads_its_repositories() {
+    let world = World::start().await;
+    let hook = world.hook("/user/hooks", "/", json!({})).await;
+    world.commit("main", &[("a", "1")]).await;
+    world.take().await;
+    let delivery = format!(
+        "{hook}/deliveries/{}",
+        world.last_delivery(&hook).await["id"]
+    );
+    let alice = world
+        .forge
+        .forge
+        .accounts
+        .by_name("alice")
+        .await
+        .unwrap()
+        .unwrap();
+    let scopes = ["write:user", "read:repository", "read:issue"];
+    let body = json!({ "type": "gitea", "config": { "url": world.sink.url } });
+    for count in 1..=3 {
+        let token = world.forge.token(&alice, &scopes[..count]).await;
+        for line in [
+            "POST /user/hooks".to_owned(),
+            format!("PATCH {hook}"),
+            format!("GET {delivery}"),
+            format!("POST {delivery}/attempts"),
+        ] {
+            let request = request("", &line).token(&token).json(&body);
+            let status = world.forge.send(request).await.status;
+            assert!(
+                if count == 3 {
+                    status < 300
+                } else {
+                    status == 403
+                },
+                "{line}: {status}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
 async fn bad_input_is_refused_by_name() {
     let world = World::start().await;
     let options = json!({ "active": false, "authorization_header": "Bearer t" });
@@ -85,6 +127,10 @@ async fn bad_input_is_refused_by_name() {
         (json!({ "type": "slack" }), "type"),
         (json!({ "events": ["push", "package"] }), "package"),
         (json!({ "branch_filter": "{main" }), "branch_filter"),
+        (
+            json!({ "branch_filter": "{a,b".repeat(90) + &"}".repeat(90) }),
+            "branch_filter",
+        ),
         (json!({ "name": "a\0" }), "name"),
         (
             json!({ "authorization_header": "a\r\nb: c" }),
