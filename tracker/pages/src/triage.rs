@@ -1,7 +1,7 @@
 //! The assignees, labels and milestones that a writer chooses from.
 
 use domain::accounts::Owner;
-use domain::permissions::may_see_account;
+use domain::permissions::{AccessLevel, Rights, may_see_account};
 use domain::{AccountId, Action};
 use frontend_ui::components::Avatar;
 use maud::{Markup, html};
@@ -59,14 +59,18 @@ impl Context {
             state: Some(State::Open),
             ..MilestoneFilter::default()
         };
-        // Only signed-in users learn who works on a repository, as in REST.
+        // Those who read a repository only because it is public must not learn of concealed members.
+        let is_insider = self.visitor.user().is_some_and(|user| {
+            repo.grant.rights_of(user.id).level() > AccessLevel::None
+                || repo.rights_of(user).contains(Rights::OWN)
+        });
         let accounts = async {
-            match self.visitor.user() {
-                Some(_) => tracker
+            match is_insider {
+                true => tracker
                     .assignable(repo, kind, MENU)
                     .await
                     .map(|page| page.items),
-                None => Ok(Vec::new()),
+                false => Ok(Vec::new()),
             }
         };
         let (accounts, labels, milestones) = tokio::join!(

@@ -1,5 +1,7 @@
 //! Turns a search into the tracker's filter.
 
+use std::collections::HashMap;
+
 use domain::{AccountId, Repository};
 use frontend_ui::error::PageError;
 use frontend_ui::visitor::Visitor;
@@ -40,6 +42,20 @@ fn refuse(message: String) -> PageError {
     PageError::new(StatusCode::UNPROCESSABLE_ENTITY, message)
 }
 
+/// Returns the filter that a qualifier sets, if that filter takes only one value.
+fn subject(term: &Term) -> Option<String> {
+    let value = term.value.to_lowercase();
+    let subject = match (term.name.trim_start_matches('-'), value.as_str()) {
+        ("label", _) => return None,
+        ("is", "open" | "closed") => "state",
+        ("is", "issue" | "pr") => "type",
+        ("is" | "no", value) => value.trim_start_matches("un"),
+        ("user", _) => "org",
+        (name, _) => name,
+    };
+    Some(subject.to_owned())
+}
+
 impl<'a> Search<'a> {
     pub(super) async fn resolve(
         visitor: &'a Visitor,
@@ -77,7 +93,14 @@ impl<'a> Search<'a> {
         };
         // Labels and milestones are looked up in the repository.
         qualifiers.sort_by_key(|term| term.name != "repo");
+        let mut seen = HashMap::new();
         for term in qualifiers {
+            let earlier = subject(term).and_then(|subject| seen.insert(subject, term));
+            if let Some(earlier) = earlier.filter(|it| !it.is(&term.name, &term.value)) {
+                return Err(refuse(format!(
+                    "A search cannot have both “{earlier}” and “{term}”. Remove one."
+                )));
+            }
             search.apply(term).await?;
         }
         Ok(search)

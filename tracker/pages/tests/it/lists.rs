@@ -117,9 +117,15 @@ async fn a_search_that_cannot_work_says_why() {
         ("is:odd", "does not support “is:odd”"),
         ("author:carol", "no account “carol”"),
         ("assignee:@me", "Sign in"),
+        ("author:alice author:bob", "cannot have both"),
+        ("assignee:bob no:assignee", "cannot have both"),
+        ("milestone:a milestone:b", "cannot have both"),
+        ("is:open state:closed", "cannot have both"),
     ] {
         refused(
-            &forge.get(&format!("{ISSUES}?q={query}")).await,
+            &forge
+                .get(&format!("{ISSUES}?q={}", encode_query(query)))
+                .await,
             422,
             &[message, &format!("value=\"{query} \"")],
         );

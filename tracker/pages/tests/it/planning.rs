@@ -107,6 +107,15 @@ async fn an_organisations_labels_serve_its_repositories() {
         &["Labels of the organisation", ">shared<", "!Edit shared"],
     );
     check(&alice.page("/acme/tool/issues/new").await, &[">shared<"]);
+    // The filter menus name the members only to those who were granted access.
+    check(
+        &alice.page("/acme/tool/issues").await,
+        &["assignee%3Aalice"],
+    );
+    check(
+        &bob.page("/acme/tool/issues").await,
+        &["label%3Ashared", "!alice"],
+    );
 }
 
 #[tokio::test]
