@@ -11,6 +11,9 @@ pub(crate) const AUDIT_PAGE: usize = 50;
 /// Pushed repositories that wait to be measured; further ones are left to the sweep.
 pub(crate) const PUSHED_REPOSITORIES: usize = 10_000;
 
+/// The largest pack of the server's own refs, such as `refs/pull/*`, that no quota refuses.
+pub(crate) const EXEMPT_PACK_BYTES: u64 = 64 << 10;
+
 /// How often repositories with an unknown or old size are measured.
 pub(crate) const SIZE_SWEEP_INTERVAL: Duration = Duration::from_secs(600);
 

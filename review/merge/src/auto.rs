@@ -125,8 +125,11 @@ impl Merger {
         let since = revisions
             .iter()
             .position(|it| it.head.to_string() == row.head);
-        let pushers = since.map(|since| revisions[..since].iter().map(|it| it.actor).collect());
-        let pushers: Vec<_> = pushers.unwrap_or_default();
+        let pushers: Option<Vec<_>> =
+            since.and_then(|since| revisions[..since].iter().map(|it| it.actor).collect());
+        let pushers = pushers.ok_or_else(|| {
+            MergeError::cancelled("the new commits cannot be attributed to a user with write access")
+        })?;
         let people = self.protection.people(repository, &pushers).await?;
         let may_write = |id| {
             people

@@ -51,7 +51,20 @@ pub enum UpdateStyle {
 const MAY_NOT_PUSH: PullError =
     PullError::Forbidden("you may not push to the head branch of this pull request");
 
+const WIDER_AUDIENCE: PullError = PullError::Forbidden(
+    "the head repository is more visible than the base, so an update would publish the base's commits",
+);
+
+const AUTHOR_MAY_NOT_READ: PullError = PullError::Forbidden(
+    "the author may no longer read the base, so its commits cannot be copied to the head branch",
+);
+
 impl Pulls {
+    async fn author_reads_base(&self, pull: &Pull) -> Result<bool, DbError> {
+        let base = self.open_to_author(pull, pull.issue.repository_id, AccessLevel::Read);
+        Ok(base.await?.is_some())
+    }
+
     /// Returns the head's repository with the viewer's grant, even if the viewer may not read it.
     pub(crate) async fn head_repository(
         &self,
@@ -140,24 +153,22 @@ impl Pulls {
         let writer = writer.filter(|_| repository.allows(viewer, Action::Read, Unit::Code));
         let (writer, user) = writer.zip(viewer.user()).ok_or(MAY_NOT_PUSH)?;
         check_update(repository, &pull, style)?;
+        // The update copies the base's history to the head's repository.
+        if writer.repository.audience() < repository.audience() {
+            return Err(WIDER_AUDIENCE);
+        } else if writer.granted_by.is_some() && !self.author_reads_base(&pull).await? {
+            return Err(AUTHOR_MAY_NOT_READ);
+        }
         if writer.repository.fork_of == Some(repository.key) {
             // The LFS objects must exist before the commits that point to them.
-            self.state()
-                .forge
-                .lfs
-                .catch_up(writer.repository.key)
-                .await?;
+            let lfs = &self.state().forge.lfs;
+            lfs.catch_up(writer.repository.key).await?;
         }
-        let objects = View::open(&self.state().git, repository)
-            .await?
-            .objects()
-            .await?;
+        let view = View::open(&self.state().git, repository).await?;
+        let objects = view.objects().await?;
         let author = signature(user, now(self.state()));
-        let (base, base_name, head_name) = (
-            pull.analysis.base,
-            pull.base_branch.clone(),
-            pull.head_branch.clone(),
-        );
+        let base = pull.analysis.base;
+        let (base_name, head_name) = (pull.base_branch.clone(), pull.head_branch.clone());
         let write = writer.write(move |context| {
             let mut update = delete_branch(context.refs, &head_name)?;
             let head = update.old.ok_or(CommitWriteError::NoChanges)?;

@@ -12,7 +12,7 @@ use crate::error::Result;
 use crate::jobs::{CopyLfs, SyncPull};
 use crate::limits::{BRANCH_BYTES, FORK_DEPTH, OPEN_ATTEMPTS, REPAIR_DELAY};
 use crate::pull::open_between;
-use crate::refs::{Input, analyze, head_update, merge_update, tip};
+use crate::refs::{Input, Purpose, analyze_for, head_update, merge_update, tip};
 use crate::{Analysis, Mergeability, Pull, PullError, Pulls};
 
 /// The input for opening a pull request.
@@ -50,7 +50,6 @@ pub struct Proposal {
     /// The head's repository. It has the commits and the diff, unless the histories are unrelated.
     pub view: View,
     base_view: View,
-    pack: DraftPack,
 }
 
 impl Proposal {
@@ -72,6 +71,7 @@ impl Proposal {
             has_base_branch: true,
             allow_maintainer_edit,
             analysis: self.analysis.clone(),
+            refusal: None,
             merge: None,
             review_comments: 0,
             owners_head: String::new(),
@@ -119,6 +119,19 @@ impl Pulls {
         base: &str,
         head: &str,
     ) -> Result<Proposal> {
+        let compared = self.compare(Purpose::Show, viewer, repository, base, head);
+        Ok(compared.await?.0)
+    }
+
+    /// Returns a proposal and the objects that the repository lacks for its refs.
+    async fn compare(
+        &self,
+        purpose: Purpose,
+        viewer: &Viewer,
+        repository: &Repository,
+        base: &str,
+        head: &str,
+    ) -> Result<(Proposal, DraftPack)> {
         authorize(viewer, repository, Kind::Pull, Action::Read)?;
         if !repository.allows(viewer, Action::Read, Unit::Code) {
             return Err(PullError::Forbidden(
@@ -149,10 +162,10 @@ impl Pulls {
         );
         let (existing, analyzed) = tokio::join!(
             self.db().fetch_all::<u64>(existing),
-            analyze(&base_view, fork, vec![Input::New([base_tip, head_tip])])
+            analyze_for(purpose, &base_view, fork, vec![Input::New([base_tip, head_tip])])
         );
         let mut analyzed = analyzed?;
-        Ok(Proposal {
+        let proposal = Proposal {
             base_branch,
             head_repository,
             head_branch,
@@ -160,8 +173,8 @@ impl Pulls {
             existing: existing?.pop(),
             view,
             base_view,
-            pack: analyzed.pack,
-        })
+        };
+        Ok((proposal, analyzed.pack))
     }
 
     /// Splits a head into its branch and a repository of the fork network that the viewer may read.
@@ -240,7 +253,8 @@ impl Pulls {
         mut new: NewPull,
     ) -> Result<Pull> {
         authorize_participant(viewer, repository, Kind::Pull)?;
-        let proposal = Box::pin(self.propose(viewer, repository, &new.base, &new.head)).await?;
+        let compared = self.compare(Purpose::Write, viewer, repository, &new.base, &new.head);
+        let (proposal, pack) = Box::pin(compared).await?;
         proposal.check()?;
         let source = &proposal.head_repository;
         let owns_head = source.allows(viewer, Action::Write, Unit::Code);
@@ -266,7 +280,11 @@ impl Pulls {
             let updates = [head_update(refs, &pull), merge_update(refs, &pull)];
             let updates = Vec::from_iter(updates.into_iter().flatten());
             // The pull request exists now. Its job or its next reader writes the refs if this fails.
-            if let Err(error) = self.write_refs(repository, &updates, proposal.pack).await {
+            if let Err(error) = self.write_refs(repository, &updates, pack).await {
+                if error.is_refusal() {
+                    let refused = self.refuse(&proposal.base_view, &pull, pull.head(), &error);
+                    return Ok(Box::pin(refused).await?.unwrap_or(pull));
+                }
                 tracing::warn!(%error, "cannot write the refs of a new pull request");
             }
             return Ok(pull);
@@ -325,7 +343,7 @@ impl Pulls {
             pull.allow_maintainer_edit
         ));
         batch.push(pull.save()?.build());
-        batch.push(self.add_revision(&pull, author, false));
+        batch.push(self.add_revision(&pull, Some(author), false));
         for reviewer in reviewers {
             self.tracker.record(
                 &mut batch,

@@ -3,6 +3,7 @@
 use domain::permissions::Reason;
 use domain::{DbError, Failure};
 use frontend_core::error::ToFailure;
+use git_serve::RefRejection;
 use git_store::{CommitWriteError, ViewError};
 use http::StatusCode;
 use tracker_core::TrackerError;
@@ -64,6 +65,19 @@ impl PullError {
             Self::NoBranch { field, .. } => Some(field),
             Self::Tracker(error) => error.field(),
             _ => None,
+        }
+    }
+
+    /// Returns whether objects or refs were refused in a way that a repetition would meet again.
+    pub(crate) fn is_refusal(&self) -> bool {
+        match self {
+            Self::Write(CommitWriteError::Rejected(rejection)) => !matches!(
+                rejection,
+                RefRejection::Locked | RefRejection::Commit | RefRejection::MissingObjects
+            ),
+            Self::Write(CommitWriteError::TimedOut) => false,
+            Self::Write(error) => error.failure() == Failure::Invalid,
+            _ => false,
         }
     }
 

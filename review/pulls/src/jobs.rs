@@ -19,7 +19,7 @@ use crate::limits::{
 use crate::pull::{OPEN, OPEN_FROM};
 use crate::refs::{Input, PREFIX, analyze, existing, merge_update, number_of, tip};
 use crate::sync::Depth;
-use crate::{Pull, Pulls};
+use crate::{Pull, PullError, Pulls};
 
 type JobResult = Result<Progress, JobError>;
 
@@ -178,7 +178,7 @@ async fn sync_pull(pulls: Pulls, issue: IssueId, actor: Option<AccountId>) -> Jo
     let pull = pulls
         .synchronize(&repository, pull, Depth::All, actor)
         .await?;
-    Ok(Progress::more_if(pull.needs_owners()))
+    Ok(Progress::more_if(pull.needs_owners() && pull.refusal.is_none()))
 }
 
 /// Updates some pull requests with one push and one batch.
@@ -205,17 +205,21 @@ async fn sync_base(pulls: Pulls, job: SyncBase) -> JobResult {
         Some(base) => Input::Moved([base, pull.head()], pull.analysis.clone()),
         None => Input::Closed(pull.analysis.clone()),
     };
-    let analyzed = analyze(&view, None, stale.iter().map(input).collect()).await?;
-    let (mut updates, mut batch) = (Vec::new(), Batch::new());
-    for (pull, analysis) in stale.iter_mut().zip(analyzed.analyses) {
-        (pull.analysis, pull.has_base_branch) = (analysis, base.is_some());
-        updates.extend(merge_update(view.refs(), pull));
-        batch.push(pull.save_if_unchanged()?);
+    let inputs = stale.iter().map(input).collect();
+    for pull in &mut stale {
+        pull.has_base_branch = base.is_some();
     }
-    if pulls
-        .write_refs(&repository, &updates, analyzed.pack)
-        .await?
-    {
+    let mut written = write_merges(&pulls, &repository, &view, &mut stale, inputs).await;
+    if written.as_ref().is_err_and(PullError::is_refusal) {
+        // They follow their base without test merges, for which there may be no quota left.
+        let inputs = stale.iter().map(|pull| Input::Closed(pull.analysis.clone())).collect();
+        written = write_merges(&pulls, &repository, &view, &mut stale, inputs).await;
+    }
+    if written? {
+        let mut batch = Batch::new();
+        for pull in &stale {
+            batch.push(pull.save_if_unchanged()?);
+        }
         let results = pulls.db().execute(batch).await?;
         // Whoever changed a row meanwhile did not expect its merge ref to move.
         let overtaken = stale
@@ -230,6 +234,22 @@ async fn sync_base(pulls: Pulls, job: SyncBase) -> JobResult {
         enqueue_all(&pulls, jobs).await?;
     }
     Ok(Progress::More)
+}
+
+/// Analyzes pull requests and writes their merge refs. Returns false if one was changed meanwhile.
+async fn write_merges(
+    pulls: &Pulls,
+    repository: &Repository,
+    view: &View,
+    stale: &mut [Pull],
+    inputs: Vec<Input>,
+) -> Result<bool, PullError> {
+    let (analyzed, mut updates) = (analyze(view, None, inputs).await?, Vec::new());
+    for (pull, analysis) in stale.iter_mut().zip(analyzed.analyses) {
+        pull.analysis = analysis;
+        updates.extend(merge_update(view.refs(), pull));
+    }
+    pulls.write_refs(repository, &updates, analyzed.pack).await
 }
 
 async fn copy_lfs(pulls: Pulls, job: CopyLfs) -> JobResult {

@@ -45,7 +45,7 @@ pub use create::{NewPull, Proposal};
 pub use edit::{Merged, PullEdit};
 pub use error::PullError;
 pub use model::{PullRequest, ReviewerTeam};
-pub use pull::{By, MergeResult, Pull, PullsUnit, Revision};
+pub use pull::{By, MergeResult, Pull, PullsUnit, Refusal, Revision};
 
 /// The pull requests of all repositories. Cheap to clone.
 #[derive(Clone, Debug)]

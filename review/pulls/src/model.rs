@@ -54,6 +54,8 @@ pub struct PullRequest {
     mergeable: bool,
     /// The first 100 files with conflicts. Gitea has no such field.
     conflicted_files: Vec<String>,
+    /// Why it does not follow its head branch, or null. Gitea has no such field.
+    head_error: Option<String>,
     merged: bool,
     merged_at: Option<String>,
     merge_commit_sha: Option<String>,
@@ -127,6 +129,7 @@ impl PullRequest {
             head.r#ref = format!("refs/pull/{}/head", issue.number);
         }
         let conflicts = analysis.conflicts.iter().filter(|_| pull.is_open());
+        let refusal = pull.refusal.as_ref().filter(|_| pull.is_open());
         Self {
             id: issue.id.0,
             number: issue.number,
@@ -155,6 +158,7 @@ impl PullRequest {
             url,
             mergeable: pull.is_mergeable(),
             conflicted_files: conflicts.map(|conflict| conflict.path.clone()).collect(),
+            head_error: refusal.map(|refusal| refusal.reason.clone()),
             merged: pull.merge.is_some(),
             merged_at: pull.merge.map(|merge| rfc3339(merge.time)),
             merge_commit_sha: pull.merge.map(|merge| merge.commit.to_string()),

@@ -43,6 +43,8 @@ pub struct Pull {
     pub allow_maintainer_edit: bool,
     /// The comparison of its head with its base. It stops changing once it is closed.
     pub analysis: Analysis,
+    /// Why it does not follow its head branch. Its mergeability is then [`Mergeability::TooLarge`].
+    pub refusal: Option<Refusal>,
     /// How it was merged.
     pub merge: Option<MergeResult>,
     /// The number of submitted comments on its lines.
@@ -53,6 +55,15 @@ pub struct Pull {
     pub(crate) requested_owners: Vec<Reviewer>,
     /// The number of updates, which guards the next one.
     pub(crate) revision: u64,
+}
+
+/// A head that the base repository could not take.
+#[derive(Clone, Debug)]
+pub struct Refusal {
+    /// The commit.
+    pub head: ObjectId,
+    /// The cause and the remedy, as sentences for every reader of the pull request.
+    pub reason: String,
 }
 
 /// The result of merging a pull request.
@@ -79,8 +90,8 @@ pub struct Revision {
     pub merge_base: ObjectId,
     /// Whether it does not contain the head before it.
     pub is_forced: bool,
-    /// The account that pushed it.
-    pub actor: AccountId,
+    /// The account that made every push since the head before it, if that is known.
+    pub actor: Option<AccountId>,
     /// When the pull request got it.
     pub created: Timestamp,
 }
@@ -110,6 +121,8 @@ struct Row {
     owners_head: String,
     #[serde(deserialize_with = "from_json")]
     requested_owners: Vec<Reviewer>,
+    refused_head: Option<String>,
+    refusal: Option<String>,
     review_comments: u64,
     merge_commit: Option<String>,
     merged_by: Option<AccountId>,
@@ -118,7 +131,8 @@ struct Row {
 
 const SELECT: &str = "SELECT issue_id, base_branch, head_repository_id, head_branch, \
     has_head_branch, base_commit, allow_maintainer_edit, analysis, owners_head, \
-    requested_owners, review_comments, merge_commit, merged_by, revision FROM pulls";
+    requested_owners, refused_head, refusal, review_comments, merge_commit, merged_by, \
+    revision FROM pulls";
 
 /// The open pull requests `p` into the repository `$1`. It reads no closed one.
 pub(crate) const OPEN: &str = "FROM issues i CROSS JOIN pulls p WHERE i.repository_id = $1 \
@@ -137,7 +151,12 @@ fn to_json(value: &impl Serialize) -> Result<String, DbError> {
 }
 
 impl Pull {
-    fn new(issue: Issue, row: Row) -> Self {
+    fn new(issue: Issue, mut row: Row) -> Self {
+        let refused = row.refused_head.and_then(|head| head.parse().ok());
+        let refusal = refused.zip(row.refusal).map(|(head, reason)| Refusal { head, reason });
+        if refusal.is_some() && !issue.is_closed {
+            row.analysis.mergeability = Mergeability::TooLarge;
+        }
         let commit = row.merge_commit.and_then(|commit| commit.parse().ok());
         let time = issue.merged.unwrap_or(issue.updated);
         Self {
@@ -149,6 +168,7 @@ impl Pull {
             has_base_branch: !row.base_commit.is_empty(),
             allow_maintainer_edit: row.allow_maintainer_edit,
             analysis: row.analysis,
+            refusal,
             merge: commit
                 .zip(row.merged_by)
                 .map(|(commit, by)| MergeResult { commit, by, time }),
@@ -204,14 +224,16 @@ impl Pull {
         let base = Some(self.analysis.base).filter(|_| self.has_base_branch);
         Ok(SqlBuilder::new(sql!(
             "UPDATE pulls SET has_head_branch = $1, head_commit = $2, base_commit = $3, \
-             analysis = $4, owners_head = $5, requested_owners = $6, \
-             revision = revision + 1 WHERE issue_id = $7",
+             analysis = $4, owners_head = $5, requested_owners = $6, refused_head = $7, \
+             refusal = $8, revision = revision + 1 WHERE issue_id = $9",
             self.has_head_branch,
             self.head().to_string(),
             base.map(|base| base.to_string()).unwrap_or_default(),
             to_json(&self.analysis)?,
             self.owners_head,
             to_json(&self.requested_owners)?,
+            self.refusal.as_ref().map(|it| it.head.to_string()),
+            self.refusal.as_ref().map(|it| it.reason.clone()),
             self.issue.id
         )))
     }
@@ -353,7 +375,7 @@ impl Pulls {
     }
 
     /// Returns a statement that appends the current head to the revisions.
-    pub(crate) fn add_revision(&self, pull: &Pull, actor: AccountId, is_forced: bool) -> Statement {
+    pub(crate) fn add_revision(&self, pull: &Pull, actor: Option<AccountId>, is_forced: bool) -> Statement {
         sql!(
             "INSERT INTO pull_revisions \
              (id, repository_id, issue_id, number, head, merge_base, is_forced, actor, created) \

@@ -81,6 +81,25 @@ pub(crate) async fn analyze(
     fork: Option<Objects>,
     inputs: Vec<Input>,
 ) -> Result<Analyzed> {
+    analyze_for(Purpose::Write, view, fork, inputs).await
+}
+
+/// What an analysis is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// It is only shown, so its pack stays empty.
+    Show,
+    /// Its refs are written.
+    Write,
+}
+
+/// Like [`analyze`], which is for [`Purpose::Write`].
+pub(crate) async fn analyze_for(
+    purpose: Purpose,
+    view: &View,
+    fork: Option<Objects>,
+    inputs: Vec<Input>,
+) -> Result<Analyzed> {
     let refs = view.snapshot();
     let work = move |own: &CachedServices<'_>| -> Result<Analyzed, CommitWriteError> {
         let both = Borrowed::new(own, fork.as_ref().unwrap_or(own.objects))?;
@@ -108,6 +127,7 @@ pub(crate) async fn analyze(
         let merges: Vec<_> = analyses.iter().filter_map(Analysis::test_merge).collect();
         let head = analyses.first().map(|analysis| analysis.head);
         let pack = match head.filter(|head| fork.is_some() && objects.contains(head)) {
+            _ if purpose == Purpose::Show => draft.pack(&[], own.cancel)?,
             Some(head) => {
                 let context = EditContext {
                     services: own,
@@ -130,7 +150,7 @@ pub(crate) async fn analyze_only(
     previous: Analysis,
 ) -> Result<Analysis> {
     let input = Input::Moved(tips, previous.clone());
-    let mut analyzed = analyze(view, None, vec![input]).await?;
+    let mut analyzed = analyze_for(Purpose::Show, view, None, vec![input]).await?;
     Ok(analyzed.analyses.pop().unwrap_or(previous))
 }
 

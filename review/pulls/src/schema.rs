@@ -14,7 +14,8 @@ pub(crate) const SCHEMA: Schema = Schema {
 };
 
 /// `analysis` and `requested_owners` are JSON. `head_commit` and `base_commit` repeat the commits of
-/// the analysis for queries; `base_commit` is empty while the base branch is missing.
+/// the analysis for queries; `base_commit` is empty while the base branch is missing. `refusal` is the
+/// reason why the commit `refused_head` was not copied. A revision's `actor` is null if it is unknown.
 const TABLES: &str = "
 CREATE TABLE pulls (
     issue_id BIGINT NOT NULL PRIMARY KEY,
@@ -30,6 +31,8 @@ CREATE TABLE pulls (
     analysis TEXT NOT NULL DEFAULT '',
     owners_head TEXT NOT NULL DEFAULT '',
     requested_owners TEXT NOT NULL DEFAULT '[]',
+    refused_head TEXT,
+    refusal TEXT,
     review_comments BIGINT NOT NULL DEFAULT 0,
     merge_commit TEXT,
     merged_by BIGINT,
@@ -48,7 +51,7 @@ CREATE TABLE pull_revisions (
     head TEXT NOT NULL,
     merge_base TEXT NOT NULL,
     is_forced BIGINT NOT NULL,
-    actor BIGINT NOT NULL,
+    actor BIGINT,
     created BIGINT NOT NULL,
     CONSTRAINT pull_revisions_number UNIQUE (issue_id, number)
 );

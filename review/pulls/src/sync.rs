@@ -3,11 +3,11 @@
 use std::collections::HashSet;
 
 use domain::permissions::{AccessLevel, Subject};
-use domain::{AccountId, DbError, Repository, Unit};
+use domain::{AccountId, DbError, Repository, RepositoryKey, Unit};
 use git_id::ObjectId;
 use git_services::Services;
-use git_store::View;
-use platform_db::{Batch, Guard, ReadPoint};
+use git_store::{CommitWriteError, View};
+use platform_db::{Batch, Guard, ReadPoint, sql};
 use platform_jobs::Job;
 use storage_node_api::event::Kind;
 use storage_node_api::order::{Answer, Query};
@@ -17,14 +17,14 @@ use crate::error::Result;
 use crate::jobs::CopyLfs;
 use crate::limits::{PUSHED_COMMITS, PUSHER_EVENTS, SYNC_ATTEMPTS};
 use crate::refs::{Input, analyze, analyze_only, head_update, merge_update, tip};
-use crate::{Pull, PullError, Pulls};
+use crate::{Pull, PullError, Pulls, Refusal};
 
 /// How much a synchronization stores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Depth {
     /// A moved base is only analyzed; its job stores the result and writes the merge ref.
     Head,
-    /// Everything.
+    /// Everything. A refused head is tried again.
     All,
 }
 
@@ -37,9 +37,19 @@ struct Branches {
     head: Option<ObjectId>,
 }
 
+/// The accounts that moved a branch, as far as they are known.
+#[derive(Default)]
+struct Pushers {
+    /// The one that made the last push.
+    last: Option<AccountId>,
+    /// The same, if it made all of the pushes.
+    only: Option<AccountId>,
+}
+
 impl Pulls {
     /// Returns the pull request as of the current state of its branches, with its head in the base
-    /// repository. If nothing moved, it only reads the refs.
+    /// repository. If nothing moved, it only reads the refs. If the head cannot be copied, the pull
+    /// request stays as it is stored and has a [`Pull::refusal`].
     pub async fn refresh(&self, repository: &Repository, pull: Pull) -> Result<Pull> {
         self.synchronize(repository, pull, Depth::Head, None).await
     }
@@ -84,9 +94,14 @@ impl Pulls {
                 branches.head.unwrap_or(tips[1]),
             ];
         }
+        let refused = new.refusal.take().map(|refusal| refusal.head);
+        if depth == Depth::Head && refused == Some(tips[1]) {
+            return Ok(Some(old.clone()));
+        }
+        let is_retry = old.is_open() && refused.is_some();
         let flags = |pull: &Pull| (pull.has_base_branch, pull.has_head_branch);
         let is_deleted = old.is_open() && branches.source.is_some() && branches.head.is_none();
-        let is_changed = flags(&new) != flags(old) || is_deleted || old.needs_owners();
+        let is_changed = flags(&new) != flags(old) || is_deleted || is_retry || old.needs_owners();
         let has_new_head = tips[1] != old.head() || head_update(refs, old).is_some();
         let has_new_base = tips[0] != old.analysis.base;
         if depth == Depth::Head && !has_new_head && !is_changed {
@@ -95,10 +110,15 @@ impl Pulls {
             }
             return Ok(Some(new));
         }
-        if (has_new_head || has_new_base || merge_update(refs, &new).is_some())
-            && !self.publish(repository, &branches, &mut new, tips).await?
-        {
-            return Ok(None);
+        if has_new_head || has_new_base || is_retry || merge_update(refs, &new).is_some() {
+            match self.publish(repository, &branches, &mut new, tips).await {
+                Ok(true) => {}
+                Ok(false) => return Ok(None),
+                Err(error) if error.is_refusal() => {
+                    return self.refuse(&branches.view, old, tips[1], &error).await;
+                }
+                Err(error) => return Err(error),
+            }
         }
         if !old.is_open() || (!is_changed && new.analysis == old.analysis) {
             return Ok(Some(new));
@@ -108,6 +128,36 @@ impl Pulls {
             Ok(_) => Ok(Some(self.reload(old).await?)),
             Err(error) if error.failed_guard().is_some() => Ok(None),
             Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Stores that `head` was refused. Returns `None` if somebody else changed the row first.
+    pub(crate) async fn refuse(
+        &self,
+        view: &View,
+        old: &Pull,
+        head: ObjectId,
+        error: &PullError,
+    ) -> Result<Option<Pull>> {
+        let cause = match error {
+            PullError::Write(CommitWriteError::TooManyObjects) => "they are too large".to_owned(),
+            error => error.to_string(),
+        };
+        let reason = format!(
+            "The newest commits of the head branch cannot be copied to this repository: {cause}. \
+             To try again, push other commits, or close and reopen the pull request."
+        );
+        let mut new = old.clone();
+        new.refusal = Some(Refusal { head, reason });
+        if old.is_open() && !view.objects().await?.contains(&old.head()) {
+            // Its first head was refused. It is empty for now, so that it names no missing object.
+            let tips = [old.analysis.base, old.analysis.merge_base];
+            new.analysis = analyze_only(view, tips, new.analysis).await?;
+        }
+        let save = new.save()?.push(sql!("AND revision = $1", old.revision)).build();
+        match self.db().execute(save).await?.changed(0) {
+            0 => Ok(None),
+            _ => Ok(Some(self.reload(old).await?)),
         }
     }
 
@@ -145,23 +195,33 @@ impl Pulls {
         pull: &Pull,
         level: AccessLevel,
     ) -> Result<Option<Repository>, DbError> {
+        self.open_to_author(pull, pull.head_repository, level).await
+    }
+
+    /// Returns a repository if the pull request's author has this access to its code.
+    pub(crate) async fn open_to_author(
+        &self,
+        pull: &Pull,
+        key: RepositoryKey,
+        level: AccessLevel,
+    ) -> Result<Option<Repository>, DbError> {
         let (forge, author) = (&self.state().forge, pull.issue.author_id);
         let found = forge
             .repositories
-            .by_key_as(Subject::Account(author), pull.head_repository);
-        let Some(fork) = found.await? else {
+            .by_key_as(Subject::Account(author), key);
+        let Some(found) = found.await? else {
             return Ok(None);
         };
-        if level == AccessLevel::Read && fork.is_public() {
-            return Ok(Some(fork));
+        if level == AccessLevel::Read && found.is_public() {
+            return Ok(Some(found));
         }
         let author = forge
             .accounts
             .by_id(author, ReadPoint::Linearizable)
             .await?;
         let is_allowed =
-            author.is_some_and(|user| fork.rights_of(&user).level_on(Unit::Code) >= level);
-        Ok(is_allowed.then_some(fork))
+            author.is_some_and(|user| found.rights_of(&user).level_on(Unit::Code) >= level);
+        Ok(is_allowed.then_some(found))
     }
 
     /// Analyzes `tips` and writes the refs. Returns false if they were changed meanwhile.
@@ -204,14 +264,13 @@ impl Pulls {
         let (mut batch, mut changes) = (Batch::new(), Vec::new());
         let source = branches.source.as_ref().map(|(source, _)| source);
         if let Some(source) = source.filter(|_| branches.head != Some(old.head())) {
-            actor = self
-                .pusher(source, &new.head_branch, branches.head)
-                .await
-                .unwrap_or(actor);
+            let pushers = self.pushers(source, &new.head_branch, old.head(), branches.head);
+            let pushers = pushers.await.unwrap_or_default();
+            actor = pushers.last.unwrap_or(actor);
             if branches.head.is_some() {
                 let (is_forced, commits) =
                     self.pushed_commits(repository, old.head(), &new).await?;
-                batch.push(self.add_revision(&new, actor, is_forced));
+                batch.push(self.add_revision(&new, pushers.only, is_forced));
                 let (old, new) = (old.head().to_string(), new.head().to_string());
                 changes.push((
                     actor,
@@ -279,14 +338,15 @@ impl Pulls {
         Ok(read.await?)
     }
 
-    /// Finds in the storage tier's recent events who moved a branch to `tip`, or deleted it. A
-    /// request may notice a push before its event is delivered.
-    async fn pusher(
+    /// Finds in the storage tier's recent events who moved a branch from `old` to `tip`, or deleted
+    /// it. A request may notice a push before its event is delivered.
+    async fn pushers(
         &self,
         repository: &Repository,
         branch: &str,
+        old: ObjectId,
         tip: Option<ObjectId>,
-    ) -> Option<AccountId> {
+    ) -> Option<Pushers> {
         let (storage, slot) = (&self.state().storage, repository.slot());
         let read = |after, limit| async move {
             let query = Query::Events { slot, after, limit };
@@ -295,18 +355,26 @@ impl Pulls {
                 _ => None,
             }
         };
-        let after = read(0, 1).await?.last.saturating_sub(PUSHER_EVENTS.into());
+        let feed = read(0, 1).await?;
+        let after = feed.last.saturating_sub(PUSHER_EVENTS.into());
+        let after = after.max(feed.first_kept.saturating_sub(1));
         let events = read(after, PUSHER_EVENTS).await?.events.into_iter().rev();
-        let mut events = events.filter(|event| event.repository == repository.storage);
-        events.find_map(|event| {
+        let events = events.filter(|event| event.repository == repository.storage);
+        let pushes = events.filter_map(|event| {
             let Kind::Pushed { actor, changes, .. } = event.kind else {
                 return None;
             };
             let change = changes
                 .iter()
                 .find(|change| change.name.as_branch() == Some(branch))?;
-            let actor = i64::try_from(actor.0).ok().filter(|actor| *actor != 0)?;
-            (change.new.map(|target| target.id) == tip).then_some(AccountId(actor))
-        })
+            let actor = i64::try_from(actor.0).ok().filter(|actor| *actor != 0);
+            let new = change.new.map(|target| target.id);
+            Some((actor.map(AccountId), change.old, new))
+        });
+        let mut pushes = pushes.skip_while(|(_, _, new)| *new != tip).peekable();
+        let last = pushes.peek()?.0;
+        let mut own = pushes.take_while(|(actor, _, _)| *actor == last);
+        let only = last.filter(|_| own.any(|(_, before, _)| before == Some(old)));
+        Some(Pushers { last, only })
     }
 }

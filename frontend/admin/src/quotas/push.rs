@@ -10,7 +10,7 @@ use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
 
-use crate::limits::PUSHED_REPOSITORIES;
+use crate::limits::{EXEMPT_PACK_BYTES, PUSHED_REPOSITORIES};
 
 /// The size of a SHA-256 pack without objects. A pack with an object is larger in either format.
 const EMPTY_PACK_BYTES: u64 = 44;
@@ -60,8 +60,9 @@ impl GitQuota {
 #[async_trait]
 impl PushCheck for GitQuota {
     async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
-        // Pull requests must keep following their branches when the owner is over the quota.
-        if push.origin == PushOrigin::Server {
+        // Pull requests keep following small changes when the owner is over the quota.
+        let is_server = push.origin == PushOrigin::Server;
+        if is_server && push.pack_bytes() <= EXEMPT_PACK_BYTES {
             self.note(push.repository.key);
             return Ok(vec![Verdict::Allow; push.updates.len()]);
         }
@@ -73,6 +74,8 @@ impl PushCheck for GitQuota {
         {
             Ok(()) => None,
             Err(QuotaError::Db(error)) => return Err(error.into()),
+            // Every reader of the pull request sees this, so it leaves out the owner's usage.
+            Err(_) if is_server => Some("the git quota of the repository's owner is exceeded".to_owned()),
             Err(exceeded) => Some(exceeded.to_string()),
         };
         self.note(push.repository.key);
