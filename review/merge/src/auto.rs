@@ -128,7 +128,9 @@ impl Merger {
         let pushers: Option<Vec<_>> =
             since.and_then(|since| revisions[..since].iter().map(|it| it.actor).collect());
         let pushers = pushers.ok_or_else(|| {
-            MergeError::cancelled("the new commits cannot be attributed to a user with write access")
+            MergeError::cancelled(
+                "the new commits cannot be attributed to a user with write access",
+            )
         })?;
         let people = self.protection.people(repository, &pushers).await?;
         let may_write = |id| {

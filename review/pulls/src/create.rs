@@ -162,7 +162,12 @@ impl Pulls {
         );
         let (existing, analyzed) = tokio::join!(
             self.db().fetch_all::<u64>(existing),
-            analyze_for(purpose, &base_view, fork, vec![Input::New([base_tip, head_tip])])
+            analyze_for(
+                purpose,
+                &base_view,
+                fork,
+                vec![Input::New([base_tip, head_tip])]
+            )
         );
         let mut analyzed = analyzed?;
         let proposal = Proposal {

@@ -178,7 +178,9 @@ async fn sync_pull(pulls: Pulls, issue: IssueId, actor: Option<AccountId>) -> Jo
     let pull = pulls
         .synchronize(&repository, pull, Depth::All, actor)
         .await?;
-    Ok(Progress::more_if(pull.needs_owners() && pull.refusal.is_none()))
+    Ok(Progress::more_if(
+        pull.needs_owners() && pull.refusal.is_none(),
+    ))
 }
 
 /// Updates some pull requests with one push and one batch.
@@ -212,7 +214,10 @@ async fn sync_base(pulls: Pulls, job: SyncBase) -> JobResult {
     let mut written = write_merges(&pulls, &repository, &view, &mut stale, inputs).await;
     if written.as_ref().is_err_and(PullError::is_refusal) {
         // They follow their base without test merges, for which there may be no quota left.
-        let inputs = stale.iter().map(|pull| Input::Closed(pull.analysis.clone())).collect();
+        let inputs = stale
+            .iter()
+            .map(|pull| Input::Closed(pull.analysis.clone()))
+            .collect();
         written = write_merges(&pulls, &repository, &view, &mut stale, inputs).await;
     }
     if written? {

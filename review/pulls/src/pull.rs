@@ -153,7 +153,9 @@ fn to_json(value: &impl Serialize) -> Result<String, DbError> {
 impl Pull {
     fn new(issue: Issue, mut row: Row) -> Self {
         let refused = row.refused_head.and_then(|head| head.parse().ok());
-        let refusal = refused.zip(row.refusal).map(|(head, reason)| Refusal { head, reason });
+        let refusal = refused
+            .zip(row.refusal)
+            .map(|(head, reason)| Refusal { head, reason });
         if refusal.is_some() && !issue.is_closed {
             row.analysis.mergeability = Mergeability::TooLarge;
         }
@@ -375,7 +377,12 @@ impl Pulls {
     }
 
     /// Returns a statement that appends the current head to the revisions.
-    pub(crate) fn add_revision(&self, pull: &Pull, actor: Option<AccountId>, is_forced: bool) -> Statement {
+    pub(crate) fn add_revision(
+        &self,
+        pull: &Pull,
+        actor: Option<AccountId>,
+        is_forced: bool,
+    ) -> Statement {
         sql!(
             "INSERT INTO pull_revisions \
              (id, repository_id, issue_id, number, head, merge_base, is_forced, actor, created) \

@@ -154,7 +154,10 @@ impl Pulls {
             let tips = [old.analysis.base, old.analysis.merge_base];
             new.analysis = analyze_only(view, tips, new.analysis).await?;
         }
-        let save = new.save()?.push(sql!("AND revision = $1", old.revision)).build();
+        let save = new
+            .save()?
+            .push(sql!("AND revision = $1", old.revision))
+            .build();
         match self.db().execute(save).await?.changed(0) {
             0 => Ok(None),
             _ => Ok(Some(self.reload(old).await?)),
@@ -206,9 +209,7 @@ impl Pulls {
         level: AccessLevel,
     ) -> Result<Option<Repository>, DbError> {
         let (forge, author) = (&self.state().forge, pull.issue.author_id);
-        let found = forge
-            .repositories
-            .by_key_as(Subject::Account(author), key);
+        let found = forge.repositories.by_key_as(Subject::Account(author), key);
         let Some(found) = found.await? else {
             return Ok(None);
         };

@@ -75,7 +75,9 @@ impl PushCheck for GitQuota {
             Ok(()) => None,
             Err(QuotaError::Db(error)) => return Err(error.into()),
             // Every reader of the pull request sees this, so it leaves out the owner's usage.
-            Err(_) if is_server => Some("the git quota of the repository's owner is exceeded".to_owned()),
+            Err(_) if is_server => {
+                Some("the git quota of the repository's owner is exceeded".to_owned())
+            }
             Err(exceeded) => Some(exceeded.to_string()),
         };
         self.note(push.repository.key);

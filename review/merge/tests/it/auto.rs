@@ -38,6 +38,25 @@ async fn it_follows_pushes_of_writers_and_merges_when_the_checks_pass() {
 }
 
 #[tokio::test]
+async fn it_ends_if_the_pushes_cannot_be_attributed() {
+    let world = start().await;
+    let (number, _) = world.propose("a").await;
+    world.merge("bob", number, auto(), 201).await;
+    // No job runs between the pushes, so they become one revision.
+    for user in ["bob", "alice"] {
+        world.commit_here(&[]).await;
+        let url = world.forge.url(user, "alice/project.git");
+        world.git(&["push", "-q", &url, "HEAD:a"]).await;
+    }
+    let head = world.git(&["rev-parse", "HEAD"]).await;
+    world.wait_for_head(number, &head).await;
+    assert_eq!(
+        world.take_reasons().await,
+        ["the new commits cannot be attributed to a user with write access"]
+    );
+}
+
+#[tokio::test]
 async fn without_a_rule_it_waits_for_the_reported_checks() {
     let world = World::start().await;
     let (number, head) = world.propose("a").await;

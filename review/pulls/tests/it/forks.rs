@@ -207,3 +207,50 @@ async fn a_fork_syncs_although_its_parent_has_the_merged_tree() {
     assert_eq!(synced.json()["merge_type"], "merge");
     assert_eq!(h.get("/pulls/1").await["commits"], 2);
 }
+
+async fn make_private(h: &Harness, owner: &str) {
+    let line = format!("PATCH /repos/{owner}/project");
+    send(&h.forge, owner, &line, json!({ "private": true }), 200).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_update_does_not_publish_a_private_base() {
+    let h = Harness::start().await;
+    h.fork("bob").await;
+    make_private(&h, "bob").await;
+    let head = h.commit("topic", &[("a.txt", "a\n")]).await;
+    h.commit("bob:main", &[("b.txt", "classified\n")]).await;
+    let new = json!({ "title": "T", "head": "alice:topic", "base": "main" });
+    send(&h.forge, "bob", "POST /repos/bob/project/pulls", new, 201).await;
+    let refusal = call(
+        &h.forge,
+        "bob",
+        "POST /repos/bob/project/pulls/1/update",
+        403,
+    )
+    .await;
+    assert!(refusal.message().contains("more visible"));
+    assert_eq!(h.tip("alice", "refs/heads/topic").await, Some(head));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn maintainers_update_a_branch_only_while_its_author_may_read_the_base() {
+    let h = Harness::start().await;
+    h.fork("carol").await;
+    h.commit("carol:topic", &[("a.txt", "a\n")]).await;
+    let new = json!({ "title": "T", "head": "carol:topic", "base": "main", "allow_maintainer_edit": true });
+    h.send("carol", "POST /pulls", new, 201).await;
+    make_private(&h, "carol").await;
+    make_private(&h, "alice").await;
+    h.commit("main", &[("b.txt", "classified\n")]).await;
+    let refusal = h.call("bob", "POST /pulls/1/update", 403).await;
+    assert!(refusal.message().contains("may no longer read"));
+    h.send(
+        "alice",
+        "PUT /collaborators/carol",
+        json!({ "permission": "read" }),
+        204,
+    )
+    .await;
+    h.call("bob", "POST /pulls/1/update", 200).await;
+}

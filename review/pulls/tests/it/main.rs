@@ -4,6 +4,7 @@
 
 mod forks;
 mod refs;
+mod refusals;
 mod rest;
 mod reviewers;
 
@@ -12,6 +13,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use domain::Viewer;
+use frontend_admin::AdminModule;
 use frontend_orgs::OrgsModule;
 use platform_testkit::TestForge;
 use platform_testkit::pulls::Project;
@@ -40,7 +42,12 @@ impl Harness {
         let builder = TestForge::builder().modules(move |state| {
             let tracker = Tracker::new(state);
             let pulls = shared.get_or_init(|| Pulls::new(&tracker)).clone();
-            vec![Box::new(OrgsModule), Box::new(tracker), Box::new(pulls)]
+            vec![
+                Box::new(AdminModule::new(state)),
+                Box::new(OrgsModule),
+                Box::new(tracker),
+                Box::new(pulls),
+            ]
         });
         let project = Project::create(builder.start().await).await;
         let pulls = service.get().unwrap().clone();

@@ -247,3 +247,30 @@ async fn a_deleted_base_leaves_the_pull_request_open_for_another() {
         .await;
     assert_eq!(h.tip("alice", "refs/pull/1/merge").await, None);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revision_names_its_pusher_only_if_nobody_else_pushed() {
+    let (h, _) = Harness::with_pull().await;
+    let alice = h.viewer("alice").await.account();
+    for (first, expected) in [("alice", alice), ("bob", None)] {
+        // A closed pull request takes both pushes at once when it is reopened.
+        h.send("bob", "PATCH /pulls/1", json!({ "state": "closed" }), 201)
+            .await;
+        for user in [first, "alice"] {
+            h.commit_here(&[]).await;
+            let url = h.forge.url(user, "alice/project.git");
+            h.git(&["push", "-q", &url, "HEAD:topic"]).await;
+        }
+        h.send("bob", "PATCH /pulls/1", json!({ "state": "open" }), 201)
+            .await;
+        let (pull, newest) = (
+            h.stored(1).await,
+            Slice {
+                limit: 1,
+                offset: 0,
+            },
+        );
+        let revisions = h.pulls.revisions(&pull, newest).await.unwrap();
+        assert_eq!(revisions.items[0].actor, expected);
+    }
+}
