@@ -1,6 +1,6 @@
 //! The conversion of fields and query parameters that several routes share.
 
-use domain::permissions::may_see_account;
+use domain::permissions::{AccessLevel, Rights, may_see_account, privileged_user};
 use domain::{AccountId, Repository, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::time::parse_rfc3339;
@@ -147,7 +147,16 @@ impl<N, S> Context<N, S> {
     }
 }
 
-/// Finds a user whom the viewer may see, or who is listed among the repository's assignees anyway.
+/// Returns whether the viewer owns the repository or was granted access. Only they may learn who can
+/// be assigned, which reveals concealed members and private accounts.
+pub(crate) fn is_insider(viewer: &Viewer, repo: &Repository) -> bool {
+    privileged_user(viewer).is_some_and(|user| {
+        repo.grant.rights_of(user.id).level() > AccessLevel::None
+            || repo.rights_of(user).contains(Rights::OWN)
+    })
+}
+
+/// Finds a user whom the viewer may see, or for an insider one who can be assigned in the repository.
 pub(crate) async fn find_user(
     tracker: &Tracker,
     viewer: &Viewer,
@@ -164,7 +173,7 @@ pub(crate) async fn find_user(
         return Ok(None);
     };
     let mut is_known = may_see_account(viewer, &(&user).into());
-    if let Some(repo) = repo {
+    if let Some(repo) = repo.filter(|repo| is_insider(viewer, repo)) {
         for kind in Kind::ALL {
             is_known = is_known || tracker.is_assignable(repo, kind, user.id).await?;
         }

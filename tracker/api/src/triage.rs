@@ -2,6 +2,7 @@
 
 use axum::Json;
 use axum::extract::Path;
+use domain::permissions::Reason;
 use domain::{AccountId, Action};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
@@ -10,12 +11,12 @@ use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tracker_core::limits::PINS;
-use tracker_core::{Issue, IssueEdit, Kind, LabelId, SetEdit, authorize, models};
+use tracker_core::{Issue, IssueEdit, Kind, LabelId, SetEdit, TrackerError, authorize, models};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Context, Created, Target, created};
-use crate::input::{LabelKey, due_date, find_user};
+use crate::input::{LabelKey, due_date, find_user, is_insider};
 use crate::routing::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -186,12 +187,16 @@ async fn remove_assignees(
         .await
 }
 
-/// Checks whether a user can be assigned to an issue.
+/// Checks whether a user can be assigned to an issue. You must have been granted access.
 #[utoipa::path(
     get, path = "/repos/{owner}/{repo}/issues/{index}/assignees/{user}", operation_id = "issueCheckAssignee",
     responses((status = 204)),
 )]
 async fn check_assignee(cx: Target<Read>, Path((.., name)): Last<String>) -> ApiResult<StatusCode> {
+    cx.viewer.user().ok_or(TrackerError::SignIn)?;
+    if !is_insider(&cx.viewer, &cx.repo) {
+        return Err(ApiError::forbidden(Reason::NotPermitted));
+    }
     let user = find_user(&cx.tracker, &cx.viewer, Some(&cx.repo), &name).await?;
     let user = user.ok_or_else(ApiError::not_found)?;
     let is_assignable = cx

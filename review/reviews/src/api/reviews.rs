@@ -204,6 +204,9 @@ pub(super) async fn submit(
     Body(options): Body<SubmitPullReviewOptions, REQUEST_BYTES>,
 ) -> Result<Json<PullReview>, ApiError> {
     let review = context.review().await?;
+    if context.viewer.account() != Some(review.author_id) {
+        return Err(crate::ReviewError::FORBIDDEN.into());
+    }
     if review.verdict.is_some() {
         return Err(ApiError::invalid("this review is already submitted"));
     }

@@ -146,3 +146,26 @@ async fn issues_outlive_their_author_and_follow_their_repository() {
         )
         .await;
 }
+
+#[tokio::test]
+async fn only_those_with_access_learn_of_private_accounts_that_can_be_assigned() {
+    let mut script = start().await;
+    script.forge.account("admin", true).await;
+    script
+        .run(
+            r#"
+        admin PATCH /admin/users/carol {"visibility":"private"} => 200
+        bob POST ~/issues {"title":"Crash"} => 201
+        - GET ~/issues/1/assignees/carol => 401
+        bob GET ~/issues/1/assignees/carol => 403
+        bob GET ~/issues/1/assignees/nobody => 403
+        - GET ~/issues?created_by=carol => 404 does not exist
+        bob GET ~/issues?assigned_by=carol => 404 does not exist
+        bob PATCH ~/issues/1 {"assignees":["carol"]} => 422 does not exist
+        alice GET ~/issues/1/assignees/carol => 204
+        alice PATCH ~/issues/1 {"assignees":["carol"]} => 201
+        alice GET ~/issues?assigned_by=carol => 200 /number=1
+    "#,
+        )
+        .await;
+}

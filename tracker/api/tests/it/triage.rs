@@ -74,8 +74,8 @@ async fn writers_assign_set_due_dates_and_pin() {
         carol POST ~/issues/1/assignees {"assignees":["carol","Alice"]} => 201 {"assignees":[{"login":"alice"},{"login":"carol"}]}
         carol DELETE ~/issues/1/assignees {"assignees":["alice"]} => 200 {"assignee":{"login":"carol"}}
         alice PATCH ~/issues/1 {"assignees":[]} => 201 {"assignee":null}
-        - GET ~/issues/1/assignees/carol => 204
-        - GET ~/issues/1/assignees/nobody => 404
+        carol GET ~/issues/1/assignees/carol => 204
+        carol GET ~/issues/1/assignees/nobody => 404
         alice POST ~/issues/1/deadline {"due_date":"2030-01-31T00:00:00Z"} => 201 {"due_date":"2030-01-31T23:59:59Z"}
         alice PATCH ~/issues/1 {"title":"First","due_date":null} => 201 {"due_date":"2030-01-31T23:59:59Z"}
         alice PATCH ~/issues/1 {"unset_due_date":true} => 201 {"due_date":null}
