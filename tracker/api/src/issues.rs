@@ -130,7 +130,7 @@ async fn edit(
         body: body.body,
         content_version: body.content_version,
         state: input::state(&body.state)?,
-        close_reason: body.state_reason.unwrap_or_default(),
+        close_reason: body.state_reason,
         git_ref: body.git_ref,
         milestone: body.milestone.map(milestone_id),
         ..IssueEdit::default()

@@ -102,6 +102,12 @@ pub(crate) fn authorize_account(
     Ok(viewer.user().ok_or(TrackerError::SignIn)?.id)
 }
 
+/// Returns whether the viewer may know the teams of the repository's owner.
+pub(crate) fn sees_teams(viewer: &Viewer, repository: &Repository) -> bool {
+    let user = domain::permissions::privileged_user(viewer);
+    user.is_some_and(|user| repository.rights_of(user).contains(Rights::MEMBER))
+}
+
 pub(crate) fn is_writer(viewer: &Viewer, repository: &Repository, kind: Kind) -> bool {
     authorize(viewer, repository, kind, Action::Write).is_ok()
 }

@@ -7,6 +7,7 @@ use std::fmt::Display;
 
 use bytes::Bytes;
 use domain::limits::DELETE_BATCH;
+use domain::quotas::{QuotaKind, UsageSource};
 use domain::{AccountId, DbError, Repository, Viewer};
 use futures_util::Stream;
 use platform_blobs::{BlobError, Blobs, Expected, Reference, StagedBlob, WriteOptions};
@@ -21,6 +22,12 @@ use crate::{Attachment, AttachmentId, Issue, Kind, Post, Tracker, TrackerError, 
 
 /// The kind of the blob references that attachments hold.
 const REFERENCE_KIND: &str = "issue_attachment";
+
+/// Attachments count towards the package quota of their uploader, so readers cannot use up an owner's.
+pub(crate) const USAGE: UsageSource = UsageSource {
+    kind: QuotaKind::Packages,
+    rows: "SELECT uploader_id AS owner_id, size FROM issue_attachments",
+};
 
 pub(crate) const SELECT: &str = "SELECT id, uuid, name, size, downloads, created, repository_id, issue_id, \
      post_id, uploader_id, domain, sha256 FROM issue_attachments WHERE";
@@ -51,6 +58,13 @@ pub(crate) fn attach_uploads(
         sql!(update, issue.id, post, issue.repository_id, account),
         uuids,
     )
+}
+
+/// Formats random bits as a version 4 UUID.
+fn format_uuid(bits: u128) -> String {
+    let hex = format!("{bits:032x}");
+    let [a, b, c, d, e] = [0..8, 8..12, 13..16, 17..20, 20..32].map(|range| &hex[range]);
+    format!("{a}-{b}-4{c}-8{d}-{e}")
 }
 
 pub(crate) fn is_uuid(text: &str) -> bool {
@@ -97,6 +111,11 @@ impl Tracker {
         self.require_unblocked(viewer, repository, kind, author)
             .await?;
         let name = file_name(name)?;
+        let account = self.accounts([uploader]).await?.get(uploader);
+        let quotas = &self.state.forge.quotas;
+        quotas
+            .check(&account, USAGE.kind, size.unwrap_or(1))
+            .await?;
         let domain = self.state.dedup_domain(&repository.owner.name);
         let options = WriteOptions {
             max_size: ATTACHMENT_BYTES,
@@ -107,17 +126,12 @@ impl Tracker {
             ..Expected::default()
         };
         let staged = Box::pin(self.state.forge.blobs.put(&options, &expected, content)).await?;
-        let hex = format!("{:032x}", self.state.runtime.random.id128());
+        quotas
+            .charge(&account, USAGE.kind, staged.blob.size)
+            .await?;
         let attachment = Attachment {
             id: AttachmentId(self.db.new_id()),
-            uuid: format!(
-                "{}-{}-4{}-8{}-{}",
-                &hex[..8],
-                &hex[8..12],
-                &hex[13..16],
-                &hex[17..20],
-                &hex[20..]
-            ),
+            uuid: format_uuid(self.state.runtime.random.id128()),
             name: name.to_owned(),
             size: staged.blob.size,
             downloads: 0,

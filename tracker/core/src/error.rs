@@ -67,6 +67,9 @@ pub enum TrackerError {
     /// A file could not be stored or read.
     #[error(transparent)]
     Blob(BlobError),
+    /// The uploader has no storage left.
+    #[error(transparent)]
+    Quota(#[from] domain::quotas::QuotaError),
     /// The database failed.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -103,6 +106,7 @@ impl TrackerError {
             Self::Search(_) | Self::Task(_) => Failure::Internal,
             Self::View(error) => error.failure(),
             Self::Blob(error) => error.failure(),
+            Self::Quota(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }

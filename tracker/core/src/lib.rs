@@ -100,6 +100,7 @@ pub struct Tracker {
 impl Tracker {
     /// Creates the module.
     pub fn new(state: &Arc<AppState>) -> Self {
+        state.forge.quotas.add_source(attachments::USAGE);
         Self {
             state: Arc::clone(state),
             db: state.forge.db.clone(),

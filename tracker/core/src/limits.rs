@@ -20,7 +20,7 @@ pub const LABELS_PER_ISSUE: usize = 100;
 pub const ASSIGNEES: usize = 10;
 /// The most pinned issues of a repository, and the most pinned pull requests.
 pub const PINS: usize = 3;
-/// The most relations that an issue has to others of one kind.
+/// The most relations of one kind that are added to an issue. Those added to the others do not count.
 pub const RELATIONS: usize = 200;
 /// The most versions of a text that are kept besides the original.
 pub const VERSIONS: u64 = 100;

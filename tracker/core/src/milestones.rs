@@ -1,26 +1,47 @@
 //! Milestones.
 
-use domain::{Action, DbError, Page, Repository, Slice, Viewer};
+use domain::{Action, DbError, Page, Repository, RepositoryKey, Slice, Viewer};
 use platform_db::{Batch, Guard, Statement, sql};
 
-use crate::access::authorize_any;
+use crate::access::{authorize, authorize_any};
 use crate::cleanup::CleanUp;
 use crate::error::Result;
 use crate::limits::{MILESTONE_DESCRIPTION_CHARS, ROWS_PER_QUERY, TITLE_CHARS};
 use crate::query::{concat, fetch_in};
 use crate::{
-    Milestone, MilestoneEdit, MilestoneFilter, MilestoneId, State, Tracker, TrackerError, input,
+    Kind, Milestone, MilestoneEdit, MilestoneFilter, MilestoneId, State, Tracker, TrackerError,
+    input,
 };
 
 const SELECT: &str = "SELECT m.id, m.title, m.description, m.due, m.closed, m.created, m.updated, \
      (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 0) AS open_count, \
-     (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 1) AS closed_count \
+     (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 1) AS closed_count, \
+     (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 0 AND i.is_pull = 1) AS open_pulls, \
+     (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 1 AND i.is_pull = 1) AS closed_pulls \
      FROM milestones m WHERE";
 
 impl Milestone {
     /// Returns its state.
     pub fn state(&self) -> State {
         State::of(self.closed.is_some())
+    }
+
+    /// Limits its counts to one kind.
+    pub(crate) fn counting_only(mut self, kind: Kind) -> Self {
+        let (open, closed) = (self.open_pulls, self.closed_pulls);
+        (self.open_count, self.closed_count) = match kind {
+            Kind::Pull => (open, closed),
+            Kind::Issue => (self.open_count - open, self.closed_count - closed),
+        };
+        self
+    }
+
+    /// Limits its counts to what the viewer may read.
+    fn seen_by(self, viewer: &Viewer, repository: &Repository) -> Self {
+        match Kind::ALL.map(|kind| authorize(viewer, repository, kind, Action::Read).is_ok()) {
+            [true, true] => self,
+            [_, reads_pulls] => self.counting_only(Kind::of(reads_pulls)),
+        }
     }
 }
 
@@ -53,6 +74,10 @@ impl Tracker {
         let Page { items: ids, total } = self.db.fetch_page::<MilestoneId>(query, slice).await?;
         let mut items = self.milestones_by_ids(&ids).await?;
         items.sort_by_key(|milestone| ids.iter().position(|id| *id == milestone.id));
+        let items = items
+            .into_iter()
+            .map(|it| it.seen_by(viewer, repository))
+            .collect();
         Ok(Page { items, total })
     }
 
@@ -76,6 +101,7 @@ impl Tracker {
         found
             .into_iter()
             .max_by_key(|it| it.id.0 == id)
+            .map(|it| it.seen_by(viewer, repository))
             .ok_or(TrackerError::NotFound)
     }
 
@@ -90,6 +116,22 @@ impl Tracker {
         .await
     }
 
+    /// Returns those of some repositories in which somebody may read only issues or only pull requests.
+    /// There, the milestone of an issue counts only its own kind, because any reader may be shown it.
+    pub(crate) async fn with_partial_readers(
+        &self,
+        repositories: &[RepositoryKey],
+    ) -> Result<Vec<RepositoryKey>, DbError> {
+        let [issues, pulls] = Kind::ALL.map(|kind| kind.unit().bit());
+        let both = issues | pulls;
+        let select = format!(
+            "SELECT r.id FROM repositories r WHERE ((r.disabled_units & {both}) <> 0 OR EXISTS (\
+             SELECT 1 FROM access a WHERE a.owner_id = r.owner_id AND a.repository_id IN (0, r.id) \
+             AND (a.rights & {both}) IN ({issues}, {pulls}))) AND r.id"
+        );
+        fetch_in(&self.db, [&select, ""], repositories, ROWS_PER_QUERY).await
+    }
+
     /// Creates a milestone.
     pub async fn create_milestone(
         &self,
@@ -102,13 +144,9 @@ impl Tracker {
         let id = MilestoneId(self.db.new_id());
         let insert = "INSERT INTO milestones (id, repository_id, title, title_key, description, created, updated) \
              VALUES ($1, $2, '', '', '', $3, $3)";
-        self.save_milestone(
-            sql!(insert, id, repository.key, self.db.now()).into(),
-            repository,
-            id,
-            edit,
-        )
-        .await
+        let batch = sql!(insert, id, repository.key, self.db.now()).into();
+        let saved = self.save_milestone(batch, repository, id, edit).await?;
+        Ok(saved.seen_by(viewer, repository))
     }
 
     /// Edits a milestone.
@@ -120,8 +158,10 @@ impl Tracker {
         edit: MilestoneEdit,
     ) -> Result<Milestone> {
         authorize_any(viewer, repository, Action::Write)?;
-        self.save_milestone(Batch::new(), repository, id, edit)
-            .await
+        let saved = self
+            .save_milestone(Batch::new(), repository, id, edit)
+            .await?;
+        Ok(saved.seen_by(viewer, repository))
     }
 
     async fn save_milestone(

@@ -14,6 +14,10 @@ const CYCLE: &str = "WITH RECURSIVE blockers (id) AS (SELECT CAST($1 AS BIGINT) 
      SELECT x.other_id FROM issue_relations x JOIN blockers b ON x.issue_id = b.id \
      WHERE x.relation = 'blocked_by') SELECT id FROM blockers WHERE id = $2";
 
+/// `is_own` marks the row of the issue whose writer added the relation. Only those count towards its limit.
+const INSERT: &str = "INSERT INTO issue_relations (issue_id, relation, other_id, created, is_own) \
+     VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING";
+
 impl Relation {
     /// Returns the same relation as the other issue sees it.
     #[must_use]
@@ -33,8 +37,8 @@ fn readable_others(viewer: &Viewer, issue: &Issue, relation: Relation) -> Statem
 }
 
 impl Tracker {
-    /// Adds or removes a relation. The viewer must be able to read both issues, and to write the blocked
-    /// one, or the first of two related ones. Adding it twice is refused.
+    /// Adds or removes a relation. The viewer must be able to write the blocked issue, or the first of two
+    /// related ones, and to comment on the other. Adding it twice is refused.
     pub async fn relate(
         &self,
         viewer: &Viewer,
@@ -58,7 +62,7 @@ impl Tracker {
                     "an issue cannot have a relation to itself",
                 ));
             }
-            self.require_unblocked(viewer, other_repository, other.kind(), other.author_id)
+            self.authorize_comment(viewer, other_repository, other)
                 .await?;
         }
         if is_added && relation == Relation::BlockedBy {
@@ -72,22 +76,16 @@ impl Tracker {
             (issue, relation, other.id),
             (other, relation.inverse(), issue.id),
         ] {
+            let is_own = from.id == issue.id;
             let change = if is_added {
-                let rows = sql!(
-                    "issue_relations WHERE issue_id = $1 AND relation = $2",
-                    from.id,
-                    relation
-                );
-                let guard = batch.push(has_room(rows, RELATIONS));
-                refusals.push((
-                    guard,
-                    format!("an issue has at most {RELATIONS} relations of one kind"),
-                ));
-                let insert = "INSERT INTO issue_relations (issue_id, relation, other_id, created) \
-                     VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
-                let guard = batch.push(
-                    sql!(insert, from.id, relation, to, self.db.now()).guarded(Guard::Rows(1)),
-                );
+                let rows = "issue_relations WHERE issue_id = $1 AND relation = $2 AND is_own = 1";
+                if is_own {
+                    let guard = batch.push(has_room(sql!(rows, from.id, relation), RELATIONS));
+                    let message = format!("an issue has at most {RELATIONS} relations of one kind");
+                    refusals.push((guard, message));
+                }
+                let insert = sql!(INSERT, from.id, relation, to, self.db.now(), is_own);
+                let guard = batch.push(insert.guarded(Guard::Rows(1)));
                 refusals.push((guard, "these issues already have this relation".to_owned()));
                 batch.push(sql!("SELECT id FROM issues WHERE id = $1", to).guarded(Guard::Rows(1)));
                 Change::RelationAdded {

@@ -141,6 +141,7 @@ CREATE TABLE issue_relations (
     issue_id BIGINT NOT NULL,
     relation TEXT NOT NULL,
     other_id BIGINT NOT NULL,
+    is_own BIGINT NOT NULL,
     created BIGINT NOT NULL,
     PRIMARY KEY (issue_id, relation, other_id)
 );
@@ -169,6 +170,7 @@ CREATE TABLE issue_attachments (
     CONSTRAINT issue_attachments_uuid UNIQUE (uuid)
 );
 CREATE INDEX issue_attachments_post ON issue_attachments (post_id, uploader_id);
+CREATE INDEX issue_attachments_uploader ON issue_attachments (uploader_id, size);
 CREATE INDEX issue_attachments_issue ON issue_attachments (issue_id, created);
 CREATE INDEX issue_attachments_repository ON issue_attachments (repository_id, id);
 CREATE TABLE issue_revisions (

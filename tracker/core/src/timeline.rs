@@ -7,7 +7,7 @@ use domain::{AccountId, Action, DbError, Page, Repository, Slice, TeamId, Unit, 
 use platform_db::{Statement, sql};
 use runtime::Timestamp;
 
-use crate::access::{readable_condition, readable_unit, select_repositories};
+use crate::access::{readable_condition, readable_unit, sees_teams, select_repositories};
 use crate::error::Result;
 use crate::limits::IDS_PER_QUERY;
 use crate::query::{concat, distinct, fetch_in};
@@ -58,7 +58,7 @@ impl Tracker {
             )
         });
         let rows = rows.collect();
-        let mut items = Box::pin(self.load_entries(repository, rows)).await?;
+        let mut items = Box::pin(self.load_entries(viewer, repository, rows)).await?;
         Box::pin(self.load_sources(viewer, &mut items)).await?;
         Ok(Page { items, total })
     }
@@ -83,6 +83,7 @@ impl Tracker {
 
     async fn load_entries(
         &self,
+        viewer: &Viewer,
         repository: &Repository,
         rows: Vec<(EntryId, AccountId, Timestamp, Change)>,
     ) -> Result<Vec<TimelineEntry>, DbError> {
@@ -101,7 +102,8 @@ impl Tracker {
             .await?;
         let mut comments: HashMap<_, _> =
             comments.into_iter().map(|it| (it.comment.id, it)).collect();
-        let teams = distinct(rows.iter().filter_map(|row| row.3.team()));
+        let mut teams = distinct(rows.iter().filter_map(|row| row.3.team()));
+        teams.retain(|_| sees_teams(viewer, repository));
         let select = ["SELECT id, organization_id, name FROM teams WHERE id", ""];
         let teams: Vec<(TeamId, AccountId, String)> =
             fetch_in(&self.db, select, &teams, IDS_PER_QUERY).await?;

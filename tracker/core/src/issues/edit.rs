@@ -137,9 +137,21 @@ impl Editor<'_> {
             .claim_uploads(self.batch, self.actor, post, &edit.uploads)
             .await?;
         match edit.state.filter(|state| *state != self.issue.state()) {
-            Some(State::Closed) => self.close(viewer, edit.close_reason).await,
+            Some(State::Closed) => {
+                self.close(viewer, edit.close_reason.unwrap_or_default())
+                    .await
+            }
             Some(State::Open) => self.reopen().await,
-            None => Ok(()),
+            None => {
+                let reason = edit
+                    .close_reason
+                    .filter(|_| self.issue.is_closed && !self.issue.is_pull);
+                if reason.is_some() && reason != self.issue.close_reason {
+                    self.set("close_reason", reason);
+                    self.set("updated", self.tracker.db.now());
+                }
+                Ok(())
+            }
         }
     }
 

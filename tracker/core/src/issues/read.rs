@@ -137,6 +137,9 @@ impl Tracker {
         let mut accounts: Vec<AccountId> = assignees.iter().map(|(_, account)| *account).collect();
         accounts.extend(issues.iter().map(|(_, issue)| issue.author_id));
         let accounts = self.accounts(accounts).await?;
+        let planned = issues.iter().filter(|it| it.1.milestone_id.is_some());
+        let planned = distinct(planned.map(|it| it.1.repository_id));
+        let partial = self.with_partial_readers(&planned).await?;
         let details = issues.into_iter().map(|(repository, issue)| {
             let assigned = assignees.iter().filter(|(id, _)| *id == issue.id);
             IssueDetails {
@@ -149,7 +152,10 @@ impl Tracker {
                 milestone: milestones
                     .iter()
                     .find(|it| Some(it.id) == issue.milestone_id)
-                    .cloned(),
+                    .map(|it| match partial.contains(&issue.repository_id) {
+                        true => it.clone().counting_only(issue.kind()),
+                        false => it.clone(),
+                    }),
                 attachments: attachments.remove(&issue.id.0).unwrap_or_default(),
                 issue,
             }

@@ -147,6 +147,14 @@ async fn commit_references(
     .await
 }
 
+impl Issue {
+    /// Returns whether a keyword in a repository can close it. Elsewhere, an outsider's text would act
+    /// with the rights of whoever merges or pushes it.
+    pub(super) fn is_closable_from(&self, repository: RepositoryKey) -> bool {
+        !self.is_pull && self.repository_id == repository
+    }
+}
+
 impl Tracker {
     /// Returns an account as a viewer, and a repository with its grant, if both still exist.
     async fn act_as(
@@ -221,7 +229,7 @@ impl Tracker {
             };
             let change = Change::Referenced {
                 source: source.clone(),
-                closes: closes && !target.is_pull,
+                closes: closes && target.is_closable_from(repository.key),
             };
             let mut batch = Batch::new();
             self.add_reference(&mut batch, viewer, owner, target, change)
@@ -229,7 +237,7 @@ impl Tracker {
             if !batch.is_empty() {
                 self.db.execute(batch).await?;
             }
-            if closes && is_default {
+            if closes && is_default && target.is_closable_from(repository.key) {
                 self.close_by_keyword(viewer, owner, target, source).await?;
             }
         }
@@ -252,6 +260,9 @@ impl Tracker {
             .await?
             .into_values()
         {
+            if !target.is_closable_from(pull.repository_id) {
+                continue;
+            }
             let source = Source::Issue {
                 issue: pull.id,
                 comment: None,
@@ -277,8 +288,7 @@ impl Tracker {
             reason: CloseReason::Completed,
             source: Some(source),
         };
-        if target.is_pull
-            || target.is_closed
+        if target.is_closed
             || self.has_reference(target, &change).await?
             || self.open_blockers(viewer, target).await? > 0
         {

@@ -1,12 +1,11 @@
 //! Records the mentions and references of a text that is saved.
 
-use domain::permissions::Rights;
 use domain::{AccountId, DbError, Repository, Viewer};
 use platform_db::{Batch, sql};
 
 use super::parse::{Word, linked_uploads};
 use super::resolve::addresses;
-use crate::access::is_reader;
+use crate::access::{is_reader, sees_teams};
 use crate::attachments::attach_uploads;
 use crate::limits::{ATTACHMENTS, MENTIONED_ACCOUNTS, MENTIONS, REFERENCES};
 use crate::query::{concat, distinct, exists, is_in};
@@ -22,8 +21,7 @@ pub(super) fn mentioned_names<'a>(
     words: &'a [Word],
     limit: usize,
 ) -> [Vec<&'a str>; 2] {
-    let is_member = domain::permissions::privileged_user(viewer)
-        .is_some_and(|user| repository.rights_of(user).contains(Rights::MEMBER));
+    let is_member = sees_teams(viewer, repository);
     let mut names = [Vec::new(), Vec::new()];
     for word in words {
         let (index, name) = match word {
@@ -103,7 +101,10 @@ impl Tracker {
                     issue: issue.id,
                     comment: post.comment_id(),
                 };
-                let closes = closes && issue.is_pull && post.comment.is_none() && !target.is_pull;
+                let closes = closes
+                    && issue.is_pull
+                    && post.comment.is_none()
+                    && target.is_closable_from(issue.repository_id);
                 self.add_reference(
                     batch,
                     viewer,

@@ -251,8 +251,8 @@ pub struct IssueEdit {
     pub content_version: Option<u64>,
     /// Closes or reopens it.
     pub state: Option<State>,
-    /// The reason, if `state` closes it.
-    pub close_reason: CloseReason,
+    /// The reason, if `state` closes it or it is a closed issue.
+    pub close_reason: Option<CloseReason>,
     /// The branch or tag that it concerns.
     pub git_ref: Option<String>,
     /// The UUIDs of unattached uploads to attach to the body.
@@ -371,7 +371,8 @@ pub struct TimelineEntry {
     pub comment: Option<CommentDetails>,
     /// The assignee or the requested reviewer.
     pub account: Option<Owner>,
-    /// The name of the team whose review was requested, unless it was deleted.
+    /// The name of the team whose review was requested, if it exists and the viewer is a member of its
+    /// organisation.
     pub team: Option<String>,
     /// The issue that refers to this one, closed it, or is related to it.
     pub source_issue: Option<IssueDetails>,

@@ -74,6 +74,8 @@ pub struct Milestone {
     pub open_count: u64,
     /// The number of its closed issues and pull requests.
     pub closed_count: u64,
+    pub(crate) open_pulls: u64,
+    pub(crate) closed_pulls: u64,
     /// When it was created.
     pub created: Timestamp,
     /// When it was last edited.

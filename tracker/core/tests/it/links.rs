@@ -82,28 +82,21 @@ async fn references_and_relations_are_shown_only_to_readers_of_their_source() {
 }
 
 #[tokio::test]
-async fn a_private_pull_request_closes_an_issue_once_and_stays_hidden() {
+async fn a_pull_request_closes_an_issue_once_and_only_in_its_own_repository() {
     let world = World::start().await;
     let public = world.client("alice", "public").await;
     let private = world.client("alice", "private").await;
     let (bob, tracker) = (world.client("bob", "public").await, &world.tracker);
     let target = bob.open("target", "").await;
-    let pull = private.open_pull("fix", "Fixes alice/public#1").await;
-    tracker
-        .close_referenced(&pull, pull.author_id)
-        .await
-        .unwrap();
-    assert!(matches!(
-        public.changes(&target).await.last(),
-        Some(Change::Closed {
-            source: Some(_),
-            ..
-        })
-    ));
-    assert!(matches!(
-        bob.changes(&target).await[..],
-        [Change::Closed { source: None, .. }]
-    ));
+    let foreign = private.open_pull("fix", "Fixes alice/public#1").await;
+    let pull = public.open_pull("fix", "Fixes alice/public#1").await;
+    for (pull, is_closed) in [(&foreign, false), (&pull, true)] {
+        tracker
+            .close_referenced(pull, pull.author_id)
+            .await
+            .unwrap();
+        assert_eq!(bob.get(1).await.is_closed, is_closed);
+    }
     bob.set_state(&target, State::Open).await.unwrap();
     tracker
         .close_referenced(&pull, pull.author_id)
@@ -226,15 +219,9 @@ async fn pushed_commits_refer_to_issues_and_close_them_on_the_default_branch() {
         html[0].0.contains(&format!("/alice/public/commit/{id}")) && !html[1].0.contains("<a ")
     );
 
-    // Bob may refer to the issue from his private repository, but not close it.
-    send(
-        &world.forge,
-        "bob",
-        "POST /user/repos",
-        json!({"name": "own", "private": true}),
-        201,
-    )
-    .await;
+    // A commit in another repository refers to the issue, but does not close it.
+    let own = json!({"name": "own", "private": true});
+    send(&world.forge, "bob", "POST /user/repos", own, 201).await;
     push(
         &world,
         "bob",
@@ -255,4 +242,6 @@ async fn pushed_commits_refer_to_issues_and_close_them_on_the_default_branch() {
         2
     );
     assert_eq!(alice.changes(&second).await.len(), 1);
+    push(&world, "alice", "alice/private.git", "main", "Own", 5).await;
+    assert!(!alice.get(2).await.is_closed);
 }

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+mod access;
 mod concurrency;
 mod links;
 mod lists;
@@ -23,6 +24,7 @@ use tracker_core::{
     TrackerError,
 };
 
+const QUOTA_BYTES: u64 = 1 << 20;
 const ALL: Slice = Slice {
     limit: 100,
     offset: 0,
@@ -55,7 +57,9 @@ impl World {
             *slot.lock().unwrap() = Some(tracker.clone());
             vec![Box::new(tracker), Box::new(OrgsModule::new(state))]
         });
-        let forge = builder.start().await;
+        let forge = builder
+            .start_with(|config| config.quotas.packages_bytes = Some(QUOTA_BYTES))
+            .await;
         for name in ["alice", "bob", "carol"] {
             forge.user(name).await;
         }

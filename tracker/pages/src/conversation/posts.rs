@@ -109,7 +109,7 @@ pub(crate) async fn comment(_: CurrentUser, page: Conversation, mut body: Multip
     if state.is_some() {
         let edit = IssueEdit {
             state,
-            close_reason: input.close.unwrap_or_default(),
+            close_reason: input.close,
             ..IssueEdit::default()
         };
         if let Err(error) = Box::pin(tracker.edit_issue(viewer, repo, issue, edit)).await {

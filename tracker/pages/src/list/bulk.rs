@@ -77,7 +77,7 @@ pub(crate) async fn apply(
     let removal = bulk.unlabel.map(|id| SetEdit::Remove(vec![id]));
     let edit = IssueEdit {
         state: bulk.state.or(bulk.close.map(|_| State::Closed)),
-        close_reason: bulk.close.unwrap_or_default(),
+        close_reason: bulk.close,
         labels: bulk.label.map(|id| SetEdit::Add(vec![id])).or(removal),
         assignees: bulk.assign.map(|id| SetEdit::Add(vec![id])),
         milestone: bulk.milestone.map(Some),
