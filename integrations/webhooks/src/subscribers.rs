@@ -14,7 +14,7 @@ use tracker_core::IssueChanged;
 use crate::WebhooksModule;
 use crate::delivery::Cause;
 use crate::error::HookError;
-use crate::hook::Hook;
+use crate::hook::{Hook, ScopeKind};
 use crate::payload::{Context, EventType, Payload, issue_event, ref_events, repository_deleted};
 
 type JobResult = Result<Progress, JobError>;
@@ -185,7 +185,8 @@ async fn on_deletion(webhooks: WebhooksModule, event: RepositoryDeleted) -> JobR
     let mut hooks = webhooks
         .active_hooks(sql!(row, event.repository, event.owner))
         .await?;
-    hooks.retain(|hook| hook.wants(EventType::Repository));
+    // The repository's own hooks may already be purged, so they never get the event.
+    hooks.retain(|hook| hook.scope != ScopeKind::Repository && hook.wants(EventType::Repository));
     let occurrence = format!("{} {}", event.repository, event.time.millis());
     for hook in hooks {
         let base = webhooks.base_url(&hook);

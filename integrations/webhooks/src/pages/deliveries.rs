@@ -117,7 +117,10 @@ fn row(visitor: &Visitor, context: &Context, hook: &Hook, delivery: &Delivery) -
                     @if delivery.attempts > 0 { span { (delivery.millis) " ms" } }
                     @if delivery.attempts > 1 { span { (plural(delivery.attempts.into(), "attempt", "attempts")) } }
                     @if let Some(time) = delivery.next_attempt.filter(|_| delivery.attempts > 0) {
-                        span { "next attempt " (relative_time(visitor, time)) }
+                        @match time.since(visitor.now()).as_secs() {
+                            seconds @ 0..60 => span { "next attempt in " (seconds + 1) " s" },
+                            _ => span { "next attempt " (relative_time(visitor, time)) },
+                        }
                     }
                 }
             }

@@ -15,7 +15,7 @@ use crate::change::HookEdit;
 use crate::context::Context;
 use crate::error::HookError;
 use crate::filter::CHOICES;
-use crate::hook::{Format, Hook};
+use crate::hook::{Format, Hook, Scope};
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -207,7 +207,9 @@ async fn page(
         ("form", "application/x-www-form-urlencoded"),
     ];
     let url = Field::input("url", "url", "Payload URL").placeholder("https://ci.example.org/hook");
-    let events = CHOICES.map(|(name, label, text)| match text {
+    let applies = |name| name != "repository" || !matches!(context.scope, Scope::Repository(_));
+    let events = CHOICES.into_iter().filter(|(name, ..)| applies(*name));
+    let events = events.map(|(name, label, text)| match text {
         "" => Choice::new(name, label),
         text => Choice::new(name, label).description(text),
     });
