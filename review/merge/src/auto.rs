@@ -1,5 +1,8 @@
 //! Auto-merge: the job that looks at a pending merge after its pull request changed.
 
+use std::collections::BTreeSet;
+
+use domain::limits::STATUS_CONTEXTS_PER_COMMIT;
 use domain::{Repository, RepositoryKey};
 use platform_db::{Batch, Slice, sql};
 use platform_jobs::{Job, JobError, Progress};
@@ -9,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::error::Result;
 use crate::intent::busy_if_guarded;
 use crate::limits::{PULLS_PER_QUERY, RECHECK_INTERVAL};
-use crate::pending::Pending;
+use crate::merge::Candidate;
+use crate::pending::{Pending, from_json, to_json};
 use crate::{MergeError, MergeRequest, Merger, Outcome};
 
 /// Merges a pull request whose auto-merge is due, or ends a pending merge that no longer applies.
@@ -69,17 +73,29 @@ impl Merger {
         row: &Pending,
         job: &ResumeMerge,
     ) -> Result<Progress> {
-        let pull = self.candidate(repository, row.number).await?.pull;
+        let Candidate { pull, rule, .. } = self.candidate(repository, row.number).await?;
         row.require_same(&pull)?;
         let mut batch = Batch::new();
         let head = pull.head().to_string();
         let has_moved = head != row.head;
+        let mut contexts: BTreeSet<String> = from_json(&row.contexts)?;
         if row.is_queued() {
             row.wake_queue(self.db(), &mut batch)?;
         } else if has_moved {
             self.require_trusted_pushes(repository, &pull, row).await?;
-            let update = "UPDATE pending_merges SET id = $1, head = $2";
-            batch.push(row.only(sql!(update, self.db().new_id(), head)));
+            contexts.extend(self.reported(row).await?);
+            let contexts = Vec::from_iter(
+                contexts
+                    .into_iter()
+                    .take(STATUS_CONTEXTS_PER_COMMIT as usize),
+            );
+            let update = "UPDATE pending_merges SET id = $1, head = $2, contexts = $3";
+            batch.push(row.only(sql!(update, self.db().new_id(), head, to_json(&contexts)?)));
+        } else if !rule.is_some_and(|rule| rule.enable_status_check)
+            && !contexts.is_subset(&self.reported(row).await?)
+        {
+            // A new head has no statuses at first, which does not mean that it passed.
+            job.enqueue_after(self.db(), &mut batch, RECHECK_INTERVAL)?;
         } else {
             let (viewer, repository) = self.act_for(row).await?;
             let request = MergeRequest {
@@ -97,6 +113,20 @@ impl Merger {
         }
         self.db().execute(batch).await.map_err(busy_if_guarded)?;
         Ok(Progress::more_if(has_moved))
+    }
+
+    /// Returns the contexts of the statuses of the head that the row names.
+    async fn reported(&self, row: &Pending) -> Result<BTreeSet<String>> {
+        let Ok(head) = row.head.parse() else {
+            return Ok(BTreeSet::new());
+        };
+        let statuses = self
+            .state()
+            .forge
+            .statuses
+            .latest(row.repository_id, &head)
+            .await?;
+        Ok(statuses.into_iter().map(|status| status.context).collect())
     }
 
     /// Acts as the user who asked for a pending merge, who must still have write access.

@@ -4,8 +4,11 @@ use domain::repositories::MergeMethod;
 use domain::{Repository, User};
 use frontend_core::new_commit::{now, signature};
 use git_id::{ObjectId, RefName};
-use git_pack::{Commit, DraftPack, ReadError, Signature};
-use git_services::{ConflictStyle, Integrated, Integration, MergeStyle, Services};
+use git_pack::{Commit, DraftPack, Objects, ReadError, Signature};
+use git_services::{
+    ChangeError, ConflictStyle, Integrated, Integration, MergeStyle, MergedTree, Services,
+    merge_commits, merge_trees,
+};
 use git_store::{CommitWriteError, View};
 use review_pulls::Pull;
 use serde::{Deserialize, Serialize};
@@ -131,6 +134,16 @@ impl Recipe {
             let draft = services.draft();
             let integration = recipe.integration(services, base, head)?;
             Ok(match services.integrate(&draft, &integration) {
+                // A rebase leaves out merge commits, and with them whatever they changed.
+                Ok(Integrated::Done(tip))
+                    if matches!(
+                        recipe.method,
+                        MergeMethod::Rebase | MergeMethod::RebaseMerge
+                    ) && merged_tree(services, base, head)?
+                        != Some(tree(draft.objects(), tip)?) =>
+                {
+                    Err(MergeError::RebaseDiffers)
+                }
                 Ok(Integrated::Done(tip)) => Ok((tip, draft.pack(&[tip], services.cancel)?)),
                 Ok(Integrated::UpToDate) => Err(MergeError::NothingToMerge),
                 Ok(Integrated::NotFastForward) => Err(MergeError::NotFastForward),
@@ -242,6 +255,54 @@ fn squash_body(title: &str, custom: Option<&str>, commits: &[Commit]) -> String 
 fn co_author(line: &str) -> Option<&str> {
     let (key, person) = line.split_at_checked(CO_AUTHOR.len())?;
     key.eq_ignore_ascii_case(CO_AUTHOR).then(|| person.trim())
+}
+
+/// Returns the tree of a commit.
+pub(crate) fn tree(objects: &Objects, id: ObjectId) -> Result<ObjectId, ReadError> {
+    let missing = ReadError::Missing { id, referrer: None };
+    Ok(objects.commit(&id)?.ok_or(missing)?.tree)
+}
+
+/// Returns the tree of a merge, unless it has conflicts or cannot be made.
+fn clean_tree(merged: Result<MergedTree, ChangeError>) -> Result<Option<ObjectId>, ReadError> {
+    match merged {
+        Ok(merged) => Ok(merged.is_clean().then_some(merged.tree)),
+        Err(ChangeError::Read(error)) => Err(error),
+        Err(_) => Ok(None),
+    }
+}
+
+fn merged_tree(
+    services: &dyn Services,
+    base: ObjectId,
+    head: ObjectId,
+) -> Result<Option<ObjectId>, ReadError> {
+    clean_tree(merge_commits(
+        &services.draft(),
+        &base,
+        &head,
+        &LABELS,
+        services.cancel(),
+    ))
+}
+
+/// Returns whether a merge changes what the diff from `start` to `head` shows. That can be false
+/// only with several merge bases, of which the diff uses one and the merge all.
+pub(crate) fn merges_as_shown(
+    services: &dyn Services,
+    [start, base, head]: [ObjectId; 3],
+) -> Result<bool, ReadError> {
+    if services.merge_bases(&base, &head)?.len() < 2 {
+        return Ok(true);
+    }
+    let (objects, draft) = (services.objects(), services.draft());
+    let (start, ours, theirs) = (
+        tree(objects, start)?,
+        tree(objects, base)?,
+        tree(objects, head)?,
+    );
+    let shown = merge_trees(&draft, &start, &ours, &theirs, &LABELS, services.cancel());
+    Ok(clean_tree(shown)? == merged_tree(services, base, head)?)
 }
 
 /// Returns the commit of a branch.

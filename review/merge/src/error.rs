@@ -44,6 +44,8 @@ pub enum MergeError {
     NothingToMerge,
     #[error("the base branch has commits that the head lacks; update the branch to fast-forward")]
     NotFastForward,
+    #[error("a rebase would give other files than the pull request shows; merge or squash it")]
+    RebaseDiffers,
     #[error("the base branch no longer has the changes of the pull request")]
     NothingToRevert,
     #[error("the pull request is already in the merge queue or set to merge automatically")]

@@ -34,6 +34,8 @@ pub(crate) struct Pending {
     pub(crate) head: String,
     pub(crate) method: MergeMethod,
     options: String,
+    /// The contexts of the statuses that earlier heads had, as a JSON list.
+    pub(crate) contexts: String,
     sequence: u64,
     created: Timestamp,
     group_commit: Option<String>,
@@ -42,7 +44,7 @@ pub(crate) struct Pending {
 }
 
 const SELECT: &str = "SELECT repository_id, number, id, actor_id, branch, head, method, options, \
-    sequence, created, group_commit, group_parent, group_built FROM pending_merges";
+    contexts, sequence, created, group_commit, group_parent, group_built FROM pending_merges";
 
 const IN_QUEUE: &str = "WHERE repository_id = $1 AND branch = $2 AND sequence > 0";
 
@@ -75,6 +77,7 @@ impl Pending {
             head: pull.head().to_string(),
             method,
             options: to_json(&options)?,
+            contexts: "[]".to_owned(),
             sequence: 0,
             created: db.now(),
             group_commit: None,

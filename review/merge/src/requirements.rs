@@ -9,6 +9,7 @@ use review_protection::{BranchRule, BranchSettings, Person, Violations};
 use review_pulls::{Mergeability, Pull};
 use tracker_core::Kind;
 
+use crate::commit::merges_as_shown;
 use crate::error::Result;
 use crate::limits::LISTED_NAMES;
 use crate::merge::{Candidate, authorize};
@@ -159,13 +160,21 @@ impl Merger {
             self.review_items(repository, pull, rule),
         )?;
         items.extend(commit_items(rule, &violations, method));
+        let commits = [pull.analysis.merge_base, range.0, range.1];
+        let is_as_shown = view
+            .run(move |services| merges_as_shown(services, commits))
+            .await?;
+        if !is_as_shown {
+            let message = "The merge would differ from the changes shown; update the branch.";
+            items.push(RequirementKind::UpToDate.unmet(message));
+        }
         if rule.enable_merge_queue {
             let message = format!(
                 "Pull requests reach {} through its merge queue.",
                 pull.base_branch
             );
             items.push(RequirementKind::Queue.unmet(message));
-        } else if rule.block_on_outdated_branch {
+        } else if rule.block_on_outdated_branch && is_as_shown {
             let behind = pull.analysis.behind as u64;
             let problem = (behind > 0).then(|| {
                 format!(
@@ -257,7 +266,7 @@ fn state_items(pull: &Pull) -> Vec<Requirement> {
         () if pull.merge.is_some() => Some("The pull request is merged."),
         () if !pull.is_open() => Some("The pull request is closed."),
         () if !pull.has_base_branch => Some("The base branch was deleted; choose another one."),
-        () => None,
+        () => pull.refusal.as_ref().map(|it| it.reason.as_str()),
     };
     if let Some(message) = ended {
         return vec![RequirementKind::Open.unmet(message)];

@@ -2,15 +2,13 @@
 
 use domain::{Repository, Viewer};
 use frontend_core::new_commit::{NewCommit, now, signature};
-use git_id::ObjectId;
-use git_pack::ReadError;
 use git_services::merge_trees;
 use git_store::{CommitWriteError, PushOrigin};
 use review_pulls::{NewPull, Pull};
 use tracker_core::NewIssue;
 use tracker_core::limits::TITLE_CHARS;
 
-use crate::commit::{LABELS, tip};
+use crate::commit::{LABELS, tip, tree};
 use crate::error::Result;
 use crate::limits::ATTEMPTS;
 use crate::merge::authorize;
@@ -48,10 +46,7 @@ impl Merger {
             self.state()
                 .writer_for(viewer.clone(), repository.clone(), PushOrigin::Client);
         let write = writer.write(move |context| {
-            let tree = |id: ObjectId| {
-                let missing = ReadError::Missing { id, referrer: None };
-                Ok::<_, ReadError>(context.draft.objects().commit(&id)?.ok_or(missing)?.tree)
-            };
+            let tree = |id| tree(context.draft.objects(), id);
             commit.create(context, |current| {
                 let (draft, cancel) = (context.draft, context.services.cancel);
                 let merged = merge_trees(

@@ -13,8 +13,9 @@ pub(crate) const SCHEMA: Schema = Schema {
     migrations: &[("merge intents and pending merges", TABLES)],
 };
 
-/// `intent` and `options` are JSON. `sequence` orders a merge queue, and is 0 for auto-merge. The
-/// `id` of a pending merge changes with every update, and guards the next one.
+/// `intent`, `options` and `contexts` are JSON. `sequence` orders a merge queue, and is 0 for
+/// auto-merge. The `id` of a pending merge changes with every update, and guards
+/// the next one.
 const TABLES: &str = "
 CREATE TABLE merge_intents (
     repository_id BIGINT NOT NULL,
@@ -33,6 +34,7 @@ CREATE TABLE pending_merges (
     head TEXT NOT NULL,
     method TEXT NOT NULL,
     options TEXT NOT NULL,
+    contexts TEXT NOT NULL DEFAULT '[]',
     sequence BIGINT NOT NULL,
     created BIGINT NOT NULL,
     group_commit TEXT,

@@ -60,8 +60,13 @@ async fn it_ends_if_the_pushes_cannot_be_attributed() {
 async fn without_a_rule_it_waits_for_the_reported_checks() {
     let world = World::start().await;
     let (number, head) = world.propose("a").await;
-    world.report(&head, "pending").await;
+    world.report(&head, "failure").await;
     world.merge("bob", number, auto(), 201).await;
+    let head = world.commit("a", &[("a", "untested")]).await;
+    world.wait_for_head(number, &head).await;
+    assert!(!world.is_merged(number).await);
+    world.report(&head, "pending").await;
+    assert!(!world.is_merged(number).await);
     world.report(&head, "success").await;
     assert!(world.is_merged(number).await);
     let (number, _) = world.propose("b").await;

@@ -239,3 +239,39 @@ async fn simultaneous_requests_merge_each_pull_request_once() {
         assert!(log.contains(pull["merge_commit_sha"].as_str().unwrap()));
     }
 }
+
+#[tokio::test]
+async fn a_rebase_cannot_bring_back_what_a_merge_commit_removed() {
+    let world = World::start().await;
+    let (number, shown) = world.propose("a").await;
+    let hidden = world.commit_here(&[("hidden", "unreviewed")]).await;
+    let tree = format!("{shown}^{{tree}}");
+    let head = world
+        .git(&[
+            "commit-tree",
+            &tree,
+            "-p",
+            &hidden,
+            "-p",
+            &shown,
+            "-m",
+            "merge",
+        ])
+        .await;
+    world.git(&["checkout", "-q", &head]).await;
+    world.push("a").await;
+    for style in ["rebase", "rebase-merge"] {
+        let refusal = world
+            .merge("bob", number, json!({"do": style}), 409)
+            .await
+            .text();
+        assert!(refusal.contains("other files"), "{refusal}");
+    }
+    world
+        .merge("bob", number, json!({"do": "squash"}), 200)
+        .await;
+    assert_eq!(
+        world.log("%T", 1).await,
+        world.git(&["rev-parse", &tree]).await
+    );
+}
