@@ -174,7 +174,12 @@ async fn bad_input_is_refused_by_name() {
             )
             .await;
     }
+}
 
+#[tokio::test]
+async fn credentials_in_the_url_become_the_authorization_header() {
+    let world = World::start().await;
+    let hook = world.hook(HOOKS, "/", json!({})).await;
     let url = world.sink.url.replace("//", "//ci:p%40ss@");
     let edited = world
         .api(
