@@ -21,7 +21,10 @@ pub fn delta_v(impulse: f64, wet: f64, dry: f64) -> f64 {
 `;
 
 /** The pages of issues, pull requests and their settings. */
-const IS_NEW = /^\/(notifications|issues|pulls|alice\/rocket\/(issues|pulls|labels|milestones?|queue|branches|settings))\b/;
+const IS_NEW = /^\/(notifications|issues|pulls|alice\/rocket\/(issues|pulls|labels|milestones?|queue|settings$|settings\/(branches|tags|pulls|hooks)))\b/;
+
+/** Pages of a kind that another issue or pull request has too. */
+const REPEATS = /\/(issues\/[23]\/posts|pulls\/3\/(files|commits))/;
 
 /** Reloads a page until it shows a text that a background job brings. */
 async function eventually(person, text) {
@@ -105,7 +108,8 @@ test('an issue is fixed by a reviewed pull request', NEEDS_BROWSER, async (t) =>
     await alice.field('Request changes').check();
     await alice.submit('Submit review', { Summary: 'Nearly there.' });
     await alice.sees('Nearly there.');
-    await inspect(alice, '/alice/rocket/pulls/2', 'blocked-', (route) => route.startsWith('/alice/rocket/pulls/2'));
+    await inspect(alice, '/alice/rocket/pulls/2', 'blocked-', () => false);
+    await inspect(alice, '/alice/rocket/pulls/2/files', 'blocked-', () => false);
     await bob.page.reload();
     await bob.submit('Apply suggestion');
     await bob.sees('wants to merge 2 commits');
@@ -143,7 +147,7 @@ test('an issue is fixed by a reviewed pull request', NEEDS_BROWSER, async (t) =>
     await repo('POST', `/statuses/${head.sha}`, { context: 'ci/test', state: 'success' });
     await repo('POST', '/pulls/3/merge?sudo=alice', { do: 'squash' });
     await repo('POST', '/tag_protections', { name_pattern: 'v*', whitelist_usernames: ['alice'] });
-    const kinds = await inspect(alice, '/alice/rocket/issues/1', '', (route) => IS_NEW.test(route));
+    const kinds = await inspect(alice, '/alice/rocket/issues/1', '', (route) => IS_NEW.test(route) && !REPEATS.test(route));
     for (const kind of ['pulls-2-files', 'pulls-3-checks', 'queue-main', 'settings-branches-id', 'settings-pulls']) {
       assert.ok(kinds.has(`alice-rocket-${kind}`), `no link leads to ${kind}`);
     }

@@ -1,4 +1,4 @@
-//! What other modules reuse of this one: revisions, signatures and patches.
+//! What other modules reuse of this one: revisions, signatures and diffs.
 
 use axum::response::Response;
 use domain::{DbError, Viewer};
@@ -10,10 +10,7 @@ use git_pack::{Objects, ReadError};
 use git_store::View;
 
 use crate::api::{Accounts, Verification};
-use crate::content::{
-    CommitPatch, Expected, PatchFormat, Revision, TreeNode, format_diff, read_decoded_commit,
-};
-use crate::limits::MAX_PATCH_BYTES;
+use crate::content::{CommitPatch, Expected, Revision, TreeNode, format_diff, read_decoded_commit};
 use crate::pages::{CodePage, patch_response};
 
 /// Resolves a branch, tag or other revision to a commit, as git does.
@@ -66,27 +63,6 @@ impl CodePage {
             };
             Ok(format_diff(services, Some(&old.id), &new.id)?
                 .map_or(CommitPatch::TooLarge, CommitPatch::Text))
-        });
-        patch_response(read.await?)
-    }
-
-    /// Responds with commits, oldest first, as a mailbox for `git am`. Merge commits are left out.
-    pub async fn patch_text(&self, commits: Vec<ObjectId>) -> Result<Response, PageError> {
-        let read = self.view.run(move |services| {
-            let mut mailbox = Vec::new();
-            for id in &commits {
-                if (services.objects.commit(id)?).is_some_and(|commit| commit.parents.len() > 1) {
-                    continue;
-                }
-                match CommitPatch::read(services, id, PatchFormat::Mail)? {
-                    CommitPatch::Text(mail) => mailbox.extend(mail),
-                    other => return Ok(other),
-                }
-                if mailbox.len() > MAX_PATCH_BYTES {
-                    return Ok(CommitPatch::TooLarge);
-                }
-            }
-            Ok(CommitPatch::Text(mailbox))
         });
         patch_response(read.await?)
     }

@@ -12,7 +12,7 @@ use frontend_ui::redirect::redirect;
 use frontend_ui::visitor::CurrentUser;
 use http::StatusCode;
 use maud::{Markup, html};
-use review_merge::{MergeOptions, MergeRequest, RequirementKind, Requirements};
+use review_merge::{MergeOptions, MergeRequest, Requirements};
 use serde::Deserialize;
 
 use crate::conversation;
@@ -114,11 +114,8 @@ pub(crate) async fn render(
             repo.merge_settings.has(MergeOption::DeleteBranch),
         ),
     };
-    let (is_ready, has_queue) = (
-        requirements.is_ready(),
-        requirements.lacks(RequirementKind::Queue),
-    );
-    let (label, confirm) = labels(method, is_ready, has_queue);
+    let is_ready = requirements.is_ready();
+    let (label, confirm) = labels(method, requirements);
     let has_message = !matches!(method, MergeMethod::Rebase | MergeMethod::FastForward);
     let mut form = Form::post(visitor, page.url("/merge#merge"))
         .hidden("method", method.as_str())
@@ -129,7 +126,9 @@ pub(crate) async fn render(
         )
         .field_if(
             has_message,
-            Field::textarea("message", "Commit message").value(message),
+            Field::textarea("message", "Commit message")
+                .value(message)
+                .rows(6),
         )
         .field_if(
             may_delete,
@@ -140,7 +139,10 @@ pub(crate) async fn render(
                 .primary()
                 .value("when_ready", (!is_ready).to_string()),
         );
-    if requirements.may_override && (!is_ready || has_queue) {
+    if is_ready && frame.statuses.iter().any(|it| !it.state.has_passed()) {
+        form = form.button(Button::submit("Merge when checks pass").value("when_ready", "true"));
+    }
+    if requirements.may_override {
         form = form.button(
             Button::submit("Bypass the rules and merge now")
                 .danger()
@@ -159,11 +161,14 @@ pub(crate) async fn render(
 }
 
 /// Returns the labels of the button that opens the form, and of the one that submits it.
-fn labels(method: MergeMethod, is_ready: bool, has_queue: bool) -> (&'static str, &'static str) {
-    match (is_ready, has_queue) {
+fn labels(method: MergeMethod, requirements: &Requirements) -> (&'static str, &'static str) {
+    match (requirements.is_ready(), requirements.uses_queue()) {
         (true, false) if method == MergeMethod::Merge => ("Merge pull request", "Confirm merge"),
         (true, false) => (method.label(), "Confirm merge"),
         (true, true) => ("Add to the merge queue", "Confirm and queue"),
+        (false, _) if requirements.may_override => {
+            ("Merge when ready, or bypass", "Enable auto-merge")
+        }
         (false, _) => ("Merge when ready", "Enable auto-merge"),
     }
 }

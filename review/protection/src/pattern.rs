@@ -151,5 +151,8 @@ mod tests {
         for text in ["", "a[", "{a", "[z-a]", "a\nb", "/(/"] {
             assert!(tag(text).is_err(), "{text}");
         }
+        let nested = |depth: usize| "{a,b".repeat(depth) + &"}".repeat(depth);
+        assert!(branch(&nested(50)).unwrap().matches("bba"));
+        assert!(Pattern::context(&nested(90)).is_err());
     }
 }

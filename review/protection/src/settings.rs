@@ -120,7 +120,7 @@ settings! {
         block_on_official_review_requests: bool = false,
         /// Whether the head must contain the base branch.
         block_on_outdated_branch: bool = false,
-        /// Whether approvals are dismissed when the changes change.
+        /// Whether approvals are dismissed when a push alters the diff.
         dismiss_stale_approvals: bool = false,
         /// Whether approvals of earlier changes do not count.
         ignore_stale_approvals: bool = false,

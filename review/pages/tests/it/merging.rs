@@ -144,3 +144,24 @@ async fn conflicts_are_listed_and_a_deleted_fork_stays_readable() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_merge_can_wait_for_checks_that_no_rule_requires() {
+    let project = start().await;
+    let (head, _, bob) = with_topic(&project).await;
+    let report = async |state: &str| {
+        let line = format!("POST /statuses/{head}");
+        project
+            .send("bob", &line, json!({ "state": state }), 201)
+            .await;
+        project.forge.run_jobs().await;
+        bob.page(PULL).await
+    };
+    assert_has(&bob.page(PULL).await, &["!Merge when checks pass"]);
+    assert_has(&report("pending").await, &["Merge when checks pass"]);
+    let page = bob
+        .follow(&merge(&bob, &[("when_ready", "true")]).await)
+        .await;
+    assert_has(&page, &["Auto-merge is enabled"]);
+    assert_has(&report("success").await, &["was merged"]);
+}

@@ -42,7 +42,7 @@ const FORM: &[Item] = &[
         People("approvals_whitelist_username", "approvals_whitelist_teams"),
     ]),
     Switch("require_code_owner_approval", "Require approval by code owners", "As the file CODEOWNERS of the base branch names them.", &[]),
-    Switch("dismiss_stale_approvals", "Dismiss approvals when the changes change", "", &[]),
+    Switch("dismiss_stale_approvals", "Dismiss approvals when a push alters the diff", "", &[]),
     Switch("ignore_stale_approvals", "Do not count approvals of earlier changes", "They stay visible and are not dismissed.", &[]),
     Switch("block_on_rejected_reviews", "Block merging while changes are requested", "", &[]),
     Switch("block_on_official_review_requests", "Block merging while requested reviews are pending", "", &[]),
