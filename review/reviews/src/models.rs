@@ -72,6 +72,8 @@ pub struct PullReviewComment {
     in_reply_to_id: Option<i64>,
     /// The text that it suggests for its lines.
     suggestion: Option<String>,
+    /// A hash of `body`, to send when its suggestion is applied.
+    version: String,
     /// The commit that applied the suggestion.
     applied_commit_id: Option<String>,
 }
@@ -179,6 +181,7 @@ impl Reviews {
                 suggestion: Suggestion::parse(&comment.body)
                     .filter(|_| is_new)
                     .map(|it| it.text),
+                version: comment.version(),
                 applied_commit_id: comment.applied_commit.clone(),
             };
             models.extend(

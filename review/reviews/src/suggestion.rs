@@ -131,6 +131,32 @@ fn rewrite(content: &[u8], replacements: &[Replacement]) -> Option<Vec<u8>> {
     Some([byte_order_mark, &text].concat())
 }
 
+/// Finds the wanted comments, each once, and checks their versions.
+fn choose<'a>(
+    threads: &'a [Thread],
+    wanted: &[(CommentId, Option<String>)],
+) -> Result<Vec<(&'a Thread, &'a ReviewComment)>> {
+    let mut chosen = BTreeMap::new();
+    for (id, version) in wanted {
+        let find =
+            |thread: &'a Thread| Some((thread, thread.comments.iter().find(|it| it.id == *id)?));
+        let (thread, comment) = threads
+            .iter()
+            .find_map(find)
+            .ok_or(ReviewError::NOT_FOUND)?;
+        if version
+            .as_ref()
+            .is_some_and(|seen| *seen != comment.version())
+        {
+            return Err(ReviewError::Conflict(
+                "the suggestion was edited meanwhile; read it again",
+            ));
+        }
+        chosen.insert(*id, (thread, comment));
+    }
+    Ok(chosen.into_values().collect())
+}
+
 /// Collects the replacements of each file, in order.
 fn plan(chosen: &[(&Thread, &ReviewComment)]) -> Result<BTreeMap<String, Vec<Replacement>>> {
     let mut files: BTreeMap<String, Vec<Replacement>> = BTreeMap::new();
@@ -170,13 +196,14 @@ fn plan(chosen: &[(&Thread, &ReviewComment)]) -> Result<BTreeMap<String, Vec<Rep
 
 impl Reviews {
     /// Applies the suggestions of comments as one commit on the head branch, and resolves their
-    /// threads. Returns the commit. An empty message gets a default.
+    /// threads. Returns the commit. An empty message gets a default. A comment that comes with a
+    /// [version](ReviewComment::version) must still have it.
     pub async fn apply_suggestions(
         &self,
         viewer: &Viewer,
         repository: &Repository,
         pull: &Pull,
-        ids: &[CommentId],
+        wanted: &[(CommentId, Option<String>)],
         message: &str,
     ) -> Result<ObjectId> {
         let actor = self.participant(viewer, repository, pull).await?;
@@ -188,26 +215,18 @@ impl Reviews {
         if !pull.is_open() {
             return Err(ReviewError::Conflict("the pull request is closed"));
         }
+        let ids: &Vec<CommentId> = &wanted.iter().map(|(id, _)| *id).collect();
         if ids.is_empty() || ids.len() > SUGGESTIONS_PER_COMMIT {
             return Err(ReviewError::invalid(
                 "comments",
                 format!("`comments`: choose 1 to {SUGGESTIONS_PER_COMMIT} suggestions"),
             ));
         }
-        let threads = self.load_threads(pull, Some(actor), Some(ids)).await?;
+        let threads = self
+            .load_threads(pull, Some(actor), Some(ids.as_slice()))
+            .await?;
         let threads = self.locate(repository, threads, Span::of(pull)).await?;
-        let all = threads
-            .iter()
-            .flat_map(|thread| thread.comments.iter().map(move |it| (thread, it)));
-        let chosen: Vec<_> = all
-            .filter(|(_, comment)| ids.contains(&comment.id))
-            .collect();
-        if !ids
-            .iter()
-            .all(|id| chosen.iter().any(|(_, comment)| comment.id == *id))
-        {
-            return Err(ReviewError::NOT_FOUND);
-        }
+        let chosen = choose(&threads, wanted)?;
         let edits = self
             .file_edits(repository, Span::of(pull), plan(&chosen)?)
             .await?;

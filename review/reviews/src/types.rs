@@ -7,6 +7,7 @@ use platform_jobs::Event;
 use review_pulls::Pull;
 use runtime::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize};
+use sha2::{Digest, Sha256};
 use tracker_core::{IssueId, Verdict};
 
 id_type! {
@@ -195,6 +196,11 @@ pub struct ReviewComment {
 }
 
 impl ReviewComment {
+    /// Returns a hash of its text, by which a request names the text that its sender saw.
+    pub fn version(&self) -> String {
+        format!("{:x}", Sha256::digest(&self.body))
+    }
+
     /// Returns the id of its element on a page.
     pub fn anchor(&self) -> String {
         format!("issuecomment-{}", self.id)

@@ -91,8 +91,9 @@ pub(super) async fn change(
 
 #[derive(Debug, Deserialize)]
 pub(super) struct SuggestionsForm {
+    /// Each is a comment's id, a colon, and the version that the page showed.
     #[serde(default)]
-    comment: Vec<i64>,
+    comment: Vec<String>,
     #[serde(default)]
     message: String,
     back: String,
@@ -104,7 +105,12 @@ pub(super) async fn apply_suggestions(
     page: PullPage,
     CsrfForm(form): CsrfForm<SuggestionsForm, FORM_BYTES>,
 ) -> Result<Redirect, PageError> {
-    let ids: Vec<_> = form.comment.into_iter().map(CommentId).collect();
+    let parse = |choice: &String| {
+        let (id, version) = choice.split_once(':')?;
+        Some((CommentId(id.parse().ok()?), Some(version.to_owned())))
+    };
+    let ids: Option<Vec<_>> = form.comment.iter().map(parse).collect();
+    let ids = ids.ok_or_else(PageError::not_found)?;
     let applied = page.reviews().apply_suggestions(
         page.viewer(),
         page.repo(),

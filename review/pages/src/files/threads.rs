@@ -269,10 +269,11 @@ impl<'a> ThreadView<'a> {
                 @if let Some(commit) = &comment.applied_commit {
                     p.small { (Link::new("Applied", format!("/{}/commit/{commit}", self.page.repo().full_name())).icon(icons::LuCheck)) }
                 } @else if self.may_commit && is_applicable(thread, comment) {
+                    @let choice = format!("{}:{}", comment.id, comment.version());
                     div.row {
-                        (self.form("/files/suggestions").inline(Button::submit("Apply suggestion").small().value("comment", comment.id.to_string())))
+                        (self.form("/files/suggestions").inline(Button::submit("Apply suggestion").small().value("comment", &choice)))
                         @if self.has_batch {
-                            label.row.small { input type="checkbox" form="review-batch" name="comment" value=(comment.id); "Add to batch" }
+                            label.row.small { input type="checkbox" form="review-batch" name="comment" value=(choice); "Add to batch" }
                         }
                     }
                 }

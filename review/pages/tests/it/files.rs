@@ -242,15 +242,33 @@ async fn a_suggestion_is_shown_as_a_diff_and_applied_with_one_button() {
     let carol = Browser::sign_in(&project.forge, "carol").await;
     assert!(!carol.page(FILES).await.contains("Apply suggestion"));
 
-    let id = project.get("/pulls/1/comments").await[0]["id"].to_string();
-    for expected in [
-        &["Committed", "Outdated", "Applied"][..],
-        &["already applied"],
+    let shown = async || {
+        let html = alice.page(FILES).await;
+        let (_, rest) = html.split_once("name=\"comment\" value=\"").unwrap();
+        rest.split('"').next().unwrap().to_owned()
+    };
+    let old = shown().await;
+    let edit = format!("PATCH /pulls/comments/{}", old.split(':').next().unwrap());
+    project
+        .send(
+            "bob",
+            &edit,
+            json!({"body": "```suggestion
+other
+```"}),
+            200,
+        )
+        .await;
+    let new = shown().await;
+    for (id, expected) in [
+        (&old, &["edited meanwhile", "Apply suggestion"][..]),
+        (&new, &["Committed", "Outdated", "Applied"]),
+        (&new, &["already applied"]),
     ] {
         let applied = alice
             .post(
                 &url("/suggestions"),
-                &[("comment", &id), ("back", "//other.example")],
+                &[("comment", id.as_str()), ("back", "//other.example")],
             )
             .await;
         assert_eq!(applied.header("location"), Some(PULL));

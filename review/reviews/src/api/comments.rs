@@ -46,6 +46,8 @@ pub(super) struct CreatePullReviewCommentReplyOptions {
 pub(super) struct ApplySuggestionsOptions {
     /// The ids of their comments.
     comments: Vec<i64>,
+    /// The `version` of each of these comments, in order. If one was edited since, nothing is applied.
+    versions: Option<Vec<String>>,
     /// The commit message.
     message: Option<String>,
 }
@@ -360,7 +362,7 @@ pub(super) async fn unresolve(context: Context) -> Result<StatusCode, ApiError> 
     operation_id = "repoApplyPullSuggestions",
     params(("index" = i64, Path, description = "The number of the pull request")),
     request_body = ApplySuggestionsOptions,
-    responses((status = 201, body = AppliedSuggestions), (status = 409, description = "Outdated or overlapping")),
+    responses((status = 201, body = AppliedSuggestions), (status = 409, description = "Outdated, edited or overlapping")),
 )]
 pub(super) async fn apply_suggestions(
     context: Context,
@@ -373,7 +375,21 @@ pub(super) async fn apply_suggestions(
         pull,
         ..
     } = &context;
-    let ids: Vec<_> = options.comments.into_iter().map(CommentId).collect();
+    if options
+        .versions
+        .as_ref()
+        .is_some_and(|it| it.len() != options.comments.len())
+    {
+        return Err(ApiError::invalid(
+            "`versions` needs one entry for each of `comments`",
+        ));
+    }
+    let mut versions = options.versions.into_iter().flatten();
+    let ids: Vec<_> = options
+        .comments
+        .into_iter()
+        .map(|id| (CommentId(id), versions.next()))
+        .collect();
     let commit = reviews
         .apply_suggestions(
             viewer,

@@ -129,3 +129,30 @@ async fn a_maintainer_commits_to_a_fork_only_if_that_is_allowed() {
         "alice Fix b"
     );
 }
+
+#[tokio::test]
+async fn a_suggestion_that_was_edited_after_it_was_read_is_refused() {
+    let h = Harness::start().await;
+    let id = h.suggest("a.txt", [10, 10], "harmless\n").await;
+    let comment = format!("/pulls/comments/{id}");
+    let seen = h.get(&comment).await["version"].clone();
+    let edit = json!({"body": "```suggestion\nother\n```"});
+    let edited = h
+        .send("alice", &format!("PATCH {comment}"), edit, 200)
+        .await
+        .json();
+    for (versions, status) in [
+        (json!([seen]), 409),
+        (json!([]), 422),
+        (json!([edited["version"]]), 201),
+    ] {
+        h.send(
+            "bob",
+            APPLY,
+            json!({"comments": [id], "versions": versions}),
+            status,
+        )
+        .await;
+    }
+    assert_eq!(h.file("topic", "a.txt").await, lines(&[(10, "other")]));
+}
