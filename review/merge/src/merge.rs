@@ -122,6 +122,9 @@ impl Merger {
         let mut turn = None;
         for _ in 0..ATTEMPTS {
             let candidate = self.candidate(repository, number).await?;
+            if let Some(source) = source {
+                source.require_same(&candidate.pull)?;
+            }
             // Later attempts must not take a head that was pushed in the meantime.
             let head = candidate.pull.head();
             if *request.head.get_or_insert(head) != head {

@@ -219,12 +219,12 @@ async fn several_merge_bases_cannot_hide_a_change() {
     world.push("main").await;
     // Each head drops one side. The diff hides that if it starts at the other.
     let mut hidden = 0;
-    for (branch, kept, dropped) in [("a", &one, &two), ("b", &two, &one)] {
+    for (branch, kept) in [("a", &one), ("b", &two)] {
         world.git(&["checkout", "-q", kept]).await;
-        world.commit_here(&[(branch, branch)]).await;
-        world
-            .git(&["merge", "-s", "ours", "-m", "drop", dropped])
-            .await;
+        let tree = world.commit_here(&[(branch, branch)]).await + "^{tree}";
+        let merge = ["commit-tree", &tree, "-p", &one, "-p", &two, "-m", "drop"];
+        let head = world.git(&merge).await;
+        world.git(&["checkout", "-q", &head]).await;
         world.push(branch).await;
         let number = world.open("bob", branch).await;
         if world.get(&format!("/pulls/{number}")).await["changed_files"] == 1 {
