@@ -117,7 +117,7 @@ pub(crate) async fn render(
     let is_ready = requirements.is_ready();
     let (label, confirm) = labels(method, requirements);
     let has_message = !matches!(method, MergeMethod::Rebase | MergeMethod::FastForward);
-    let mut form = Form::post(visitor, page.url("/merge#merge"))
+    let form = Form::post(visitor, page.url("/merge#merge"))
         .hidden("method", method.as_str())
         .hidden("head", requirements.head)
         .field_if(
@@ -139,16 +139,7 @@ pub(crate) async fn render(
                 .primary()
                 .value("when_ready", (!is_ready).to_string()),
         );
-    if is_ready && frame.statuses.iter().any(|it| !it.state.has_passed()) {
-        form = form.button(Button::submit("Merge when checks pass").value("when_ready", "true"));
-    }
-    if requirements.may_override {
-        form = form.button(
-            Button::submit("Bypass the rules and merge now")
-                .danger()
-                .value("force", "true"),
-        );
-    }
+    let form = add_alternatives(form, frame, requirements);
     Ok(html! {
         div.inside.merge-action {
             details open[!errors.is_empty() || chosen.is_some()] {
@@ -180,4 +171,19 @@ fn method_menu(page: &PullPage, methods: &[MergeMethod], method: MergeMethod) ->
     };
     let menu = Menu::new(method.label()).aria_label(format!("Merge method: {}", method.label()));
     menu.class("quiet").right().links(methods.iter().map(link))
+}
+
+/// Adds the buttons that wait for optional checks, and that override the rule.
+fn add_alternatives(mut form: Form, frame: &Frame, requirements: &Requirements) -> Form {
+    if requirements.is_ready() && frame.statuses.iter().any(|it| !it.state.has_passed()) {
+        form = form.button(Button::submit("Merge when checks pass").value("when_ready", "true"));
+    }
+    if requirements.may_override {
+        form = form.button(
+            Button::submit("Bypass the rules and merge now")
+                .danger()
+                .value("force", "true"),
+        );
+    }
+    form
 }
