@@ -3,6 +3,7 @@
 use anyhow::Context;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use jepsen::harness::PASSWORD;
 use serde_json::{Value, json};
 
 use crate::git::http::{Connection, Request, Target};
@@ -31,6 +32,12 @@ pub(super) fn with_token(address: &str, user: &str, password: &str) -> anyhow::R
     Ok(target)
 }
 
+/// Returns the request body that creates a user.
+pub(super) fn new_user(name: &str) -> Value {
+    let email = format!("{name}@example.org");
+    json!({ "username": name, "email": email, "password": PASSWORD, "must_change_password": false })
+}
+
 pub(super) fn post(
     connection: &mut Connection,
     route: &str,
@@ -42,7 +49,12 @@ pub(super) fn post(
         headers: &[("Content-Type", "application/json")],
         body: &serde_json::to_vec(body)?,
     };
-    connection.send(request, |body| Ok(serde_json::from_reader(body)?))
+    let text = connection.send(request, |body| Ok(std::io::read_to_string(body)?))?;
+    Ok(serde_json::from_str(if text.is_empty() {
+        "null"
+    } else {
+        &text
+    })?)
 }
 
 /// Fetches a path and discards the body. Fails unless the status is a success.

@@ -1,8 +1,12 @@
-//! Pages and REST: request rates beside Gitea, and the latency of lists on a large instance.
+//! Pages and REST: request rates and pull requests beside Gitea, and the latency of lists on a large instance.
 
 mod client;
+mod issues;
+mod latency;
+mod pulls;
 mod rates;
 mod scale;
+mod site;
 
 use std::path::PathBuf;
 
@@ -14,7 +18,7 @@ pub(crate) struct Options {
     /// Measure only this figure.
     #[arg(long)]
     only: Option<Figure>,
-    /// Rounds of the rates. Each round measures both servers.
+    /// Rounds beside Gitea. Each round measures both servers.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
     rounds: u16,
     /// The repository whose HEAD is pushed to both servers.
@@ -23,14 +27,17 @@ pub(crate) struct Options {
     /// A source file in it.
     #[arg(long, default_value = "raft/src/raft.rs")]
     file: String,
-    /// The Gitea binary, which the rates need.
+    /// The Gitea binary, which `rates` and `pulls` need.
     #[arg(long, value_name = "PATH")]
     gitea: Option<PathBuf>,
     /// The users of the large instance. Each owns ten repositories.
     #[arg(long, default_value_t = 10_000)]
     users: usize,
-    /// An empty PostgreSQL database for the large instance, instead of SQLite.
-    #[arg(long, value_name = "URL")]
+    /// The issues of the large repository.
+    #[arg(long, default_value_t = 100_000)]
+    issues: usize,
+    /// An empty PostgreSQL database for `scale` or `issues`, instead of SQLite.
+    #[arg(long, value_name = "URL", requires = "only")]
     database: Option<String>,
 }
 
@@ -40,14 +47,19 @@ enum Figure {
     Rates,
     /// Lists and search with many users and repositories.
     Scale,
+    /// Opening, viewing and merging a pull request beside Gitea.
+    Pulls,
+    /// Lists and search with many issues.
+    Issues,
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
-    if options.only != Some(Figure::Scale) {
-        rates::measure(options)?;
-    }
-    if options.only != Some(Figure::Rates) {
-        scale::measure(options)?;
-    }
-    Ok(())
+    let is_chosen = |figure: &&Figure| options.only.is_none_or(|only| only == **figure);
+    let mut figures = Figure::value_variants().iter().filter(is_chosen);
+    figures.try_for_each(|figure| match figure {
+        Figure::Rates => rates::measure(options),
+        Figure::Scale => scale::measure(options),
+        Figure::Pulls => pulls::measure(options),
+        Figure::Issues => issues::measure(options),
+    })
 }
