@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::{Extension, Router};
 use frontend_core::permission::redirect_former_name;
+use frontend_core::setup::RepositorySetups;
 use frontend_core::{AppState, Module};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -42,6 +43,11 @@ pub(crate) fn build(
     let assets = modules.iter().flat_map(|module| module.assets());
     let former_names = from_fn_with_state(Arc::clone(state), redirect_former_name);
     let (api, pages) = (api.layer(former_names.clone()), pages.layer(former_names));
+    let setups = modules
+        .iter()
+        .filter_map(|module| module.repository_setup());
+    let setups = Extension(RepositorySetups(setups.collect()));
+    let (api, pages) = (api.layer(setups.clone()), pages.layer(setups));
     let (api, description) = api.split_for_parts();
     let description = openapi::describe(description);
     let pages = pages.layer(Extension(description.clone()));

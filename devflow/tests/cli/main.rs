@@ -11,6 +11,7 @@ mod routes;
 mod secrets;
 mod serve;
 mod support;
+mod templates;
 mod users;
 
 use std::process::Command;

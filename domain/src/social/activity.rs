@@ -121,6 +121,15 @@ pub struct ReleasePublished {
     pub title: String,
 }
 
+impl ReleasePublished {
+    /// Returns the statement that takes a release out of the feeds.
+    pub fn retract(repository: RepositoryKey, tag: &str) -> Statement {
+        let delete =
+            "DELETE FROM activities WHERE repository_id = $1 AND kind = $2 AND ref_name = $3";
+        sql!(delete, repository, ActivityKind::PublishRelease, tag)
+    }
+}
+
 impl Event for ReleasePublished {
     const NAME: &'static str = "release.published";
 }

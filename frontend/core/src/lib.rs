@@ -18,6 +18,7 @@ mod navigation;
 pub mod new_commit;
 pub mod permission;
 pub mod request;
+pub mod setup;
 pub mod signed_token;
 mod state;
 pub mod time;

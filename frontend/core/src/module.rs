@@ -11,6 +11,7 @@ use platform_db::Schema;
 use prometheus_client::registry::Registry;
 use utoipa_axum::router::OpenApiRouter;
 
+use crate::setup::RepositorySetup;
 use crate::{AppState, NavigationEntry};
 
 /// A feature that plugs into a frontend. Every method has a default that adds nothing.
@@ -54,6 +55,11 @@ pub trait Module: Debug + Send + Sync {
     /// Returns the steps that remove the module's data when a repository is erased.
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
         Vec::new()
+    }
+
+    /// Returns what adds the module's settings to a new repository, such as from a template.
+    fn repository_setup(&self) -> Option<Arc<dyn RepositorySetup>> {
+        None
     }
 
     /// Returns the module's kinds of data that accounts own, and that go when one is deleted.

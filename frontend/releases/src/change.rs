@@ -168,6 +168,7 @@ impl ReleaseStore {
         let mut batch = Batch::from(self.delete_assets(&assets));
         batch.push(sql!("DELETE FROM releases WHERE id = $1", release.id));
         batch.push(recount(repository.key));
+        batch.push(ReleasePublished::retract(repository.key, &release.tag));
         batch.push(event("release.delete", repository, release).statement(&self.db));
         self.announce(repository, ReleaseAction::Deleted, release, &mut batch)?;
         self.db.execute(batch).await.map(drop)

@@ -1,9 +1,11 @@
 //! Creating, editing, copying and deleting hooks.
 
+use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use domain::{DbError, Repository, Slice};
 use frontend_core::request::BaseUrl;
+use frontend_core::setup::{RepositorySetup, SettingsKind};
 use http::HeaderValue;
 use percent_encoding::percent_decode_str;
 use platform_db::{Batch, Guard, Statement, sql};
@@ -324,4 +326,15 @@ fn update(hook: &Hook, previous: Timestamp) -> Statement {
         hook.base_url,
         hook.updated,
     )
+}
+
+#[async_trait]
+impl RepositorySetup for WebhooksModule {
+    fn kind(&self) -> SettingsKind {
+        SettingsKind::Webhooks
+    }
+
+    async fn copy(&self, template: &Repository, repository: &Repository) -> Result<(), DbError> {
+        self.copy_from_template(template, repository).await
+    }
 }

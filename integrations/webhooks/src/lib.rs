@@ -24,6 +24,7 @@ use std::sync::Arc;
 use axum::{Extension, Router};
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use platform_db::{Db, Schema};
 use platform_jobs::{Registry, Schedule};
@@ -80,6 +81,10 @@ impl Module for WebhooksModule {
         registry.register(self.clone(), delivery::deliver);
         let sweeps = Schedule::every(SWEEP_INTERVAL);
         registry.schedule(sweeps, self.db.clone(), cleanup::sweep);
+    }
+
+    fn repository_setup(&self) -> Option<Arc<dyn RepositorySetup>> {
+        Some(Arc::new(self.clone()))
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use axum::extract::FromRequestParts;
 use domain::audit::Event;
 use domain::{DbError, Repository};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Administer, Repo};
+use frontend_core::setup::{RepositorySetup, SettingsKind};
 use http::request::Parts;
 use platform_db::{Batch, Guard, sql};
 use serde::{Deserialize, Serialize};
@@ -286,5 +288,16 @@ impl Protection {
             }
         }
         Ok(())
+    }
+}
+
+#[async_trait]
+impl RepositorySetup for Protection {
+    fn kind(&self) -> SettingsKind {
+        SettingsKind::Protection
+    }
+
+    async fn copy(&self, template: &Repository, repository: &Repository) -> Result<(), DbError> {
+        self.copy_from_template(template, repository).await
     }
 }

@@ -28,6 +28,7 @@ use std::sync::Arc;
 use axum::Router;
 use domain::repositories::PurgeStep;
 use domain::{DbError, Repository};
+use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_store::PushCheck;
 use platform_db::Schema;
@@ -87,6 +88,10 @@ impl Module for Protection {
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
         vec![Arc::new(push::Enforcer(Arc::downgrade(&self.state)))]
+    }
+
+    fn repository_setup(&self) -> Option<Arc<dyn RepositorySetup>> {
+        Some(Arc::new(self.clone()))
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -2,9 +2,12 @@
 
 use std::collections::HashMap;
 
+use async_trait::async_trait;
 use domain::permissions::{Audience, authorize_organization};
 use domain::tokens::Level;
 use domain::{Action, DbError, Page, Repository, Slice, Viewer};
+use frontend_core::api::ApiError;
+use frontend_core::setup::{RepositorySetup, SettingsKind};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, ToValue, sql};
 
 use crate::access::{authorize_any, require};
@@ -291,6 +294,10 @@ impl Tracker {
         name: &str,
     ) -> Result<()> {
         owner.authorize(viewer, Action::Write)?;
+        self.add_label_set(owner, name).await
+    }
+
+    async fn add_label_set(&self, owner: LabelOwner<'_>, name: &str) -> Result<()> {
         let unknown = || {
             TrackerError::invalid(
                 "issue_labels",
@@ -369,5 +376,26 @@ impl Tracker {
         let mut batch = Batch::from(delete.guarded(Guard::Rows(1)));
         self.start_clean_up(&mut batch, CleanUp::Label(id))?;
         self.commit(batch).await
+    }
+}
+
+#[async_trait]
+impl RepositorySetup for Tracker {
+    fn kind(&self) -> SettingsKind {
+        SettingsKind::Labels
+    }
+
+    async fn copy(&self, template: &Repository, repository: &Repository) -> Result<(), DbError> {
+        self.copy_from_template(template, repository).await
+    }
+
+    fn presets(&self) -> Vec<&'static str> {
+        LABEL_SETS.iter().map(|set| set.name).collect()
+    }
+
+    async fn add_preset(&self, name: &str, repository: &Repository) -> Result<(), ApiError> {
+        Ok(self
+            .add_label_set(LabelOwner::Repository(repository), name)
+            .await?)
     }
 }

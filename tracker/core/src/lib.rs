@@ -51,6 +51,7 @@ use axum::{Extension, Router};
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use frontend_core::request::BaseUrl;
+use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Module};
 use http::request::Parts;
 use platform_db::{Db, Schema};
@@ -149,6 +150,10 @@ impl Module for Tracker {
             self.clone(),
             cleanup::sweep,
         );
+    }
+
+    fn repository_setup(&self) -> Option<Arc<dyn RepositorySetup>> {
+        Some(Arc::new(self.clone()))
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

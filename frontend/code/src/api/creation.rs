@@ -8,9 +8,10 @@ use domain::Namespace;
 use domain::tokens::{Category, Level};
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::{self, signed_in};
-use frontend_core::api::{ApiError, SiteAdmin};
+use frontend_core::api::{ApiError, SiteAdmin, require_one_of};
 use frontend_core::permission::{Anyone, Org, Read, Repo};
 use frontend_core::request::BaseUrl;
+use frontend_core::setup::{RepositorySetups, SettingsKind};
 use frontend_core::{AppState, Committer};
 use http::StatusCode;
 
@@ -24,11 +25,22 @@ async fn create(
     state: &AppState,
     committer: &Committer,
     base: &BaseUrl,
+    setups: &RepositorySetups,
     namespace: Namespace,
     body: &CreateRepoOption,
 ) -> Created {
     let (new, files) = (body.to_new()?, body.initial_files()?);
-    let repo = manage::create(state, committer, namespace, new, files).await?;
+    let label_set = body.issue_labels.trim();
+    let labels = setups
+        .get(SettingsKind::Labels)
+        .filter(|_| !label_set.is_empty());
+    let known = labels.iter().flat_map(|it| it.presets()).chain([""]);
+    require_one_of("issue_labels", label_set, &known.collect::<Vec<_>>())?;
+    let mut repo = manage::create(state, committer, namespace, new, files).await?;
+    if let Some(labels) = labels {
+        let added = labels.add_preset(label_set, &repo).await;
+        repo = manage::remove_on_error(state, repo, added).await?;
+    }
     let model = describe(state, &repo, &committer.viewer, base).await?;
     Ok((StatusCode::CREATED, Json(model)))
 }
@@ -45,11 +57,12 @@ async fn create(
 pub(super) async fn for_self(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
+    Extension(setups): Extension<RepositorySetups>,
     committer: Committer,
     Body(body): Body<CreateRepoOption>,
 ) -> Created {
     let user = signed_in(&committer.viewer, Level::Write, Category::Repository)?;
-    create(&state, &committer, &base, user.into(), &body).await
+    create(&state, &committer, &base, &setups, user.into(), &body).await
 }
 
 /// Creates a repository in an organization.
@@ -65,11 +78,12 @@ pub(super) async fn for_self(
 pub(super) async fn in_organization(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
+    Extension(setups): Extension<RepositorySetups>,
     committer: Committer,
     org: Org<Anyone>,
     Body(body): Body<CreateRepoOption>,
 ) -> Created {
-    create(&state, &committer, &base, org.into_inner(), &body).await
+    create(&state, &committer, &base, &setups, org.into_inner(), &body).await
 }
 
 /// Creates a repository in an organization, at Gitea's former address.
@@ -85,11 +99,12 @@ pub(super) async fn in_organization(
 pub(super) async fn in_organization_deprecated(
     state: State<Arc<AppState>>,
     base: Extension<BaseUrl>,
+    setups: Extension<RepositorySetups>,
     committer: Committer,
     org: Org<Anyone>,
     body: Body<CreateRepoOption>,
 ) -> Created {
-    in_organization(state, base, committer, org, body).await
+    in_organization(state, base, setups, committer, org, body).await
 }
 
 /// Creates a repository for any user or organization.
@@ -105,13 +120,14 @@ pub(super) async fn in_organization_deprecated(
 pub(super) async fn for_anyone(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
+    Extension(setups): Extension<RepositorySetups>,
     committer: Committer,
     _: SiteAdmin,
     Path(name): Path<String>,
     Body(body): Body<CreateRepoOption>,
 ) -> Created {
     let namespace = lookup::namespace(&state, &committer.viewer, &name).await?;
-    create(&state, &committer, &base, namespace, &body).await
+    create(&state, &committer, &base, &setups, namespace, &body).await
 }
 
 /// Creates a repository from a template.
@@ -126,6 +142,7 @@ pub(super) async fn for_anyone(
 pub(super) async fn generate(
     State(state): State<Arc<AppState>>,
     Extension(base): Extension<BaseUrl>,
+    Extension(setups): Extension<RepositorySetups>,
     committer: Committer,
     template: Repo<Read>,
     Body(body): Body<GenerateRepoOption>,
@@ -136,7 +153,7 @@ pub(super) async fn generate(
         "" => user.into(),
         name => lookup::namespace(&state, viewer, name).await?,
     };
-    let (new, items) = (body.to_new()?, body.items()?);
+    let (new, items) = (body.to_new()?, body.items(&committer, &template, &setups)?);
     let repo = manage::generate(&state, &committer, &template, namespace, new, items).await?;
     let model = describe(&state, &repo, viewer, &base).await?;
     Ok((StatusCode::CREATED, Json(model)))

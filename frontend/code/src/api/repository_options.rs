@@ -3,16 +3,18 @@
 use domain::permissions::Units;
 use domain::repositories::{Edit, MergeMethod, MergeOption, NewRepository, RepositoryVisibility};
 use domain::{Repository, Unit};
+use frontend_core::Committer;
 use frontend_core::api::{ApiError, Unsupported, require_one_of};
+use frontend_core::setup::{RepositorySetups, SettingsKind};
 use git_id::HashKind;
+use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-use crate::manage::{InitialFiles, TemplateItems};
+use crate::manage::{InitialFiles, TemplateItems, may_copy};
 
 /// Options for creating a repository.
 #[derive(Debug, Deserialize, ToSchema)]
-#[expect(dead_code, reason = "unsupported fields act while they are parsed")]
 pub(super) struct CreateRepoOption {
     name: String,
     #[serde(default)]
@@ -40,8 +42,9 @@ pub(super) struct CreateRepoOption {
     /// The SPDX identifier of the initial commit's `LICENSE`, such as `MIT`.
     #[serde(default)]
     license: String,
+    /// A set of labels to add, from `GET /label/templates`.
     #[serde(default)]
-    issue_labels: Unsupported,
+    pub(super) issue_labels: String,
     /// Whether new repositories can be generated from it.
     #[serde(default)]
     template: bool,
@@ -98,7 +101,7 @@ impl CreateRepoOption {
 
 /// Options for generating a repository from a template. At least one item must be chosen.
 #[derive(Debug, Deserialize, ToSchema)]
-#[expect(dead_code, reason = "these items act only by being parsed")]
+#[expect(dead_code, reason = "`git_hooks` acts only by being parsed")]
 pub(super) struct GenerateRepoOption {
     /// The user or organization that gets the repository; by default the signed-in user.
     #[serde(default)]
@@ -123,12 +126,15 @@ pub(super) struct GenerateRepoOption {
     avatar: bool,
     /// Accepted: no repository has any git hooks to copy.
     git_hooks: Option<bool>,
-    /// Accepted: no repository has any webhooks to copy.
-    webhooks: Option<bool>,
-    /// Accepted: no repository has any labels to copy.
-    labels: Option<bool>,
-    /// Accepted: no repository has any protected branches to copy.
-    protected_branch: Option<bool>,
+    /// Whether to copy the webhooks, which only the template's administrators may.
+    #[serde(default)]
+    webhooks: bool,
+    /// Whether to copy the labels.
+    #[serde(default)]
+    labels: bool,
+    /// Whether to copy the rules for branches and tags, which only the template's administrators may.
+    #[serde(default)]
+    protected_branch: bool,
 }
 
 impl GenerateRepoOption {
@@ -143,16 +149,37 @@ impl GenerateRepoOption {
         })
     }
 
-    pub(super) fn items(&self) -> Result<TemplateItems, ApiError> {
-        if !(self.git_content || self.topics || self.avatar) {
+    pub(super) fn items(
+        &self,
+        committer: &Committer,
+        template: &Repository,
+        setups: &RepositorySetups,
+    ) -> Result<TemplateItems, ApiError> {
+        let mut kinds = vec![
+            ("labels", self.labels, SettingsKind::Labels),
+            (
+                "protected_branch",
+                self.protected_branch,
+                SettingsKind::Protection,
+            ),
+            ("webhooks", self.webhooks, SettingsKind::Webhooks),
+        ];
+        kinds.retain(|(_, is_chosen, _)| *is_chosen);
+        if !(self.git_content || self.topics || self.avatar) && kinds.is_empty() {
             return Err(ApiError::invalid(
-                "choose at least one of `git_content`, `topics` and `avatar`",
+                "choose at least one of `git_content`, `topics`, `avatar`, `labels`, \
+                 `protected_branch` and `webhooks`",
             ));
+        }
+        if let Some((field, ..)) = kinds.iter().find(|it| !may_copy(committer, template, it.2)) {
+            let message = format!("`{field}`: you may not read these settings of the template");
+            return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
         Ok(TemplateItems {
             content: self.git_content,
             topics: self.topics,
             avatar: self.avatar,
+            settings: kinds.iter().filter_map(|it| setups.get(it.2)).collect(),
         })
     }
 }

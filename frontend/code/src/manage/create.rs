@@ -121,7 +121,7 @@ pub(super) fn initial_commit(
 
 /// Deletes a new repository whose content could not be added, so that the request can be repeated.
 /// It stays restorable, because someone may already have pushed to it.
-pub(super) async fn remove_on_error(
+pub(crate) async fn remove_on_error(
     state: &AppState,
     repository: Repository,
     result: Result<(), ApiError>,

@@ -8,7 +8,7 @@ pub(crate) mod licenses;
 mod pages;
 mod template;
 
-pub(crate) use create::{InitialFiles, create};
+pub(crate) use create::{InitialFiles, create, remove_on_error};
 pub use license_index::LicenseModule;
 pub(crate) use pages::{navigation, routes};
-pub(crate) use template::{TemplateItems, generate};
+pub(crate) use template::{TemplateItems, generate, may_copy};

@@ -1,15 +1,17 @@
 //! Generating a repository from a template.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use domain::avatars::AvatarHolder;
 use domain::lfs::LfsObject;
 use domain::limits::LFS_BATCH;
 use domain::quotas::QuotaKind;
 use domain::repositories::{NewRepository, TopicSet};
-use domain::{Namespace, Repository, Unit};
+use domain::{Action, Namespace, Repository, Unit};
 use frontend_core::api::ApiError;
 use frontend_core::new_commit::NewCommit;
+use frontend_core::setup::{RepositorySetup, SettingsKind};
 use frontend_core::{AppState, Committer};
 use git_id::ObjectId;
 use git_pack::{DraftPack, ReadError};
@@ -28,12 +30,23 @@ const MAX_ENTRIES: usize = 100_000;
 const MAX_LFS_OBJECTS: usize = 2000;
 
 /// The parts of a template to copy.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct TemplateItems {
     /// The files of the default branch, as one new commit, with their LFS objects.
     pub(crate) content: bool,
     pub(crate) topics: bool,
     pub(crate) avatar: bool,
+    /// The modules whose settings are copied.
+    pub(crate) settings: Vec<Arc<dyn RepositorySetup>>,
+}
+
+/// Returns whether the committer may see this kind of a template's settings.
+pub(crate) fn may_copy(committer: &Committer, template: &Repository, kind: SettingsKind) -> bool {
+    let may = |action, unit| template.allows(&committer.viewer, action, unit);
+    match kind {
+        SettingsKind::Labels => may(Action::Read, Unit::Issues) || may(Action::Read, Unit::Pulls),
+        SettingsKind::Protection | SettingsKind::Webhooks => may(Action::Administer, Unit::Code),
+    }
 }
 
 /// The files of a template's default branch.
@@ -93,6 +106,10 @@ pub(crate) async fn generate(
             let holder = AvatarHolder::Repository(&repository);
             state.forge.set_avatar(holder, avatar.bytes).await?;
             repository.avatar.clone_from(&template.avatar);
+        }
+        // After the content, so that its commit meets no protection and fires no webhook.
+        for setup in &items.settings {
+            setup.copy(template, &repository).await?;
         }
         Ok::<_, ApiError>(())
     };

@@ -17,7 +17,10 @@ const RELEASES: &str = "/repos/alice/project/releases";
 /// Starts a forge with the users alice and bob, and alice's public `project`, pushed from `work`.
 async fn start() -> TestForge {
     let builder = TestForge::builder().modules(|state| vec![Box::new(ReleasesModule::new(state))]);
-    let forge = builder.start().await;
+    start_on(builder.start().await).await
+}
+
+async fn start_on(forge: TestForge) -> TestForge {
     forge.user("alice").await;
     forge.user("bob").await;
     send(

@@ -1,12 +1,15 @@
 //! Releases and their tags.
 
+use frontend_core::Module;
+use frontend_home::ActivityModule;
+use frontend_releases::ReleasesModule;
 use platform_db::sql;
 use platform_testkit::api::{call, listed, send};
 use platform_testkit::git::{commit, git};
 use platform_testkit::{TestForge, openapi};
 use serde_json::{Value, json};
 
-use crate::{RELEASES, create, push, start};
+use crate::{RELEASES, create, push, start, start_on};
 
 async fn release_count(forge: &TestForge) -> Value {
     call(forge, "", "GET /repos/alice/project", 200)
@@ -234,4 +237,30 @@ async fn notes_list_new_commits_and_a_release_follows_its_tag() {
             .text()
             .contains(&moved)
     );
+}
+
+#[tokio::test]
+async fn a_deleted_release_leaves_the_feeds() {
+    let modules = |state: &_| -> Vec<Box<dyn Module>> {
+        vec![
+            Box::new(ReleasesModule::new(state)),
+            Box::new(ActivityModule::new(state)),
+        ]
+    };
+    let forge = start_on(TestForge::builder().modules(modules).start().await).await;
+    let release = create(&forge, json!({"tag_name": "v1", "name": "Premature"})).await;
+    let is_in_feed = async || {
+        forge.run_jobs().await;
+        let feed = call(&forge, "", "GET /repos/alice/project/activities/feeds", 200).await;
+        feed.text().contains("Premature")
+    };
+    assert!(is_in_feed().await);
+    call(
+        &forge,
+        "alice",
+        &format!("DELETE {RELEASES}/{}", release["id"]),
+        204,
+    )
+    .await;
+    assert!(!is_in_feed().await);
 }

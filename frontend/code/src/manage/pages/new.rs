@@ -1,9 +1,11 @@
 //! The page for creating a repository.
 
+use axum::Extension;
 use axum::response::{IntoResponse, Response};
 use domain::repositories::{Filter, NewRepository};
 use domain::{Action, Repository, Slice, Unit};
 use frontend_core::Committer;
+use frontend_core::setup::{RepositorySetups, SettingsKind};
 use frontend_ui::components::Heading;
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
@@ -18,7 +20,9 @@ use crate::manage::error::FieldError;
 use crate::manage::pages::fields::{
     description_field, find_owner, name_field, owner_field, parse_visibility, visibility_field,
 };
-use crate::manage::{InitialFiles, TemplateItems, create, generate, gitignores, licenses};
+use crate::manage::{
+    InitialFiles, TemplateItems, create, generate, gitignores, licenses, may_copy,
+};
 
 pub(super) const PATH: &str = "/repo/create";
 
@@ -57,9 +61,10 @@ pub(super) async fn submit(
     visitor: Visitor,
     _: CurrentUser,
     committer: Committer,
+    Extension(setups): Extension<RepositorySetups>,
     CsrfForm(form): CsrfForm<NewForm>,
 ) -> Result<Response, PageError> {
-    match Box::pin(create_from(&visitor, &committer, &form)).await {
+    match Box::pin(create_from(&visitor, &committer, &setups, &form)).await {
         Ok(repository) => Ok(redirect(format!("/{}", repository.full_name())).into_response()),
         Err(error) => page(&visitor, &form, &error.into()).await,
     }
@@ -68,6 +73,7 @@ pub(super) async fn submit(
 async fn create_from(
     visitor: &Visitor,
     committer: &Committer,
+    setups: &RepositorySetups,
     form: &NewForm,
 ) -> Result<Repository, FieldError> {
     let (state, namespace) = (visitor.state(), find_owner(visitor, &form.owner).await?);
@@ -101,10 +107,12 @@ async fn create_from(
         .map_err(FieldError::other)?;
     let template =
         template.ok_or_else(|| FieldError::invalid("template", "there is no such template"))?;
+    let labels = setups.get(SettingsKind::Labels);
     let items = TemplateItems {
         content: true,
         topics: true,
         avatar: false,
+        settings: Vec::from_iter(labels.filter(|it| may_copy(committer, &template, it.kind()))),
     };
     generate(state, committer, &template, namespace, new, items).await
 }
