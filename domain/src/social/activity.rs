@@ -11,7 +11,8 @@ use crate::social::{Mark, Social};
 use crate::{AccountId, Repository, RepositoryKey};
 
 text_enum! {
-    /// A kind of activity.
+    /// A kind of activity. Those of issues end in `_issue`, and those of pull requests contain
+    /// `_pull`: queries select them by that.
     pub enum ActivityKind {
         /// A repository was created or forked.
         CreateRepository = "create_repository",
@@ -27,6 +28,28 @@ text_enum! {
         DeleteTag = "delete_tag",
         /// A release was published.
         PublishRelease = "publish_release",
+        /// An issue was opened.
+        OpenIssue = "create_issue",
+        /// An issue was closed.
+        CloseIssue = "close_issue",
+        /// An issue was reopened.
+        ReopenIssue = "reopen_issue",
+        /// An issue got a comment.
+        CommentIssue = "comment_issue",
+        /// A pull request was opened.
+        OpenPull = "create_pull_request",
+        /// A pull request was closed without a merge.
+        ClosePull = "close_pull_request",
+        /// A pull request was reopened.
+        ReopenPull = "reopen_pull_request",
+        /// A pull request got a comment.
+        CommentPull = "comment_pull",
+        /// A pull request was merged.
+        MergePull = "merge_pull_request",
+        /// A review approved a pull request.
+        ApprovePull = "approve_pull_request",
+        /// A review requested changes to a pull request.
+        RejectPull = "reject_pull_request",
     }
 }
 
@@ -34,7 +57,7 @@ text_enum! {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Details {
-    /// The title of a release.
+    /// The title of a release, an issue or a pull request.
     pub title: String,
     /// The previous object id of a ref.
     pub before: Option<String>,
@@ -74,7 +97,7 @@ pub struct NewActivity {
     pub actor: AccountId,
     /// When it happened.
     pub time: Timestamp,
-    /// The short name of the branch or tag; may be empty.
+    /// The short name of the branch or tag, or the number of the issue; may be empty.
     pub ref_name: String,
     /// Further details.
     pub details: Details,
@@ -158,6 +181,29 @@ pub(crate) fn on_create(db: &Db, repository: &Repository) -> Vec<Statement> {
 }
 
 impl Social {
+    /// Gives the activities of an issue or a pull request a new title, or deletes them for `None`.
+    pub async fn retitle_issue(
+        &self,
+        repository: RepositoryKey,
+        number: &str,
+        title: Option<String>,
+    ) -> Result<(), DbError> {
+        const OF_ISSUE: &str = "WHERE repository_id = $1 AND ref_name = $2 AND (kind LIKE '%issue' OR kind LIKE '%pull%')";
+        let statement = match title {
+            Some(title) => {
+                let details = serde_json::json!({ "title": title }).to_string();
+                let update = format!("UPDATE activities SET details = $3 {OF_ISSUE}");
+                sql!(update, repository, number, details)
+            }
+            None => sql!(
+                format!("DELETE FROM activities {OF_ISSUE}"),
+                repository,
+                number
+            ),
+        };
+        self.db.execute(statement).await.map(drop)
+    }
+
     /// Records activities, and the time of a push. Does nothing if the repository was deleted.
     pub async fn record(
         &self,

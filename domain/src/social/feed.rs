@@ -68,6 +68,10 @@ impl Feed {
             .push(self.condition())
             .push(sql!("AND CASE WHEN e.kind = $1 THEN", release))
             .push(readable_repositories(viewer, Unit::Releases))
+            .push(sql!("WHEN e.kind LIKE '%issue' THEN"))
+            .push(readable_repositories(viewer, Unit::Issues))
+            .push(sql!("WHEN e.kind LIKE '%pull%' THEN"))
+            .push(readable_repositories(viewer, Unit::Pulls))
             .push(sql!("ELSE"))
             .push(readable_repositories(viewer, Unit::Code))
             .push(sql!(format!("END {actor} {USER_IS_LISTED} AND")))
@@ -90,7 +94,7 @@ pub struct Activity {
     pub repository: Repository,
     /// When it happened.
     pub time: Timestamp,
-    /// The short name of the branch or tag; may be empty.
+    /// The short name of the branch or tag, or the number of the issue; may be empty.
     pub ref_name: String,
     /// Further details.
     pub details: Details,

@@ -17,6 +17,7 @@
 
 mod access;
 mod accounts;
+mod activity;
 mod attachments;
 mod change;
 mod cleanup;
@@ -144,6 +145,7 @@ impl Module for Tracker {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.subscribe("tracker", self.clone(), links::read_pushed_commits);
+        registry.subscribe("activity", self.clone(), activity::record);
         registry.register(self.clone(), cleanup::clean_up);
         registry.schedule(
             Schedule::every(limits::SWEEP_INTERVAL),

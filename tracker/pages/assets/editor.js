@@ -1,4 +1,4 @@
-// The Markdown editor: preview, pasted and dropped files, suggestions after "@", and Ctrl+Enter.
+// The Markdown editor: formatting, preview, pasted and dropped files, suggestions after "@", and Ctrl+Enter.
 
 const SUGGESTIONS = 6;
 
@@ -53,6 +53,23 @@ class Editor {
     } catch (error) {
       this.preview.textContent = /** @type {Error} */ (error).message;
     }
+  }
+
+  /**
+   * Puts text around the selection, or, if `after` is empty, before each of its lines.
+   * @param {string} before
+   * @param {string} after
+   */
+  format(before, after) {
+    const { value, selectionStart, selectionEnd: end } = this.area;
+    const start = after ? selectionStart : value.slice(0, selectionStart).lastIndexOf("\n") + 1;
+    const selected = value.slice(start, end);
+    if (before === "`" && selected.includes("\n")) [before, after] = ["\n```\n", "\n```\n"];
+    const text = after ? selected : selected.replace(/\n(?!$)/g, `\n${before}`);
+    void this.showPreview(false);
+    this.area.setRangeText(before + text + after, start, end);
+    const last = start + before.length + text.length;
+    this.area.setSelectionRange(after ? last - text.length : last, last);
   }
 
   /** @param {File[]} files Uploads them, and writes links to them at the cursor. */
@@ -130,6 +147,8 @@ document.addEventListener("click", (event) => {
   if (editor && [editor.write, editor.previewButton].some((button) => button === event.target)) {
     void editor.showPreview(event.target === editor.previewButton);
   }
+  const button = event.target instanceof Element && event.target.closest(".issue-formats > button");
+  if (button instanceof HTMLElement) editor?.format(button.dataset.before ?? "", button.dataset.after ?? "");
 });
 
 document.addEventListener("input", (event) => Editor.of(event)?.suggest());

@@ -5,11 +5,12 @@ use axum::response::IntoResponse;
 use domain::{Action, Repository};
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::request::Peer;
-use frontend_ui::components::Button;
+use frontend_ui::components::{Button, icon};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, MultipartForm};
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::CurrentUser;
+use frontend_ui::{Icon, icons};
 use futures_util::stream;
 use http::StatusCode;
 use maud::{Markup, Render, html};
@@ -20,7 +21,21 @@ use tracker_core::{Post, authorize_any};
 use crate::context::{Context, Result};
 use crate::limits::TEXT_FORM_BYTES;
 
-/// A text area for Markdown. With scripts it has a preview, uploads pasted and dropped files,
+/// The formatting buttons, with their text before and after the selection. Without a text after it,
+/// the text before it begins each line.
+const FORMATS: [(&str, Icon, &str, &str); 8] = [
+    ("Heading", icons::LuHeading, "### ", ""),
+    ("Bold", icons::LuBold, "**", "**"),
+    ("Italic", icons::LuItalic, "_", "_"),
+    ("Code", icons::LuCode, "`", "`"),
+    ("Link", icons::LuLink, "[", "](https://)"),
+    ("Quote", icons::LuTextQuote, "> ", ""),
+    ("List", icons::LuList, "- ", ""),
+    ("Task list", icons::LuListTodo, "- [ ] ", ""),
+];
+
+/// A text area for Markdown. With scripts it has formatting buttons and a preview,
+/// uploads pasted and dropped files,
 /// suggests the page's accounts after `@`, and submits its form on Ctrl+Enter.
 #[derive(Clone, Debug, Default)]
 #[must_use]
@@ -85,6 +100,11 @@ impl Render for Editor<'_> {
                     div.button-group {
                         (Button::plain("Write").small().pressed(true).class("issue-write"))
                         (Button::plain("Preview").small().pressed(false).class("issue-show-preview"))
+                    }
+                    div.issue-formats role="group" aria-label="Formatting" {
+                        @for (label, symbol, before, after) in FORMATS {
+                            button type="button" title=(label) aria-label=(label) data-before=(before) data-after=(after) { (icon(symbol)) }
+                        }
                     }
                     span.faint.small.end { "Markdown. Paste or drop files." }
                 }

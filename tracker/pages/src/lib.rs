@@ -84,6 +84,10 @@ impl Module for IssuePagesModule {
         let tab = tab.icon(icons::LuCircleDot).order(20).unit(Unit::Issues);
         let own =
             |label, path| NavigationEntry::new(NavigationArea::Account, label, path).order(60);
+        let top = |label, path| {
+            let entry = NavigationEntry::new(NavigationArea::Site, label, path).order(60);
+            entry.visible_if(|context| context.viewer.user().is_some())
+        };
         let labels = NavigationEntry::new(
             NavigationArea::OrganizationSettings,
             "Labels",
@@ -93,6 +97,8 @@ impl Module for IssuePagesModule {
             tab.count(|context| context.repository.map(|it| it.open_issue_count)),
             own("Your issues", "/issues").icon(icons::LuCircleDot),
             own("Your pull requests", "/pulls").icon(icons::LuGitPullRequest),
+            top("Issues", "/issues").icon(icons::LuCircleDot),
+            top("Pull requests", "/pulls").icon(icons::LuGitPullRequest),
             labels.icon(icons::LuTag),
         ]
     }

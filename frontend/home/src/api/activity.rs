@@ -41,7 +41,9 @@ impl Activity {
             ActivityKind::PushTag => ("push_tag", "refs/tags/"),
             ActivityKind::DeleteTag => ("delete_tag", "refs/tags/"),
             ActivityKind::PublishRelease => ("publish_release", "refs/tags/"),
+            of_issue => (of_issue.as_str(), ""),
         };
+        let is_issue = prefix.is_empty() && !activity.ref_name.is_empty();
         Self {
             id: activity.id,
             user_id,
@@ -51,10 +53,14 @@ impl Activity {
             repo_id: activity.repository.key.0,
             repo,
             comment_id: 0,
-            ref_name: format!("{prefix}{}", activity.ref_name),
+            ref_name: match is_issue {
+                true => String::new(),
+                false => format!("{prefix}{}", activity.ref_name),
+            },
             is_private: !activity.repository.is_public(),
             content: match op_type {
                 "commit_repo" => commits(activity),
+                _ if is_issue => format!("{}|{}", activity.ref_name, activity.details.title),
                 _ => activity.details.title.clone(),
             },
             created: rfc3339(activity.time),

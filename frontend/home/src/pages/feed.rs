@@ -51,6 +51,15 @@ fn qualifier(details: &Details) -> &'static str {
     }
 }
 
+/// Returns the sentence about an issue or a pull request, whose page is below `section`.
+fn on_issue(activity: &Activity, verb: &str, section: &str) -> Markup {
+    let (name, number) = (activity.repository.full_name(), &activity.ref_name);
+    html! {
+        (verb) " " a.name.wrap href={ "/" (name) "/" (section) "/" (number) } { (activity.details.title) }
+        " " span.faint { (name) "#" (number) }
+    }
+}
+
 /// Returns an activity's icon, and the sentence that follows the user's name.
 fn describe(activity: &Activity) -> (Icon, Markup) {
     let details = &activity.details;
@@ -62,6 +71,35 @@ fn describe(activity: &Activity) -> (Icon, Markup) {
     let deleted = html! { span.home-ref { (activity.ref_name) } };
     let more = qualifier(details);
     match activity.kind {
+        ActivityKind::OpenIssue => (icons::LuCircleDot, on_issue(activity, "opened", "issues")),
+        ActivityKind::CloseIssue => (icons::LuCircleCheck, on_issue(activity, "closed", "issues")),
+        ActivityKind::ReopenIssue => (icons::LuCircleDot, on_issue(activity, "reopened", "issues")),
+        ActivityKind::CommentIssue => (
+            icons::LuMessageSquare,
+            on_issue(activity, "commented on", "issues"),
+        ),
+        ActivityKind::OpenPull => (
+            icons::LuGitPullRequest,
+            on_issue(activity, "opened", "pulls"),
+        ),
+        ActivityKind::ClosePull => (
+            icons::LuGitPullRequestClosed,
+            on_issue(activity, "closed", "pulls"),
+        ),
+        ActivityKind::ReopenPull => (
+            icons::LuGitPullRequest,
+            on_issue(activity, "reopened", "pulls"),
+        ),
+        ActivityKind::CommentPull => (
+            icons::LuMessageSquare,
+            on_issue(activity, "commented on", "pulls"),
+        ),
+        ActivityKind::MergePull => (icons::LuGitMerge, on_issue(activity, "merged", "pulls")),
+        ActivityKind::ApprovePull => (icons::LuCheck, on_issue(activity, "approved", "pulls")),
+        ActivityKind::RejectPull => (
+            icons::LuFileDiff,
+            on_issue(activity, "requested changes to", "pulls"),
+        ),
         ActivityKind::CreateRepository if activity.repository.fork_of.is_some() => {
             (icons::LuGitFork, html! { "created the fork " (repository) })
         }

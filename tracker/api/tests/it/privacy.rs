@@ -169,3 +169,24 @@ async fn only_those_with_access_learn_of_private_accounts_that_can_be_assigned()
         )
         .await;
 }
+
+#[tokio::test]
+async fn feeds_show_the_current_titles_of_readable_issues() {
+    run(r#"
+        alice POST ~/issues {"title":"Password hunter2"} => 201
+        bob POST ~/issues/1/comments {"body":"Oops"} => 201
+        jobs
+        - GET ~/activities/feeds => 200 "op_type":"comment_issue"
+        alice PATCH ~/issues/1 {"title":"Leaked password"} => 201
+        jobs
+        - GET ~/activities/feeds => 200 "content":"1|Leaked password"
+        - GET ~/activities/feeds => 200 !hunter2
+        alice PATCH ~ {"has_issues":false} => 200
+        - GET ~/activities/feeds => 200 !Leaked
+        alice PATCH ~ {"has_issues":true} => 200
+        alice DELETE ~/issues/1 => 204
+        jobs
+        - GET ~/activities/feeds => 200 !Leaked
+    "#)
+    .await;
+}

@@ -1,0 +1,62 @@
+//! Issues and pull requests in the activity feeds.
+
+use domain::social::{ActivityKind, Details, NewActivity};
+use platform_jobs::{JobError, Progress};
+
+use crate::{Change, IssueChanged, Tracker, Verdict};
+
+fn kind_of(event: &IssueChanged) -> Option<ActivityKind> {
+    Some(match (&event.change, event.is_pull) {
+        (Change::Opened, false) => ActivityKind::OpenIssue,
+        (Change::Closed { .. }, false) => ActivityKind::CloseIssue,
+        (Change::Reopened, false) => ActivityKind::ReopenIssue,
+        (Change::Commented, false) => ActivityKind::CommentIssue,
+        (Change::Opened, true) => ActivityKind::OpenPull,
+        (Change::Closed { .. }, true) => ActivityKind::ClosePull,
+        (Change::Reopened, true) => ActivityKind::ReopenPull,
+        (Change::Commented, true) => ActivityKind::CommentPull,
+        (Change::Merged { .. }, _) => ActivityKind::MergePull,
+        (Change::ReviewSubmitted { verdict, .. }, _) => match verdict {
+            Verdict::Approved => ActivityKind::ApprovePull,
+            Verdict::ChangesRequested => ActivityKind::RejectPull,
+            Verdict::Commented => ActivityKind::CommentPull,
+        },
+        _ => return None,
+    })
+}
+
+/// Records a change in the feeds, and keeps the titles there current.
+pub(crate) async fn record(tracker: Tracker, event: IssueChanged) -> Result<Progress, JobError> {
+    let (social, kind) = (tracker.state.forge.social(), kind_of(&event));
+    if let Change::Deleted { issue } = &event.change {
+        social
+            .retitle_issue(event.repository, &issue.number.to_string(), None)
+            .await?;
+    }
+    if kind.is_none() && !matches!(event.change, Change::TitleChanged { .. }) {
+        return Ok(Progress::Done);
+    }
+    let Some(issue) = tracker.issue_by_id(event.issue).await? else {
+        return Ok(Progress::Done);
+    };
+    let (number, title) = (issue.number.to_string(), issue.title);
+    let Some(kind) = kind else {
+        social
+            .retitle_issue(event.repository, &number, Some(title))
+            .await?;
+        return Ok(Progress::Done);
+    };
+    let activity = NewActivity {
+        occurrence: event.entry.0.to_string(),
+        kind,
+        actor: event.actor,
+        time: event.time,
+        ref_name: number,
+        details: Details {
+            title,
+            ..Details::default()
+        },
+    };
+    social.record(event.repository, None, &[activity]).await?;
+    Ok(Progress::Done)
+}
