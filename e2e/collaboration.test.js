@@ -72,6 +72,12 @@ test('an issue is fixed by a reviewed pull request', NEEDS_BROWSER, async (t) =>
     git('work', 'reset', '--hard', 'HEAD~1');
     await alice.page.goto('/alice/rocket/issues');
     await alice.follow('New issue');
+    const description = alice.field('Description');
+    await description.fill('one\ntwo');
+    await description.selectText();
+    await alice.press('Task list');
+    await alice.press('Bold');
+    assert.equal(await description.inputValue(), '- [ ] one\n- [ ] two****');
     await alice.submit('Create issue', { Title: 'Burns are 2% too long', Description: 'Gravity is **rounded**. @bob?' });
     await alice.page.waitForURL(/issues\/1$/);
   });
