@@ -30,7 +30,7 @@ const REPEATS = /\/(issues\/[23]\/posts|pulls\/3\/(files|commits))/;
 async function eventually(person, text) {
   for (let attempt = 0; attempt < 300; attempt += 1) {
     await person.page.reload();
-    if (await person.page.getByText(text).first().isVisible()) return;
+    if (await person.page.getByText(text, { exact: true }).first().isVisible()) return;
     await person.page.waitForTimeout(100);
   }
   assert.fail(`${person.page.url()} does not show ${text}`);
@@ -139,7 +139,7 @@ test('an issue is fixed by a reviewed pull request', NEEDS_BROWSER, async (t) =>
     await bob.submit('Delete branch');
     await bob.sees('Restore branch');
     await bob.page.goto('/alice/rocket/issues/1');
-    await eventually(bob, /^Closed$/);
+    await eventually(bob, 'Closed');
     await bob.page.goto('/alice/rocket/src/branch/main/lib.rs');
     await bob.sees('9.80665');
   });
