@@ -18,6 +18,9 @@ pub const MAX_IMAGE_SOURCES: usize = 16;
 /// The work that one highlighter does, in bytes of ordinary lines. Further text stays plain.
 pub const MAX_HIGHLIGHT_WORK: usize = 768 << 10;
 
+/// The work after which a diff highlights only its hunks, and no longer each file from its top.
+pub const MAX_DIFF_CONTEXT_WORK: usize = 96 << 10;
+
 /// The longest line that is highlighted, in bytes.
 pub const MAX_HIGHLIGHTED_LINE_BYTES: usize = 2_000;
 

@@ -10,6 +10,7 @@ use super::{
     Annotations, Body, FileDiff, Hunk, Layout, LineKind, RenderedFile, TextDiff, changed_words,
 };
 use crate::highlight::{Highlighter, Language, Line};
+use crate::limits::{MAX_DIFF_CONTEXT_WORK, MAX_HIGHLIGHT_WORK};
 
 /// Renders the list of changed files, which links to their sections.
 pub fn render_file_list<'a>(files: impl IntoIterator<Item = &'a FileDiff>) -> Markup {
@@ -204,7 +205,8 @@ impl<'a> Version<'a> {
         let prefix = 0..ranges.last().map_or(0, |last| last.end.min(raw.len()));
         let prefix_bytes: usize = raw[prefix.clone()].iter().map(|line| line.len()).sum();
         // Parsing from the top gets colours right in a hunk that begins inside a comment or string.
-        let ranges = match prefix_bytes < highlighter.budget() / 12 {
+        let spent = MAX_HIGHLIGHT_WORK - highlighter.budget();
+        let ranges = match spent + prefix_bytes < MAX_DIFF_CONTEXT_WORK {
             true => std::slice::from_ref(&prefix),
             false => ranges,
         };
