@@ -1,6 +1,7 @@
 // From the first start to a teammate's push, with only a browser and git; then every page that this has made.
 
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
@@ -148,4 +149,28 @@ test('a team starts working', NEEDS_BROWSER, async (t) => {
   });
 
   assert.deepEqual(errors, []);
+});
+
+test('the pages of a new account, an empty repository and an image are accessible', NEEDS_BROWSER, async (t) => {
+  const { url, api } = await serve(t, { DEVFLOW_FRONTEND__SIGN_UP__ENABLED: 'true' });
+  const { people, errors } = await launch(t, url, 1);
+  const [bob] = people;
+  const signUp = await crawl(bob.page, `${url}/user/sign_up`, 'new-', () => false);
+  await api('POST', '/admin/users', { username: 'bob', email: 'bob@example.org', password: PASSWORD });
+  await api('POST', '/user/repos?sudo=bob', { name: 'empty' });
+  const digest = `sha256:${createHash('sha256').update('{}').digest('hex')}`;
+  const mediaType = 'application/vnd.oci.image.manifest.v1+json';
+  const config = { mediaType: 'application/vnd.oci.image.config.v1+json', digest, size: 2 };
+  for (const [method, route, body] of [
+    ['POST', `blobs/uploads/?digest=${digest}`, '{}'],
+    ['PUT', 'manifests/v1', JSON.stringify({ schemaVersion: 2, mediaType, config, layers: [] })],
+  ]) {
+    const headers = { authorization: `Basic ${btoa(`bob:${PASSWORD}`)}`, 'content-type': mediaType };
+    assert.equal((await fetch(`${url}/v2/bob/image/${route}`, { method, headers, body })).status, 201);
+  }
+  await bob.page.goto('/login');
+  await bob.submit('Sign in', { 'User name': 'bob', Password: PASSWORD });
+  const own = await crawl(bob.page, `${url}/bob`, 'new-', (route) => /^\/bob\/(empty$|-\/packages)/.test(route));
+  assert.deepEqual([...signUp.problems, ...own.problems, ...errors], []);
+  assert.ok(own.kinds.has('bob-empty') && [...own.kinds].some((kind) => kind.includes('image')), [...own.kinds].join());
 });
