@@ -394,7 +394,8 @@ mod tests {
                 .collect::<Vec<_>>()
         };
         let (wide, wide_result) = (utf16("\u{feff}a\r\nb\r\n"), utf16("\u{feff}a\r\né\r\n"));
-        let cases: [(&[u8], &str, Option<&[u8]>); 8] = [
+        type Bytes = &'static [u8];
+        let cases: [(Bytes, &str, Option<Bytes>); 8] = [
             (b"a\nb\nc\n", "x\ny\n", Some(b"a\nx\ny\nc\n")),
             (b"a\r\nb\r\nc", "x\ny\n", Some(b"a\r\nx\r\ny\r\nc")),
             (b"a\r\nb", "x\ny\n", Some(b"a\r\nx\r\ny")),

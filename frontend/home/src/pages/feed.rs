@@ -70,36 +70,20 @@ fn describe(activity: &Activity) -> (Icon, Markup) {
     };
     let deleted = html! { span.home-ref { (activity.ref_name) } };
     let more = qualifier(details);
+    let issue = |symbol, verb| (symbol, on_issue(activity, verb, "issues"));
+    let pull = |symbol, verb| (symbol, on_issue(activity, verb, "pulls"));
     match activity.kind {
-        ActivityKind::OpenIssue => (icons::LuCircleDot, on_issue(activity, "opened", "issues")),
-        ActivityKind::CloseIssue => (icons::LuCircleCheck, on_issue(activity, "closed", "issues")),
-        ActivityKind::ReopenIssue => (icons::LuCircleDot, on_issue(activity, "reopened", "issues")),
-        ActivityKind::CommentIssue => (
-            icons::LuMessageSquare,
-            on_issue(activity, "commented on", "issues"),
-        ),
-        ActivityKind::OpenPull => (
-            icons::LuGitPullRequest,
-            on_issue(activity, "opened", "pulls"),
-        ),
-        ActivityKind::ClosePull => (
-            icons::LuGitPullRequestClosed,
-            on_issue(activity, "closed", "pulls"),
-        ),
-        ActivityKind::ReopenPull => (
-            icons::LuGitPullRequest,
-            on_issue(activity, "reopened", "pulls"),
-        ),
-        ActivityKind::CommentPull => (
-            icons::LuMessageSquare,
-            on_issue(activity, "commented on", "pulls"),
-        ),
-        ActivityKind::MergePull => (icons::LuGitMerge, on_issue(activity, "merged", "pulls")),
-        ActivityKind::ApprovePull => (icons::LuCheck, on_issue(activity, "approved", "pulls")),
-        ActivityKind::RejectPull => (
-            icons::LuFileDiff,
-            on_issue(activity, "requested changes to", "pulls"),
-        ),
+        ActivityKind::OpenIssue => issue(icons::LuCircleDot, "opened"),
+        ActivityKind::CloseIssue => issue(icons::LuCircleCheck, "closed"),
+        ActivityKind::ReopenIssue => issue(icons::LuCircleDot, "reopened"),
+        ActivityKind::CommentIssue => issue(icons::LuMessageSquare, "commented on"),
+        ActivityKind::OpenPull => pull(icons::LuGitPullRequest, "opened"),
+        ActivityKind::ClosePull => pull(icons::LuGitPullRequestClosed, "closed"),
+        ActivityKind::ReopenPull => pull(icons::LuGitPullRequest, "reopened"),
+        ActivityKind::CommentPull => pull(icons::LuMessageSquare, "commented on"),
+        ActivityKind::MergePull => pull(icons::LuGitMerge, "merged"),
+        ActivityKind::ApprovePull => pull(icons::LuCheck, "approved"),
+        ActivityKind::RejectPull => pull(icons::LuFileDiff, "requested changes to"),
         ActivityKind::CreateRepository if activity.repository.fork_of.is_some() => {
             (icons::LuGitFork, html! { "created the fork " (repository) })
         }
