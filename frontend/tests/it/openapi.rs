@@ -92,13 +92,19 @@ async fn schemas_name_the_fields_of_real_responses() {
         let content = &description["paths"][&path]["get"]["responses"]["200"]["content"];
         let reference = content["application/json"]["schema"]["$ref"].as_str();
         let schema = description.pointer(&reference.unwrap()[1..]).unwrap();
+        let parts = schema["allOf"].as_array().cloned();
+        let parts = parts.unwrap_or_else(|| vec![schema.clone()]);
         let suffix = suffix.replace("{branch}", "main").replace("{sha}", "main");
         let url = format!("/api/v1/repos/alice/project{suffix}");
         let body = forge.get(&url).await.json();
         for field in body.as_object().unwrap().keys() {
-            assert!(schema["properties"][field].is_object(), "{path}: {field}");
+            let is_named = |part: &serde_json::Value| part["properties"][field].is_object();
+            assert!(parts.iter().any(is_named), "{path}: {field}");
         }
-        for field in schema["required"].as_array().unwrap() {
+        for field in parts
+            .iter()
+            .flat_map(|part| part["required"].as_array().unwrap())
+        {
             assert!(
                 body.get(field.as_str().unwrap()).is_some(),
                 "{path}: {field}"
