@@ -32,7 +32,8 @@ async function open(browser, baseURL, errors) {
   return {
     page,
     field,
-    follow: (name) => visible(page.getByRole('link', { name })).click(),
+    // The top bar has links of the same names as a repository's tabs.
+    follow: (name) => visible(page.getByRole('link', { name }).and(page.locator(':not(.site-links *)'))).click(),
     press: (name) => visible(page.getByRole('button', { name })).click(),
     sees: (text) => visible(page.getByText(text)).waitFor(),
     async menu(label, name) {
