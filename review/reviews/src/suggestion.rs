@@ -394,8 +394,8 @@ mod tests {
                 .collect::<Vec<_>>()
         };
         let (wide, wide_result) = (utf16("\u{feff}a\r\nb\r\n"), utf16("\u{feff}a\r\né\r\n"));
-        type Bytes = &'static [u8];
-        let cases: [(Bytes, &str, Option<Bytes>); 8] = [
+        type Case<'a> = (&'a [u8], &'a str, Option<&'a [u8]>);
+        let cases: [Case<'_>; 8] = [
             (b"a\nb\nc\n", "x\ny\n", Some(b"a\nx\ny\nc\n")),
             (b"a\r\nb\r\nc", "x\ny\n", Some(b"a\r\nx\r\ny\r\nc")),
             (b"a\r\nb", "x\ny\n", Some(b"a\r\nx\r\ny")),
