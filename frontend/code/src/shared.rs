@@ -1,4 +1,4 @@
-//! What other modules reuse of this one: revisions, signatures and diffs.
+//! Code shared with other modules: revisions, signatures and diffs.
 
 use axum::response::Response;
 use domain::{DbError, Viewer};

@@ -11,7 +11,7 @@ use crate::api::model;
 use crate::release::{Release, Scope, Selector};
 use crate::store::ReleaseStore;
 
-/// What happened to a release, by the name that Gitea's webhooks use.
+/// The action on a release, by the name that Gitea's webhooks use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ReleaseAction {

@@ -104,7 +104,7 @@ impl HookEdit {
         }
         let previous = hook.origin().to_owned();
         hook.url = url.into();
-        // Otherwise whoever may edit the hook could have the header sent to a server of their own.
+        // Otherwise any editor of the hook could have the header sent to a server of their own.
         if hook.has_authorization && hook.origin() != previous && self.authorization.is_none() {
             let problem = "must be entered again or removed when the URL's host changes";
             return Err(HookError::invalid("authorization_header", problem));

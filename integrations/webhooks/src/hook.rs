@@ -28,7 +28,7 @@ id_type! {
 }
 
 text_enum! {
-    /// What a hook belongs to, by the name in Gitea's headers.
+    /// The kind of a hook's owner, by the name in Gitea's headers.
     pub(crate) enum ScopeKind {
         Repository = "repository",
         Organization = "organization",

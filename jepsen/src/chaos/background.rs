@@ -1,4 +1,4 @@
-//! What the workloads that run beside the recorded clients share.
+//! Shared code of the workloads that run beside the recorded clients.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};

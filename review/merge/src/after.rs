@@ -1,4 +1,4 @@
-//! What follows a merge: closing issues, deleting the branch and retargeting pull requests.
+//! Work after a merge: closing issues, deleting the branch and retargeting pull requests.
 
 use domain::{AccountId, Repository, RepositoryKey};
 use git_id::{ObjectId, RefName};

@@ -88,7 +88,7 @@ struct MergeRequirements {
 /// One condition for merging.
 #[derive(Debug, Serialize, ToSchema)]
 struct MergeRequirement {
-    /// What it is about, such as `approvals` or `statuses`.
+    /// The kind of requirement, such as `approvals` or `statuses`.
     kind: String,
     met: bool,
     message: String,

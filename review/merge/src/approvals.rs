@@ -1,4 +1,4 @@
-//! What a branch rule requires of reviews.
+//! A branch rule's requirements for reviews.
 
 use std::collections::HashMap;
 

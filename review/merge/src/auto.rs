@@ -129,7 +129,7 @@ impl Merger {
         Ok(statuses.into_iter().map(|status| status.context).collect())
     }
 
-    /// Acts as the user who asked for a pending merge, who must still have write access.
+    /// Acts as the user who requested a pending merge, who must still have write access.
     pub(crate) async fn act_for(&self, row: &Pending) -> Result<(domain::Viewer, Repository)> {
         let (viewer, repository) = self.act_as(row.actor_id, row.repository_id).await?;
         match crate::merge::authorize(&viewer, &repository) {

@@ -4,7 +4,7 @@
 //! 2. The base branch moves from the expected commit to the new one, by compare-and-swap.
 //! 3. One batch marks the pull request as merged and deletes the intent.
 //!
-//! Whoever finds an intent, be it the job or another merge request, settles it. That needs no lease:
+//! The job or the next merge request settles an intent that it finds. That needs no lease:
 //! it builds the same commit and attempts the same swap, so it does no harm if the first frontend is
 //! only slow.
 

@@ -9,7 +9,7 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 text_enum! {
-    /// What a [`Requirement`] is about.
+    /// The kind of a [`Requirement`].
     pub enum RequirementKind {
         /// The pull request is open, and its base branch exists.
         Open = "open",
@@ -59,7 +59,7 @@ impl RequirementKind {
 /// One condition for merging.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Requirement {
-    /// What it is about.
+    /// Its kind.
     pub kind: RequirementKind,
     /// Whether it holds.
     pub is_met: bool,
@@ -160,7 +160,7 @@ pub struct CommitMessage {
 pub enum PendingMerge {
     /// It merges, or joins the queue, once its requirements are met.
     Auto {
-        /// Who enabled auto-merge.
+        /// The user who enabled auto-merge.
         actor: AccountId,
         /// The method.
         method: MergeMethod,
@@ -178,7 +178,7 @@ pub struct QueueEntry {
     pub number: u64,
     /// The pull request's title.
     pub title: String,
-    /// Who added it.
+    /// The user who added it.
     pub actor: AccountId,
     /// When it was added.
     pub queued: Timestamp,
@@ -206,9 +206,9 @@ pub struct MergeGroupChanged {
     pub repository: RepositoryKey,
     /// The number of the pull request.
     pub number: u64,
-    /// Who added the pull request to the queue.
+    /// The user who added the pull request to the queue.
     pub actor: AccountId,
-    /// What happened.
+    /// The action.
     pub action: MergeGroupAction,
     /// The full name of the group's branch.
     pub head_ref: String,
@@ -224,7 +224,7 @@ impl Event for MergeGroupChanged {
     const NAME: &'static str = "merge_group.changed";
 }
 
-/// What happened to a merge group.
+/// An action on a merge group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MergeGroupAction {

@@ -15,7 +15,7 @@ use crate::limits::LISTED_NAMES;
 use crate::merge::{Candidate, authorize};
 use crate::{Merger, Requirement, RequirementKind, Requirements};
 
-/// What an evaluation is for.
+/// The purpose of an evaluation.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Purpose {
     /// The chosen method; by default the first allowed one.

@@ -150,7 +150,7 @@ impl PullPage {
     }
 }
 
-/// What every tab of a pull request shows.
+/// The parts that all tabs of a pull request share.
 pub(crate) struct Frame {
     pub(crate) conversation: Conversation,
     pub(crate) branch: HeadBranch,

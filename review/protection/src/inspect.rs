@@ -1,4 +1,4 @@
-//! What a rule requires of commits and files.
+//! A rule's requirements for commits and files.
 
 use std::sync::atomic::AtomicBool;
 
@@ -14,7 +14,7 @@ use crate::limits::{INSPECTED_COMMITS, SHOWN_PATHS};
 use crate::pattern::Pattern;
 use crate::{BranchSettings, Protection, ProtectionError};
 
-/// What stands against adding commits to a branch. Only what its rule forbids is looked for.
+/// The violations in commits to be added to a branch. Only those that its rule forbids are checked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Violations {
     /// A commit without a verified signature.

@@ -24,7 +24,7 @@ pub struct Rule<S> {
     pub pattern: String,
     /// Its place among the repository's rules, lowest first.
     pub priority: u32,
-    /// What it allows and requires.
+    /// Its permissions and requirements.
     pub settings: S,
     /// When it was created.
     pub created: Timestamp,

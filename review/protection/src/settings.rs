@@ -21,7 +21,7 @@ macro_rules! settings {
         values { $($(#[$doc:meta])* $name:ident: $type:ty = $default:expr,)* }
         lists { $($(#[$list_doc:meta])* $list:ident: $users:ident + $teams:ident,)* }
     ) => {
-        /// What a branch rule allows and requires. The names of values are those of the REST API.
+        /// The settings of a branch rule. The names of values are those of the REST API.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default)]
         pub struct BranchSettings {
@@ -142,7 +142,7 @@ settings! {
         enable_bypass_allowlist: bool = false,
         /// Whether merges go through the merge queue.
         enable_merge_queue: bool = false,
-        /// The queue's merge method; empty to leave the choice to whoever adds a pull request.
+        /// The queue's merge method; empty to let the user who adds a pull request choose.
         merge_queue_method: String = String::new(),
         /// How many entries of the queue are tested at once.
         merge_queue_builds: u32 = DEFAULT_QUEUE_BUILDS,
@@ -150,15 +150,15 @@ settings! {
         merge_queue_timeout_minutes: u32 = DEFAULT_QUEUE_MINUTES,
     }
     lists {
-        /// Who may push.
+        /// The accounts that may push.
         pushers: push_whitelist_usernames + push_whitelist_teams,
-        /// Who may force-push.
+        /// The accounts that may force-push.
         force_pushers: force_push_allowlist_usernames + force_push_allowlist_teams,
-        /// Who may merge.
+        /// The accounts that may merge.
         mergers: merge_whitelist_usernames + merge_whitelist_teams,
         /// Whose reviews count.
         approvers: approvals_whitelist_username + approvals_whitelist_teams,
-        /// Who may merge despite unmet requirements.
+        /// The accounts that may merge despite unmet requirements.
         bypassers: bypass_allowlist_usernames + bypass_allowlist_teams,
     }
 }

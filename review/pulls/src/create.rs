@@ -34,7 +34,7 @@ pub struct NewPull {
     pub team_reviewers: Vec<String>,
 }
 
-/// What a pull request between two branches would contain.
+/// A preview of a pull request between two branches.
 #[derive(Debug)]
 pub struct Proposal {
     /// The base branch.

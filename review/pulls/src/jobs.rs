@@ -226,7 +226,7 @@ async fn sync_base(pulls: Pulls, job: SyncBase) -> JobResult {
             batch.push(pull.save_if_unchanged()?);
         }
         let results = pulls.db().execute(batch).await?;
-        // Whoever changed a row meanwhile did not expect its merge ref to move.
+        // A concurrent writer of a row did not expect its merge ref to move.
         let overtaken = stale
             .iter()
             .enumerate()

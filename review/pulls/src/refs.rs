@@ -56,7 +56,7 @@ pub(crate) fn merge_update(refs: &RefSnapshot, pull: &Pull) -> Option<RefUpdate>
     )
 }
 
-/// What to analyze.
+/// The input of an analysis.
 #[derive(Debug)]
 pub(crate) enum Input {
     /// The base and the head of a new pull request.
@@ -84,7 +84,7 @@ pub(crate) async fn analyze(
     analyze_for(Purpose::Write, view, fork, inputs).await
 }
 
-/// What an analysis is for.
+/// The purpose of an analysis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// It is only shown, so its pack stays empty.

@@ -31,7 +31,7 @@ impl Pulls {
         slice: Slice,
     ) -> Result<Page<User>> {
         tracker_core::authorize(viewer, repository, Kind::Pull, Action::Read)?;
-        // Who only reads a repository is not shown to outsiders.
+        // A repository's read-only users are not shown to outsiders.
         let rights = match repository.allows(viewer, Action::Write, Unit::Pulls)
             || sees_teams(viewer, repository)
         {

@@ -11,7 +11,7 @@ use crate::error::{Result, ReviewError};
 use crate::limits::{MESSAGE_CHARS, REVIEWS_PER_QUERY};
 use crate::{Review, ReviewComment, ReviewId, Reviews, ReviewsChanged, Thread};
 
-/// What a viewer may do with the reviews of a pull request.
+/// A viewer's permissions on the reviews of a pull request.
 #[derive(Clone, Copy, Debug)]
 pub struct Permissions {
     /// The viewer's account, unless the viewer may not comment.

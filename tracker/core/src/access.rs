@@ -112,7 +112,7 @@ pub(crate) fn is_writer(viewer: &Viewer, repository: &Repository, kind: Kind) ->
     authorize(viewer, repository, kind, Action::Write).is_ok()
 }
 
-/// What a viewer may do with an issue.
+/// A viewer's permissions on an issue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct IssuePermissions {
     /// Comment and react, unless blocked.

@@ -41,7 +41,7 @@ const ISSUE_TABLES: [(&str, &str, &str); 11] = [
 ];
 
 /// An organisation's labels, and a user's part in issues. They never prevent deleting the account.
-/// What the user wrote stays, without a name.
+/// The user's posts stay, without a name.
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "labels",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",

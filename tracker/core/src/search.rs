@@ -61,7 +61,7 @@ pub(crate) fn reindex(ids: Statement, deleted: Option<Timestamp>) -> [Statement;
 }
 
 impl Tracker {
-    /// Returns the sorted ids of the issues that match a text, whoever may read them.
+    /// Returns the sorted ids of the issues that match a text, without checking permissions.
     pub(crate) async fn search(
         &self,
         text: &str,

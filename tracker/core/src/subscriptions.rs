@@ -1,4 +1,4 @@
-//! Who follows an issue.
+//! Subscriptions to issues.
 //!
 //! Participants get a row when they first take part. An explicit choice overwrites it and stays.
 //! Without a row, watching the repository decides.

@@ -6,7 +6,7 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use tracker_core::{Change, EntryId, IssueChanged, IssueId, Verdict};
 
-/// What happened, without any text. Jobs store it.
+/// The event, without any text. Jobs store it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Notice {
     pub(crate) repository: RepositoryKey,

@@ -24,7 +24,7 @@ use crate::pages::location::Location;
 
 /// The context of a page about a repository's code. As an extractor it requires read access.
 pub struct CodePage {
-    /// Who requests the page.
+    /// The viewer of the page.
     pub visitor: Visitor,
     /// The repository.
     pub repo: Repository,

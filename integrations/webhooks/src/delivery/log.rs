@@ -73,7 +73,7 @@ pub(crate) struct Delivery {
     pub(crate) payload: String,
 }
 
-/// What the last attempt sent and received, without secrets.
+/// The request and response of the last attempt, without secrets.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Exchange {

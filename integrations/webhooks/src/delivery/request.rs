@@ -12,7 +12,7 @@ use crate::error::HookError;
 use crate::hook::{AUTHORIZATION, ContentType, Hook, SECRET};
 use crate::limits::{LOGGED_BYTES, LONG_FIELD_BYTES};
 
-/// What the log shows in place of a secret.
+/// The log's placeholder for a secret.
 const MASK: &str = "********";
 
 /// A hook's secrets in plain text.

@@ -168,7 +168,7 @@ impl Envelope {
     }
 }
 
-/// What the payloads of an event in a repository are built from. Its methods build them.
+/// The inputs of the payloads of an event in a repository. Its methods build them.
 #[derive(Debug)]
 pub struct Context {
     /// The shared fields.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the clients saw of one pull request whose opening was acknowledged.
+/// The clients' record of one pull request whose opening was acknowledged.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Requests {
     /// Merge requests that succeeded.

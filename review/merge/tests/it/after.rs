@@ -1,4 +1,4 @@
-//! What follows a merge, and merges that were pushed.
+//! Work after a merge, and merges that were pushed.
 
 use serde_json::json;
 use tracker_core::NewIssue;

@@ -29,7 +29,7 @@ const AFTER_INTENT: Step = ("INSERT INTO merge_intents", true);
 const AFTER_REF: Step = ("DELETE FROM merge_intents", false);
 const AFTER_ROW: Step = ("DELETE FROM merge_intents", true);
 
-/// A database that holds up the first batch of a step until it is told to resume.
+/// A database that blocks the first batch of a step until the test resumes it.
 #[derive(Debug)]
 struct Gate {
     inner: MemoryStorage,

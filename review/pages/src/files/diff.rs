@@ -57,7 +57,7 @@ pub(super) struct Diff {
     pub(super) files: Vec<File>,
     /// The pull request's commits with their subjects, oldest first.
     pub(super) commits: Vec<(ObjectId, String)>,
-    /// What the viewer must know about the changes that were to be left out.
+    /// A notice for the viewer about the changes that were to be left out.
     pub(super) warning: Option<&'static str>,
 }
 

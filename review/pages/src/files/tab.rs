@@ -19,7 +19,7 @@ use crate::frame::{PullPage, Tab};
 /// The query parameters of the page.
 const PARAMETERS: [&str; 7] = ["style", "whitespace", "since", "from", "to", "file", "page"];
 
-/// What the page shows to one viewer.
+/// The page's content for one viewer.
 pub(super) struct FilesTab<'a> {
     pub(super) page: &'a PullPage,
     pub(super) request: Request,

@@ -25,7 +25,7 @@ pub(super) enum Place {
     Apart,
 }
 
-/// What is needed to show the threads of one page.
+/// The data needed to show the threads of one page.
 pub(super) struct ThreadView<'a> {
     page: &'a PullPage,
     pub(super) back: String,

@@ -11,7 +11,7 @@ pub struct LineError {
     pub column: usize,
     /// A short name of the problem, such as `Invalid pattern`.
     pub kind: &'static str,
-    /// What to change.
+    /// The suggested correction.
     pub suggestion: String,
     /// The text of the line, shortened if it is long.
     pub source: String,

@@ -74,7 +74,7 @@ async fn threads_outlive_the_commit_on_which_they_started() {
     h.push("topic").await;
     h.wait_for_head(1, &h.git(&["rev-parse", "HEAD"]).await)
         .await;
-    // What still names the first head names a missing commit, as it does after pruning.
+    // Rows that still name the first head name a missing commit, as they do after pruning.
     let prune = sql!(
         "UPDATE review_threads SET anchor_commit = $2 WHERE anchor_commit = $1",
         first,

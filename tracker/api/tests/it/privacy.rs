@@ -1,4 +1,4 @@
-//! What a viewer may not read does not exist, and what a viewer may not do is refused.
+//! Unreadable data stays hidden, and forbidden changes are refused.
 
 use platform_testkit::api::request;
 

@@ -149,7 +149,7 @@ async fn commit_references(
 
 impl Issue {
     /// Returns whether a keyword in a repository can close it. Elsewhere, an outsider's text would act
-    /// with the rights of whoever merges or pushes it.
+    /// with the rights of the user who merges or pushes it.
     pub(super) fn is_closable_from(&self, repository: RepositoryKey) -> bool {
         !self.is_pull && self.repository_id == repository
     }

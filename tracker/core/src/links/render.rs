@@ -23,7 +23,7 @@ use crate::query::{concat, distinct, is_in};
 /// The digits of a commit id that a link shows.
 const SHORT_ID: usize = 10;
 
-/// What the words of a page name, as far as its reader may know.
+/// The targets of a page's mentions and references that its reader may see.
 struct Links {
     repository: Repository,
     issues: Targets,

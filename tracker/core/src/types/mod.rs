@@ -365,7 +365,7 @@ pub struct TimelineEntry {
     pub actor: Owner,
     /// When it happened.
     pub created: Timestamp,
-    /// What happened. It names no source that the viewer may not read.
+    /// The change. It names no source that the viewer may not read.
     pub change: Change,
     /// The comment, for [`Change::Commented`].
     pub comment: Option<CommentDetails>,

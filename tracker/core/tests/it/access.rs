@@ -1,4 +1,4 @@
-//! What outsiders and readers of one unit can learn and change.
+//! Access by outsiders and by readers of one unit.
 
 use std::convert::Infallible;
 

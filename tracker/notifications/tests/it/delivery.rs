@@ -1,4 +1,4 @@
-//! Who is notified, and when notifications go.
+//! The recipients and the removal of notifications.
 
 use std::time::Duration;
 

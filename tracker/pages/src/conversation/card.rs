@@ -22,13 +22,13 @@ pub struct CommentCard<'a> {
     pub author: &'a Owner,
     /// When it was written.
     pub created: Timestamp,
-    /// What follows the time, such as badges.
+    /// Markup after the time, such as badges.
     pub notes: Markup,
     /// The actions.
     pub menu: Option<Menu>,
     /// The rendered text.
     pub body: Markup,
-    /// What follows the text, such as reactions.
+    /// Markup after the text, such as reactions.
     pub footer: Markup,
 }
 

@@ -39,7 +39,7 @@ pub struct Conversation {
     pub context: Context,
     /// The issue.
     pub details: IssueDetails,
-    /// What the visitor may do with it.
+    /// The visitor's permissions on it.
     pub permissions: IssuePermissions,
 }
 

@@ -1,4 +1,4 @@
-//! What pull requests use of these pages.
+//! The parts of these pages that pull requests use.
 
 use std::sync::{Arc, OnceLock};
 
