@@ -218,7 +218,12 @@ const FEATURES: &[(&str, &[&str])] = &[
     ("frontend-releases", &[]),
     ("frontend-wiki", &[]),
     ("registry-core", &[]),
-    ("registry-oci", &["registry-core"]),
+    ("registry-formats", &["registry-protocol"]),
+    ("registry-lifecycle", &["registry-core", "registry-protocol"]),
+    ("registry-management", &["registry-core", "registry-protocol", "registry-upstream"]),
+    ("registry-oci", &["registry-core", "registry-upstream"]),
+    ("registry-protocol", &["registry-core", "registry-upstream"]),
+    ("registry-upstream", &["registry-core"]),
     (
         "integrations-webhooks",
         &[

@@ -9,6 +9,7 @@
 mod authenticate;
 mod create;
 mod list;
+mod package_scope;
 mod revoke;
 mod scope;
 mod secret;
@@ -18,6 +19,7 @@ mod token;
 
 pub use authenticate::{AuthenticateError, Authenticated};
 pub use create::{CreateTokenError, NewToken};
+pub use package_scope::PackageScope;
 pub use revoke::RevokeTokenError;
 pub use scope::{Category, Level, ScopeError, Scopes};
 pub use secret::TokenSecret;

@@ -1,5 +1,10 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+
+use super::PackageScope;
+
+/// The most `package-only:` scopes of one token.
+const MAX_PACKAGE_SCOPES: usize = 32;
 
 /// What a scope is about, as in Gitea.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +43,7 @@ pub enum Level {
 pub struct Scopes {
     levels: BTreeMap<Category, Level>,
     public_only: bool,
+    packages: BTreeSet<PackageScope>,
 }
 
 /// A text that names no scope.
@@ -49,6 +55,15 @@ pub enum ScopeError {
     /// No scope at all.
     #[error("a token needs at least one scope, such as \"read:repository\"")]
     None,
+    /// A malformed `package-only:` scope.
+    #[error(
+        "invalid token scope {0:?}: use package-only:TYPE, package-only:TYPE/OWNER or \
+         package-only:TYPE/OWNER/NAME, where only NAME may end in *"
+    )]
+    Package(String),
+    /// More `package-only:` scopes than the limit.
+    #[error("a token can have at most {MAX_PACKAGE_SCOPES} package-only scopes")]
+    TooManyPackages,
 }
 
 impl Category {
@@ -103,6 +118,7 @@ impl Scopes {
         Self {
             levels: levels.collect(),
             public_only: false,
+            packages: BTreeSet::new(),
         }
     }
 
@@ -111,6 +127,7 @@ impl Scopes {
         let mut scopes = Self {
             levels: BTreeMap::new(),
             public_only: false,
+            packages: BTreeSet::new(),
         };
         for name in names {
             scopes.add(name)?;
@@ -126,6 +143,14 @@ impl Scopes {
         match name {
             "all" => self.levels = Self::all().levels,
             "public-only" => self.public_only = true,
+            _ if name.starts_with(PackageScope::PREFIX) => {
+                let scope = PackageScope::parse(name)
+                    .ok_or_else(|| ScopeError::Package(name.chars().take(64).collect()))?;
+                self.packages.insert(scope);
+                if self.packages.len() > MAX_PACKAGE_SCOPES {
+                    return Err(ScopeError::TooManyPackages);
+                }
+            }
             _ => {
                 let (level, category) = parse_one(name)
                     .ok_or_else(|| ScopeError::Unknown(name.chars().take(64).collect()))?;
@@ -149,7 +174,19 @@ impl Scopes {
                 |(category, level): (&Category, &Level)| format!("{level}:{}", category.name());
             names.extend(self.levels.iter().map(one));
         }
+        names.extend(self.packages.iter().map(ToString::to_string));
         names
+    }
+
+    /// Returns the only packages that the token is for. Empty means that it is for all of them.
+    pub fn packages(&self) -> &BTreeSet<PackageScope> {
+        &self.packages
+    }
+
+    /// Whether the token is for this package.
+    pub fn cover_package(&self, package_type: &str, owner: &str, name: &str) -> bool {
+        let covers = |scope: &PackageScope| scope.covers(package_type, owner, name);
+        self.packages.is_empty() || self.packages.iter().any(covers)
     }
 
     /// Whether they are everything that the account may do.
@@ -213,6 +250,7 @@ mod tests {
             &["all"][..],
             &["public-only", "read:issue"],
             &["write:package"],
+            &["write:package", "package-only:npm/alice/@alice/*"],
         ] {
             let scopes = Scopes::parse(names.iter().copied()).unwrap();
             assert_eq!(scopes.names(), names);

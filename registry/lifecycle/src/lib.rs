@@ -1,0 +1,1 @@
+//! Retention, replication, export and import.
