@@ -12,6 +12,8 @@ use frontend_wiki::WikiModule;
 use integrations_webhooks::WebhooksModule;
 use registry_core::{Registry, RegistryModule};
 use registry_oci::OciModule;
+use registry_protocol::{PackageServer, ProtocolModule};
+use registry_upstream::{UpstreamModule, Upstreams};
 use review_merge::Merger;
 use review_pages::PullPagesModule;
 use review_protection::Protection;
@@ -32,6 +34,9 @@ pub(crate) fn features(
 ) -> anyhow::Result<Vec<Box<dyn Module>>> {
     config.registry.validate()?;
     let registry = Registry::new(state, config.registry.clone());
+    let http = config.http_client()?;
+    let upstreams = Upstreams::new(&registry, http.clone());
+    let packages = PackageServer::new(&upstreams, registry_formats::ALL);
     let tracker = Tracker::new(state);
     let protection = Protection::new(state);
     let pulls = Pulls::new(&tracker);
@@ -45,6 +50,8 @@ pub(crate) fn features(
         Box::new(WikiModule::new(state)),
         Box::new(AdminModule::new(state).with_cluster(cluster)),
         Box::new(RegistryModule::new(&registry)),
+        Box::new(UpstreamModule::new(&upstreams)),
+        Box::new(ProtocolModule::new(&packages)),
         Box::new(OciModule::new(state, &registry)),
         Box::new(tracker.clone()),
         Box::new(IssueApiModule::new(&tracker)),
@@ -55,6 +62,6 @@ pub(crate) fn features(
         Box::new(reviews.clone()),
         Box::new(merger.clone()),
         Box::new(PullPagesModule::new(&merger)),
-        Box::new(WebhooksModule::new(&reviews, config.http_client()?)),
+        Box::new(WebhooksModule::new(&reviews, http)),
     ])
 }

@@ -219,8 +219,14 @@ const FEATURES: &[(&str, &[&str])] = &[
     ("frontend-wiki", &[]),
     ("registry-core", &[]),
     ("registry-formats", &["registry-protocol"]),
-    ("registry-lifecycle", &["registry-core", "registry-protocol"]),
-    ("registry-management", &["registry-core", "registry-protocol", "registry-upstream"]),
+    (
+        "registry-lifecycle",
+        &["registry-core", "registry-protocol"],
+    ),
+    (
+        "registry-management",
+        &["registry-core", "registry-protocol", "registry-upstream"],
+    ),
     ("registry-oci", &["registry-core", "registry-upstream"]),
     ("registry-protocol", &["registry-core", "registry-upstream"]),
     ("registry-upstream", &["registry-core"]),

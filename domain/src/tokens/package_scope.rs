@@ -86,7 +86,9 @@ mod tests {
 
     #[test]
     fn malformed_scopes_are_refused() {
-        for text in ["", "*", "npm/", "npm/*", "npm/a/", "npm/a/*b", "npm,all", "npm/a b"] {
+        for text in [
+            "", "*", "npm/", "npm/*", "npm/a/", "npm/a/*b", "npm,all", "npm/a b",
+        ] {
             assert_eq!(parse(text), None, "{text}");
         }
     }

@@ -9,7 +9,7 @@ use frontend_core::permission::Permission;
 use platform_db::{SqlBuilder, sql};
 
 use crate::package::select_packages;
-use crate::permission::{Protection, authorize};
+use crate::permission::{Protection, authorize, is_in_scope};
 use crate::{Package, PackageKey, Registry, RegistryError, Visibility};
 
 /// A package name on which the viewer has permission `P`. The package need not exist.
@@ -32,6 +32,11 @@ impl<P> Authorized<P> {
     /// The package's owner.
     pub fn owner(&self) -> &Owner {
         &self.owner
+    }
+
+    /// Returns the account to record as the publisher.
+    pub(crate) fn creator(&self) -> i64 {
+        self.viewer.account().unwrap_or(self.owner.id).0
     }
 
     /// Whether the viewer may also write.
@@ -62,17 +67,26 @@ pub struct OwnerAccess<P> {
     permission: PhantomData<P>,
 }
 
+impl<P> OwnerAccess<P> {
+    /// The owner.
+    pub fn owner(&self) -> &Owner {
+        &self.owner
+    }
+}
+
 /// A value from a package, read before the viewer is known. This lets a download run its one
 /// query while the credentials are checked.
 #[derive(Debug)]
 pub struct Guarded<T> {
     protection: Protection,
+    key: PackageKey,
     value: T,
 }
 
 impl<T> Guarded<T> {
     pub(crate) fn new(
         value: T,
+        key: PackageKey,
         owner: i64,
         visibility: Visibility,
         repository: Option<RepositoryKey>,
@@ -81,7 +95,11 @@ impl<T> Guarded<T> {
             repository,
             ..Protection::unlinked(AccountId(owner), visibility, Grant::default())
         };
-        Self { protection, value }
+        Self {
+            protection,
+            key,
+            value,
+        }
     }
 }
 
@@ -97,9 +115,11 @@ impl Registry {
         action: Action,
         Guarded {
             mut protection,
+            key,
             value,
         }: Guarded<T>,
     ) -> Result<T, RegistryError> {
+        protection.is_in_scope = is_in_scope(viewer, &key);
         // Only access through a role, a team or a collaboration needs another query.
         if authorize(viewer, action, &protection) != Access::Granted {
             self.load_grant(viewer, &mut protection).await?;
@@ -150,6 +170,7 @@ impl Registry {
         let namespace = namespace.ok_or(RegistryError::PackageNotFound)?;
         let mut protection =
             Protection::unlinked(namespace.owner.id, Visibility::Private, namespace.grant);
+        protection.is_in_scope = is_in_scope(viewer, &key);
         if let Some(package) = &package {
             protection.visibility = package.visibility;
             protection.repository = package.granting_repository;
@@ -166,6 +187,18 @@ impl Registry {
             protection,
             permission: PhantomData,
         })
+    }
+
+    /// Checks that the viewer may read something that an owner has besides packages, such as a
+    /// remote registry, as if it were the package `key`.
+    pub async fn check_read(
+        &self,
+        viewer: &Viewer,
+        key: PackageKey,
+        (owner, visibility): (AccountId, Visibility),
+    ) -> Result<(), RegistryError> {
+        let guarded = Guarded::new((), key, owner.0, visibility, None);
+        self.read(viewer, guarded).await
     }
 
     /// Looks up an owner and checks that the viewer has permission `P` on the owner's packages.
@@ -187,7 +220,10 @@ impl Registry {
                 Action::Read => Visibility::Public,
                 _ => Visibility::Private,
             };
-            let protection = Protection::unlinked(namespace.owner.id, visibility, namespace.grant);
+            let protection = Protection {
+                is_in_scope: (viewer.signed_in()).is_none_or(|it| it.scopes.packages().is_empty()),
+                ..Protection::unlinked(namespace.owner.id, visibility, namespace.grant)
+            };
             authorize(viewer, action, &protection)
         };
         RegistryError::require(decide(P::ACTION))?;

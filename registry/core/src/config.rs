@@ -20,6 +20,13 @@ pub struct Config {
     pub unclaimed_blob_expiry: Duration,
     /// The largest file or image layer.
     pub max_file_bytes: u64,
+    /// The largest upload of a package that is not an image. It waits in the cache directory.
+    pub max_upload_bytes: u64,
+    /// The memory for parsed and rendered indexes.
+    pub index_cache_bytes: u64,
+    /// How long a CDN or browser may keep a public file.
+    #[serde(with = "humantime_serde")]
+    pub public_file_max_age: Duration,
 }
 
 impl Default for Config {
@@ -28,6 +35,9 @@ impl Default for Config {
             undelete_window: 7 * DAY,
             unclaimed_blob_expiry: DAY,
             max_file_bytes: 100 << 30,
+            max_upload_bytes: 4 << 30,
+            index_cache_bytes: 512 << 20,
+            public_file_max_age: 365 * DAY,
         }
     }
 }
@@ -41,6 +51,9 @@ impl Config {
         }
         if self.max_file_bytes == 0 {
             return invalid("registry.max_file_bytes", "it must be positive");
+        }
+        if self.max_upload_bytes == 0 {
+            return invalid("registry.max_upload_bytes", "it must be positive");
         }
         Ok(())
     }

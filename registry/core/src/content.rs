@@ -41,6 +41,8 @@ impl ContentDigest {
 pub struct PackageBlob {
     pub(crate) id: String,
     owner_id: i64,
+    owner: String,
+    package_type: String,
     name_key: String,
     visibility: Visibility,
     granting_repository: Option<RepositoryKey>,
@@ -87,9 +89,14 @@ impl PackageBlob {
     }
 
     fn guarded(self) -> Guarded<Self> {
+        let key = PackageKey {
+            owner: self.owner.clone(),
+            package_type: self.package_type.clone(),
+            name: self.name_key.clone(),
+        };
         let (owner, visibility, repository) =
             (self.owner_id, self.visibility, self.granting_repository);
-        Guarded::new(self, owner, visibility, repository)
+        Guarded::new(self, key, owner, visibility, repository)
     }
 }
 
@@ -98,7 +105,8 @@ fn select_blobs(key: &PackageKey) -> SqlBuilder {
     // The subquery starts from the blob's files: `+ 0` keeps it off the package's versions.
     SqlBuilder::new(sql!(
         format!(
-            "SELECT b.id, b.owner_id, b.name_key, {VISIBILITY} AS visibility, b.domain, b.size, \
+            "SELECT b.id, b.owner_id, CAST($1 AS TEXT) AS owner, b.type AS package_type, b.name_key, \
+             {VISIBILITY} AS visibility, b.domain, b.size, \
              b.sha256, b.sha512, b.expires, {GRANTING_REPOSITORY} AS granting_repository, \
              (SELECT v.version FROM registry_files f JOIN registry_versions v ON v.id = f.version_id \
               WHERE f.blob_id = b.id AND v.package_id + 0 = p.id AND v.deletion IS NULL \

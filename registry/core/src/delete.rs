@@ -9,7 +9,7 @@ use platform_jobs::Job;
 use crate::limits::{MAX_ATTEMPTS, MAX_VERSIONS_PER_CHANGE};
 use crate::purge::Purge;
 use crate::version::{select_versions, with_ids};
-use crate::{Authorized, Package, Registry, RegistryError, Version, VersionId};
+use crate::{Authorized, Change, Package, Registry, RegistryError, Version, VersionId};
 
 /// How far a deletion extends. The tags of a deleted version are always deleted with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,6 +64,8 @@ impl Registry {
                 .event("package.delete_version")
                 .detail("version", name);
             batch.push(event.statement(&self.db));
+            let deleted = (target.package()?.id, Some(name));
+            self.record_change(&mut batch, &target.viewer, deleted, Change::Deleted)?;
             if self.try_execute(batch).await? {
                 return Ok(());
             }
@@ -86,6 +88,9 @@ impl Registry {
             .await?;
         if let Some(parent) = versions.iter().find(|parent| !parent.is_tag()) {
             return Err(RegistryError::InUse(parent.name.clone()));
+        }
+        if !root.is_tag() && package.is_immutable(&root.name) {
+            return Err(RegistryError::ImmutableVersion(root.name));
         }
         let root_target = root.target_id;
         versions.push(root);
@@ -134,13 +139,15 @@ impl Registry {
             let event = target
                 .event("package.restore_version")
                 .detail("version", name);
-            let batch = vec![
+            let mut batch = Batch::from(vec![
                 self.still_restorable(&root),
                 with_ids(revive, ids.iter().copied()).guarded(Guard::Rows(ids.len() as u64)),
                 no_broken_edges("parent_id", &ids),
                 event.statement(&self.db),
-            ];
-            if self.try_execute(batch.into()).await? {
+            ]);
+            let restored = (root.package_id, Some(name));
+            self.record_change(&mut batch, &target.viewer, restored, Change::Restored)?;
+            if self.try_execute(batch).await? {
                 return Ok(());
             }
         }

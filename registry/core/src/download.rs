@@ -8,7 +8,8 @@ use chunking::BlobId;
 use domain::RepositoryKey;
 use domain::accounts::USER_IS_LISTED;
 use platform_blobs::Blob;
-use platform_db::{Batch, Failure, sql};
+use platform_db::{Batch, Failure, Statement, sql};
+use runtime::Timestamp;
 use serde::Deserialize;
 use storage_node_api::DedupDomain;
 
@@ -20,6 +21,8 @@ use crate::{
     Authorized, Guarded, PackageId, PackageKey, Registry, RegistryError, VersionId, VersionState,
     Visibility,
 };
+
+const SECONDS_PER_DAY: u64 = 24 * 60 * 60;
 
 /// A file of a live version.
 #[derive(Debug, Deserialize)]
@@ -101,7 +104,7 @@ impl Registry {
         Ok(found.map(|download| {
             let (owner, visibility) = (download.owner_id, download.visibility);
             let repository = download.granting_repository;
-            Guarded::new(download, owner, visibility, repository)
+            Guarded::new(download, key.clone(), owner, visibility, repository)
         }))
     }
 
@@ -123,8 +126,12 @@ impl Registry {
 
     /// Counts a download in memory.
     pub fn count_download(&self, download: &Download) {
-        self.downloads
-            .add((download.package_id, download.version_id), 1);
+        self.count_version(download.package_id, download.version_id);
+    }
+
+    /// Counts a download of a version in memory.
+    pub fn count_version(&self, package: PackageId, version: VersionId) {
+        self.downloads.add((package, version), 1);
     }
 
     /// Writes the counted downloads to the database. Counts that were certainly not written are
@@ -136,10 +143,7 @@ impl Registry {
         for (index, chunk) in counts.chunks(FLUSH_VERSIONS).enumerate() {
             let mut batch = Batch::new();
             for ((package, version), count) in chunk {
-                let add =
-                    |table| format!("UPDATE {table} SET downloads = downloads + $1 WHERE id = $2");
-                batch.push(sql!(add("registry_packages"), count, package));
-                batch.push(sql!(add("registry_versions"), count, version));
+                batch.extend(add_downloads((*package, *version), *count, self.db.now()));
             }
             if let Err(error) = self.db.execute(batch).await {
                 tracing::warn!(%error, "failed to write download counts, retrying at the next flush");
@@ -151,4 +155,35 @@ impl Registry {
             }
         }
     }
+}
+
+/// Returns the statements that count downloads of a version, which may have been purged.
+fn add_downloads(
+    (package, version): (PackageId, VersionId),
+    count: u64,
+    now: Timestamp,
+) -> [Statement; 3] {
+    let add = "downloads = downloads + $1 WHERE id = $2";
+    [
+        sql!(
+            format!("UPDATE registry_packages SET {add}"),
+            count,
+            package
+        ),
+        sql!(
+            format!("UPDATE registry_versions SET downloaded = $3, {add}"),
+            count,
+            version,
+            now
+        ),
+        sql!(
+            "INSERT INTO registry_downloads (package_id, day, downloads) \
+             SELECT id, CAST($1 AS BIGINT), CAST($2 AS BIGINT) FROM registry_packages WHERE id = $3 \
+             ON CONFLICT (package_id, day) \
+             DO UPDATE SET downloads = registry_downloads.downloads + excluded.downloads",
+            now.seconds() / SECONDS_PER_DAY,
+            count,
+            package,
+        ),
+    ]
 }

@@ -28,6 +28,18 @@ pub enum RegistryError {
     /// The version was published before.
     #[error("version {0} already exists; a deleted version keeps its name until it is purged")]
     VersionExists(String),
+    /// The version has a file of that name.
+    #[error("the file {0} already exists; published files cannot be replaced")]
+    FileExists(String),
+    /// The version has no file of that name.
+    #[error("the version has no file {0}")]
+    FileNotFound(String),
+    /// The owner has a package whose name is easily confused with the new one.
+    #[error("the name differs only in case or in '-', '_' and '.' from the existing package {0}")]
+    SimilarName(String),
+    /// An immutability rule forbids changing or deleting a version.
+    #[error("version {0} is immutable and cannot be changed or deleted")]
+    ImmutableVersion(String),
     /// Another package has the name of the one to restore.
     #[error("another package now has this name; delete it first")]
     NameTaken,
@@ -92,15 +104,19 @@ impl RegistryError {
 impl frontend_core::error::ToFailure for RegistryError {
     fn failure(&self) -> Failure {
         match self {
-            Self::PackageNotFound | Self::VersionNotFound | Self::RepositoryNotFound => {
-                Failure::NotFound
-            }
+            Self::PackageNotFound
+            | Self::VersionNotFound
+            | Self::FileNotFound(_)
+            | Self::RepositoryNotFound => Failure::NotFound,
             Self::SignIn => Failure::Unauthenticated,
             Self::Forbidden(_) => Failure::Forbidden,
             Self::MissingContent(_) | Self::Invalid { .. } | Self::TooMany { .. } => {
                 Failure::Invalid
             }
             Self::VersionExists(_)
+            | Self::FileExists(_)
+            | Self::SimilarName(_)
+            | Self::ImmutableVersion(_)
             | Self::NameTaken
             | Self::InUse(_)
             | Self::ImmutableTag(_)

@@ -5,10 +5,10 @@ use std::time::Duration;
 /// The longest package name, version or file name.
 pub(crate) const MAX_NAME_BYTES: usize = 255;
 
-/// The most files, parts or dependencies of one version.
+/// The most files, parts or dependencies that one publish adds.
 pub(crate) const MAX_VERSION_ITEMS: usize = 1024;
 
-/// The largest type-specific metadata of one version.
+/// The largest type-specific metadata of one version or file.
 pub(crate) const MAX_METADATA_BYTES: usize = 256 << 10;
 
 /// The most tags set by one publish.
@@ -47,3 +47,21 @@ pub(crate) const FLUSH_VERSIONS: usize = 100;
 /// How long untagged versions of a new package count as parts of its first push, such as the
 /// platform images that precede their index.
 pub(crate) const ONE_PUSH_MILLIS: u64 = 3_600_000;
+
+/// The most aliases, such as npm's dist-tags, of one package.
+pub(crate) const MAX_ALIASES: usize = 1000;
+
+/// The length at which a README is cut.
+pub(crate) const MAX_README_BYTES: usize = 128 << 10;
+
+/// The length at which a description, a licence, a link, a keyword or an author is cut.
+pub(crate) const MAX_DETAIL_BYTES: usize = 500;
+
+/// The most keywords or authors that are kept.
+pub(crate) const MAX_DETAIL_ITEMS: usize = 32;
+
+/// The most rows that one query of an index reads by id.
+pub(crate) const INDEX_ROWS: usize = 1000;
+
+/// The most characters of metadata that one query of an index reads.
+pub(crate) const INDEX_CHARS: u64 = 3 << 20;

@@ -297,7 +297,8 @@ impl Registry {
         Ok(self.db.fetch_all(sql!(query, version.target_id)).await?)
     }
 
-    pub(crate) async fn dependencies(
+    /// Lists a version's dependencies in their declared order.
+    pub async fn dependencies(
         &self,
         version: &Version,
         slice: Slice,

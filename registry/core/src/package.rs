@@ -66,6 +66,10 @@ pub struct Package {
     pub package_type: String,
     /// Its name as first published.
     pub name: String,
+    /// Its owner's name.
+    pub owner: String,
+    /// The summary of the version that was published last.
+    pub description: String,
     /// The visibility in effect.
     pub visibility: Visibility,
     /// The visibility that the owner chose.
@@ -76,7 +80,7 @@ pub struct Package {
     pub(crate) granting_repository: Option<RepositoryKey>,
     /// Whether a publish may still link it to its source repository.
     pub auto_link: bool,
-    /// The tags that cannot be moved or deleted.
+    /// The tags of an image, or the versions of another package, that cannot change or be deleted.
     pub immutable_tags: TagPatterns,
     /// Downloads of all its versions.
     pub downloads: u64,
@@ -90,7 +94,7 @@ pub struct Package {
 
 /// Joins a package `p` to its repository `r` and its owner `o`. A link ends when the repository moves
 /// to another owner.
-pub(crate) const JOIN_REPOSITORY: &str = "LEFT JOIN repositories r ON r.id = p.repository_id \
+pub const JOIN_REPOSITORY: &str = "LEFT JOIN repositories r ON r.id = p.repository_id \
      AND r.state = 'active' AND r.owner_id + 0 = p.owner_id LEFT JOIN users o ON o.id = p.owner_id";
 
 /// The id of the repository `r`, or `NULL` if its packages unit is turned off.
@@ -98,20 +102,50 @@ pub(crate) const GRANTING_REPOSITORY: &str = "CASE WHEN (r.disabled_units & 16) 
 
 /// The visibility in effect for `p`, which is never wider than its owner's. Missing rows give
 /// `private`, so deleting a repository never reveals a package.
-pub(crate) const VISIBILITY: &str = "CASE WHEN o.visibility = 'private' THEN 'private' \
+pub const VISIBILITY: &str = "CASE WHEN o.visibility = 'private' THEN 'private' \
      WHEN p.visibility = 'public' OR (p.visibility = 'inherit' AND r.is_private = 0) \
      THEN CASE o.visibility WHEN 'public' THEN 'public' ELSE 'internal' END \
      WHEN p.visibility = 'internal' OR (p.visibility = 'inherit' AND r.is_internal = 1) \
      THEN 'internal' ELSE 'private' END";
 
 /// Selects [`Package`] rows as `p`.
-pub(crate) fn select_packages() -> Statement {
+pub fn select_packages() -> Statement {
     sql!(format!(
-        "SELECT p.id, p.type, p.name, {VISIBILITY} AS visibility, p.visibility AS setting, \
+        "SELECT p.id, p.type, p.name, o.name AS owner, p.description, \
+         {VISIBILITY} AS visibility, p.visibility AS setting, \
          r.id AS repository_id, {GRANTING_REPOSITORY} AS granting_repository, \
          p.auto_link, p.immutable_tags, p.downloads, p.updated, p.deleted, \
          p.purge_after FROM registry_packages p {JOIN_REPOSITORY}"
     ))
+}
+
+/// Returns the text that is shared by names that differ only in case or in `-`, `_` and `.`.
+pub fn similar_key(name: &str) -> String {
+    let mut key = String::with_capacity(name.len());
+    for c in name.chars().flat_map(char::to_lowercase) {
+        match c {
+            '-' | '_' | '.' if key.ends_with('-') => {}
+            '-' | '_' | '.' => key.push('-'),
+            c => key.push(c),
+        }
+    }
+    key
+}
+
+impl Package {
+    /// Returns its address.
+    pub fn key(&self) -> PackageKey {
+        PackageKey {
+            owner: self.owner.clone(),
+            package_type: self.package_type.clone(),
+            name: self.name.clone(),
+        }
+    }
+
+    /// Whether a rule protects a version that is not a tag. An image's rules cover only its tags.
+    pub fn is_immutable(&self, version: &str) -> bool {
+        self.package_type != "container" && self.immutable_tags.matches(version)
+    }
 }
 
 impl PackageKey {

@@ -7,8 +7,8 @@ use domain::tokens::{Category, Level};
 use domain::{Access, AccountId, Action, RepositoryKey, Unit, User, Viewer};
 use platform_db::{SqlBuilder, Statement, sql};
 
-use crate::Visibility;
 use crate::package::{GRANTING_REPOSITORY, VISIBILITY};
+use crate::{PackageKey, Visibility};
 
 /// The properties of a package on which access to it depends.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +21,8 @@ pub(crate) struct Protection {
     pub(crate) repository: Option<RepositoryKey>,
     /// The viewer's grant on the owner and on that repository.
     pub(crate) grant: Grant,
+    /// False if the viewer's token is only for other packages.
+    pub(crate) is_in_scope: bool,
 }
 
 impl Protection {
@@ -31,6 +33,7 @@ impl Protection {
             visibility,
             repository: None,
             grant,
+            is_in_scope: true,
         }
     }
 
@@ -63,10 +66,11 @@ impl Protection {
 /// immutability or reveal a package.
 pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -> Access {
     let is_visible = package.visibility == Visibility::Public
-        || privileged_user(viewer).is_some_and(|user| {
-            (package.visibility == Visibility::Internal && !user.is_restricted)
-                || package.level_of(user) >= AccessLevel::Read
-        });
+        || package.is_in_scope
+            && privileged_user(viewer).is_some_and(|user| {
+                (package.visibility == Visibility::Internal && !user.is_restricted)
+                    || package.level_of(user) >= AccessLevel::Read
+            });
     let account = match viewer.signed_in() {
         _ if !is_visible => return Access::Hidden,
         None if action == Action::Read => return Access::Granted,
@@ -78,7 +82,7 @@ pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -
         Action::Write => AccessLevel::Write,
         Action::Administer | Action::Own => AccessLevel::Admin,
     };
-    if package.level_of(&account.user) < needed {
+    if package.level_of(&account.user) < needed || action != Action::Read && !package.is_in_scope {
         return Access::Forbidden(Reason::NotPermitted);
     }
     let extra = (needed == AccessLevel::Admin).then_some((Level::Write, Category::User));
@@ -91,8 +95,44 @@ pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -
     }
 }
 
-/// Returns the condition that [`authorize`] does not hide the package `p`.
-pub(crate) fn visible_packages(viewer: &Viewer) -> Statement {
+/// Whether the viewer's token, if it has `package-only:` scopes, is for this package.
+pub(crate) fn is_in_scope(viewer: &Viewer, key: &PackageKey) -> bool {
+    let account = viewer.signed_in();
+    account.is_none_or(|it| {
+        it.scopes
+            .cover_package(&key.package_type, &key.owner, &key.name)
+    })
+}
+
+/// Returns the condition that the viewer sees the package `p`, whose owner is `o`.
+pub fn visible_packages(viewer: &Viewer) -> Statement {
+    let scopes = viewer.signed_in().map(|account| account.scopes.packages());
+    let Some(scopes) = scopes.filter(|scopes| !scopes.is_empty()) else {
+        return visible_to_account(viewer);
+    };
+    let mut condition = SqlBuilder::new(sql!(format!("(({VISIBILITY} = 'public'")));
+    for scope in scopes {
+        condition.push(sql!("OR p.type = $1", scope.package_type));
+        if let Some(owner) = &scope.owner {
+            condition.push(sql!("AND o.name_key = $1", owner));
+        }
+        if let Some(name) = &scope.name {
+            condition.push(match name.strip_suffix('*') {
+                Some(start) => {
+                    let length = start.chars().count();
+                    sql!(format!("AND substr(p.name_key, 1, {length}) = $1"), start)
+                }
+                None => sql!("AND p.name_key = $1", name),
+            });
+        }
+    }
+    condition
+        .push(sql!(") AND"))
+        .push(visible_to_account(viewer));
+    condition.push(sql!(")")).build()
+}
+
+fn visible_to_account(viewer: &Viewer) -> Statement {
     let Some(user) = privileged_user(viewer) else {
         return sql!(format!("{VISIBILITY} = 'public'"));
     };

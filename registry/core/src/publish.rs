@@ -12,12 +12,13 @@ use platform_db::{Batch, Guard, SqlBuilder, ToValue, Value, sql};
 use crate::content::REFERENCE_KIND;
 use crate::limits::{
     INSERT_ROWS, MAX_ATTEMPTS, MAX_METADATA_BYTES, MAX_NAME_BYTES, MAX_TAGS_PER_PUBLISH,
-    MAX_VERSION_ITEMS, ONE_PUSH_MILLIS,
+    MAX_VERSION_ITEMS,
 };
+use crate::release::write_dependencies;
 use crate::version::with_ids;
 use crate::{
-    Authorized, Dependency, PackageBlob, PackageId, Registry, RegistryError, TagPatterns, Version,
-    VersionId,
+    Authorized, Change, Dependency, PackageBlob, PackageId, Registry, RegistryError, TagPatterns,
+    Version, VersionId,
 };
 
 /// A version to publish. See [`Version`] for the fields that both have.
@@ -64,6 +65,15 @@ pub struct NewTag {
     pub subject: Option<String>,
 }
 
+/// Checks a package name, version, tag or file name.
+pub(crate) fn check_name(field: &'static str, name: &str) -> Result<(), RegistryError> {
+    if !(1..=MAX_NAME_BYTES).contains(&name.len()) || name.contains(char::is_control) {
+        let rule = "use 1 to 255 bytes and no control characters";
+        return Err(RegistryError::Invalid { field, rule });
+    }
+    Ok(())
+}
+
 impl NewVersion {
     fn validate(&self, package: &str) -> Result<(), RegistryError> {
         let invalid = |field, rule| Err(RegistryError::Invalid { field, rule });
@@ -76,9 +86,7 @@ impl NewVersion {
             )
             .chain(self.tags.iter().map(|tag| ("tag", tag.name.as_str())));
         for (field, name) in names {
-            if !(1..=MAX_NAME_BYTES).contains(&name.len()) || name.contains(char::is_control) {
-                return invalid(field, "use 1 to 255 bytes and no control characters");
-            }
+            check_name(field, name)?;
         }
         let distinct: BTreeSet<_> = self.files.iter().map(|(name, _)| name).collect();
         if distinct.len() < self.files.len() {
@@ -123,11 +131,25 @@ impl Registry {
             if attempt.find(&new.name).is_none() && staged.is_empty() {
                 staged = self.store_inline_files(&target, new).await?;
             }
-            attempt.write_package();
+            let (package, key) = (attempt.package_id, target.key.name_key());
+            attempt
+                .batch
+                .push(self.write_package(&target, package, &key, None));
             attempt.write_version(&staged);
-            attempt.write_link();
+            if let Some(repository) = &new.source {
+                attempt
+                    .batch
+                    .push(self.write_link(&target, package, repository));
+            }
             new.tags.iter().for_each(|tag| attempt.write_tag(tag));
             attempt.write_event();
+            let version = (package, Some(new.name.as_str()));
+            self.record_change(
+                &mut attempt.batch,
+                &target.viewer,
+                version,
+                Change::Published,
+            )?;
             if self.try_execute(attempt.batch).await? {
                 return Ok(());
             }
@@ -243,14 +265,6 @@ impl<'a> Attempt<'a> {
         Ok(())
     }
 
-    fn creator(&self) -> i64 {
-        self.target
-            .viewer
-            .account()
-            .unwrap_or(self.target.owner.id)
-            .0
-    }
-
     fn write_event(&mut self) {
         let tags: Vec<_> = self.new.tags.iter().map(|tag| tag.name.as_str()).collect();
         let event = self.target.event("package.publish");
@@ -258,30 +272,6 @@ impl<'a> Attempt<'a> {
             .detail("version", &self.new.name)
             .detail("tags", tags.join(" "));
         self.batch.push(event.statement(&self.registry.db));
-    }
-
-    fn write_package(&mut self) {
-        let (key, now) = (&self.target.key, self.registry.db.now());
-        let statement = match self.target.package {
-            Some(_) => sql!(
-                "UPDATE registry_packages SET updated = $1 \
-                 WHERE id = $2 AND tombstone = 0 AND immutable_tags = $3",
-                now,
-                self.package_id,
-                self.immutable_tags.as_str(),
-            ),
-            None => sql!(
-                "INSERT INTO registry_packages (id, owner_id, type, name, name_key, created, updated) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $6)",
-                self.package_id,
-                self.target.owner.id.0,
-                key.package_type,
-                key.name,
-                key.name_key(),
-                now,
-            ),
-        };
-        self.batch.push(statement.guarded(Guard::Rows(1)));
     }
 
     fn write_version(&mut self, staged: &[(String, StagedBlob)]) {
@@ -340,7 +330,7 @@ impl<'a> Attempt<'a> {
             new.subject,
             new.metadata,
             sizes.fold(0, u64::saturating_add),
-            self.creator(),
+            self.target.creator(),
             db.now(),
         ));
         // The foreign key on `blob_id` fails the batch if a blob has been collected.
@@ -357,15 +347,7 @@ impl<'a> Attempt<'a> {
             .iter()
             .map(|(part, _)| vec![id.into(), part.to_value()]);
         self.insert_rows("registry_edges (parent_id, child_id)", edges);
-        let dependencies = new.dependencies.iter().enumerate().map(|(position, on)| {
-            let texts = [&on.kind, &on.name, &on.requirement].map(ToValue::to_value);
-            [id.into(), position.to_value()]
-                .into_iter()
-                .chain(texts)
-                .collect()
-        });
-        let table = "registry_dependencies (version_id, position, kind, name, requirement)";
-        self.insert_rows(table, dependencies);
+        write_dependencies(&mut self.batch, id, &new.dependencies);
     }
 
     fn insert_rows(&mut self, table: &str, rows: impl Iterator<Item = Vec<Value>>) {
@@ -373,33 +355,6 @@ impl<'a> Attempt<'a> {
             let mut insert = SqlBuilder::new(sql!(format!("INSERT INTO {table}")));
             self.batch.push(insert.push_values(chunk).build());
         }
-    }
-
-    /// Links the package to its source. Labels are inherited from base images, so the link makes a
-    /// package follow its repository only if it is named after it and nothing was published under
-    /// its name before this push. Any other package stays private.
-    fn write_link(&mut self) {
-        let Some(repository) = &self.new.source else {
-            return;
-        };
-        let key = &self.target.key;
-        let first_component = key.name.split('/').next().unwrap_or_default();
-        let now = self.registry.db.now().millis();
-        self.batch.push(sql!(
-            "UPDATE registry_packages SET repository_id = $1, auto_link = 0, visibility = CASE \
-             WHEN visibility = 'inherit' AND ($3 = 0 OR created < $4 \
-               OR EXISTS (SELECT 1 FROM registry_versions v WHERE v.package_id = $2 AND v.target_id <> v.id) \
-               OR EXISTS (SELECT 1 FROM registry_packages p \
-                 WHERE p.owner_id = $5 AND p.type = $6 AND p.name_key = $7 AND p.tombstone <> 0)) \
-             THEN 'private' ELSE visibility END WHERE id = $2 AND auto_link = 1",
-            repository.key.0,
-            self.package_id,
-            first_component.eq_ignore_ascii_case(repository.name.as_str()),
-            now.saturating_sub(ONE_PUSH_MILLIS),
-            self.target.owner.id.0,
-            key.package_type,
-            key.name_key(),
-        ));
     }
 
     /// Deletes what a signature tag pointed at before. Signing again replaces the whole list of
@@ -444,7 +399,7 @@ impl<'a> Attempt<'a> {
             tag.name,
             target,
             tag.subject,
-            self.creator(),
+            self.target.creator(),
             db.now(),
             self.immutable_tags.matches(&tag.name),
         );

@@ -26,6 +26,8 @@ pub(crate) const PACKAGES: OwnedData = OwnedData {
     delete: &[
         "UPDATE registry_packages SET tombstone = id, deleted = coalesce(deleted, updated), \
          purge_after = 0 WHERE owner_id = $1",
+        "DELETE FROM registry_catalogs WHERE owner_id = $1",
+        "DELETE FROM registry_owners WHERE owner_id = $1",
     ],
 };
 
@@ -67,6 +69,12 @@ impl Registry {
         );
         let versions: Vec<VersionId> = self.db.fetch_all(sql!(roots, id)).await?;
         if versions.is_empty() {
+            for table in ["registry_aliases", "registry_downloads"] {
+                batch.push(sql!(
+                    format!("DELETE FROM {table} WHERE package_id = $1"),
+                    id
+                ));
+            }
             batch.push(sql!("DELETE FROM registry_packages WHERE id = $1", id));
         } else {
             batch.extend(remove_versions(&versions));
@@ -140,6 +148,10 @@ fn remove_versions(ids: &[VersionId]) -> impl Iterator<Item = Statement> {
         "UPDATE registry_blobs SET expires = 0 WHERE expires IS NULL \
          AND id IN (SELECT blob_id FROM registry_files WHERE version_id IN ({ids}))",
         "DELETE FROM registry_files WHERE version_id IN ({ids})",
+        "DELETE FROM registry_details WHERE version_id IN ({ids})",
+        "DELETE FROM registry_aliases WHERE package_id IN (SELECT package_id FROM registry_versions WHERE id IN ({ids})) \
+         AND EXISTS (SELECT 1 FROM registry_versions v WHERE v.id IN ({ids}) \
+         AND v.package_id = registry_aliases.package_id AND v.version = registry_aliases.version)",
         "DELETE FROM registry_dependencies WHERE version_id IN ({ids})",
         "DELETE FROM registry_edges WHERE parent_id IN ({ids})",
         "DELETE FROM registry_versions WHERE id IN ({ids})",

@@ -12,9 +12,12 @@ use crate::{Config, RegistryError};
 /// The package registry of one frontend, shared by the modules of all package types.
 #[derive(Debug)]
 pub struct Registry {
-    pub(crate) state: Arc<AppState>,
-    pub(crate) config: Config,
-    pub(crate) db: Db,
+    /// The frontend.
+    pub state: Arc<AppState>,
+    /// The settings.
+    pub config: Config,
+    /// The metadata database.
+    pub db: Db,
     pub(crate) blobs: Blobs,
     pub(crate) downloads: PendingDownloads,
 }
@@ -45,6 +48,6 @@ impl Registry {
 
 /// Prepares client input for comparison with stored names. The database refuses NUL, so it becomes
 /// another control character, which no stored name contains either.
-pub(crate) fn search_text(text: &str) -> String {
+pub fn search_text(text: &str) -> String {
     text.replace('\0', "\u{1}")
 }

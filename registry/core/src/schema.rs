@@ -9,6 +9,7 @@ pub const SCHEMA: Schema = Schema {
         ("packages", PACKAGES),
         ("versions", VERSIONS),
         ("files", FILES),
+        ("indexes", INDEXES),
     ],
 };
 
@@ -110,4 +111,50 @@ CREATE TABLE registry_files (
     CONSTRAINT registry_files_name UNIQUE (version_id, name)
 );
 CREATE INDEX registry_files_blob ON registry_files (blob_id, version_id)
+";
+
+/// `revision` is a random number below 2^40 that changes whenever the package's index does.
+/// `similar_key` is shared by names that are easily confused, and `version_key` by spellings of one
+/// version. `registry_catalogs.changed` is the time of the last change to an owner's packages of a
+/// type, and never decreases. A `day` counts from the Unix epoch.
+const INDEXES: &str = "
+ALTER TABLE registry_packages ADD COLUMN revision BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE registry_packages ADD COLUMN description TEXT NOT NULL DEFAULT '';
+ALTER TABLE registry_packages ADD COLUMN similar_key TEXT;
+UPDATE registry_packages SET similar_key = name_key;
+CREATE UNIQUE INDEX registry_packages_similar ON registry_packages (owner_id, type, similar_key, tombstone);
+CREATE INDEX registry_packages_updated ON registry_packages (tombstone, updated, id);
+ALTER TABLE registry_versions ADD COLUMN version_key TEXT;
+ALTER TABLE registry_versions ADD COLUMN downloaded BIGINT;
+CREATE UNIQUE INDEX registry_versions_key ON registry_versions (package_id, version_key);
+ALTER TABLE registry_files ADD COLUMN metadata TEXT NOT NULL DEFAULT '';
+ALTER TABLE registry_files ADD COLUMN created BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE registry_dependencies ADD COLUMN similar_key TEXT NOT NULL DEFAULT '';
+CREATE INDEX registry_dependencies_name ON registry_dependencies (similar_key, version_id);
+CREATE TABLE registry_details (
+    version_id BIGINT NOT NULL PRIMARY KEY REFERENCES registry_versions (id),
+    details TEXT NOT NULL
+);
+CREATE TABLE registry_aliases (
+    package_id BIGINT NOT NULL REFERENCES registry_packages (id),
+    name TEXT NOT NULL,
+    version TEXT NOT NULL,
+    PRIMARY KEY (package_id, name)
+);
+CREATE TABLE registry_downloads (
+    package_id BIGINT NOT NULL REFERENCES registry_packages (id),
+    day BIGINT NOT NULL,
+    downloads BIGINT NOT NULL,
+    PRIMARY KEY (package_id, day)
+);
+CREATE TABLE registry_catalogs (
+    owner_id BIGINT NOT NULL,
+    type TEXT NOT NULL,
+    changed BIGINT NOT NULL,
+    PRIMARY KEY (owner_id, type)
+);
+CREATE TABLE registry_owners (
+    owner_id BIGINT NOT NULL PRIMARY KEY,
+    default_visibility TEXT NOT NULL
+)
 ";

@@ -12,7 +12,7 @@ use crate::package::select_packages;
 use crate::purge::Purge;
 use crate::registry::search_text;
 use crate::{
-    Authorized, OwnerAccess, Package, PackageId, Registry, RegistryError, TagPatterns,
+    Authorized, Change, OwnerAccess, Package, PackageId, Registry, RegistryError, TagPatterns,
     VersionState, Visibility, VisibilitySetting,
 };
 
@@ -133,10 +133,10 @@ impl Registry {
             search_text(version),
         );
         let event = target.event("package.set_state").detail("version", version);
-        match self
-            .try_update(update, event.detail("state", state.as_str()))
-            .await?
-        {
+        let mut batch = self.update_batch(update, event.detail("state", state.as_str()));
+        let changed = (target.package()?.id, Some(version));
+        self.record_change(&mut batch, &target.viewer, changed, Change::Updated)?;
+        match self.try_execute(batch).await? {
             true => Ok(()),
             false => Err(RegistryError::VersionNotFound),
         }
@@ -155,8 +155,14 @@ impl Registry {
             self.db.now().plus(self.config.undelete_window),
             package.id,
         );
-        self.update_package(delete, target.event("package.delete"))
-            .await
+        let mut batch = self.update_batch(delete, target.event("package.delete"));
+        self.record_change(
+            &mut batch,
+            &target.viewer,
+            (package.id, None),
+            Change::Deleted,
+        )?;
+        self.execute_on_package(batch).await
     }
 
     /// Restores a deleted package under its old name.
@@ -167,7 +173,8 @@ impl Registry {
     ) -> Result<(), RegistryError> {
         let set = "tombstone = 0, deleted = NULL, purge_after = NULL";
         let event = self.deleted_event("package.restore", owner, id).await?;
-        let batch = vec![self.update_deleted(set, owner, id), event];
+        let mut batch = Batch::from(vec![self.update_deleted(set, owner, id), event]);
+        self.record_change(&mut batch, &owner.viewer, (id, None), Change::Restored)?;
         match self.db.execute(batch).await {
             Ok(_) => Ok(()),
             Err(error) if error.failed_constraint().is_some() => Err(RegistryError::NameTaken),
@@ -185,10 +192,39 @@ impl Registry {
         let mut batch = Batch::from(self.update_deleted("purge_after = 0", owner, id));
         batch.push(self.deleted_event("package.purge", owner, id).await?);
         Purge.enqueue(&self.db, &mut batch)?;
-        match self.try_execute(batch).await? {
-            true => Ok(()),
-            false => Err(RegistryError::PackageNotFound),
-        }
+        self.execute_on_package(batch).await
+    }
+
+    /// Returns the visibility that an owner's new packages get.
+    pub async fn default_visibility<P>(
+        &self,
+        access: &OwnerAccess<P>,
+    ) -> Result<VisibilitySetting, RegistryError> {
+        let query = "SELECT default_visibility FROM registry_owners WHERE owner_id = $1";
+        let stored = self.db.fetch_optional(sql!(query, access.owner.id)).await?;
+        Ok(stored.unwrap_or(VisibilitySetting::Inherit))
+    }
+
+    /// Sets the visibility that an owner's new packages get.
+    pub async fn set_default_visibility(
+        &self,
+        access: &OwnerAccess<Administer>,
+        visibility: VisibilitySetting,
+    ) -> Result<(), RegistryError> {
+        let set = sql!(
+            "INSERT INTO registry_owners (owner_id, default_visibility) VALUES ($1, $2) \
+             ON CONFLICT (owner_id) DO UPDATE SET default_visibility = excluded.default_visibility",
+            access.owner.id,
+            visibility,
+        );
+        let event = Event::new("package.set_default_visibility", &access.owner.name);
+        let event = event
+            .owner(access.owner.id)
+            .detail("visibility", visibility.as_str());
+        self.db
+            .execute(vec![set, event.statement(&self.db)])
+            .await?;
+        Ok(())
     }
 
     fn update_deleted<P>(&self, set: &str, owner: &OwnerAccess<P>, id: PackageId) -> Statement {
@@ -214,15 +250,19 @@ impl Registry {
     }
 
     async fn update_package(&self, update: Statement, event: Event) -> Result<(), RegistryError> {
-        match self.try_update(update, event).await? {
+        self.execute_on_package(self.update_batch(update, event))
+            .await
+    }
+
+    async fn execute_on_package(&self, batch: Batch) -> Result<(), RegistryError> {
+        match self.try_execute(batch).await? {
             true => Ok(()),
             false => Err(RegistryError::PackageNotFound),
         }
     }
 
-    /// Updates one row and records the event. Returns `false` if there is no such row.
-    async fn try_update(&self, update: Statement, event: Event) -> Result<bool, RegistryError> {
-        let batch = vec![update.guarded(Guard::Rows(1)), event.statement(&self.db)];
-        self.try_execute(batch.into()).await
+    /// Returns a batch that updates one row and records the event. It fails if there is no such row.
+    fn update_batch(&self, update: Statement, event: Event) -> Batch {
+        vec![update.guarded(Guard::Rows(1)), event.statement(&self.db)].into()
     }
 }

@@ -13,10 +13,11 @@ id_type! {
 
 text_enum! {
     /// The state of a version.
-    #[derive(utoipa::ToSchema)]
+    #[derive(Default, utoipa::ToSchema)]
     #[schema(as = PackageState)]
     pub enum VersionState {
         /// Listed and downloadable.
+        #[default]
         Active = "active",
         /// Listed and downloadable, with a warning.
         Deprecated = "deprecated",
@@ -54,7 +55,8 @@ pub struct Version {
     pub size: u64,
     /// The downloads of its content, under any name.
     pub downloads: u64,
-    pub(crate) creator_id: i64,
+    /// The account that published it.
+    pub creator_id: i64,
     /// When it was published, or when the tag last moved.
     pub created: Timestamp,
     pub(crate) deletion: Option<i64>,
@@ -104,7 +106,7 @@ pub(crate) const VERSION_COLUMNS: &str = "v.id, v.package_id, v.version AS name,
      v.deletion, v.purge_after";
 
 /// Selects [`Version`] rows as `v`.
-pub(crate) fn select_versions() -> Statement {
+pub fn select_versions() -> Statement {
     sql!(format!(
         "SELECT {VERSION_COLUMNS} FROM registry_versions v \
          JOIN registry_versions t ON t.id = v.target_id"

@@ -1,1 +1,5 @@
-//! The REST API below `/api/v1/registry` and the pages of packages.
+//! Managing packages and registries: the REST API below `/api/v1/registry`, and their pages.
+
+mod registries;
+
+pub use registries::RegistriesModule;

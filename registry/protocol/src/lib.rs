@@ -1,1 +1,44 @@
-//! Serving package types.
+//! Serves package types. A type implements [`Format`]; this crate does its I/O.
+//!
+//! Each type is served at three kinds of address:
+//!
+//! * `/api/packages/{owner}/{type}`: one owner's packages;
+//! * `/api/registries/{owner}/{name}`: a remote or virtual registry;
+//! * `/registry/{type}`: the instance's default registry.
+//!
+//! A type gets each request as a [`Context`], which has authenticated it and hides the kind of
+//! address. It reads a [`Package`] or a [`Catalog`], renders [`Document`]s from them with pure
+//! functions, and turns an [`Upload`] into a [`Publication`].
+
+mod catalog;
+mod context;
+mod document;
+mod download;
+mod error;
+mod format;
+mod limits;
+mod metrics;
+mod package;
+mod publish;
+mod routes;
+mod server;
+mod signing;
+mod upload;
+mod upstream;
+
+pub use catalog::Catalog;
+pub use context::{Context, Site, encode_segment};
+pub use document::{Document, IndexFiles};
+pub use error::{Error, OrInvalid, Result};
+pub use format::{Format, Instruction, Setup};
+pub use package::{Package, SearchResults};
+pub use publish::{Publication, PublishedFile};
+pub use registry_core::{
+    Checksums, Dependency, Details, FileSource, PackageIndex, Release, ReleaseFile, VersionState,
+    VisibilitySetting,
+};
+pub use registry_upstream::{Fetch, Freshness};
+pub use server::{PackageServer, ProtocolModule};
+pub use signing::Signer;
+pub use upload::{Multipart, Part, Upload};
+pub use upstream::Upstream;

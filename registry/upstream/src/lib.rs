@@ -1,1 +1,60 @@
-//! Remote and virtual registries.
+//! Remote and virtual registries, for every package type.
+//!
+//! A remote is a pull-through cache of one upstream URL. A virtual registry serves the packages of
+//! some owners first, and other names from its remotes if its [`Policy`] allows them. This crate
+//! stores both and fills the cache. It knows no protocol.
+
+mod cache;
+mod error;
+mod fetch;
+mod limits;
+mod metrics;
+mod model;
+mod module;
+mod policy;
+mod schema;
+mod store;
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+
+use platform_outbound::HttpClient;
+use registry_core::Registry;
+use runtime::Timestamp;
+
+pub use cache::{CacheScope, Cached};
+pub use error::UpstreamError;
+pub use fetch::{Fetch, Freshness};
+pub use model::{NamedRegistry, RegistryId, Remote, RemoteSettings, Settings, VirtualSettings};
+pub use module::UpstreamModule;
+pub use policy::Policy;
+pub use store::Definition;
+
+/// The remote and virtual registries of one frontend.
+#[derive(Debug)]
+pub struct Upstreams {
+    /// The local registry.
+    pub registry: Arc<Registry>,
+    http: HttpClient,
+    /// Recent results, each with the time until which it holds.
+    recent: quick_cache::sync::Cache<String, (Option<Cached>, Timestamp)>,
+    /// The time until which a remote that failed is not asked about cached content.
+    failing: quick_cache::sync::Cache<RegistryId, Timestamp>,
+    flights: Mutex<HashMap<String, fetch::Flight>>,
+    metrics: metrics::Metrics,
+}
+
+impl Upstreams {
+    /// Creates the service. It reads nothing from storage.
+    pub fn new(registry: &Arc<Registry>, http: HttpClient) -> Arc<Self> {
+        registry.state.forge.quotas.add_source(cache::USAGE);
+        Arc::new(Self {
+            registry: Arc::clone(registry),
+            http,
+            recent: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
+            failing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
+            flights: Mutex::default(),
+            metrics: metrics::Metrics::default(),
+        })
+    }
+}

@@ -83,7 +83,7 @@ impl TokenForm {
                 ScopeError::None => {
                     Errors::of("", "give the token access to at least one category")
                 }
-                ScopeError::Unknown(_) => Errors::of("", error.to_string()),
+                _ => Errors::of("", error.to_string()),
             })?;
         let expires = match (self.get("expires"), self.get("expires").parse::<u16>()) {
             ("never", _) => None,

@@ -1,1 +1,3 @@
 //! Tests through the HTTP interface.
+
+mod registries;

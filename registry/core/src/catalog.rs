@@ -1,0 +1,246 @@
+//! Finding the packages of a type by name, or all of them, with their revisions.
+
+use domain::accounts::USER_IS_LISTED;
+use domain::permissions::authorize_browsing;
+use domain::tokens::Category;
+use domain::{AccountId, RepositoryKey, Viewer};
+use platform_db::{Page, Slice, SqlBuilder, Statement, sql};
+use runtime::Timestamp;
+use serde::Deserialize;
+
+use crate::package::{GRANTING_REPOSITORY, JOIN_REPOSITORY, VISIBILITY, similar_key};
+use crate::permission::visible_packages;
+use crate::registry::search_text;
+use crate::{Guarded, PackageId, PackageKey, Registry, RegistryError, Visibility};
+
+/// The packages that one query of a catalog reads.
+const CATALOG_ROWS: u32 = 5000;
+
+/// The accounts whose packages a registry address serves.
+#[derive(Clone, Debug)]
+pub enum Owners {
+    /// One account, by name.
+    Named(String),
+    /// Any number of accounts.
+    Ids(Vec<AccountId>),
+}
+
+/// A package's identity and revision.
+#[derive(Clone, Debug, Deserialize)]
+pub struct PackageHead {
+    /// Its id.
+    pub id: PackageId,
+    /// Its owner's id.
+    pub owner_id: AccountId,
+    /// Its owner's name.
+    pub owner: String,
+    /// Its name as first published.
+    pub name: String,
+    /// A number that changes whenever its index does.
+    pub revision: u64,
+    /// The visibility in effect.
+    pub visibility: Visibility,
+    /// The summary of the version that was published last.
+    pub description: String,
+    /// Downloads of all its versions.
+    pub downloads: u64,
+    tombstone: i64,
+    granting_repository: Option<RepositoryKey>,
+}
+
+/// The packages that have a name or one like it.
+#[derive(Debug)]
+pub struct NameMatches {
+    /// The live packages of that name, in any case, with their owners.
+    pub exact: Vec<(AccountId, Guarded<PackageHead>)>,
+    /// Whether any package has this or a similar name, even a hidden or deleted one.
+    pub is_taken: bool,
+}
+
+/// A summary of the packages that a viewer sees. It changes whenever one of them does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Deserialize)]
+pub struct CatalogState {
+    /// Their number.
+    pub packages: u64,
+    /// The number of those that are not public.
+    pub restricted: u64,
+    /// The sum of their revisions.
+    pub revisions: u64,
+    /// The time of the last change to any package of the owners and the type. It never decreases.
+    pub changed: Timestamp,
+}
+
+impl Owners {
+    /// Returns the condition that `column` is the id of one of the accounts.
+    fn condition(&self, column: &str) -> Statement {
+        let listed = format!("{column} IN (SELECT u.id FROM users u WHERE {USER_IS_LISTED}");
+        let mut condition = SqlBuilder::new(sql!(listed));
+        match self {
+            Self::Named(name) => condition.push(sql!(
+                "AND u.name_key = $1",
+                search_text(name).to_ascii_lowercase()
+            )),
+            Self::Ids(ids) => condition.push_in("AND u.id", ids),
+        };
+        condition.push(sql!(")")).build()
+    }
+}
+
+/// Selects `columns` from the packages `p` of a type, deleted ones included.
+fn select(columns: &str, owners: &Owners, package_type: &str) -> SqlBuilder {
+    let from = format!(
+        "SELECT {columns} FROM registry_packages p {JOIN_REPOSITORY} WHERE p.type = $1 AND"
+    );
+    let mut query = SqlBuilder::new(sql!(from, package_type));
+    query.push(owners.condition("p.owner_id"));
+    query
+}
+
+/// Selects `columns` from the live packages `p` of a type that the viewer sees.
+fn select_visible(
+    columns: &str,
+    viewer: &Viewer,
+    (owners, package_type): (&Owners, &str),
+) -> Result<SqlBuilder, RegistryError> {
+    RegistryError::require(authorize_browsing(viewer, Category::Package))?;
+    let mut query = select(columns, owners, package_type);
+    query
+        .push(sql!("AND p.tombstone + 0 = 0 AND"))
+        .push(visible_packages(viewer));
+    Ok(query)
+}
+
+fn head_columns() -> String {
+    format!(
+        "p.id, p.owner_id, o.name AS owner, p.name, p.revision, {VISIBILITY} AS visibility, \
+         p.description, p.downloads, p.tombstone, {GRANTING_REPOSITORY} AS granting_repository"
+    )
+}
+
+impl Registry {
+    /// Finds the packages of a name with one query.
+    pub async fn find_by_name(
+        &self,
+        owners: &Owners,
+        package_type: &str,
+        name: &str,
+    ) -> Result<NameMatches, RegistryError> {
+        let name = search_text(name).to_lowercase();
+        let query = select(&head_columns(), owners, package_type)
+            .push_in("AND p.similar_key", [&similar_key(&name), &name])
+            .build();
+        let mut found: Vec<PackageHead> = self.db.fetch_all(query).await?;
+        let is_taken = !found.is_empty();
+        found.retain(|head| head.tombstone == 0 && head.name.to_lowercase() == name);
+        let guard = |head: PackageHead| {
+            let key = PackageKey {
+                owner: head.owner.clone(),
+                package_type: package_type.to_owned(),
+                name: name.clone(),
+            };
+            let (owner, visibility, link) =
+                (head.owner_id, head.visibility, head.granting_repository);
+            (owner, Guarded::new(head, key, owner.0, visibility, link))
+        };
+        let exact = found.into_iter().map(guard).collect();
+        Ok(NameMatches { exact, is_taken })
+    }
+
+    /// Returns the name of an account, whatever its visibility.
+    pub async fn owner_name(&self, id: AccountId) -> Result<Option<String>, RegistryError> {
+        let query = format!("SELECT u.name FROM users u WHERE u.id = $1 AND {USER_IS_LISTED}");
+        Ok(self.db.fetch_optional(sql!(query, id)).await?)
+    }
+
+    /// Summarises the packages that the viewer sees.
+    pub async fn catalog_state(
+        &self,
+        viewer: &Viewer,
+        owners: &Owners,
+        package_type: &str,
+    ) -> Result<CatalogState, RegistryError> {
+        let columns = format!(
+            "count(*) AS packages, CAST(coalesce(sum(p.revision), 0) AS BIGINT) AS revisions, \
+             count(CASE WHEN {VISIBILITY} <> 'public' THEN 1 END) AS restricted"
+        );
+        let changed = "SELECT packages, revisions, restricted, (SELECT coalesce(max(c.changed), 0) \
+             FROM registry_catalogs c WHERE c.type = $1 AND";
+        let query = SqlBuilder::new(sql!(changed, package_type))
+            .push(owners.condition("c.owner_id"))
+            .push(sql!(") AS changed FROM ("))
+            .push(select_visible(&columns, viewer, (owners, package_type))?.build())
+            .push(sql!(") AS visible"))
+            .build();
+        Ok(self.db.fetch_one(query).await?)
+    }
+
+    /// Returns all packages that the viewer sees, in no particular order.
+    pub async fn catalog_heads(
+        &self,
+        viewer: &Viewer,
+        owners: &Owners,
+        package_type: &str,
+    ) -> Result<Vec<PackageHead>, RegistryError> {
+        let mut heads: Vec<PackageHead> = Vec::new();
+        loop {
+            let after = heads.last().map_or(0, |head| head.id.0);
+            let query = select_visible(&head_columns(), viewer, (owners, package_type))?
+                .push(sql!(
+                    "AND p.id + 0 > $1 ORDER BY p.id + 0 LIMIT $2",
+                    after,
+                    CATALOG_ROWS
+                ))
+                .build();
+            let page: Vec<PackageHead> = self.db.fetch_all(query).await?;
+            let is_last = page.len() < CATALOG_ROWS as usize;
+            heads.extend(page);
+            if is_last {
+                return Ok(heads);
+            }
+        }
+    }
+
+    /// Returns the [similar keys](similar_key) of all packages, even hidden and deleted ones.
+    pub async fn taken_names(
+        &self,
+        owners: &Owners,
+        package_type: &str,
+    ) -> Result<Vec<String>, RegistryError> {
+        let query = select(
+            "DISTINCT coalesce(p.similar_key, p.name_key) AS name",
+            owners,
+            package_type,
+        );
+        Ok(self.db.fetch_all(query.build()).await?)
+    }
+
+    /// Whether any live package is hidden from anonymous clients.
+    pub async fn has_restricted_packages(
+        &self,
+        owners: &Owners,
+        package_type: &str,
+    ) -> Result<bool, RegistryError> {
+        let filter = format!("AND p.tombstone + 0 = 0 AND {VISIBILITY} <> 'public' LIMIT 1");
+        let query = select("p.id", owners, package_type)
+            .push(sql!(filter))
+            .build();
+        Ok(self.db.fetch_optional::<i64>(query).await?.is_some())
+    }
+
+    /// Finds the packages with a live version whose name or description has every word of `text`.
+    /// An exact name comes first, then the most downloaded.
+    pub async fn search_heads(
+        &self,
+        viewer: &Viewer,
+        scope: (&Owners, &str),
+        text: &str,
+        slice: Slice,
+    ) -> Result<Page<PackageHead>, RegistryError> {
+        let query = select_visible(&head_columns(), viewer, scope)?
+            .push(sql!("AND"))
+            .push(crate::query::matching(text))
+            .push(crate::query::best_match_first(text))
+            .build();
+        Ok(self.db.fetch_page(query, slice).await?)
+    }
+}

@@ -1,0 +1,75 @@
+//! The record of a change to a package: a new revision for its indexes, and an event.
+
+use domain::{AccountId, Viewer};
+use platform_db::{Batch, DbError, sql};
+use platform_jobs::Event;
+use serde::{Deserialize, Serialize};
+
+use crate::{PackageId, Registry};
+
+/// The number of distinct revisions. The sum over all packages of an owner fits in 63 bits.
+const REVISIONS: i64 = 1 << 40;
+
+/// The kind of a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Change {
+    /// A version was published.
+    Published,
+    /// A version's files or state, or the package's aliases, changed.
+    Updated,
+    /// A version or the package was deleted.
+    Deleted,
+    /// A version or the package was restored.
+    Restored,
+}
+
+/// The event of a change to a package's content.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PackageChanged {
+    /// The package.
+    pub package: PackageId,
+    /// The version, unless the change concerns the whole package.
+    pub version: Option<String>,
+    /// The kind of change.
+    pub change: Change,
+    /// The account that made it.
+    pub actor: Option<AccountId>,
+}
+
+impl Event for PackageChanged {
+    const NAME: &'static str = "package.changed";
+}
+
+impl Registry {
+    /// Adds the record of a change to the batch that makes it, after the package's row exists.
+    pub(crate) fn record_change(
+        &self,
+        batch: &mut Batch,
+        viewer: &Viewer,
+        (package, version): (PackageId, Option<&str>),
+        change: Change,
+    ) -> Result<(), DbError> {
+        batch.push(sql!(
+            "UPDATE registry_packages SET revision = $1 WHERE id = $2",
+            self.db.new_id() % REVISIONS,
+            package,
+        ));
+        batch.push(sql!(
+            "INSERT INTO registry_catalogs (owner_id, type, changed) \
+             SELECT owner_id, type, CAST($1 AS BIGINT) FROM registry_packages WHERE id = $2 \
+             ON CONFLICT (owner_id, type) DO UPDATE SET changed = CASE \
+             WHEN excluded.changed > registry_catalogs.changed THEN excluded.changed \
+             ELSE registry_catalogs.changed END",
+            self.db.now(),
+            package,
+        ));
+        let event = PackageChanged {
+            package,
+            version: version.map(str::to_owned),
+            change,
+            actor: viewer.account(),
+        };
+        event.publish(&self.db, batch)
+    }
+}

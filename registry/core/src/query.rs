@@ -1,0 +1,36 @@
+//! SQL fragments for crates that query the registry's tables. A package is `p`.
+
+use platform_db::{SqlBuilder, Statement, sql};
+
+pub use crate::package::{JOIN_REPOSITORY, VISIBILITY, select_packages};
+pub use crate::permission::visible_packages;
+use crate::registry::search_text;
+pub use crate::version::select_versions;
+
+/// The words of a search that count.
+const MAX_SEARCH_WORDS: usize = 8;
+
+/// Returns the condition that `p` has a live version, and every word in its name or description.
+pub fn matching(text: &str) -> Statement {
+    let mut condition = SqlBuilder::new(sql!(
+        "EXISTS (SELECT 1 FROM registry_versions live WHERE live.package_id = p.id AND live.deletion IS NULL)"
+    ));
+    let text = search_text(text).to_lowercase();
+    for word in text.split_whitespace().take(MAX_SEARCH_WORDS) {
+        // Unlike LIKE, this gives no character a special meaning.
+        condition.push(sql!(
+            "AND (replace(p.name_key, $1, '') <> p.name_key \
+             OR replace(lower(p.description), $1, '') <> lower(p.description))",
+            word
+        ));
+    }
+    condition.build()
+}
+
+/// Returns the `ORDER BY` clause of a search: the exact name, then the most downloaded.
+pub fn best_match_first(text: &str) -> Statement {
+    sql!(
+        "ORDER BY CASE WHEN p.name_key = $1 THEN 0 ELSE 1 END, p.downloads DESC, p.name_key, p.id",
+        search_text(text.trim()).to_lowercase()
+    )
+}

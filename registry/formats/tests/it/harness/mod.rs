@@ -1,0 +1,225 @@
+//! A frontend that serves all package types, with the users alice and bob.
+
+#![allow(dead_code, reason = "TEMPORARY")]
+
+pub(crate) mod archive;
+pub(crate) mod client;
+pub(crate) mod upstream;
+
+use std::sync::{Arc, OnceLock};
+
+use domain::{User, Viewer};
+use platform_db::sql;
+use platform_outbound::{HttpClient, OutboundConfig};
+use platform_testkit::{Request, Response, TestForge, manual_clock};
+use registry_core::{Config, Registry, RegistryModule, Visibility};
+use registry_protocol::{PackageServer, ProtocolModule, encode_segment};
+use registry_upstream::{
+    Definition, NamedRegistry, RemoteSettings, Settings, UpstreamModule, Upstreams, VirtualSettings,
+};
+use runtime::{ManualClock, Runtime};
+use serde_json::{Value, json};
+
+pub(crate) struct Harness {
+    pub(crate) forge: TestForge,
+    /// The service of the first frontend.
+    pub(crate) server: Arc<PackageServer>,
+    pub(crate) alice: User,
+    /// A token of alice with the scope `write:package`.
+    pub(crate) token: String,
+}
+
+/// Returns the path of alice's registry of a type.
+pub(crate) fn base(package_type: &str) -> String {
+    format!("/api/packages/alice/{package_type}")
+}
+
+/// Asserts a response's status, and returns the response.
+#[track_caller]
+pub(crate) fn expect(status: u16, response: Response) -> Response {
+    assert_eq!(
+        response.status,
+        status,
+        "{}",
+        String::from_utf8_lossy(&response.body)
+    );
+    response
+}
+
+impl Harness {
+    /// Starts with the real clock, which real clients need.
+    pub(crate) async fn start() -> Self {
+        Self::start_with(Runtime::real(), Config::default()).await
+    }
+
+    pub(crate) async fn start_with_manual_clock() -> (Self, ManualClock) {
+        let (runtime, clock) = manual_clock();
+        (Self::start_with(runtime, Config::default()).await, clock)
+    }
+
+    pub(crate) async fn start_with(runtime: Runtime, config: Config) -> Self {
+        let first = Arc::new(OnceLock::new());
+        let slot = Arc::clone(&first);
+        let builder = TestForge::builder().runtime(runtime).modules(move |state| {
+            let outbound = OutboundConfig {
+                allow: "127.0.0.1/32".parse().unwrap(),
+                ..OutboundConfig::default()
+            };
+            let registry = Registry::new(state, config.clone());
+            let upstreams = Upstreams::new(&registry, HttpClient::new(&outbound).unwrap());
+            let server = PackageServer::new(&upstreams, registry_formats::ALL);
+            slot.get_or_init(|| Arc::clone(&server));
+            vec![
+                Box::new(RegistryModule::new(&registry)),
+                Box::new(UpstreamModule::new(&upstreams)),
+                Box::new(ProtocolModule::new(&server)),
+            ]
+        });
+        let forge = Box::pin(builder.start()).await;
+        forge.user("bob").await;
+        let alice = forge.user("alice").await;
+        let token = forge.token(&alice, &["write:package"]).await;
+        Self {
+            server: Arc::clone(first.get().unwrap()),
+            forge,
+            alice,
+            token,
+        }
+    }
+
+    /// Returns the absolute URL of a path, for a real client.
+    pub(crate) fn url(&self, path: &str) -> String {
+        format!("http://{}{path}", self.forge.address)
+    }
+
+    /// Sends a request with alice's token.
+    pub(crate) async fn send(&self, request: Request) -> Response {
+        self.forge.send(request.basic("alice", &self.token)).await
+    }
+
+    /// Gets a path with alice's token.
+    pub(crate) async fn get(&self, path: &str) -> Response {
+        self.send(Request::get(path)).await
+    }
+
+    /// Makes the packages that alice creates from now on public. They are private by default.
+    pub(crate) async fn publish_publicly(&self) {
+        let (registry, viewer) = (
+            &self.server.registry,
+            Viewer::with_password(self.alice.clone()),
+        );
+        let access = registry.open_owner(&viewer, "alice").await.unwrap();
+        let public = registry_core::VisibilitySetting::Public;
+        registry
+            .set_default_visibility(&access, public)
+            .await
+            .unwrap();
+    }
+
+    /// Calls the REST API below `/api/v1/packages/alice/{type}/{name}` as alice.
+    pub(crate) async fn manage(
+        &self,
+        method: &str,
+        package: (&str, &str),
+        rest: &str,
+        body: Value,
+    ) -> Response {
+        let path = format!(
+            "/api/v1/packages/alice/{}/{}{rest}",
+            package.0,
+            encode_segment(package.1)
+        );
+        self.forge
+            .send(Request::new(method, &path).by("alice").json(&body))
+            .await
+    }
+
+    /// Yanks a version through the REST API.
+    pub(crate) async fn yank(&self, package: (&str, &str), version: &str, reason: &str) {
+        let (rest, body) = (
+            format!("/{}/state", encode_segment(version)),
+            json!({"state": "yanked", "reason": reason}),
+        );
+        let response = self.manage("PUT", package, &rest, body).await;
+        assert!(response.status < 300, "{}", response.text());
+    }
+
+    /// Creates a public remote or virtual registry of alice at `/api/registries/alice/{name}`.
+    pub(crate) async fn create_registry(
+        &self,
+        name: &str,
+        package_type: &str,
+        settings: Settings,
+    ) -> NamedRegistry {
+        let viewer = Viewer::with_password(self.alice.clone());
+        let access = self
+            .server
+            .registry
+            .open_owner(&viewer, "alice")
+            .await
+            .unwrap();
+        let definition = Definition {
+            name: name.to_owned(),
+            package_type: package_type.to_owned(),
+            visibility: Visibility::Public,
+            settings,
+            password: None,
+        };
+        self.server
+            .upstreams
+            .save(&access, None, definition)
+            .await
+            .unwrap()
+    }
+
+    /// Creates the remote `/api/registries/alice/remote`, which revalidates on every request, and the
+    /// virtual registry `all` of alice's packages and that remote. Returns the latter's path.
+    pub(crate) async fn virtual_registry(
+        &self,
+        package_type: &str,
+        upstream_url: &str,
+        rules: VirtualSettings,
+    ) -> String {
+        let remote = RemoteSettings {
+            url: upstream_url.to_owned(),
+            max_age_seconds: 0,
+            ..RemoteSettings::default()
+        };
+        let remote = self
+            .create_registry("remote", package_type, Settings::Remote(remote))
+            .await;
+        let settings = VirtualSettings {
+            owners: vec![self.alice.id],
+            remotes: vec![remote.id],
+            ..rules
+        };
+        self.create_registry("all", package_type, Settings::Virtual(settings))
+            .await;
+        "/api/registries/alice/all".to_owned()
+    }
+
+    pub(crate) async fn count(&self, table: &str) -> u64 {
+        let query = sql!(format!("SELECT count(*) FROM {table}"));
+        self.forge.forge.db.fetch_one(query).await.unwrap()
+    }
+
+    /// Asserts that a publish is refused with `status` and a message that contains `cause`, and that
+    /// it stores nothing.
+    pub(crate) async fn assert_refused(&self, request: Request, status: u16, cause: &str) {
+        let stored = async || {
+            (
+                self.count("blobs").await,
+                self.count("registry_versions").await,
+            )
+        };
+        let before = stored().await;
+        let response = self.send(request).await;
+        let text = response.text();
+        assert!(
+            response.status == status && text.contains(cause),
+            "expected {status} {cause:?}, got {} {text}",
+            response.status
+        );
+        assert_eq!(stored().await, before, "{cause}");
+    }
+}

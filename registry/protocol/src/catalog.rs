@@ -1,0 +1,228 @@
+//! Indexes of a whole registry, such as apt's, for the packages that the viewer sees.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use axum::response::Response;
+use registry_core::{CatalogState, Owners, similar_key};
+use registry_upstream::CacheScope;
+use runtime::Timestamp;
+
+use crate::limits::RETAINED_FOR;
+use crate::package::{Origin, older_than};
+use crate::server::{Fingerprint, Weighed};
+use crate::upstream::{Listing, Subject};
+use crate::{Context, Error, IndexFiles, Package, Result, Site};
+
+/// The packages of a registry that a viewer sees.
+#[derive(Debug)]
+pub struct Catalog {
+    /// All local packages, and the upstreams' packages of one section, ordered by name.
+    pub packages: Vec<Package>,
+    /// The time of the last change. It is the same on every frontend and never decreases.
+    pub changed: Timestamp,
+}
+
+/// The inputs of a catalog, which are cheap to get on every request.
+struct Inputs {
+    state: CatalogState,
+    listings: Vec<Arc<Listing>>,
+    now: Timestamp,
+}
+
+impl Weighed for IndexFiles {
+    fn bytes(&self) -> usize {
+        // Several paths can share one body.
+        let mut bodies = HashSet::new();
+        let distinct = self
+            .values()
+            .filter(|file| bodies.insert(file.body.as_ptr()));
+        distinct.map(Weighed::bytes).sum::<usize>() + 256 * self.len()
+    }
+}
+
+impl Context {
+    /// Responds with one file of an index of the whole registry, or a 404 error.
+    ///
+    /// `section` goes to [`Format::fetch_catalog`](crate::Format::fetch_catalog), and `render` must
+    /// pick that section's local files itself. It runs on another thread, once per state of the
+    /// catalog, address, `section` and `variant`, so those must cover everything else that it uses.
+    pub async fn catalog_file(
+        &self,
+        (section, variant): (&str, &str),
+        path: &str,
+        render: impl FnOnce(&Catalog, &Site) -> Result<IndexFiles> + Send + 'static,
+    ) -> Result<Response> {
+        let inputs = self.catalog_inputs(section).await?;
+        if inputs.state.packages == 0
+            && inputs.listings.is_empty()
+            && self.is_anonymous()
+            && self.has_private_packages().await?
+        {
+            return Err(Error::sign_in());
+        }
+        let cutoff = self.source.policy.cutoff(inputs.now);
+        let listings = inputs
+            .listings
+            .iter()
+            .map(|it| (it.fingerprint, cutoff.map(|cutoff| it.count_until(cutoff))));
+        let named = self
+            .source
+            .named
+            .as_ref()
+            .map(|named| (named.id, named.updated));
+        // Rendering again from time to time keeps the retained files from expiring.
+        let period = inputs.now.seconds() / (RETAINED_FOR.as_secs() / 4);
+        let sources = (
+            self.format.name(),
+            inputs.state,
+            Vec::from_iter(listings),
+            named,
+            period,
+        );
+        let key = Fingerprint::of(("catalog", sources, &*self.site, section, variant));
+        let is_restricted = inputs.state.restricted > 0;
+        let compute = async {
+            self.count_render();
+            let (catalog, site) = (self.build_catalog(&inputs).await?, self.site.clone());
+            let work = move || {
+                let mut files = render(&catalog, &site)?;
+                files.values_mut().for_each(|file| file.prepare());
+                Ok(files)
+            };
+            let files = self.blocking(work).await?;
+            self.retain(&files, (section, is_restricted)).await?;
+            Ok(files)
+        };
+        match self.server.cached(key, compute).await?.get(path) {
+            Some(file) => self.send(file).await,
+            None => Box::pin(self.retained_file(path, (section, is_restricted))).await,
+        }
+    }
+
+    async fn catalog_inputs(&self, section: &str) -> Result<Inputs> {
+        let (owners, format) = (&self.source.owners, self.format.name());
+        let state = self
+            .registry()
+            .catalog_state(&self.viewer, owners, format)
+            .await?;
+        let mut listings = Vec::new();
+        for remote in &self.source.remotes {
+            listings.push(Box::pin(self.listing(remote, Subject::Catalog(section))).await?);
+        }
+        Ok(Inputs {
+            state,
+            listings,
+            now: self.now(),
+        })
+    }
+
+    async fn build_catalog(&self, inputs: &Inputs) -> Result<Catalog> {
+        let (registry, source, format) = (self.registry(), &self.source, self.format.name());
+        let mut heads = registry
+            .catalog_heads(&self.viewer, &source.owners, format)
+            .await?;
+        let mut taken = HashSet::new();
+        if let Owners::Ids(owners) = &source.owners {
+            // A name belongs to the first owner that has it, even if the viewer does not see it there.
+            for owner in owners {
+                heads.retain(|head| {
+                    head.owner_id != *owner || !taken.contains(&similar_key(&head.name))
+                });
+                taken.extend(
+                    registry
+                        .taken_names(&Owners::Ids(vec![*owner]), format)
+                        .await?,
+                );
+            }
+        }
+        let mut packages = self.server.load(self.format, heads).await?;
+        let mut changed = inputs
+            .state
+            .changed
+            .max(source.named.as_ref().map_or(Timestamp(0), |it| it.updated));
+        let mut listed = HashSet::new();
+        for (remote, listing) in source.remotes.iter().zip(&inputs.listings) {
+            let matured = source
+                .policy
+                .cutoff(inputs.now)
+                .and_then(|cutoff| listing.last_until(cutoff));
+            let matured = matured.map(|time| time.plus(source.policy.minimum_age()));
+            changed = changed
+                .max(listing.changed)
+                .max(matured.unwrap_or_default());
+            let origin = Origin::Remote(Arc::new(remote.clone()));
+            for index in &listing.packages {
+                let name = index.name.as_str();
+                if taken.contains(&similar_key(name))
+                    || !source.policy.allows(name)
+                    || !listed.insert(name)
+                {
+                    continue;
+                }
+                let cutoff = source.policy.cutoff_of(name, inputs.now);
+                packages.push(Package {
+                    index: cutoff
+                        .map_or_else(|| Arc::clone(index), |cutoff| older_than(index, cutoff)),
+                    fingerprint: Fingerprint::default(),
+                    origin: origin.clone(),
+                });
+            }
+        }
+        packages.retain(|package| !package.releases.is_empty());
+        packages.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(Catalog { packages, changed })
+    }
+
+    /// Returns the cache scope and the start of the keys of this registry's retained files.
+    fn retained_scope(&self, section: &str) -> (CacheScope, String) {
+        let scope = CacheScope {
+            id: self.source.named.as_ref().map_or(0, |named| named.id.0),
+            charged_to: None,
+            domain: self.registry().state.dedup_domain(&self.site.owner),
+            keep: RETAINED_FOR,
+        };
+        (
+            scope,
+            format!(
+                "index {} {} {section:?}",
+                self.site.owner,
+                self.format.name()
+            ),
+        )
+    }
+
+    async fn retain(
+        &self,
+        files: &IndexFiles,
+        (section, is_restricted): (&str, bool),
+    ) -> Result<()> {
+        let ((scope, prefix), upstreams) = (self.retained_scope(section), &self.server.upstreams);
+        for (path, file) in files.iter().filter(|(_, file)| file.is_retained) {
+            let key = format!("{prefix} {is_restricted} {path}");
+            if upstreams.cached(&scope, &key).await?.is_none() {
+                upstreams
+                    .cache_bytes(&scope, &key, file.content_type, file.body.clone())
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Serves a file of an earlier catalog. If that listed packages that are not public, the viewer
+    /// must still see such a package.
+    async fn retained_file(
+        &self,
+        path: &str,
+        (section, is_restricted): (&str, bool),
+    ) -> Result<Response> {
+        let (scope, prefix) = self.retained_scope(section);
+        for was_restricted in [false].into_iter().chain(is_restricted.then_some(true)) {
+            let key = format!("{prefix} {was_restricted} {path}");
+            if let Some(entry) = self.server.upstreams.cached(&scope, &key).await? {
+                return self.send_blob(&entry.blob, false).await;
+            }
+        }
+        Err(Error::not_found(format!("the index has no file {path}")))
+    }
+}

@@ -1,0 +1,217 @@
+//! Serving and reading the files of packages.
+
+use axum::body::Body;
+use axum::response::Response;
+use bytes::Bytes;
+use frontend_core::admission::Cost;
+use frontend_core::request::set_file_policies;
+use http::{HeaderValue, Method, StatusCode, header};
+use platform_blobs::Blob;
+use registry_upstream::{Cached, Remote};
+
+use crate::limits::SMALL_DOWNLOAD_BYTES;
+use crate::metrics::ByType;
+use crate::package::{Lookup, Origin};
+use crate::{
+    Checksums, Context, Error, Fetch, FileSource, Freshness, Package, ReleaseFile, Result,
+};
+
+impl Context {
+    /// Responds with a package's main file, which never changes, and counts the download.
+    pub async fn download(&self, package: &Package, file: &ReleaseFile) -> Result<Response> {
+        let response = self.serve_file(package, file, Freshness::Immutable).await?;
+        if response.status() == StatusCode::OK && self.parts.method == Method::GET {
+            let package_type = self.format.name();
+            self.server
+                .metrics
+                .downloads
+                .get_or_create(&ByType { package_type })
+                .inc();
+            if let FileSource::Stored(_, package, version) = file.source {
+                self.registry().count_version(package, version);
+            }
+        }
+        Ok(response)
+    }
+
+    /// Responds with a file without counting it, as for a manifest beside the main file.
+    pub async fn serve_file(
+        &self,
+        package: &Package,
+        file: &ReleaseFile,
+        freshness: Freshness,
+    ) -> Result<Response> {
+        let blob = self.blob_of(package, file, freshness).await?;
+        self.send_blob(
+            &blob,
+            package.is_public() && freshness == Freshness::Immutable,
+        )
+        .await
+    }
+
+    /// Reads a file of at most `limit` bytes into memory.
+    pub async fn read_file(
+        &self,
+        package: &Package,
+        file: &ReleaseFile,
+        limit: u64,
+    ) -> Result<Bytes> {
+        let blob = self.blob_of(package, file, Freshness::Immutable).await?;
+        Ok(self
+            .registry()
+            .state
+            .forge
+            .blobs
+            .read_to_bytes(&blob, limit)
+            .await?)
+    }
+
+    async fn blob_of(
+        &self,
+        package: &Package,
+        file: &ReleaseFile,
+        freshness: Freshness,
+    ) -> Result<Blob> {
+        match (&file.source, &package.origin) {
+            (FileSource::Stored(blob, ..), _) => Ok(*blob),
+            (FileSource::Upstream(location), Origin::Remote(remote)) => {
+                let fetch = Fetch {
+                    freshness,
+                    ..Fetch::file(location, file.checksums.clone())
+                };
+                let found = self.fetch(remote, &fetch).await?;
+                Ok(found
+                    .ok_or_else(|| {
+                        Error::not_found(format!("the upstream has no file {}", file.name))
+                    })?
+                    .blob)
+            }
+            (FileSource::Upstream(_), Origin::Local(_)) => {
+                Err(Error::internal("a local file has no blob"))
+            }
+        }
+    }
+
+    /// Whether the address is a remote, for which [`mirror`](Self::mirror) works.
+    pub fn is_mirror(&self) -> bool {
+        self.source.is_remote()
+    }
+
+    /// Responds with the upstream's own bytes at the request's path, so that its signatures stay
+    /// valid. Only a remote does this; a virtual registry's rules need package names.
+    pub async fn mirror(&self, freshness: Freshness, expected: Checksums) -> Result<Response> {
+        let remote = self.source.remotes.first().filter(|_| self.is_mirror());
+        let fetch = Fetch {
+            freshness,
+            ..Fetch::file(self.upstream_path()?, expected)
+        };
+        let found = self
+            .fetch(remote.ok_or_else(|| self.unknown_route())?, &fetch)
+            .await?;
+        let found =
+            found.ok_or_else(|| Error::not_found("the upstream does not have this file"))?;
+        self.send_blob(&found.blob, freshness == Freshness::Immutable)
+            .await
+    }
+
+    /// Returns the local package of a name, or `None` if the name may come from the remotes.
+    pub async fn local_package(&self, name: &str) -> Result<Option<Package>> {
+        Ok(match self.look_up(name).await? {
+            Lookup::Local(package) => Some(package),
+            Lookup::Upstream(_) => None,
+        })
+    }
+
+    /// Responds with the upstream's file at the request's path, for a type whose indexes do not
+    /// list files. The path must belong to the package `name`, whose rules apply. The minimum age
+    /// goes by the file's `Last-Modified`.
+    pub async fn upstream_file(&self, name: &str, freshness: Freshness) -> Result<Response> {
+        let missing = || Error::not_found("file not found");
+        let Lookup::Upstream(name) = self.look_up(name).await? else {
+            return Err(missing());
+        };
+        let fetch = Fetch {
+            freshness,
+            ..Fetch::index(self.upstream_path()?)
+        };
+        for remote in &self.source.remotes {
+            let Some(found) = self.fetch(remote, &fetch).await? else {
+                continue;
+            };
+            if self
+                .source
+                .policy
+                .cutoff_of(&name, self.now())
+                .is_some_and(|cutoff| found.existed() > cutoff)
+            {
+                return Err(self.too_new("this file"));
+            }
+            return self
+                .send_blob(&found.blob, freshness == Freshness::Immutable)
+                .await;
+        }
+        Err(missing())
+    }
+
+    /// Returns the request's path for an upstream. It cannot leave the upstream's address.
+    fn upstream_path(&self) -> Result<String> {
+        let is_plain = |segment: &String| {
+            !matches!(segment.as_str(), "." | "..") && !segment.contains(['/', '\\'])
+        };
+        if !self.path.iter().all(is_plain) {
+            return Err(Error::invalid(
+                "a path cannot contain '.', '..' or encoded slashes",
+            ));
+        }
+        Ok(Vec::from_iter(
+            self.path
+                .iter()
+                .map(|segment| crate::encode_segment(segment)),
+        )
+        .join("/"))
+    }
+
+    async fn fetch(&self, remote: &Remote, fetch: &Fetch) -> Result<Option<Cached>> {
+        Ok(Box::pin(self.server.upstreams.fetch(remote, fetch)).await?)
+    }
+
+    /// Responds with a blob. A public, immutable one may be kept by shared caches.
+    pub(crate) async fn send_blob(
+        &self,
+        blob: &Blob,
+        is_public_and_immutable: bool,
+    ) -> Result<Response> {
+        let (registry, parts) = (self.registry(), &self.parts);
+        let state = &registry.state;
+        let is_large = parts.method == Method::GET && blob.size > SMALL_DOWNLOAD_BYTES;
+        let permit = match is_large {
+            true => {
+                state
+                    .fetches
+                    .enter(self.tenant(), Cost::of_fetch(Some(blob.size)))
+                    .await?
+            }
+            false => self.admit().await?,
+        };
+        let mut served = state
+            .forge
+            .blobs
+            .serve(blob, &parts.method, &parts.headers)
+            .await?;
+        set_file_policies(served.headers_mut());
+        if is_public_and_immutable
+            && self.source.is_public()
+            && served.status() != StatusCode::RANGE_NOT_SATISFIABLE
+        {
+            let seconds = registry.config.public_file_max_age.as_secs();
+            let value = HeaderValue::try_from(format!("public, max-age={seconds}, immutable"));
+            served
+                .headers_mut()
+                .insert(header::CACHE_CONTROL, value.map_err(Error::internal)?);
+        }
+        Ok(match is_large {
+            true => served.map(|body| permit.hold_while_streaming(&state.runtime, Body::new(body))),
+            false => permit.hold_until_sent(served.map(Body::new)),
+        })
+    }
+}

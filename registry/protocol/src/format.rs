@@ -1,0 +1,132 @@
+//! The interface of a package type.
+
+use std::cmp::Ordering;
+use std::fmt::Debug;
+
+use async_trait::async_trait;
+use axum::response::{IntoResponse, Response};
+
+use crate::{Context, Error, PackageIndex, Release, Result, Upstream};
+
+/// A package type: its names, version order, routes, upstream indexes and instructions.
+#[async_trait]
+pub trait Format: Debug + Send + Sync {
+    /// The stored type and its path segment, as in Gitea: `npm`, `pypi`, `debian`.
+    fn name(&self) -> &'static str;
+
+    /// The name that pages show.
+    fn title(&self) -> &'static str;
+
+    /// Other path segments for the type, such as `apt`.
+    fn aliases(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Checks a package name and returns the form in which it is stored. Lookups ignore case.
+    fn canonical_name(&self, name: &str) -> Result<String>;
+
+    /// Whether publishing under a name in another case means the same package.
+    fn ignores_case(&self) -> bool {
+        false
+    }
+
+    /// Orders versions. It must be a total order on any strings, since upstreams send any.
+    fn compare_versions(&self, a: &str, b: &str) -> Ordering;
+
+    /// Whether a version is a pre-release, which is not the latest while there is a stable one.
+    fn is_prerelease(&self, _version: &str) -> bool {
+        false
+    }
+
+    /// A header that carries an access token if there is no `Authorization` header.
+    fn token_header(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Whether a path is served to clients that may not use the registry, as a login must be. The
+    /// context then serves no packages.
+    fn is_open(&self, _path: &[&str]) -> bool {
+        false
+    }
+
+    /// Handles a request.
+    async fn handle(&self, context: &Context) -> Result<Response>;
+
+    /// Renders an error so that the type's clients print its message. The caller adds the
+    /// challenge to a 401 unless there is one, and repeats the message as the reason phrase.
+    fn error_response(&self, error: &Error) -> Response {
+        (error.status, format!("{error}\n")).into_response()
+    }
+
+    /// Returns the commands that set up a client, install and publish.
+    fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction>;
+
+    /// The address of the type's public registry, which forms suggest for a new remote.
+    fn public_upstream(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Whether the type's upstreams sign their indexes with OpenPGP, so that a remote can have a key.
+    fn verifies_upstream_signatures(&self) -> bool {
+        false
+    }
+
+    /// Reads a package from an upstream, with the metadata that the type's renderers expect. The
+    /// result is cached until one of the documents that were read changes.
+    async fn fetch_package(
+        &self,
+        _upstream: &Upstream,
+        _name: &str,
+    ) -> Result<Option<PackageIndex>> {
+        Ok(None)
+    }
+
+    /// Like [`fetch_package`](Self::fetch_package) for all packages of a section, such as a suite.
+    async fn fetch_catalog(
+        &self,
+        _upstream: &Upstream,
+        _section: &str,
+    ) -> Result<Vec<PackageIndex>> {
+        Ok(Vec::new())
+    }
+}
+
+/// The subject of [`Format::instructions`].
+#[derive(Clone, Copy, Debug)]
+pub struct Setup<'a> {
+    /// The registry's address, without a trailing slash.
+    pub url: &'a str,
+    /// A short name for the registry in the client's configuration: letters, digits, `-`, `_`, `.`.
+    pub label: &'a str,
+    /// Whether reading needs a token.
+    pub is_private: bool,
+    /// The package and version to install. `None` asks for placeholders.
+    pub package: Option<(&'a str, &'a Release)>,
+}
+
+/// One step for a user. Commands take the token from `$DEVFLOW_TOKEN`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Instruction {
+    /// A heading, such as `Set up`, `Install` or `Publish`.
+    pub title: &'static str,
+    /// The file to put `text` in. If it is empty, `text` holds shell commands.
+    pub file: &'static str,
+    /// The commands or the file's content.
+    pub text: String,
+}
+
+impl Instruction {
+    /// Creates a step of shell commands.
+    pub fn commands(title: &'static str, text: String) -> Self {
+        Self {
+            title,
+            file: "",
+            text,
+        }
+    }
+
+    /// Creates a step that adds text to a file.
+    pub fn file(title: &'static str, file: &'static str, text: String) -> Self {
+        Self { title, file, text }
+    }
+}

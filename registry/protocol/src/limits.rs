@@ -1,0 +1,39 @@
+//! Limits of all package types.
+
+use std::time::Duration;
+
+/// The largest download that is admitted as an ordinary request instead of as a fetch.
+pub(crate) const SMALL_DOWNLOAD_BYTES: u64 = 1 << 20;
+
+/// The largest index of an upstream, as it is transferred.
+pub(crate) const MAX_UPSTREAM_INDEX_BYTES: u64 = 256 << 20;
+
+/// The most documents that one package or catalog of an upstream consists of.
+pub(crate) const MAX_UPSTREAM_DOCUMENTS: usize = 512;
+
+/// The most parts of a multipart body.
+pub(crate) const MAX_PARTS: usize = 2000;
+
+/// The most bytes in the text fields of a multipart body.
+pub(crate) const MAX_FIELD_BYTES: usize = 16 << 20;
+
+/// The most files in a multipart body.
+pub(crate) const MAX_FILE_PARTS: usize = 8;
+
+/// The bytes that are read or written at once.
+pub(crate) const BLOCK_BYTES: usize = 1 << 20;
+
+/// The most results of one search.
+pub(crate) const MAX_SEARCH_RESULTS: u32 = 250;
+
+/// The packages whose indexes are read together.
+pub(crate) const INDEX_PACKAGES: usize = 500;
+
+/// The smallest document that is also kept compressed.
+pub(crate) const GZIP_FROM_BYTES: usize = 2048;
+
+/// How long a superseded index file that is named by its hash stays available.
+pub(crate) const RETAINED_FOR: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// The longest error message.
+pub(crate) const MAX_MESSAGE_BYTES: usize = 1000;

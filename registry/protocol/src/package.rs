@@ -1,0 +1,299 @@
+//! Finding a package: local first, and from a remote only if no local package has such a name.
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use platform_db::Slice;
+use registry_core::{NameMatches, PackageHead, Visibility};
+use registry_upstream::Remote;
+use runtime::Timestamp;
+
+use crate::limits::{INDEX_PACKAGES, MAX_SEARCH_RESULTS};
+use crate::server::{Fingerprint, Weighed};
+use crate::upstream::Subject;
+use crate::{Context, Error, FileSource, Format, PackageIndex, PackageServer, Release, Result};
+
+/// A package that the viewer may read, with its versions in ascending order.
+#[derive(Clone, Debug)]
+pub struct Package {
+    pub(crate) index: Arc<PackageIndex>,
+    pub(crate) fingerprint: Fingerprint,
+    pub(crate) origin: Origin,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Origin {
+    Local(Arc<PackageHead>),
+    Remote(Arc<Remote>),
+}
+
+/// One page of a search.
+#[derive(Debug)]
+pub struct SearchResults {
+    /// The number of matches on all pages.
+    pub total: u64,
+    /// The matches on this page.
+    pub packages: Vec<Package>,
+}
+
+impl Deref for Package {
+    type Target = PackageIndex;
+
+    fn deref(&self) -> &PackageIndex {
+        &self.index
+    }
+}
+
+impl Package {
+    /// Returns the owner, description and download count of a local package.
+    pub fn head(&self) -> Option<&PackageHead> {
+        match &self.origin {
+            Origin::Local(head) => Some(head),
+            Origin::Remote(_) => None,
+        }
+    }
+
+    /// Returns the highest version that is not yanked, preferring a stable one.
+    pub fn latest(&self, format: &dyn Format) -> Option<&Release> {
+        let offered = || {
+            self.index
+                .releases
+                .iter()
+                .rev()
+                .filter(|release| !release.is_yanked())
+        };
+        offered()
+            .find(|release| !format.is_prerelease(&release.version))
+            .or_else(|| offered().next())
+    }
+
+    pub(crate) fn is_public(&self) -> bool {
+        self.head()
+            .is_none_or(|head| head.visibility == Visibility::Public)
+    }
+}
+
+impl Weighed for PackageIndex {
+    fn bytes(&self) -> usize {
+        let releases = self
+            .releases
+            .iter()
+            .map(|it| 192 + it.version.len() + it.metadata.len());
+        let files = self.files().map(|(_, file)| {
+            let url = match &file.source {
+                FileSource::Upstream(url) => url.len(),
+                FileSource::Stored(..) => 0,
+            };
+            let sums = &file.checksums;
+            320 + url
+                + file.name.len()
+                + file.metadata.len()
+                + sums.sha256.len()
+                + sums.sha512.len()
+        });
+        128 + releases.chain(files).sum::<usize>()
+    }
+}
+
+/// Puts a package's versions in their type's order.
+pub(crate) fn sort_releases(format: &dyn Format, index: &mut PackageIndex) {
+    index
+        .releases
+        .sort_by(|a, b| format.compare_versions(&a.version, &b.version));
+}
+
+/// Returns a package without the versions and files that are newer than `cutoff`.
+pub(crate) fn older_than(index: &Arc<PackageIndex>, cutoff: Timestamp) -> Arc<PackageIndex> {
+    let is_old = |published: Option<Timestamp>| published.is_none_or(|time| time <= cutoff);
+    let is_whole =
+        |it: &Release| is_old(it.published) && it.files.iter().all(|file| is_old(file.published));
+    if index.releases.iter().all(is_whole) {
+        return Arc::clone(index);
+    }
+    let mut older = PackageIndex::clone(index);
+    older.releases.retain_mut(|release| {
+        let had_files = !release.files.is_empty();
+        release.files.retain(|file| is_old(file.published));
+        is_old(release.published) && !(had_files && release.files.is_empty())
+    });
+    let releases = &older.releases;
+    older
+        .aliases
+        .retain(|_, version| releases.iter().any(|it| it.version == *version));
+    Arc::new(older)
+}
+
+impl PackageServer {
+    /// Returns the indexes of local packages whose heads the viewer may read.
+    pub async fn load(
+        &self,
+        format: &'static dyn Format,
+        heads: Vec<PackageHead>,
+    ) -> Result<Vec<Package>> {
+        let key = |head: &PackageHead| Fingerprint::of(("package", head.id, head.revision));
+        let read = async |heads: &[&PackageHead]| {
+            let mut indexes = self.registry.read_indexes(heads).await?;
+            self.blocking(move || {
+                indexes
+                    .iter_mut()
+                    .for_each(|index| sort_releases(format, index));
+                Ok(indexes)
+            })
+            .await
+        };
+        let mut indexes = Vec::from_iter(heads.iter().map(|head| self.peek(key(head))));
+        let missing = Vec::from_iter((0..heads.len()).filter(|at| indexes[*at].is_none()));
+        if let [at] = missing[..] {
+            let one = async { Ok(read(&[&heads[at]]).await?.pop().unwrap_or_default()) };
+            indexes[at] = Some(self.cached(key(&heads[at]), one).await?);
+        } else {
+            for group in missing.chunks(INDEX_PACKAGES) {
+                let wanted = Vec::from_iter(group.iter().map(|at| &heads[*at]));
+                let found = Box::pin(read(&wanted)).await?;
+                for (at, index) in group.iter().zip(found) {
+                    indexes[*at] = Some(self.remember(key(&heads[*at]), index));
+                }
+            }
+        }
+        let package = |(head, index): (PackageHead, Option<Arc<PackageIndex>>)| Package {
+            index: index.unwrap_or_default(),
+            fingerprint: key(&head),
+            origin: Origin::Local(Arc::new(head)),
+        };
+        Ok(heads.into_iter().zip(indexes).map(package).collect())
+    }
+}
+
+/// The outcome of looking for a name among the local packages.
+pub(crate) enum Lookup {
+    Local(Package),
+    /// No local package has the name or one like it, and the policy lets remotes be asked.
+    Upstream(String),
+}
+
+fn missing(name: &str) -> Error {
+    Error::not_found(format!("package {name} not found"))
+}
+
+impl Context {
+    /// Returns a package with at least one version, or a 404 error.
+    pub async fn package(&self, name: &str) -> Result<Package> {
+        match self.look_up(name).await? {
+            Lookup::Local(package) => Ok(package),
+            Lookup::Upstream(name) => {
+                Box::pin(self.upstream_package(Subject::Package(&name), &name)).await
+            }
+        }
+    }
+
+    /// Like [`package`](Self::package) for a type whose upstreams list packages only in catalogs.
+    pub async fn catalog_package(&self, section: &str, name: &str) -> Result<Package> {
+        match self.look_up(name).await? {
+            Lookup::Local(package) => Ok(package),
+            Lookup::Upstream(name) => {
+                Box::pin(self.upstream_package(Subject::Catalog(section), &name)).await
+            }
+        }
+    }
+
+    /// Finds local packages by words of their name or description. An empty text finds all.
+    pub async fn search(&self, text: &str, offset: u64, limit: u32) -> Result<SearchResults> {
+        let _permit = self.admit().await?;
+        let slice = Slice {
+            offset,
+            limit: limit.min(MAX_SEARCH_RESULTS),
+        };
+        let scope = (&self.source.owners, self.format.name());
+        let page = self
+            .registry()
+            .search_heads(&self.viewer, scope, text, slice)
+            .await?;
+        let mut packages = self.server.load(self.format, page.items).await?;
+        packages.retain(|package| !package.releases.is_empty());
+        Ok(SearchResults {
+            total: page.total,
+            packages,
+        })
+    }
+
+    pub(crate) async fn find_local(&self, name: &str) -> Result<NameMatches> {
+        let (owners, format) = (&self.source.owners, self.format.name());
+        let mut found = self.registry().find_by_name(owners, format, name).await?;
+        found
+            .exact
+            .sort_by_key(|(owner, _)| self.source.rank(*owner));
+        Ok(found)
+    }
+
+    pub(crate) async fn look_up(&self, name: &str) -> Result<Lookup> {
+        let name = self
+            .format
+            .canonical_name(name)
+            .map_err(|_| missing(name))?;
+        let found = self.find_local(&name).await?;
+        if let Some((_, guarded)) = found.exact.into_iter().next() {
+            let head = self
+                .registry()
+                .read(&self.viewer, guarded)
+                .await
+                .map_err(Error::from);
+            let head = head.map_err(|error| {
+                if error.is_not_found() {
+                    missing(&name)
+                } else {
+                    error
+                }
+            })?;
+            let package = self.server.load(self.format, vec![head]).await?.pop();
+            let package = package.filter(|package| !package.releases.is_empty());
+            return package.map(Lookup::Local).ok_or_else(|| missing(&name));
+        }
+        if found.is_taken || self.source.remotes.is_empty() {
+            return Err(missing(&name));
+        }
+        match self.source.policy.allows(&name) {
+            true => Ok(Lookup::Upstream(name)),
+            false => Err(Error::forbidden(format!(
+                "this registry's rules do not allow {name} from upstreams"
+            ))),
+        }
+    }
+
+    /// Returns the package from the first remote that has it. A remote that fails ends the search,
+    /// since a later one could have another package of that name.
+    async fn upstream_package(&self, subject: Subject<'_>, name: &str) -> Result<Package> {
+        for remote in &self.source.remotes {
+            let listing = self.listing(remote, subject).await?;
+            let Some(index) = listing.find(subject, name) else {
+                continue;
+            };
+            let cutoff = self.source.policy.cutoff_of(name, self.now());
+            let allowed = cutoff.map(|cutoff| listing.count_until(cutoff));
+            let fingerprint = Fingerprint::of((listing.fingerprint, name, allowed));
+            let index = match cutoff {
+                Some(cutoff) if listing.has_newer(cutoff) => {
+                    let older = async { Ok(Arc::unwrap_or_clone(older_than(index, cutoff))) };
+                    self.server.cached(fingerprint, older).await?
+                }
+                _ => Arc::clone(index),
+            };
+            if index.releases.is_empty() {
+                return Err(self.too_new(&format!("every version of {name}")));
+            }
+            let origin = Origin::Remote(Arc::new(remote.clone()));
+            return Ok(Package {
+                index,
+                fingerprint,
+                origin,
+            });
+        }
+        Err(missing(name))
+    }
+
+    pub(crate) fn too_new(&self, what: &str) -> Error {
+        let hours = self.source.policy.minimum_age().as_secs() / 3600;
+        Error::forbidden(format!(
+            "{what} is newer than this registry's minimum age of {hours} hours"
+        ))
+    }
+}

@@ -1,0 +1,277 @@
+//! Changes to local packages: publishing, yanking, aliases and deleting.
+
+use chunking::BlobId;
+use frontend_core::permission::Write;
+use futures_util::{StreamExt, stream};
+use http::StatusCode;
+use platform_blobs::{Expected, StagedBlob};
+use registry_core::{Authorized, Cascade, NewFile, NewRelease, Owners, PackageKey};
+
+use crate::limits::BLOCK_BYTES;
+use crate::metrics::ByType;
+use crate::{
+    Context, Dependency, Details, Error, Package, Result, Upload, VersionState, VisibilitySetting,
+};
+
+/// A version to publish, or files to add to one.
+#[derive(Debug, Default)]
+pub struct Publication {
+    /// The package's name.
+    pub name: String,
+    /// The version, which the type has checked.
+    pub version: String,
+    /// The text that all spellings of this version share. Empty means `version` itself.
+    pub version_key: String,
+    /// Whether the files are added to the version if it exists. Otherwise that is a 409 error.
+    pub extends: bool,
+    /// Type-specific JSON of at most 256 KiB. An existing version keeps its own unless it is empty.
+    pub metadata: String,
+    /// The description for pages and search. If its `repository_url` names a repository of the
+    /// owner on this forge, a new package is linked to it.
+    pub details: Option<Details>,
+    /// Other packages that it depends on, for pages and dependents.
+    pub dependencies: Vec<Dependency>,
+    /// The files, which appear together.
+    pub files: Vec<PublishedFile>,
+    /// Aliases to point at it.
+    pub aliases: Vec<String>,
+    /// The visibility if this creates the package. `None` takes the owner's default.
+    pub visibility: Option<VisibilitySetting>,
+}
+
+/// A file of a [`Publication`].
+#[derive(Debug)]
+pub struct PublishedFile {
+    /// Its name of at most 255 bytes, which is unique within the version.
+    pub name: String,
+    /// Its content.
+    pub upload: Upload,
+    /// Type-specific JSON of at most 256 KiB.
+    pub metadata: String,
+    /// Whether it replaces a file of that name. Otherwise that is a 409 error.
+    pub replaces: bool,
+}
+
+impl PublishedFile {
+    /// Creates a file without metadata.
+    pub fn new(name: impl Into<String>, upload: Upload) -> Self {
+        Self {
+            name: name.into(),
+            upload,
+            metadata: String::new(),
+            replaces: false,
+        }
+    }
+
+    /// Sets the metadata.
+    #[must_use]
+    pub fn metadata(self, metadata: String) -> Self {
+        Self { metadata, ..self }
+    }
+}
+
+impl Context {
+    /// Stores the files, then makes them visible in one step.
+    pub async fn publish(&self, publication: Publication) -> Result<()> {
+        Box::pin(self.store_and_publish(publication)).await
+    }
+
+    async fn store_and_publish(&self, publication: Publication) -> Result<()> {
+        let (registry, target) = (self.registry(), self.target(&publication.name).await?);
+        let mut release = NewRelease {
+            version: publication.version,
+            version_key: publication.version_key,
+            extends: publication.extends,
+            ignores_case: self.format.ignores_case(),
+            metadata: publication.metadata,
+            details: publication.details,
+            dependencies: publication.dependencies,
+            aliases: publication.aliases,
+            visibility: publication.visibility,
+            ..NewRelease::default()
+        };
+        let names = publication.files.iter().filter(|file| !file.replaces);
+        let names: Vec<_> = names.map(|file| file.name.as_str()).collect();
+        registry.check_release(&target, &release, &names).await?;
+        let bytes = publication
+            .files
+            .iter()
+            .map(|file| file.upload.size())
+            .sum();
+        registry.check_quota(&target, bytes).await?;
+        let url = release
+            .details
+            .as_ref()
+            .map_or("", |details| &details.repository_url);
+        if let Some(name) = repository_name(url, &self.site.base_url, &target.owner().name)
+            && target.package().map_or(true, |package| package.auto_link)
+        {
+            release.source = registry.linkable_repository(&target, name).await?;
+        }
+        for PublishedFile {
+            name,
+            upload,
+            metadata,
+            replaces,
+        } in publication.files
+        {
+            let content = self.stage(&target, upload).await?;
+            release.files.push(NewFile {
+                name,
+                content,
+                metadata,
+                replaces,
+            });
+        }
+        registry.publish_release(target, &release).await?;
+        let package_type = self.format.name();
+        self.server
+            .metrics
+            .publishes
+            .get_or_create(&ByType { package_type })
+            .inc();
+        Ok(())
+    }
+
+    async fn stage(&self, target: &Authorized<Write>, upload: Upload) -> Result<StagedBlob> {
+        let expected = Expected {
+            sha256: upload.hashes.sha256.map(BlobId::from_bytes),
+            size: Some(upload.size()),
+            ..Expected::default()
+        };
+        let (hashes, offsets) = (upload.hashes, (0..upload.size()).step_by(BLOCK_BYTES));
+        let blocks = stream::iter(offsets).then(|offset| {
+            let upload = upload.clone();
+            self.blocking(move || upload.block(offset).map_err(Error::internal))
+        });
+        let (blobs, options) = (
+            &self.registry().state.forge.blobs,
+            self.registry().write_options(target),
+        );
+        let mut staged = blobs.put(&options, &expected, blocks).await?;
+        staged.hashes = hashes;
+        Ok(staged)
+    }
+
+    /// Checks that the viewer may write a name, and returns its local package if that has versions.
+    pub async fn writable_package(&self, name: &str) -> Result<Option<Package>> {
+        self.target(name).await?;
+        match self.local_package(name).await {
+            Err(error) if matches!(error.status, StatusCode::NOT_FOUND | StatusCode::FORBIDDEN) => {
+                Ok(None)
+            }
+            found => found,
+        }
+    }
+
+    /// Marks a version as active, deprecated or yanked. An active one has no reason.
+    pub async fn set_state(
+        &self,
+        name: &str,
+        version: &str,
+        state: VersionState,
+        reason: &str,
+    ) -> Result<()> {
+        Ok(self
+            .registry()
+            .set_state(&self.target(name).await?, version, state, reason)
+            .await?)
+    }
+
+    /// Points an alias at a version, or removes it.
+    pub async fn set_alias(&self, name: &str, alias: &str, version: Option<&str>) -> Result<()> {
+        Ok(self
+            .registry()
+            .set_alias(&self.target(name).await?, alias, version)
+            .await?)
+    }
+
+    /// Deletes a version. It can be restored, and its name stays taken until it is purged.
+    pub async fn delete_version(&self, name: &str, version: &str) -> Result<()> {
+        let target = self.target(name).await?;
+        Ok(Box::pin(self.registry().delete_version(target, version, Cascade::No)).await?)
+    }
+
+    /// Removes files for good, or deletes the version if they are all that it has.
+    pub async fn delete_files(&self, name: &str, version: &str, files: &[String]) -> Result<()> {
+        let target = self.target(name).await?;
+        Ok(Box::pin(self.registry().delete_files(target, version, files)).await?)
+    }
+
+    /// Deletes a package with all its versions. It can be restored.
+    pub async fn delete_package(&self, name: &str) -> Result<()> {
+        Ok(self
+            .registry()
+            .delete_package(&self.target(name).await?)
+            .await?)
+    }
+
+    /// Fails unless the viewer is signed in and the address has local packages.
+    pub(crate) fn check_writable(&self) -> Result<()> {
+        self.user_name()?;
+        match &self.source.owners {
+            Owners::Ids(owners) if owners.is_empty() => Err(Error::new(
+                StatusCode::METHOD_NOT_ALLOWED,
+                "this registry only serves upstream packages; publish to an owner's registry",
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Opens a name for writing: with the first owner that has it, or else the first of all.
+    pub(crate) async fn target(&self, name: &str) -> Result<Authorized<Write>> {
+        self.check_writable()?;
+        let name = self.format.canonical_name(name)?;
+        let refused = || {
+            Error::forbidden(format!(
+                "you may not write {name} here: it needs write access to the owner's packages or to the \
+                 package's repository, and a token that covers the package"
+            ))
+        };
+        let owner = match &self.source.owners {
+            Owners::Named(owner) => owner.clone(),
+            Owners::Ids(owners) => {
+                let holder = self
+                    .find_local(&name)
+                    .await?
+                    .exact
+                    .first()
+                    .map(|(owner, _)| *owner);
+                let id = holder.or(owners.first().copied()).ok_or_else(refused)?;
+                self.registry().owner_name(id).await?.ok_or_else(refused)?
+            }
+        };
+        let key = PackageKey {
+            owner,
+            package_type: self.format.name().to_owned(),
+            name: name.clone(),
+        };
+        let opened = Box::pin(self.registry().open(&self.viewer, key))
+            .await
+            .map_err(Error::from);
+        opened.map_err(|error| {
+            if error.is_not_found() {
+                refused()
+            } else {
+                error
+            }
+        })
+    }
+}
+
+/// Returns the name of the owner's repository that a URL points to on this forge.
+fn repository_name<'a>(url: &'a str, base_url: &str, owner: &str) -> Option<&'a str> {
+    let (_, host_and_path) = base_url.split_once("://")?;
+    let path = url
+        .split_once("://")?
+        .1
+        .strip_prefix(host_and_path)?
+        .strip_prefix('/')?;
+    let mut segments = path.split(['/', '#', '?']);
+    segments
+        .next()
+        .filter(|first| first.eq_ignore_ascii_case(owner))?;
+    segments
+        .next()
+        .map(|name| name.strip_suffix(".git").unwrap_or(name))
+}

@@ -1,0 +1,291 @@
+//! The addresses of registries, authentication, and the responses to errors.
+
+use std::sync::{Arc, Mutex, OnceLock};
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::middleware::{from_fn, from_fn_with_state};
+use axum::response::{IntoResponse, Response};
+use axum::routing::any;
+use domain::Viewer;
+use domain::audit::Actor;
+use frontend_core::AppState;
+use frontend_core::admission::Cost;
+use frontend_core::auth::{authenticate, authenticate_token};
+use frontend_core::error::set_retry_after;
+use frontend_core::request::{
+    Area, BaseUrl, Peer, drain_body, observe, security_headers, set_file_policies,
+};
+use http::request::Parts;
+use http::{HeaderValue, StatusCode, header};
+use hyper::ext::ReasonPhrase;
+use percent_encoding::percent_decode_str;
+use registry_core::Owners;
+use registry_upstream::{NamedRegistry, Policy, Settings};
+
+use crate::context::Source;
+use crate::{Context, Error, Format, PackageServer, Result, Site, encode_segment};
+
+/// The longest reason phrase.
+const MAX_REASON_CHARS: usize = 300;
+
+pub(crate) fn routes(server: &Arc<PackageServer>) -> Router<Arc<AppState>> {
+    let mut roots = vec![
+        "/api/packages/{owner}/{type}".to_owned(),
+        "/api/registries/{owner}/{name}".to_owned(),
+    ];
+    // `registry` is also a valid account name, so only the types' own paths are taken.
+    for format in server.formats {
+        let names = format.aliases().iter().copied().chain([format.name()]);
+        roots.extend(names.map(|name| format!("/registry/{name}")));
+    }
+    let paths = roots
+        .iter()
+        .flat_map(|root| ["", "/", "/{*path}"].map(|rest| format!("{root}{rest}")));
+    paths
+        .fold(Router::new(), |router, path| {
+            router.route(&path, any(handle))
+        })
+        .with_state(Arc::clone(server))
+        .layer(from_fn(security_headers))
+        .layer(from_fn_with_state(
+            (Arc::clone(&server.registry.state), Area("packages")),
+            observe,
+        ))
+}
+
+/// The registry that a path names.
+struct Address {
+    format: &'static dyn Format,
+    owner: String,
+    named: Option<NamedRegistry>,
+    /// The number of path segments that name it.
+    segments: usize,
+}
+
+async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> Response {
+    let runtime = &server.registry.state.runtime;
+    let started = runtime.clock.monotonic();
+    let (parts, body) = request.into_parts();
+    let segments = parts
+        .uri
+        .path()
+        .split('/')
+        .filter(|segment| !segment.is_empty());
+    let mut path =
+        Vec::from_iter(segments.map(|it| percent_decode_str(it).decode_utf8_lossy().into_owned()));
+    let address = match find_address(&server, &path).await {
+        Ok(address) => address,
+        Err(error) => {
+            drain_body(&parts.headers, body, runtime).await;
+            // A missing registry looks like a hidden one.
+            let is_anonymous = !parts.headers.contains_key(header::AUTHORIZATION);
+            let is_hidden = is_anonymous
+                && error.is_not_found()
+                && path.get(1).is_some_and(|it| it == "registries");
+            return error_response(None, &if is_hidden { Error::sign_in() } else { error });
+        }
+    };
+    let format = address.format;
+    let root = Vec::from_iter(path.drain(..address.segments).map(|it| encode_segment(&it)));
+    let base = BaseUrl::from_parts(&parts);
+    let site = Site {
+        url: format!("{}/{}", base.as_str(), root.join("/")),
+        base_url: base.as_str().to_owned(),
+        owner: address.owner.to_ascii_lowercase(),
+        label: address
+            .named
+            .as_ref()
+            .map_or(&address.owner, |named| &named.name)
+            .to_ascii_lowercase(),
+    };
+    let mut context = Context {
+        server: Arc::clone(&server),
+        format,
+        site: Arc::new(site),
+        viewer: Viewer::Anonymous,
+        source: Source::default(),
+        parts,
+        path,
+        body: Mutex::new(body),
+        body_state: OnceLock::new(),
+    };
+    let result = match open(&mut context, address).await {
+        Ok(()) => run(&context).await,
+        Err(error) => Err(error),
+    };
+    drain_body(&context.parts.headers, context.take_body(), runtime).await;
+    let mut response = result.unwrap_or_else(|error| error_response(Some(format), &error));
+    if !response.headers().contains_key(header::CACHE_CONTROL) {
+        set_file_policies(response.headers_mut());
+    }
+    let elapsed = runtime.clock.monotonic().saturating_sub(started);
+    server
+        .metrics
+        .record(format.name(), response.status(), elapsed);
+    response
+}
+
+async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address> {
+    let format = |name: &str| {
+        let known = || Vec::from_iter(server.formats.iter().map(|format| format.name())).join(", ");
+        (server.format(name)).ok_or_else(|| {
+            Error::not_found(format!("unknown package type; use one of {}", known()))
+        })
+    };
+    let (named, segments) = match Vec::from_iter(path.iter().map(String::as_str))[..] {
+        ["api", "packages", owner, name, ..] => {
+            let (format, owner) = (format(name)?, owner.to_owned());
+            return Ok(Address {
+                format,
+                owner,
+                named: None,
+                segments: 4,
+            });
+        }
+        ["api", "registries", owner, name, ..] => {
+            let found = server.upstreams.find(owner, name).await?;
+            (
+                found
+                    .filter(|it| server.format(&it.package_type).is_some())
+                    .ok_or_else(no_registry)?,
+                4,
+            )
+        }
+        ["registry", name, ..] => {
+            let found = server.upstreams.find_default(format(name)?.name()).await?;
+            let message =
+                "no default registry of this type is set; a site administrator can choose one";
+            (found.ok_or_else(|| Error::not_found(message))?, 2)
+        }
+        _ => return Err(no_registry()),
+    };
+    Ok(Address {
+        format: format(&named.package_type)?,
+        owner: named.owner.clone(),
+        named: Some(named),
+        segments,
+    })
+}
+
+fn no_registry() -> Error {
+    Error::not_found("registry not found")
+}
+
+/// Authenticates the request and gives the context the packages that the address serves.
+async fn open(context: &mut Context, address: Address) -> Result<()> {
+    let server = Arc::clone(&context.server);
+    context.viewer = viewer(&server.registry.state, address.format, &context.parts).await?;
+    let Some(named) = address.named else {
+        context.source.owners = Owners::Named(address.owner);
+        return Ok(());
+    };
+    if let Err(error) = server.upstreams.check_read(&context.viewer, &named).await {
+        return match Error::from(error) {
+            _ if address.format.is_open(&context.path()) => Ok(()),
+            error if !error.is_not_found() => Err(error),
+            _ if context.is_anonymous() => Err(Error::sign_in()),
+            _ => Err(no_registry()),
+        };
+    }
+    context.source.remotes = server.upstreams.remotes(&named).await?;
+    if let Settings::Virtual(settings) = &named.settings {
+        context.source.owners = Owners::Ids(settings.owners.clone());
+        context.source.policy = Policy::of(settings);
+    }
+    context.source.named = Some(named);
+    Ok(())
+}
+
+/// Accepts Basic and bearer credentials, a bare token, and a token in the type's own header.
+async fn viewer(state: &AppState, format: &dyn Format, parts: &Parts) -> Result<Viewer> {
+    let (headers, peer) = (&parts.headers, Peer::of(&parts.extensions));
+    let value = headers
+        .get(header::AUTHORIZATION)
+        .or_else(|| headers.get(format.token_header()?));
+    Ok(
+        match value.and_then(|value| value.to_str().ok()).map(str::trim) {
+            Some("" | "Basic Og==") => Viewer::Anonymous,
+            Some(token) if !token.contains(' ') || !headers.contains_key(header::AUTHORIZATION) => {
+                authenticate_token(state, token, peer).await?
+            }
+            _ => authenticate(state, headers, peer).await?,
+        },
+    )
+}
+
+async fn run(context: &Context) -> Result<Response> {
+    let result = match context.parts.method.is_safe() {
+        true => context.format.handle(context).await,
+        false => Box::pin(write(context)).await,
+    };
+    match result {
+        Err(error)
+            if error.is_not_found()
+                && context.is_anonymous()
+                && context.has_private_packages().await? =>
+        {
+            Err(Error::sign_in())
+        }
+        result => result,
+    }
+}
+
+/// Handles a write under a permit, with its audit events attributed to the viewer.
+async fn write(context: &Context) -> Result<Response> {
+    let state = &context.server.registry.state;
+    let length = context.content_length();
+    let permit = match context.is_anonymous() || length.is_some_and(|length| length <= 4096) {
+        true => context.admit().await?,
+        false => {
+            state
+                .pushes
+                .enter(context.tenant(), Cost::of_push(length))
+                .await?
+        }
+    };
+    let actor = Actor::new(&context.viewer, Some(Peer::of(&context.parts.extensions).0));
+    let is_waiting = || {
+        context
+            .body_state
+            .get()
+            .is_some_and(|body| body.is_awaited())
+    };
+    permit
+        .during(actor.scope(context.format.handle(context)), is_waiting)
+        .await
+}
+
+fn error_response(format: Option<&dyn Format>, error: &Error) -> Response {
+    let mut response = match format {
+        Some(format) => format.error_response(error),
+        None => (error.status, format!("{error}\n")).into_response(),
+    };
+    set_retry_after(&mut response);
+    match response.status() {
+        StatusCode::UNAUTHORIZED => {
+            let challenge = HeaderValue::from_static("Basic realm=\"DevFlow Code\"");
+            response
+                .headers_mut()
+                .entry(header::WWW_AUTHENTICATE)
+                .or_insert(challenge);
+        }
+        StatusCode::NOT_FOUND => {}
+        // Maven, NuGet and twine print the reason phrase and not the body.
+        _ => {
+            let printable = |c: char| {
+                if c == ' ' || c.is_ascii_graphic() {
+                    c
+                } else {
+                    '?'
+                }
+            };
+            let text =
+                String::from_iter(error.message.chars().take(MAX_REASON_CHARS).map(printable));
+            if let Ok(phrase) = ReasonPhrase::try_from(text) {
+                response.extensions_mut().insert(phrase);
+            }
+        }
+    }
+    response
+}

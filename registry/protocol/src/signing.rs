@@ -1,0 +1,117 @@
+//! The OpenPGP key with which an owner's indexes are signed. It is created on first use.
+
+use std::sync::Arc;
+
+use domain::Viewer;
+use platform_db::{Batch, Failure, Guard, sql};
+use platform_openpgp::SigningKey;
+use registry_upstream::UpstreamError;
+use runtime::Timestamp;
+
+use crate::server::{Fingerprint, Weighed};
+use crate::{Context, Error, Result};
+
+/// The kind of the key in `module_secrets`. Deleting the account deletes it.
+const SECRET_KIND: &str = "registry_signing_key";
+
+/// The seconds by which a key is backdated, for clients whose clocks are behind.
+const CLOCK_SKEW_SECONDS: u64 = 24 * 60 * 60;
+
+/// An owner's signing key. The same input always gives the same signature.
+#[derive(Debug)]
+pub struct Signer(SigningKey);
+
+impl Weighed for Signer {
+    fn bytes(&self) -> usize {
+        4096
+    }
+}
+
+impl Signer {
+    /// Returns the armored public key.
+    pub fn public_key(&self) -> Result<String> {
+        self.0.public_text().map_err(Error::internal)
+    }
+
+    /// Returns an armored, detached signature.
+    pub fn sign(&self, data: &[u8], time: Timestamp) -> Result<String> {
+        self.0.sign(data, time.seconds()).map_err(Error::internal)
+    }
+
+    /// Returns `text` with a cleartext signature around it.
+    pub fn clearsign(&self, text: &str, time: Timestamp) -> Result<String> {
+        self.0
+            .clearsign(text, time.seconds())
+            .map_err(Error::internal)
+    }
+}
+
+impl Context {
+    /// Returns the key of the registry's owner, or a 404 error if the viewer sees nothing of the owner.
+    pub async fn signer(&self) -> Result<Arc<Signer>> {
+        let (registry, name) = (self.registry(), &self.site.owner);
+        let owner = match &self.source.named {
+            Some(named) => named.owner_id,
+            None => {
+                let organizations = &registry.state.forge.organizations;
+                let found = organizations
+                    .namespace_even_hidden(&self.viewer, name)
+                    .await?;
+                let sees_packages = async |viewer: &Viewer| {
+                    let state =
+                        registry.catalog_state(viewer, &self.source.owners, self.format.name());
+                    state.await.map(|state| state.packages > 0)
+                };
+                match found {
+                    Some(found)
+                        if found.is_visible_to(&self.viewer)
+                            || sees_packages(&self.viewer).await? =>
+                    {
+                        found.owner.id
+                    }
+                    _ => return Err(Error::not_found("owner not found")),
+                }
+            }
+        };
+        self.server
+            .cached(Fingerprint::of(("signer", owner)), self.load_key(owner.0))
+            .await
+    }
+
+    async fn load_key(&self, owner: i64) -> Result<Signer> {
+        let (secrets, db) = (&self.registry().state.forge.secrets, &self.registry().db);
+        loop {
+            if let Some(text) = secrets
+                .load(SECRET_KIND, owner)
+                .await
+                .map_err(UpstreamError::from)?
+            {
+                return SigningKey::from_secret_text(&text)
+                    .map(Signer)
+                    .map_err(Error::internal);
+            }
+            let user_id = format!("Package registry of {}", self.site.owner);
+            let key = SigningKey::generate(
+                &user_id,
+                self.now().seconds().saturating_sub(CLOCK_SKEW_SECONDS),
+            );
+            let text = key
+                .and_then(|key| key.secret_text())
+                .map_err(Error::internal)?;
+            let absent = "SELECT holder FROM module_secrets WHERE kind = $1 AND holder = $2";
+            let mut batch = Batch::from(sql!(absent, SECRET_KIND, owner).guarded(Guard::Rows(0)));
+            batch.push(
+                secrets
+                    .store(SECRET_KIND, owner, &text)
+                    .await
+                    .map_err(UpstreamError::from)?,
+            );
+            // After a conflict, another frontend has stored its key first.
+            if let Err(error) = db.execute(batch).await
+                && error.failure() != Failure::Conflict
+            {
+                return Err(error.into());
+            }
+        }
+    }
+}

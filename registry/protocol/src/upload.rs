@@ -1,0 +1,315 @@
+//! Request bodies. An upload waits in an unnamed temporary file until it has passed its checks.
+
+use std::fs::File;
+use std::io::{self, BufReader, Read, Seek, SeekFrom};
+use std::os::unix::fs::FileExt;
+use std::sync::Arc;
+
+use bytes::{Bytes, BytesMut};
+use chunking::{DigestSet, Digests, Hashes};
+use domain::tokens::{Category, Level};
+use frontend_core::request::{BodyStream, read_body};
+use futures_util::{Stream, StreamExt, TryStreamExt};
+use http::header;
+
+use crate::limits::{BLOCK_BYTES, MAX_FIELD_BYTES, MAX_FILE_PARTS, MAX_PARTS};
+use crate::{Checksums, Context, Error, OrInvalid, Result};
+
+/// The content of a file that is being published. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Upload {
+    content: Content,
+    size: u64,
+    pub(crate) hashes: Hashes,
+}
+
+#[derive(Clone, Debug)]
+enum Content {
+    Memory(Bytes),
+    /// A file and the offset at which the content starts.
+    File(Arc<File>, u64),
+}
+
+impl Upload {
+    /// Wraps bytes in memory. It hashes them, so call it on a blocking thread if they may be many.
+    pub fn from_bytes(bytes: impl Into<Bytes>) -> Self {
+        let (bytes, mut digests) = (bytes.into(), Digests::new(DigestSet::ALL));
+        digests.update(&bytes);
+        Self {
+            size: bytes.len() as u64,
+            content: Content::Memory(bytes),
+            hashes: digests.finish(),
+        }
+    }
+
+    /// Returns the length.
+    pub fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// Returns all hashes.
+    pub fn checksums(&self) -> Checksums {
+        Checksums::of(&self.hashes)
+    }
+
+    /// Fails with a 400 error unless the content has each non-empty hash of `announced`.
+    pub fn verify(&self, announced: &Checksums) -> Result<()> {
+        self.checksums().verify(announced).map_err(Error::invalid)
+    }
+
+    /// Returns a reader from the start. Use it within [`Context::blocking`].
+    pub fn reader(&self) -> BufReader<impl Read + Seek + Send + use<>> {
+        BufReader::with_capacity(
+            64 << 10,
+            Reader {
+                upload: self.clone(),
+                position: 0,
+            },
+        )
+    }
+
+    /// Returns `size` bytes from `start` as an upload of their own. Use it within [`Context::blocking`].
+    pub fn slice(&self, start: u64, size: u64) -> Result<Self> {
+        if start.checked_add(size).is_none_or(|end| end > self.size) {
+            return Err(Error::invalid(
+                "the request body is shorter than its own length fields say",
+            ));
+        }
+        let content = match &self.content {
+            Content::Memory(bytes) => {
+                Content::Memory(bytes.slice(start as usize..(start + size) as usize))
+            }
+            Content::File(file, offset) => Content::File(Arc::clone(file), offset + start),
+        };
+        let (mut slice, mut digests) = (
+            Self {
+                content,
+                size,
+                hashes: Hashes::default(),
+            },
+            Digests::new(DigestSet::ALL),
+        );
+        for offset in (0..size).step_by(BLOCK_BYTES) {
+            digests.update(&slice.block(offset).map_err(Error::internal)?);
+        }
+        slice.hashes = digests.finish();
+        Ok(slice)
+    }
+
+    /// Reads the block that starts at `offset`.
+    pub(crate) fn block(&self, offset: u64) -> io::Result<Bytes> {
+        let mut block = vec![0; BLOCK_BYTES.min((self.size - offset) as usize)];
+        Reader {
+            upload: self.clone(),
+            position: offset,
+        }
+        .read_exact(&mut block)?;
+        Ok(block.into())
+    }
+}
+
+struct Reader {
+    upload: Upload,
+    position: u64,
+}
+
+impl Read for Reader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let start = self.position.min(self.upload.size);
+        let length = buffer.len().min((self.upload.size - start) as usize);
+        match &self.upload.content {
+            Content::Memory(bytes) => {
+                buffer[..length].copy_from_slice(&bytes[start as usize..][..length])
+            }
+            Content::File(file, offset) => {
+                file.read_exact_at(&mut buffer[..length], offset + start)?
+            }
+        }
+        self.position += length as u64;
+        Ok(length)
+    }
+}
+
+impl Seek for Reader {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        let position = match to {
+            SeekFrom::Start(position) => Some(position),
+            SeekFrom::End(distance) => self.upload.size.checked_add_signed(distance),
+            SeekFrom::Current(distance) => self.position.checked_add_signed(distance),
+        };
+        self.position = position.ok_or(io::ErrorKind::InvalidInput)?;
+        Ok(self.position)
+    }
+}
+
+/// A `multipart/form-data` body.
+#[derive(Debug, Default)]
+pub struct Multipart {
+    /// The names and values of the parts without a file name, in order.
+    pub fields: Vec<(String, Bytes)>,
+    /// The parts with a file name, in order.
+    pub files: Vec<Part>,
+}
+
+/// A file in a [`Multipart`] body.
+#[derive(Debug)]
+pub struct Part {
+    /// The field's name.
+    pub name: String,
+    /// The file name as the client sent it.
+    pub file_name: String,
+    /// The content.
+    pub upload: Upload,
+}
+
+impl Multipart {
+    /// Returns the first field of a name, unless it is empty or not UTF-8.
+    pub fn text(&self, name: &str) -> Option<&str> {
+        let (_, value) = self.fields.iter().find(|(field, _)| field == name)?;
+        str::from_utf8(value).ok().filter(|text| !text.is_empty())
+    }
+
+    /// Returns the first file of a field.
+    pub fn file(&self, name: &str) -> Option<&Part> {
+        self.files.iter().find(|part| part.name == name)
+    }
+}
+
+impl Context {
+    /// Reads a small body, such as a form, into memory. Anonymous clients may send one too.
+    pub async fn body(&self, limit: usize) -> Result<Bytes> {
+        self.check_length(limit as u64)?;
+        Ok(read_body(self.take_body(), &self.registry().state.runtime, limit).await?)
+    }
+
+    /// Receives the body as a file. The viewer must have a token that may publish.
+    pub async fn upload(&self) -> Result<Upload> {
+        self.upload_at_most(u64::MAX).await
+    }
+
+    /// Like [`upload`](Self::upload), with a lower limit than `registry.max_upload_bytes`.
+    pub async fn upload_at_most(&self, limit: u64) -> Result<Upload> {
+        let limit = limit.min(self.registry().config.max_upload_bytes);
+        let body = self.start_upload(limit)?;
+        self.spool(body.map_err(|error| self.body_error(&error)), limit)
+            .await
+    }
+
+    /// Whether the body is `multipart/form-data`.
+    pub fn is_multipart(&self) -> bool {
+        self.header(header::CONTENT_TYPE)
+            .is_some_and(|value| multer::parse_boundary(value).is_ok())
+    }
+
+    /// Receives a multipart body. The viewer must have a token that may publish.
+    pub async fn multipart(&self) -> Result<Multipart> {
+        let limit = self.registry().config.max_upload_bytes;
+        let body = self.start_upload(limit)?;
+        let boundary =
+            multer::parse_boundary(self.header(header::CONTENT_TYPE).unwrap_or_default());
+        let boundary = boundary.or_invalid("the body must be multipart/form-data")?;
+        let limits =
+            multer::Constraints::new().size_limit(multer::SizeLimit::new().whole_stream(limit));
+        let mut parts = multer::Multipart::with_constraints(body, boundary, limits);
+        let failed = |error| match error {
+            multer::Error::StreamSizeExceeded { limit } => Error::too_large("the upload", limit),
+            error => self.body_error(&format!("the multipart body is malformed: {error}")),
+        };
+        let (mut form, mut field_bytes) = (Multipart::default(), 0);
+        while let Some(mut field) = parts.next_field().await.map_err(failed)? {
+            if form.fields.len() >= MAX_PARTS || form.files.len() >= MAX_FILE_PARTS {
+                return Err(Error::invalid(format!(
+                    "a form can have at most {MAX_PARTS} fields and {MAX_FILE_PARTS} files"
+                )));
+            }
+            let name = field.name().unwrap_or_default().to_owned();
+            if let Some(file_name) = field.file_name().map(str::to_owned) {
+                let upload = self.spool(field.map_err(failed), limit).await?;
+                form.files.push(Part {
+                    name,
+                    file_name,
+                    upload,
+                });
+                continue;
+            }
+            let mut value = BytesMut::new();
+            while let Some(chunk) = field.chunk().await.map_err(failed)? {
+                field_bytes += chunk.len();
+                if field_bytes > MAX_FIELD_BYTES {
+                    return Err(Error::too_large(
+                        "the text of the form",
+                        MAX_FIELD_BYTES as u64,
+                    ));
+                }
+                value.extend_from_slice(&chunk);
+            }
+            form.fields.push((name, value.freeze()));
+        }
+        Ok(form)
+    }
+
+    fn check_length(&self, limit: u64) -> Result<()> {
+        match self.content_length() {
+            Some(length) if length > limit => Err(Error::too_large("the request body", limit)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks what can be checked before the package's name is known, and returns the body.
+    fn start_upload(&self, limit: u64) -> Result<BodyStream> {
+        self.check_writable()?;
+        if (self.viewer.signed_in())
+            .is_some_and(|it| !it.scopes.allow(Level::Write, Category::Package))
+        {
+            return Err(Error::forbidden("the token needs the scope write:package"));
+        }
+        self.check_length(limit)?;
+        let stream = BodyStream::new(self.take_body(), self.registry().state.runtime.clone());
+        self.body_state.get_or_init(|| stream.fault());
+        Ok(stream)
+    }
+
+    fn body_error(&self, cause: &dyn std::fmt::Display) -> Error {
+        let fault = self.body_state.get().and_then(|body| body.get());
+        fault.map_or_else(|| Error::invalid(cause), Error::from)
+    }
+
+    /// Receives a stream. Up to one block stays in memory.
+    async fn spool(&self, body: impl Stream<Item = Result<Bytes>>, limit: u64) -> Result<Upload> {
+        let directory = &self.registry().state.git.config.cache_directory;
+        let (mut body, mut block) = (std::pin::pin!(body), Vec::new());
+        let (mut file, mut written, mut digests) = (None::<File>, 0, Digests::new(DigestSet::ALL));
+        loop {
+            let chunk = body.next().await.transpose()?;
+            block.extend_from_slice(chunk.as_deref().unwrap_or_default());
+            let size = written + block.len() as u64;
+            if size > limit {
+                return Err(Error::too_large("the upload", limit));
+            }
+            if chunk.is_none() && file.is_none() {
+                return self.blocking(|| Ok(Upload::from_bytes(block))).await;
+            }
+            if chunk.is_some() && block.len() < BLOCK_BYTES {
+                continue;
+            }
+            let (full, directory) = (std::mem::take(&mut block), directory.clone());
+            let append = move || {
+                let file = file
+                    .map_or_else(|| tempfile::tempfile_in(directory), Ok)
+                    .map_err(Error::internal)?;
+                file.write_all_at(&full, written).map_err(Error::internal)?;
+                digests.update(&full);
+                Ok((file, digests))
+            };
+            let appended = self.blocking(append).await?;
+            if chunk.is_none() {
+                return Ok(Upload {
+                    content: Content::File(Arc::new(appended.0), 0),
+                    size,
+                    hashes: appended.1.finish(),
+                });
+            }
+            (file, digests, written) = (Some(appended.0), appended.1, size);
+        }
+    }
+}

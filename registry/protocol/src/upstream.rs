@@ -1,0 +1,281 @@
+//! Reading an upstream's indexes through its remote, and caching what a type parses from them.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use chunking::BlobId;
+use http::StatusCode;
+use registry_upstream::{Cached, Fetch, Remote};
+use runtime::Timestamp;
+
+use crate::limits::{MAX_UPSTREAM_DOCUMENTS, MAX_UPSTREAM_INDEX_BYTES};
+use crate::package::sort_releases;
+use crate::server::{Fingerprint, Weighed};
+use crate::{Context, Error, PackageIndex, PackageServer, Result};
+
+/// A type's view of an upstream registry.
+#[derive(Debug)]
+pub struct Upstream {
+    server: Arc<PackageServer>,
+    remote: Remote,
+    /// The documents that were read, with what was found.
+    reads: Mutex<Vec<(Fetch, Option<Cached>)>>,
+}
+
+impl Upstream {
+    /// Returns the upstream's address without a trailing slash.
+    pub fn url(&self) -> &str {
+        self.remote.settings.url.trim_end_matches('/')
+    }
+
+    /// Returns the armored OpenPGP key that must have signed the indexes, if the remote has one.
+    pub fn signing_key(&self) -> Option<&str> {
+        Some(self.remote.settings.signing_key.as_str()).filter(|key| !key.is_empty())
+    }
+
+    /// Returns the current time.
+    pub fn now(&self) -> Timestamp {
+        self.server.registry.db.now()
+    }
+
+    /// Reads a document through the cache. `None` means that the upstream does not have it.
+    pub async fn get(&self, fetch: Fetch) -> Result<Option<Bytes>> {
+        if self.reads().len() >= MAX_UPSTREAM_DOCUMENTS {
+            return Err(Error::invalid(format!(
+                "an index has more than {MAX_UPSTREAM_DOCUMENTS} documents"
+            )));
+        }
+        let found = self.server.upstreams.fetch(&self.remote, &fetch).await?;
+        self.reads().push((fetch, found.clone()));
+        let Some(found) = found else {
+            return Ok(None);
+        };
+        let blobs = &self.server.registry.state.forge.blobs;
+        Ok(Some(
+            blobs
+                .read_to_bytes(&found.blob, MAX_UPSTREAM_INDEX_BYTES)
+                .await?,
+        ))
+    }
+
+    /// Runs a parser on another thread.
+    pub async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        self.server.blocking(work).await
+    }
+
+    fn reads(&self) -> MutexGuard<'_, Vec<(Fetch, Option<Cached>)>> {
+        self.reads.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The part of an upstream to read.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(crate) enum Subject<'a> {
+    Package(&'a str),
+    Catalog(&'a str),
+}
+
+/// The packages that a type has parsed from an upstream's documents.
+#[derive(Debug)]
+pub(crate) struct Listing {
+    /// Ordered by lower-case name.
+    pub(crate) packages: Vec<Arc<PackageIndex>>,
+    pub(crate) fingerprint: Fingerprint,
+    /// The time at which the newest document arrived.
+    pub(crate) changed: Timestamp,
+    /// The times of publishing of all versions and files, in order.
+    times: Vec<Timestamp>,
+    documents: Vec<(Fetch, Option<BlobId>)>,
+}
+
+impl Weighed for Listing {
+    fn bytes(&self) -> usize {
+        self.packages
+            .iter()
+            .map(|index| index.bytes())
+            .sum::<usize>()
+            + 512 * self.documents.len()
+    }
+}
+
+impl Listing {
+    pub(crate) fn find(&self, subject: Subject<'_>, name: &str) -> Option<&Arc<PackageIndex>> {
+        if let Subject::Package(_) = subject {
+            return self.packages.first();
+        }
+        let name = name.to_lowercase();
+        let first = self
+            .packages
+            .partition_point(|index| index.name.to_lowercase() < name);
+        self.packages
+            .get(first)
+            .filter(|index| index.name.to_lowercase() == name)
+    }
+
+    /// Returns the number of versions and files that were published until `cutoff`.
+    pub(crate) fn count_until(&self, cutoff: Timestamp) -> usize {
+        self.times.partition_point(|time| *time <= cutoff)
+    }
+
+    /// Returns the last time of publishing until `cutoff`.
+    pub(crate) fn last_until(&self, cutoff: Timestamp) -> Option<Timestamp> {
+        self.times[..self.count_until(cutoff)].last().copied()
+    }
+
+    pub(crate) fn has_newer(&self, cutoff: Timestamp) -> bool {
+        self.count_until(cutoff) < self.times.len()
+    }
+}
+
+impl Context {
+    /// Returns an upstream's packages, parsing them again if a document has changed.
+    pub(crate) async fn listing(
+        &self,
+        remote: &Remote,
+        subject: Subject<'_>,
+    ) -> Result<Arc<Listing>> {
+        let needs_times = !self.source.policy.minimum_age().is_zero();
+        let key = Fingerprint::of(("listing", remote.id, remote.updated, subject, needs_times));
+        if let Some(listing) = self.server.peek::<Listing>(key) {
+            if self.is_current(remote, &listing).await? {
+                return Ok(listing);
+            }
+            self.server.forget(key, &listing);
+        }
+        self.server
+            .cached(key, self.read_listing(remote, subject, (key, needs_times)))
+            .await
+    }
+
+    async fn is_current(&self, remote: &Remote, listing: &Listing) -> Result<bool> {
+        for (fetch, digest) in &listing.documents {
+            let found = match self.server.upstreams.fetch(remote, fetch).await {
+                // A document that was missing has no cached copy to serve while the upstream is down.
+                Err(_) if digest.is_none() && !listing.packages.is_empty() => None,
+                found => found?,
+            };
+            if found.map(|entry| entry.blob.digest) != *digest {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    async fn read_listing(
+        &self,
+        remote: &Remote,
+        subject: Subject<'_>,
+        (key, needs_times): (Fingerprint, bool),
+    ) -> Result<Listing> {
+        let (server, format) = (Arc::clone(&self.server), self.format);
+        let upstream = Upstream {
+            server,
+            remote: remote.clone(),
+            reads: Mutex::default(),
+        };
+        let parsed = match subject {
+            Subject::Package(name) => format
+                .fetch_package(&upstream, name)
+                .await
+                .map(Vec::from_iter),
+            Subject::Catalog(section) => format.fetch_catalog(&upstream, section).await,
+        };
+        let mut packages = parsed.map_err(|error| match error.status {
+            StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE => remote.failed(error).into(),
+            _ => error,
+        })?;
+        let reads = std::mem::take(&mut *upstream.reads());
+        let found = || reads.iter().filter_map(|(_, found)| found.as_ref());
+        let changed = found().map(|entry| entry.stored).max().unwrap_or_default();
+        if needs_times {
+            let existed = found().map(Cached::existed).max().unwrap_or(self.now());
+            self.estimate_times(remote, subject, &mut packages, existed)
+                .await?;
+        }
+        let digest =
+            |(fetch, found): (Fetch, Option<Cached>)| (fetch, found.map(|entry| entry.blob.digest));
+        let documents = Vec::from_iter(reads.into_iter().map(digest));
+        let fingerprint = Fingerprint::of((
+            key,
+            Vec::from_iter(documents.iter().map(|(_, digest)| *digest)),
+        ));
+        let finish = move || {
+            packages.retain(|index| !index.releases.is_empty());
+            packages
+                .iter_mut()
+                .for_each(|index| sort_releases(format, index));
+            packages.sort_by_cached_key(|index| index.name.to_lowercase());
+            let releases = packages.iter().flat_map(|index| &index.releases);
+            let times = releases.flat_map(|it| {
+                it.files
+                    .iter()
+                    .map(|file| file.published)
+                    .chain([it.published])
+            });
+            let mut times = Vec::from_iter(times.flatten());
+            times.sort_unstable();
+            let packages = packages.into_iter().map(Arc::new).collect();
+            Ok(Listing {
+                packages,
+                fingerprint,
+                changed,
+                times,
+                documents,
+            })
+        };
+        self.blocking(finish).await
+    }
+
+    /// Dates each undated version by the first index that listed it, which it cannot be newer than.
+    async fn estimate_times(
+        &self,
+        remote: &Remote,
+        subject: Subject<'_>,
+        packages: &mut [PackageIndex],
+        existed: Timestamp,
+    ) -> Result<()> {
+        if packages
+            .iter()
+            .flat_map(|index| &index.releases)
+            .all(|it| it.published.is_some())
+        {
+            return Ok(());
+        }
+        let key = match subject {
+            Subject::Package(name) => format!("first-seen package {}", name.to_lowercase()),
+            Subject::Catalog(section) => format!("first-seen catalog {section}"),
+        };
+        let (upstreams, blobs) = (&self.server.upstreams, &self.registry().state.forge.blobs);
+        let mut before: BTreeMap<String, Timestamp> = BTreeMap::new();
+        if let Some(entry) = upstreams.cached(&remote.scope, &key).await? {
+            let bytes = blobs
+                .read_to_bytes(&entry.blob, MAX_UPSTREAM_INDEX_BYTES)
+                .await?;
+            before = serde_json::from_slice(&bytes).unwrap_or_default();
+        }
+        let mut after = BTreeMap::new();
+        for index in packages {
+            for release in index
+                .releases
+                .iter_mut()
+                .filter(|it| it.published.is_none())
+            {
+                let name = format!("{} {}", index.name, release.version);
+                let time = before.get(&name).copied().unwrap_or(existed);
+                release.published = Some(time);
+                after.insert(name, time);
+            }
+        }
+        if after != before {
+            let bytes = serde_json::to_vec(&after).map_err(Error::internal)?;
+            upstreams
+                .cache_bytes(&remote.scope, &key, "", bytes.into())
+                .await?;
+        }
+        Ok(())
+    }
+}

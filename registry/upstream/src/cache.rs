@@ -1,0 +1,284 @@
+//! Cached content in the blob store, which all frontends share. An entry expires when unused.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use chunking::{BlobId, DigestSet};
+use domain::AccountId;
+use domain::quotas::{QuotaKind, UsageSource};
+use platform_blobs::{Blob, Expected, Reference, StagedBlob, WriteOptions};
+use platform_db::{Batch, DbError, SqlBuilder, Statement, sql};
+use platform_jobs::{Job, JobError, Progress};
+use registry_core::Checksums;
+use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
+use storage_node_api::DedupDomain;
+
+use crate::limits::EXPIRY_ROWS;
+use crate::{UpstreamError, Upstreams};
+
+const REFERENCE_KIND: &str = "registry_cache";
+
+/// The content of an owner's remotes.
+pub(crate) const USAGE: UsageSource = UsageSource {
+    kind: QuotaKind::Packages,
+    rows: "SELECT owner_id, size FROM registry_cache",
+};
+
+/// A group of cache entries, such as those of one remote.
+#[derive(Clone, Debug)]
+pub struct CacheScope {
+    /// The id of the registry or account.
+    pub id: i64,
+    /// The account whose quota the entries count towards.
+    pub charged_to: Option<AccountId>,
+    /// The deduplication domain of the content.
+    pub domain: DedupDomain,
+    /// How long an unused entry is kept at least.
+    pub keep: Duration,
+}
+
+impl CacheScope {
+    pub(crate) fn entry_id(&self, key: &str) -> String {
+        let identity = format!("{}/{key}", self.id);
+        hex::encode(&BlobId::of(identity.as_bytes()).as_bytes()[..20])
+    }
+
+    pub(crate) fn write_options(&self, max_size: u64) -> WriteOptions {
+        WriteOptions {
+            digests: DigestSet::ALL,
+            max_size,
+            ..WriteOptions::new(self.domain)
+        }
+    }
+
+    /// Returns the expiry of an entry that is used now. The margin spares a write at each use.
+    pub(crate) fn expiry(&self, now: Timestamp) -> Timestamp {
+        now.plus(self.keep + self.keep / 8)
+    }
+}
+
+/// An entry of the cache.
+#[derive(Clone, Debug)]
+pub struct Cached {
+    /// The content.
+    pub blob: Blob,
+    /// All its hashes.
+    pub checksums: Checksums,
+    /// Its media type; may be empty.
+    pub content_type: String,
+    /// The time at which this content was stored.
+    pub stored: Timestamp,
+    pub(crate) etag: String,
+    pub(crate) modified: Option<Timestamp>,
+    pub(crate) checked: Timestamp,
+    pub(crate) expires: Timestamp,
+}
+
+impl Cached {
+    /// Returns a time at which the content certainly existed: its `Last-Modified`, or its arrival.
+    pub fn existed(&self) -> Timestamp {
+        self.modified
+            .map_or(self.stored, |modified| modified.min(self.stored))
+    }
+
+    pub(crate) fn new(staged: &StagedBlob, scope: &CacheScope, now: Timestamp) -> Self {
+        Self {
+            blob: staged.blob,
+            checksums: Checksums::of(&staged.hashes),
+            content_type: String::new(),
+            stored: now,
+            etag: String::new(),
+            modified: None,
+            checked: now,
+            expires: scope.expiry(now),
+        }
+    }
+}
+
+#[derive(Deserialize)]
+struct Row {
+    domain: DedupDomain,
+    size: u64,
+    sha256: String,
+    sha512: String,
+    sha1: String,
+    md5: String,
+    content_type: String,
+    etag: String,
+    modified: Option<Timestamp>,
+    stored: Timestamp,
+    checked: Timestamp,
+    expires: Timestamp,
+}
+
+impl Row {
+    fn into_entry(self) -> Option<Cached> {
+        let Self {
+            sha256,
+            sha512,
+            sha1,
+            md5,
+            ..
+        } = self;
+        Some(Cached {
+            blob: Blob::new(self.domain, sha256.parse().ok()?, self.size),
+            checksums: Checksums {
+                sha256,
+                sha512,
+                sha1,
+                md5,
+            },
+            content_type: self.content_type,
+            stored: self.stored,
+            etag: self.etag,
+            modified: self.modified,
+            checked: self.checked,
+            expires: self.expires,
+        })
+    }
+}
+
+impl Upstreams {
+    /// Looks up an entry and keeps it from expiring.
+    pub async fn cached(
+        &self,
+        scope: &CacheScope,
+        key: &str,
+    ) -> Result<Option<Cached>, UpstreamError> {
+        let (db, id) = (&self.registry.db, scope.entry_id(key));
+        let query = "SELECT domain, size, sha256, sha512, sha1, md5, content_type, etag, modified, \
+             stored, checked, expires FROM registry_cache WHERE id = $1";
+        let found = db
+            .fetch_optional(sql!(query, id))
+            .await?
+            .and_then(Row::into_entry);
+        if found
+            .as_ref()
+            .is_some_and(|it| it.expires < db.now().plus(scope.keep))
+        {
+            let renew = "UPDATE registry_cache SET expires = $1 WHERE id = $2";
+            db.execute(sql!(renew, scope.expiry(db.now()), id)).await?;
+        }
+        Ok(found)
+    }
+
+    /// Stores bytes under a key, replacing its entry.
+    pub async fn cache_bytes(
+        &self,
+        scope: &CacheScope,
+        key: &str,
+        content_type: &str,
+        bytes: Bytes,
+    ) -> Result<(), UpstreamError> {
+        let (blobs, options) = (
+            &self.registry.state.forge.blobs,
+            scope.write_options(u64::MAX),
+        );
+        let staged = blobs
+            .put_bytes(&options, &Expected::default(), bytes)
+            .await?;
+        let entry = Cached {
+            content_type: content_type.to_owned(),
+            ..Cached::new(&staged, scope, self.registry.db.now())
+        };
+        self.store(scope, key, &staged, &entry).await
+    }
+
+    pub(crate) async fn store(
+        &self,
+        scope: &CacheScope,
+        key: &str,
+        staged: &StagedBlob,
+        entry: &Cached,
+    ) -> Result<(), UpstreamError> {
+        let (id, sums) = (scope.entry_id(key), &entry.checksums);
+        let mut batch = Batch::from(self.remove_entries(std::slice::from_ref(&id)));
+        batch.push(sql!(
+            "INSERT INTO registry_cache (id, scope, owner_id, domain, size, sha256, sha512, sha1, md5, \
+             content_type, etag, modified, stored, checked, expires) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)",
+            id,
+            scope.id,
+            scope.charged_to.map_or(0, |owner| owner.0),
+            entry.blob.domain.0,
+            entry.blob.size,
+            sums.sha256,
+            sums.sha512,
+            sums.sha1,
+            sums.md5,
+            entry.content_type,
+            entry.etag,
+            entry.modified,
+            entry.stored,
+            entry.checked,
+            entry.expires,
+        ));
+        let blobs = &self.registry.state.forge.blobs;
+        blobs
+            .commit(staged, &Reference::new(REFERENCE_KIND, id), batch)
+            .await?;
+        Ok(())
+    }
+
+    fn remove_entries(&self, ids: &[String]) -> Vec<Statement> {
+        let list = Vec::from_iter((1..=ids.len()).map(|number| format!("${number}"))).join(",");
+        let params = || ids.iter().map(|id| id.clone().into());
+        let mut statements =
+            self.registry
+                .state
+                .forge
+                .blobs
+                .release(REFERENCE_KIND, &list, params());
+        statements.push(Statement::new(
+            format!("DELETE FROM registry_cache WHERE id IN ({list})"),
+            params(),
+        ));
+        statements
+    }
+
+    /// Returns the number of entries and their bytes for each of the scopes that has any.
+    pub async fn cache_sizes(&self, scopes: &[i64]) -> Result<Vec<(i64, u64, u64)>, UpstreamError> {
+        let select = "SELECT scope, count(*) AS entries, CAST(sum(size) AS BIGINT) AS bytes FROM registry_cache";
+        let mut query = SqlBuilder::new(sql!(select));
+        let query = query
+            .push_in("WHERE scope", scopes)
+            .push(sql!("GROUP BY scope"));
+        Ok(self.registry.db.fetch_all(query.build()).await?)
+    }
+
+    /// Adds a job to the batch that removes all entries of a scope.
+    pub fn clear_scope(&self, batch: &mut Batch, scope: i64) -> Result<(), DbError> {
+        Expire { scope: Some(scope) }.enqueue(&self.registry.db, batch)
+    }
+}
+
+/// The job that removes the entries of a scope, or else all that have expired.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Expire {
+    scope: Option<i64>,
+}
+
+impl Job for Expire {
+    const NAME: &'static str = "registry.expire_cache";
+}
+
+impl Expire {
+    pub(crate) async fn run(upstreams: Arc<Upstreams>, job: Self) -> Result<Progress, JobError> {
+        let db = &upstreams.registry.db;
+        let due = SqlBuilder::new(sql!("SELECT id FROM registry_cache"))
+            .push(match job.scope {
+                Some(scope) => sql!("WHERE scope = $1", scope),
+                None => sql!("WHERE expires <= $1", db.now()),
+            })
+            .push(sql!("LIMIT $1", EXPIRY_ROWS))
+            .build();
+        let ids: Vec<String> = db.fetch_all(due).await?;
+        if !ids.is_empty() {
+            db.execute(upstreams.remove_entries(&ids)).await?;
+            ids.iter().for_each(|id| drop(upstreams.recent.remove(id)));
+        }
+        Ok(Progress::more_if(!ids.is_empty()))
+    }
+}

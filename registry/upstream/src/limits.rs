@@ -1,0 +1,42 @@
+//! Limits of remote and virtual registries.
+
+use std::time::Duration;
+
+/// The most remote and virtual registries of one owner.
+pub(crate) const MAX_REGISTRIES: u64 = 200;
+
+/// The longest name of a registry.
+pub(crate) const MAX_NAME_BYTES: usize = 64;
+
+/// The most owners or remotes of a virtual registry.
+pub(crate) const MAX_MEMBERS: usize = 16;
+
+/// The most patterns of one list.
+pub(crate) const MAX_PATTERNS: usize = 200;
+
+/// The longest URL, user name, password or pattern.
+pub(crate) const MAX_TEXT_BYTES: usize = 4096;
+
+/// The most downloads from upstreams that one frontend runs at once.
+pub(crate) const MAX_FLIGHTS: usize = 512;
+
+/// The longest download from an upstream.
+pub(crate) const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(2 * 60 * 60);
+
+/// The number of results that a frontend remembers.
+pub(crate) const RECENT_RESULTS: usize = 100_000;
+
+/// How long a frontend remembers a result, "not found" included.
+pub(crate) const RECENT_PERIOD: Duration = Duration::from_secs(60);
+
+/// The number of failing remotes that a frontend remembers.
+pub(crate) const FAILING_REMOTES: usize = 1000;
+
+/// How long cached content is served without revalidation after its upstream failed.
+pub(crate) const FAILURE_PAUSE: Duration = Duration::from_secs(30);
+
+/// How often expired cache entries are removed.
+pub(crate) const EXPIRY_INTERVAL: Duration = Duration::from_secs(10 * 60);
+
+/// The cache entries that one batch removes.
+pub(crate) const EXPIRY_ROWS: u32 = 256;

@@ -1,0 +1,145 @@
+//! Remote and virtual registries and their settings.
+
+use std::time::Duration;
+
+use domain::AccountId;
+use platform_db::id_type;
+use registry_core::Visibility;
+use runtime::Timestamp;
+use serde::{Deserialize, Deserializer, Serialize};
+use url::Url;
+
+use crate::{CacheScope, UpstreamError};
+
+id_type! {
+    /// The id of a remote or virtual registry.
+    pub struct RegistryId;
+}
+
+/// A remote or virtual registry.
+#[derive(Clone, Debug, Deserialize)]
+pub struct NamedRegistry {
+    /// Its id.
+    pub id: RegistryId,
+    /// Its owner's id.
+    pub owner_id: AccountId,
+    /// Its owner's name.
+    pub owner: String,
+    /// Its name, in lower case.
+    pub name: String,
+    /// The package type that it serves.
+    #[serde(rename = "type")]
+    pub package_type: String,
+    /// The audience that its owner chose.
+    pub setting: Visibility,
+    /// Its audience, which is never wider than its owner's.
+    pub visibility: Visibility,
+    /// Whether it is the instance's default registry of its type.
+    pub is_default: bool,
+    /// Its kind and settings.
+    #[serde(deserialize_with = "parse_settings")]
+    pub settings: Settings,
+    /// The time of the last change, which differs after every change.
+    pub updated: Timestamp,
+}
+
+fn parse_settings<'de, D: Deserializer<'de>>(column: D) -> Result<Settings, D::Error> {
+    serde_json::from_str(&String::deserialize(column)?).map_err(serde::de::Error::custom)
+}
+
+/// The kind of a registry, with its settings. This is a stored format.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Settings {
+    /// A pull-through cache.
+    Remote(RemoteSettings),
+    /// Local packages in front of remotes.
+    Virtual(VirtualSettings),
+}
+
+/// The settings of a pull-through cache.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RemoteSettings {
+    /// The upstream's address, as its clients are given it.
+    pub url: String,
+    /// The user name for Basic authentication. Without it, a password is sent as a bearer token.
+    pub username: String,
+    /// Whether a password is stored.
+    pub has_password: bool,
+    /// The seconds for which an index is served before it is revalidated.
+    pub max_age_seconds: u32,
+    /// The days after which unused content is removed.
+    pub keep_unused_days: u32,
+    /// The armored OpenPGP key that must have signed the upstream's indexes; may be empty.
+    pub signing_key: String,
+}
+
+impl Default for RemoteSettings {
+    fn default() -> Self {
+        Self {
+            url: String::new(),
+            username: String::new(),
+            has_password: false,
+            max_age_seconds: 300,
+            keep_unused_days: 90,
+            signing_key: String::new(),
+        }
+    }
+}
+
+/// The settings of a virtual registry. Patterns match whole package names, with `*` and `?`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct VirtualSettings {
+    /// The accounts whose packages come first, in order. New packages go to the first.
+    pub owners: Vec<AccountId>,
+    /// Remotes of the same owner and type, in order.
+    pub remotes: Vec<RegistryId>,
+    /// The only names that may come from remotes. Empty allows all.
+    pub allow: Vec<String>,
+    /// Names that never come from remotes.
+    pub deny: Vec<String>,
+    /// The hours for which a new upstream version is withheld.
+    pub minimum_age_hours: u32,
+    /// Names to which the minimum age does not apply.
+    pub minimum_age_exempt: Vec<String>,
+}
+
+/// A remote that is ready for [`Upstreams::fetch`](crate::Upstreams::fetch).
+#[derive(Clone, Debug)]
+pub struct Remote {
+    /// Its id.
+    pub id: RegistryId,
+    /// Its owner's name.
+    pub owner: String,
+    /// Its name.
+    pub name: String,
+    /// The time of the last change to its settings.
+    pub updated: Timestamp,
+    /// Its settings.
+    pub settings: RemoteSettings,
+    /// The place of its content in the cache.
+    pub scope: CacheScope,
+}
+
+impl Remote {
+    /// Resolves an absolute URL, or a path below the upstream's address.
+    pub fn url(&self, location: &str) -> Result<Url, UpstreamError> {
+        let base = Url::parse(&format!("{}/", self.settings.url.trim_end_matches('/')));
+        let url = base.and_then(|base| base.join(location));
+        url.map_err(|error| self.failed(format!("it names an invalid URL: {error}")))
+    }
+
+    /// Returns the error that this remote's upstream has failed.
+    pub fn failed(&self, cause: impl ToString) -> UpstreamError {
+        UpstreamError::Unavailable {
+            remote: self.name.clone(),
+            cause: cause.to_string(),
+        }
+    }
+
+    pub(crate) fn max_age(&self) -> Duration {
+        Duration::from_secs(self.settings.max_age_seconds.into())
+    }
+}

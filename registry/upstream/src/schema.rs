@@ -1,0 +1,50 @@
+//! The tables of remote and virtual registries. Times are milliseconds since the Unix epoch.
+
+use platform_db::Schema;
+
+pub(crate) const SCHEMA: Schema = Schema {
+    module: "registry_upstream",
+    migrations: &[("registries", REGISTRIES)],
+};
+
+/// `settings` is JSON. `default_type` repeats the type if this is the instance's default registry.
+/// A remote's password is in `module_secrets`.
+///
+/// A row of `registry_cache` holds one blob reference. Its `id` is a hash of the scope and the
+/// key. `owner_id` is the account whose quota it counts towards, or 0. `stored` is when this
+/// content arrived, and `checked` when the upstream last confirmed it.
+const REGISTRIES: &str = "
+CREATE TABLE registry_registries (
+    id BIGINT NOT NULL PRIMARY KEY,
+    owner_id BIGINT NOT NULL,
+    name TEXT NOT NULL,
+    type TEXT NOT NULL,
+    visibility TEXT NOT NULL,
+    default_type TEXT,
+    settings TEXT NOT NULL,
+    created BIGINT NOT NULL,
+    updated BIGINT NOT NULL,
+    CONSTRAINT registry_registries_name UNIQUE (owner_id, name),
+    CONSTRAINT registry_registries_default UNIQUE (default_type)
+);
+CREATE TABLE registry_cache (
+    id TEXT NOT NULL PRIMARY KEY,
+    scope BIGINT NOT NULL,
+    owner_id BIGINT NOT NULL,
+    domain BIGINT NOT NULL,
+    size BIGINT NOT NULL,
+    sha256 TEXT NOT NULL,
+    sha512 TEXT NOT NULL,
+    sha1 TEXT NOT NULL,
+    md5 TEXT NOT NULL,
+    content_type TEXT NOT NULL,
+    etag TEXT NOT NULL,
+    modified BIGINT,
+    stored BIGINT NOT NULL,
+    checked BIGINT NOT NULL,
+    expires BIGINT NOT NULL
+);
+CREATE INDEX registry_cache_scope ON registry_cache (scope, id);
+CREATE INDEX registry_cache_owner ON registry_cache (owner_id, size);
+CREATE INDEX registry_cache_expires ON registry_cache (expires, id)
+";
