@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::response::{IntoResponse, Response};
 use domain::User;
 use domain::limits::TOKEN_NAME;
-use domain::tokens::{Category, NewToken, ScopeError, Scopes, Token, TokenSecret};
+use domain::tokens::{Category, NewToken, PackageScope, ScopeError, Scopes, Token, TokenSecret};
 use frontend_ui::components::{
     Alert, Button, EmptyState, Heading, Pager, Tone, badge, code_block, copy_field, relative_time,
 };
@@ -43,7 +43,8 @@ const CATEGORIES: [(Category, &str); Category::ALL.len()] = [
     (Category::Admin, "Site administration"),
 ];
 
-/// The fields `name`, `expires` and `public_only`, and a level under each category's name.
+/// The fields `name`, `expires`, `public_only` and `package_only`, and a level under each category's
+/// name.
 #[derive(Deserialize)]
 #[serde(transparent)]
 pub(super) struct TokenForm(BTreeMap<String, String>);
@@ -71,6 +72,16 @@ impl TokenForm {
         self.get("public_only") == "true"
     }
 
+    /// Returns a `package-only:` scope for each entry of the field. The prefix is optional there.
+    fn package_scopes(&self) -> Vec<String> {
+        let prefix = PackageScope::PREFIX;
+        self.get("package_only")
+            .split(|c: char| c == ',' || c.is_whitespace())
+            .filter(|entry| !entry.is_empty())
+            .map(|entry| format!("{prefix}{}", entry.strip_prefix(prefix).unwrap_or(entry)))
+            .collect()
+    }
+
     fn to_new(&self, visitor: &Visitor) -> Result<NewToken<'_>, Errors> {
         let levels = Category::ALL.map(|category| (self.get(category.name()), category.name()));
         let levels = levels.into_iter().filter(|(level, _)| !level.is_empty());
@@ -78,10 +89,14 @@ impl TokenForm {
             .map(|(level, name)| format!("{level}:{name}"))
             .collect();
         names.extend(self.is_public_only().then(|| "public-only".to_owned()));
+        names.extend(self.package_scopes());
         let scopes =
             Scopes::parse(names.iter().map(String::as_str)).map_err(|error| match error {
                 ScopeError::None => {
                     Errors::of("", "give the token access to at least one category")
+                }
+                ScopeError::Package(_) | ScopeError::TooManyPackages => {
+                    Errors::of("package_only", error.to_string())
                 }
                 _ => Errors::of("", error.to_string()),
             })?;
@@ -246,6 +261,15 @@ fn form(visitor: &Visitor, user: &User, values: &TokenForm) -> Form {
     };
     let name = Field::text("name", "Name").value(values.get("name"));
     let public_only = "Only public repositories, packages and accounts";
+    let package_only = Field::text("package_only", "Limit package access")
+        .value(values.get("package_only"))
+        .placeholder(format!("npm/{0}/web-* container/{0}", user.name))
+        .hint(
+            "Optional. Enter TYPE, TYPE/OWNER or TYPE/OWNER/NAME, separated by spaces. NAME may \
+             end in *. The token can then change only these packages, and read only these and \
+             public ones. Its other access stays as chosen above.",
+        )
+        .monospace();
     Form::post(visitor, TOKENS)
         .field(
             name.hint("What the token is for.")
@@ -254,6 +278,7 @@ fn form(visitor: &Visitor, user: &User, values: &TokenForm) -> Form {
         )
         .field(Field::select("expires", "Expires", LIFETIMES).value(values.get("expires")))
         .markup(access)
+        .field(package_only)
         .field(Field::checkbox(
             "public_only",
             public_only,

@@ -148,6 +148,34 @@ async fn a_token_is_shown_once_and_works_until_it_expires_or_is_revoked() {
 }
 
 #[tokio::test]
+async fn a_token_can_be_limited_to_some_packages() {
+    let forge = TestForge::start().await;
+    forge.user("alice").await;
+    let alice = Browser::sign_in(&forge, "alice").await;
+    let create = async |only: &str| {
+        let fields = [
+            ("name", "ci"),
+            ("repository", ""),
+            ("package", "write"),
+            ("package_only", only),
+        ];
+        alice.submit(TOKENS, TOKENS, &fields).await
+    };
+    let refused = create("npm/*").await;
+    assert_page(&refused, 422, "only NAME may end in *");
+    assert_page(&refused, 422, "value=\"npm/*\"");
+    let created = create(" npm/Alice/web-*, package-only:container ").await;
+    assert_page(&created, 200, "package-only:npm/alice/web-*");
+    let listed = get(&forge, "alice", "/users/alice/tokens").await;
+    let scopes = json!([
+        "write:package",
+        "package-only:container",
+        "package-only:npm/alice/web-*"
+    ]);
+    assert_eq!(listed[0]["scopes"], scopes);
+}
+
+#[tokio::test]
 async fn deleting_ones_account_needs_its_name_and_password() {
     let forge = TestForge::start().await;
     forge.account("boss", true).await;
