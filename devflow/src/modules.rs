@@ -52,7 +52,7 @@ pub(crate) fn features(
         Box::new(RegistryModule::new(&registry)),
         Box::new(UpstreamModule::new(&upstreams)),
         Box::new(ProtocolModule::new(&packages)),
-        Box::new(OciModule::new(state, &registry)),
+        Box::new(OciModule::new(state, &upstreams)),
         Box::new(tracker.clone()),
         Box::new(IssueApiModule::new(&tracker)),
         Box::new(IssuePagesModule::new(&tracker)),

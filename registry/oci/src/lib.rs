@@ -28,24 +28,24 @@ use axum::routing::any;
 use axum::{Extension, Router};
 use frontend_core::request::{Area, observe, security_headers};
 use frontend_core::{AppState, Module};
-use registry_core::Registry;
+use registry_upstream::Upstreams;
 
 use crate::metrics::Metrics;
 
-/// The container registry. It needs `registry_core::RegistryModule` in the same frontend.
+/// The container registry. It needs the registry's and the upstreams' modules in the same frontend.
 #[derive(Clone, Debug)]
 pub struct OciModule {
     state: Arc<AppState>,
-    registry: Arc<Registry>,
+    upstreams: Arc<Upstreams>,
     metrics: Metrics,
 }
 
 impl OciModule {
     /// Creates the module on the frontend's package registry.
-    pub fn new(state: &Arc<AppState>, registry: &Arc<Registry>) -> Self {
+    pub fn new(state: &Arc<AppState>, upstreams: &Arc<Upstreams>) -> Self {
         Self {
             state: Arc::clone(state),
-            registry: Arc::clone(registry),
+            upstreams: Arc::clone(upstreams),
             metrics: Metrics::new(),
         }
     }
@@ -70,7 +70,7 @@ impl Module for OciModule {
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(Arc::clone(&self.registry)))
+        pages::routes().layer(Extension(Arc::clone(&self.upstreams.registry)))
     }
 
     fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {

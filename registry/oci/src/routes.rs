@@ -25,7 +25,7 @@ pub(crate) async fn handle(State(module): State<Arc<OciModule>>, request: Reques
     let started = clock.monotonic();
     let context = Context::new(
         Arc::clone(&module.state),
-        Arc::clone(&module.registry),
+        Arc::clone(&module.upstreams.registry),
         request,
     );
     let (result, endpoint, scope) = dispatch(&context).await;

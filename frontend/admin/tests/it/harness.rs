@@ -11,10 +11,12 @@ use frontend_admin::{
 use frontend_core::config::Config;
 use frontend_orgs::OrgsModule;
 use frontend_releases::ReleasesModule;
+use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::forge::Builder;
 use platform_testkit::{Request, Response, TestForge};
 use registry_core::{Registry, RegistryModule};
 use registry_oci::OciModule;
+use registry_upstream::{UpstreamModule, Upstreams};
 use runtime::{Random, SeededRandom};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -60,12 +62,15 @@ impl ClusterSource for DegradedCluster {
 pub(crate) fn builder() -> Builder {
     TestForge::builder().modules(|state| {
         let registry = Registry::new(state, registry_core::Config::default());
+        let http = HttpClient::new(&OutboundConfig::default()).unwrap();
+        let upstreams = Upstreams::new(&registry, http);
         vec![
             Box::new(OrgsModule::new(state)),
             Box::new(ReleasesModule::new(state)),
             Box::new(AdminModule::new(state).with_cluster(Arc::new(DegradedCluster))),
             Box::new(RegistryModule::new(&registry)),
-            Box::new(OciModule::new(state, &registry)),
+            Box::new(UpstreamModule::new(&upstreams)),
+            Box::new(OciModule::new(state, &upstreams)),
         ]
     })
 }

@@ -7,9 +7,11 @@ use std::time::Duration;
 use domain::User;
 use platform_blobs::Blobs;
 use platform_db::{Db, sql};
+use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::{Request, Response, TestForge, manual_clock};
 use registry_core::{Config, Registry, RegistryModule};
 use registry_oci::OciModule;
+use registry_upstream::{UpstreamModule, Upstreams};
 use runtime::ManualClock;
 use serde_json::{Value, json};
 use storage_node_api::DedupDomain;
@@ -52,9 +54,15 @@ impl Harness {
                 ..Config::default()
             };
             let registry = Registry::new(state, config);
+            let outbound = OutboundConfig {
+                allow: "127.0.0.1/32".parse().unwrap(),
+                ..OutboundConfig::default()
+            };
+            let upstreams = Upstreams::new(&registry, HttpClient::new(&outbound).unwrap());
             vec![
                 Box::new(RegistryModule::new(&registry)),
-                Box::new(OciModule::new(state, &registry)),
+                Box::new(UpstreamModule::new(&upstreams)),
+                Box::new(OciModule::new(state, &upstreams)),
             ]
         });
         let forge = builder
