@@ -8,9 +8,9 @@ use kv::{Batch, Direction, Durability, KeyValue, Memory, View};
 use runtime::Survives;
 use storage_node_api::map::{CLUSTER_GROUP, FIRST_DATA_GROUP, METADATA_GROUP};
 use storage_node_api::node::{Node, NodeFailure};
-use storage_node_api::order::{Answer, Command, Query};
+use storage_node_api::order::{Answer, Command, Query, Request};
 use storage_node_api::rebuild::{RebuildError, RebuildOrder, RebuildReport};
-use storage_node_api::{GroupId, NodeId, ReadPoint, RepositoryId};
+use storage_node_api::{GroupId, NodeId, ReadPoint, RepositoryId, RequestId};
 use storage_node_server::replica::{REPLICAS, STATE};
 use storage_node_server::start::{StartError, Stores};
 use tokio::time::timeout;
@@ -230,8 +230,17 @@ async fn a_replica_that_a_passing_error_has_stopped_goes_on_although_no_other_no
     let state = &world.disks[&NODES[0]].state;
     let before = world.rebuilds(NODES[0]).await.rebuilt;
     eventually(&world, "a replica has stopped", async || {
+        // Once all state is written, applying an entry starts with a read, whose failure stops the replica.
+        for group in [CLUSTER_GROUP, GROUP] {
+            world.state(NODES[0], group).await;
+        }
         state.faults().fail_after(0);
-        let _answer = stored.read(&world).await;
+        let request = Request {
+            id: RequestId::random(&*world.runtime.random),
+            time: world.runtime.clock.now(),
+            command: Command::SealRepository(RepositoryId::in_slot(SLOT, &*world.runtime.random)),
+        };
+        let _reply = stored.storage.propose(SLOT, request).await;
         let report = world.rebuilds(NODES[0]).await;
         !report.pending.is_empty() || report.rebuilt > before
     })
