@@ -41,8 +41,8 @@ impl ContentDigest {
 pub struct PackageBlob {
     pub(crate) id: String,
     owner_id: i64,
-    owner: String,
-    package_type: String,
+    owner: Box<str>,
+    package_type: Box<str>,
     name_key: String,
     visibility: Visibility,
     granting_repository: Option<RepositoryKey>,
@@ -90,8 +90,8 @@ impl PackageBlob {
 
     fn guarded(self) -> Guarded<Self> {
         let key = PackageKey {
-            owner: self.owner.clone(),
-            package_type: self.package_type.clone(),
+            owner: self.owner.to_string(),
+            package_type: self.package_type.to_string(),
             name: self.name_key.clone(),
         };
         let (owner, visibility, repository) =

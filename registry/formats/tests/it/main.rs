@@ -1,6 +1,7 @@
 //! Every package type through its HTTP interface and with its real client.
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
+#![expect(clippy::print_stdout, reason = "a skipped test prints its reason")]
 
 mod cargo;
 mod debian;
@@ -9,7 +10,9 @@ mod helm;
 mod maven;
 mod npm;
 mod nuget;
+mod parse;
 mod pypi;
 mod rpm;
 mod rubygems;
 mod suite;
+mod upstreams;

@@ -4,6 +4,7 @@
 
 pub(crate) mod archive;
 pub(crate) mod client;
+mod dying;
 pub(crate) mod upstream;
 
 use std::sync::{Arc, OnceLock};
@@ -11,6 +12,7 @@ use std::sync::{Arc, OnceLock};
 use domain::{User, Viewer};
 use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
+use platform_testkit::forge::Builder;
 use platform_testkit::{Request, Response, TestForge, manual_clock};
 use registry_core::{Config, Registry, RegistryModule, Visibility};
 use registry_protocol::{PackageServer, ProtocolModule, encode_segment};
@@ -46,6 +48,28 @@ pub(crate) fn expect(status: u16, response: Response) -> Response {
     response
 }
 
+async fn start_forge(builder: Builder, config: Config) -> (TestForge, Arc<PackageServer>) {
+    let first = Arc::new(OnceLock::new());
+    let slot = Arc::clone(&first);
+    let builder = builder.modules(move |state| {
+        let outbound = OutboundConfig {
+            allow: "127.0.0.1/32".parse().unwrap(),
+            ..OutboundConfig::default()
+        };
+        let registry = Registry::new(state, config.clone());
+        let upstreams = Upstreams::new(&registry, HttpClient::new(&outbound).unwrap());
+        let server = PackageServer::new(&upstreams, registry_formats::ALL);
+        slot.get_or_init(|| Arc::clone(&server));
+        vec![
+            Box::new(RegistryModule::new(&registry)),
+            Box::new(UpstreamModule::new(&upstreams)),
+            Box::new(ProtocolModule::new(&server)),
+        ]
+    });
+    let forge = Box::pin(builder.start()).await;
+    (forge, Arc::clone(first.get().unwrap()))
+}
+
 impl Harness {
     /// Starts with the real clock, which real clients need.
     pub(crate) async fn start() -> Self {
@@ -58,29 +82,12 @@ impl Harness {
     }
 
     pub(crate) async fn start_with(runtime: Runtime, config: Config) -> Self {
-        let first = Arc::new(OnceLock::new());
-        let slot = Arc::clone(&first);
-        let builder = TestForge::builder().runtime(runtime).modules(move |state| {
-            let outbound = OutboundConfig {
-                allow: "127.0.0.1/32".parse().unwrap(),
-                ..OutboundConfig::default()
-            };
-            let registry = Registry::new(state, config.clone());
-            let upstreams = Upstreams::new(&registry, HttpClient::new(&outbound).unwrap());
-            let server = PackageServer::new(&upstreams, registry_formats::ALL);
-            slot.get_or_init(|| Arc::clone(&server));
-            vec![
-                Box::new(RegistryModule::new(&registry)),
-                Box::new(UpstreamModule::new(&upstreams)),
-                Box::new(ProtocolModule::new(&server)),
-            ]
-        });
-        let forge = Box::pin(builder.start()).await;
+        let (forge, server) = start_forge(TestForge::builder().runtime(runtime), config).await;
         forge.user("bob").await;
         let alice = forge.user("alice").await;
         let token = forge.token(&alice, &["write:package"]).await;
         Self {
-            server: Arc::clone(first.get().unwrap()),
+            server,
             forge,
             alice,
             token,

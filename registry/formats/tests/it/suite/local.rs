@@ -259,6 +259,28 @@ pub(crate) async fn private_packages_are_hidden_and_public_files_are_cacheable<F
 
 pub(crate) async fn a_frontend_that_dies_while_publishing_leaves_all_or_nothing<F: Fixture>() {
     let (h, base) = (Harness::start().await, base(F::TYPE));
-    publish::<F>(&h, WORD, "1.0.0", "first").await;
-    assert_eq!(offered::<F>(&h, &base, WORD).await, ["1.0.0"]);
+    for writes in 1..100 {
+        let word = format!("demo{writes}");
+        let sample = F::sample(&base, &word, "1.0.0", &word);
+        let response = h.send_to_dying_frontend(sample.request, writes).await;
+        let (offered, download) = (
+            offered::<F>(&h, &base, &word).await,
+            h.get(&sample.download).await,
+        );
+        if offered.is_empty() {
+            assert!(
+                response.is_none() && download.status == 404,
+                "after {writes} writes"
+            );
+            publish::<F>(&h, &word, "1.0.0", &word).await;
+        } else {
+            assert_eq!(
+                expect(200, download).body,
+                sample.content,
+                "after {writes} writes"
+            );
+            return assert!(writes > 3, "content is stored before the version");
+        }
+    }
+    panic!("no publish succeeded");
 }
