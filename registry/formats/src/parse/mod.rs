@@ -3,6 +3,7 @@
 mod archive;
 mod compression;
 mod text;
+mod time;
 
 use std::cmp::Ordering;
 
@@ -12,6 +13,7 @@ use registry_protocol::{Error, Result};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 pub use text::{child_text, decode, escape_xml, json, xml, yaml};
+pub use time::{format_time, parse_time};
 
 /// The largest manifest or README that is read from an archive.
 pub const MAX_MANIFEST_BYTES: u64 = 8 << 20;
