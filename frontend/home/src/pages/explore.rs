@@ -19,6 +19,9 @@ pub(super) const REPOSITORIES: &str = "/explore/repos";
 pub(super) const USERS: &str = "/explore/users";
 pub(super) const ORGANIZATIONS: &str = "/explore/organizations";
 
+/// The page of the package registry, which may be absent.
+const PACKAGES: &str = "/explore/packages";
+
 /// `GET /explore/repos`. With `topic=1`, the search text is the name of a topic. With `mine=1`, only the
 /// repositories that the user owns or was granted are listed.
 pub(super) async fn repositories(visitor: Visitor) -> Result<Response, PageError> {
@@ -132,9 +135,12 @@ fn render(visitor: &Visitor, title: &str, list: &Markup) -> Response {
     };
     let sections = [
         ("Repositories", REPOSITORIES, icons::LuBookMarked),
+        ("Packages", PACKAGES, icons::LuPackage),
         ("Users", USERS, icons::LuUser),
         ("Organisations", ORGANIZATIONS, icons::LuBuilding2),
     ];
+    let sections = sections.into_iter();
+    let sections = sections.filter(|(_, path, _)| *path != PACKAGES || visitor.has_link(path));
     let sections = sections.map(|(label, path, icon)| {
         Link::new(label, format!("{path}{query}"))
             .icon(icon)

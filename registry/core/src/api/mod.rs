@@ -3,6 +3,7 @@
 mod deleted;
 mod extract;
 mod model;
+mod owner;
 mod packages;
 mod versions;
 
@@ -15,6 +16,7 @@ use utoipa_axum::routes;
 pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
     OpenApiRouter::new()
         .routes(routes!(packages::list))
+        .routes(routes!(owner::settings, owner::edit_settings))
         .routes(routes!(packages::versions, packages::delete))
         .routes(routes!(packages::latest))
         .routes(routes!(packages::link))

@@ -50,7 +50,7 @@ pub(super) struct PackageVersion {
 pub(super) struct PackageSettings {
     visibility: VisibilitySetting,
     effective_visibility: Visibility,
-    /// Patterns of the tags that cannot be moved or deleted.
+    /// Patterns of an image's tags, or another package's versions, that cannot change or be deleted.
     immutable_tags: Vec<String>,
     /// Downloads of all versions.
     download_count: u64,

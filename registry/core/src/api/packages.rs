@@ -23,7 +23,7 @@ use crate::{
 #[serde(deny_unknown_fields)]
 pub(super) struct EditPackageSettings {
     visibility: Option<VisibilitySetting>,
-    /// Replaces all patterns. `*` matches any text.
+    /// Replaces all patterns of immutable tags or versions. `*` matches any text.
     immutable_tags: Option<Vec<String>>,
 }
 
@@ -87,7 +87,7 @@ pub(super) async fn delete(api: Api, target: Authorized<Write>) -> Result<Status
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Get the newest version of a package
+/// Get the version that was published last and is not yanked
 #[utoipa::path(
     get,
     path = "/packages/{owner}/{type}/{name}/-/latest",

@@ -2,7 +2,7 @@
 
 use domain::Repository;
 use domain::accounts::Owner;
-use frontend_ui::components::{Tone, badge, icon, relative_time};
+use frontend_ui::components::{Link, Menu, Tone, badge, icon, relative_time};
 use frontend_ui::format::plural;
 use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
@@ -22,18 +22,26 @@ fn escape(text: &str) -> String {
     utf8_percent_encode(text, ESCAPED).to_string()
 }
 
-pub(super) fn owner_path(owner: &Owner) -> String {
+/// The path of the list of an owner's packages.
+pub fn owner_path(owner: &Owner) -> String {
     format!("/{}/-/packages", owner.name)
 }
 
 /// The path of a package's page.
 pub fn package_path(owner: &Owner, package: &Package) -> String {
-    format!(
-        "{}/{}/{}",
-        owner_path(owner),
-        package.package_type,
-        escape(&package.name)
-    )
+    path_below(&owner.name, package)
+}
+
+fn path_below(owner: &str, package: &Package) -> String {
+    let name = escape(&package.name);
+    format!("/{owner}/-/packages/{}/{name}", package.package_type)
+}
+
+impl Package {
+    /// Returns the path of its page.
+    pub fn path(&self) -> String {
+        path_below(&self.owner, self)
+    }
 }
 
 /// The path of a version's page.
@@ -59,7 +67,46 @@ pub fn heading(visitor: &Visitor, package: &Package, repository: Option<&Reposit
     }
 }
 
-pub(super) fn badges(package: &Package) -> Markup {
+/// A card with a row for each package. `shows_owners` is for packages of several owners.
+pub fn package_list(visitor: &Visitor, packages: &[Package], shows_owners: bool) -> Markup {
+    html! {
+        div.card { ul.list {
+            @for package in packages {
+                li.entry {
+                    span.entry-icon { (icon(icons::LuPackage)) }
+                    div.grow {
+                        div.row { a.name href=(package.path()) { (package.name) } (badges(package)) }
+                        @if !package.description.is_empty() { p { (package.description) } }
+                        div.meta {
+                            @if shows_owners {
+                                a href={ "/" (package.owner) "/-/packages" } { (icon(icons::LuUser)) (package.owner) }
+                            }
+                            (activity(visitor, package))
+                        }
+                    }
+                }
+            }
+        } }
+    }
+}
+
+/// A menu that sets the query parameter `type` to one of `types`. An empty `current` means all.
+pub fn type_menu<'a>(
+    visitor: &Visitor,
+    current: &str,
+    types: impl IntoIterator<Item = &'a str>,
+) -> Menu {
+    let label = |name: &str| if name.is_empty() { "All" } else { name }.to_owned();
+    let link = |name: &str| {
+        Link::new(label(name), visitor.query_with("type", name)).current(name == current)
+    };
+    Menu::new(html! { span.faint { "Type:" } (label(current)) })
+        .right()
+        .links([""].into_iter().chain(types).map(link))
+}
+
+/// The badges of a package's type and visibility.
+pub fn badges(package: &Package) -> Markup {
     let tone = match package.visibility {
         Visibility::Internal => Tone::Info,
         _ => Tone::Neutral,
@@ -67,7 +114,7 @@ pub(super) fn badges(package: &Package) -> Markup {
     html! { (badge(Tone::Neutral, &package.package_type)) (badge(tone, package.visibility.as_str())) }
 }
 
-pub(super) fn activity(visitor: &Visitor, package: &Package) -> Markup {
+fn activity(visitor: &Visitor, package: &Package) -> Markup {
     html! {
         span { "Published " (relative_time(visitor, package.updated)) }
         span { (icon(icons::LuDownload)) (plural(package.downloads, "download", "downloads")) }

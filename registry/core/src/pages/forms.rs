@@ -15,12 +15,16 @@ use maud::{Markup, html};
 use runtime::Timestamp;
 use serde::Deserialize;
 
+use crate::limits::MAX_REASON_BYTES;
 use crate::pages::components::owner_path;
 use crate::pages::package_path;
 use crate::{
     Authorized, Cascade, OwnerAccess, Package, PackageId, PackageKey, Registry, RegistryError,
-    TagPatterns, VisibilitySetting,
+    TagPatterns, Version, VersionState, VisibilitySetting,
 };
+
+/// The longest reason that a form takes. It is within the limit on bytes in any script.
+const MAX_REASON_CHARS: usize = MAX_REASON_BYTES / 4;
 
 const VISIBILITIES: [(VisibilitySetting, &str); 4] = [
     (
@@ -49,12 +53,16 @@ pub(super) struct PackageForm {
     version: String,
     visibility: Option<VisibilitySetting>,
     immutable_tags: Option<String>,
+    state: Option<VersionState>,
+    #[serde(default)]
+    reason: String,
 }
 
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum FormAction {
     Configure,
+    SetState,
     DeleteVersion,
     RestoreVersion,
     DeletePackage,
@@ -65,12 +73,26 @@ impl FormAction {
     fn confirmation(self) -> &'static str {
         match self {
             Self::Configure => "The settings were saved.",
+            Self::SetState => "The version’s state was changed.",
             Self::DeleteVersion => "The version was deleted.",
             Self::RestoreVersion => "The version was restored.",
             Self::DeletePackage => "The package was deleted.",
             Self::RestorePackage => "The package was restored.",
         }
     }
+
+    /// Returns the query that selects the form's tab. An image's page has no tabs.
+    fn tab(self, package: &Package) -> &'static str {
+        match self {
+            _ if is_image(package) => "",
+            Self::Configure => "?tab=settings",
+            _ => "?tab=versions",
+        }
+    }
+}
+
+fn is_image(package: &Package) -> bool {
+    package.package_type == "container"
 }
 
 pub(super) async fn submit(
@@ -95,7 +117,8 @@ pub(super) async fn submit(
     if target.package()?.id != form.id {
         return Err(RegistryError::PackageNotFound.into());
     }
-    let mut next = package_path(target.owner(), target.package()?);
+    let mut next =
+        package_path(target.owner(), target.package()?) + form.action.tab(target.package()?);
     match form.action {
         FormAction::Configure => {
             let target = registry.open(&visitor.viewer, target.key.clone()).await?;
@@ -104,6 +127,15 @@ pub(super) async fn submit(
                 .map(|text| TagPatterns::new(text.split_whitespace()));
             registry
                 .configure(&target, form.visibility, patterns.transpose()?.as_ref())
+                .await?;
+        }
+        FormAction::SetState => {
+            let state = form.state.ok_or(RegistryError::Invalid {
+                field: "state",
+                rule: "use active, deprecated or yanked",
+            })?;
+            registry
+                .set_state(&target, &form.version, state, form.reason.trim())
                 .await?;
         }
         FormAction::DeleteVersion => {
@@ -167,9 +199,54 @@ pub fn delete_version_button(
         .hidden("version", version)
         .title(format!("Delete {version}?"))
         .message(
-            "Clients can no longer pull it. You can restore it until its undelete window ends.",
+            "Clients can no longer download it. You can restore it until its undelete window ends.",
         )
         .trigger(button.aria_label(format!("Delete {version}")))
+}
+
+/// The buttons that deprecate or yank a version, or make it active again.
+pub fn state_buttons(
+    visitor: &Visitor,
+    owner: &Owner,
+    package: &Package,
+    version: &Version,
+) -> Markup {
+    let name = &version.name;
+    let dialog = |state: VersionState, verb: &str, consequence: &str| {
+        confirm(
+            visitor,
+            owner,
+            package,
+            "set-state",
+            &format!("{verb} version"),
+        )
+        .hidden("version", name)
+        .hidden("state", state.as_str())
+        .title(format!("{verb} {name}?"))
+        .message(consequence)
+        .field(Field::text("reason", "Reason").max_length(MAX_REASON_CHARS))
+        .trigger(
+            Button::plain(verb)
+                .small()
+                .aria_label(format!("{verb} {name}")),
+        )
+    };
+    html! {
+        @if version.state == VersionState::Active {
+            (dialog(VersionState::Deprecated, "Deprecate", "It stays listed. Clients that support it show a warning."))
+        } @else {
+            (form(visitor, owner, package, "set-state").hidden("version", name).hidden("state", "active")
+                .inline(Button::submit("Reactivate").small().aria_label(format!("Reactivate {name}"))))
+        }
+        @if version.state != VersionState::Yanked {
+            (dialog(VersionState::Yanked, "Yank", "Clients no longer choose it. Its files can still be downloaded."))
+        }
+    }
+}
+
+pub(super) fn visibility_field(label: &str, value: VisibilitySetting) -> Field {
+    let choices = VISIBILITIES.map(|(setting, label)| (setting.as_str(), label));
+    Field::select("visibility", label, choices).value(value.as_str())
 }
 
 /// The owner's part of a package page: deleted versions, settings and deletion.
@@ -190,12 +267,24 @@ pub async fn management(
             restore.inline(restore_button(&version.name)),
         )
     });
-    let choices = VISIBILITIES.map(|(setting, label)| (setting.as_str(), label));
-    let patterns = html! { "Patterns such as " code { "v*" } ", separated by spaces. A matching tag cannot be moved or deleted." };
+    let (label, example, effect) = match is_image(package) {
+        true => (
+            "Immutable tags",
+            "v*",
+            "A matching tag cannot be moved or deleted.",
+        ),
+        false => (
+            "Immutable versions",
+            "1.*",
+            "A matching version cannot be deleted, and its files cannot be replaced or removed.",
+        ),
+    };
+    let patterns =
+        html! { "Patterns such as " code { (example) } ", separated by spaces. " (effect) };
     let settings = form(visitor, owner, package, "configure")
-        .field(Field::select("visibility", "Visibility", choices).value(package.setting.as_str()))
+        .field(visibility_field("Visibility", package.setting))
         .field(
-            Field::text("immutable_tags", "Immutable tags")
+            Field::text("immutable_tags", label)
                 .value(package.immutable_tags.as_str())
                 .hint(patterns),
         )

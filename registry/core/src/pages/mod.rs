@@ -2,18 +2,24 @@
 //! package type uses on its own pages.
 
 mod components;
+mod downloads;
 mod forms;
 mod owner;
 
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::get;
+use axum::routing::{get, post};
 use frontend_core::AppState;
 
-pub use components::{heading, package_path, state_badge, version_path};
-pub use forms::{delete_version_button, management};
+pub use components::{
+    badges, heading, owner_path, package_list, package_path, state_badge, type_menu, version_path,
+};
+pub use downloads::RecentDownloads;
+pub use forms::{delete_version_button, management, state_buttons};
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
-    Router::new().route("/{owner}/-/packages", get(owner::show).post(forms::submit))
+    Router::new()
+        .route("/{owner}/-/packages", get(owner::show).post(forms::submit))
+        .route("/{owner}/-/packages/settings", post(owner::save_settings))
 }

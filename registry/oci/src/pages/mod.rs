@@ -17,7 +17,7 @@ use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
-use registry_core::pages::{heading, management, version_path};
+use registry_core::pages::{RecentDownloads, heading, management, version_path};
 use registry_core::{Authorized, Package, Registry, Version};
 use serde::Deserialize;
 
@@ -79,6 +79,7 @@ async fn show(
         (heading(&visitor, page.package, repository.as_ref()))
         @if let Some(version) = &selected { (page.details(version).await?) }
         (page.tags().await?)
+        (RecentDownloads::read(&registry, &access).await?)
         @if access.may_write() {
             @let target = registry.open::<Write>(&visitor.viewer, image.key()).await?;
             (management(&registry, &visitor, &target).await?)
