@@ -1,10 +1,19 @@
-//! PyPI packages.
+//! Python packages: the upload API, the simple index and the JSON API.
+
+mod index;
+mod metadata;
+mod names;
+mod routes;
+mod upload;
+mod upstream;
 
 use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_protocol::{Context, Format, Instruction, Result, Setup};
+use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+
+use names::parse_version;
 
 #[derive(Debug)]
 pub(crate) struct PyPi;
@@ -19,19 +28,68 @@ impl Format for PyPi {
         "PyPI"
     }
 
+    fn aliases(&self) -> &'static [&'static str] {
+        &["pip"]
+    }
+
     fn canonical_name(&self, name: &str) -> Result<String> {
-        Ok(name.to_owned())
+        names::normalize(name)
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {
-        a.cmp(b)
+        (parse_version(a).ok().cmp(&parse_version(b).ok())).then_with(|| a.cmp(b))
+    }
+
+    fn is_prerelease(&self, version: &str) -> bool {
+        parse_version(version).is_ok_and(|version| version.any_prerelease())
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {
-        Err(context.unknown_route())
+        routes::handle(context).await
     }
 
-    fn instructions(&self, _: &Setup<'_>) -> Vec<Instruction> {
-        Vec::new()
+    fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
+        let url = setup.url;
+        let index = match setup.is_private {
+            true => url.replacen("://", "://__token__:$DEVFLOW_TOKEN@", 1),
+            false => url.to_owned(),
+        };
+        let wanted = setup.package.and_then(|(name, release)| {
+            let version = parse_version(&release.version).ok()?;
+            Some(format!("'{name}=={version}'"))
+        });
+        let wanted = wanted.as_deref().unwrap_or("NAME");
+        let login = "-u __token__ -p \"$DEVFLOW_TOKEN\"";
+        let steps = [
+            (
+                "Set up",
+                format!("pip config --user set global.index-url \"{index}/simple/\""),
+            ),
+            (
+                "Install",
+                format!("pip install --index-url \"{index}/simple/\" {wanted}"),
+            ),
+            (
+                "Install with uv",
+                format!("uv add --index \"{index}/simple/\" {wanted}"),
+            ),
+            (
+                "Publish",
+                format!("twine upload --repository-url {url} {login} dist/*"),
+            ),
+            (
+                "Publish with uv",
+                format!("uv publish --publish-url {url} {login}"),
+            ),
+        ];
+        Vec::from(steps.map(|(title, text)| Instruction::commands(title, text)))
+    }
+
+    fn public_upstream(&self) -> Option<&'static str> {
+        Some("https://pypi.org/simple")
+    }
+
+    async fn fetch_package(&self, upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
+        upstream::fetch(upstream, name).await
     }
 }
