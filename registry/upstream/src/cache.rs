@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::DedupDomain;
 
 use crate::limits::EXPIRY_ROWS;
-use crate::{UpstreamError, Upstreams};
+use crate::{Fetch, Remote, UpstreamError, Upstreams};
 
 const REFERENCE_KIND: &str = "registry_cache";
 
@@ -184,6 +184,30 @@ impl Upstreams {
             ..Cached::new(&staged, scope, self.registry.db.now())
         };
         self.store(scope, key, &staged, &entry).await
+    }
+
+    /// Caches a fetched entry, whose content is `bytes`, as the response to another request too.
+    /// Returns that request's entry, which stays if there is one.
+    pub async fn cache_copy(
+        &self,
+        remote: &Remote,
+        fetch: &Fetch,
+        (entry, bytes): (&Cached, Bytes),
+    ) -> Result<Cached, UpstreamError> {
+        let (scope, (_, key)) = (&remote.scope, fetch.locate(remote)?);
+        if let Some(existing) = self.cached(scope, &key).await? {
+            return Ok(existing);
+        }
+        let (blobs, options) = (&self.registry.state.forge.blobs, scope.write_options(u64::MAX));
+        let staged = blobs.put_bytes(&options, &Expected::default(), bytes).await?;
+        let copy = Cached {
+            blob: staged.blob,
+            expires: scope.expiry(self.registry.db.now()),
+            ..entry.clone()
+        };
+        self.store(scope, &key, &staged, &copy).await?;
+        self.recent.remove(&scope.entry_id(&key));
+        Ok(copy)
     }
 
     pub(crate) async fn store(

@@ -75,17 +75,24 @@ impl Fetch {
         Self { accept, ..self }
     }
 
+    /// Returns the URL and the key in the cache.
+    pub(crate) fn locate(&self, remote: &Remote) -> Result<(Url, String), UpstreamError> {
+        let url = remote.url(&self.location)?;
+        let key = format!("{url} {}", self.accept);
+        Ok((url, key))
+    }
+
     fn accepts(&self, entry: &Cached) -> bool {
         entry.checksums.verify(&self.expected).is_ok()
     }
 }
 
 /// One read through a remote.
-struct Read {
-    upstreams: Arc<Upstreams>,
-    remote: Remote,
+pub(crate) struct Read {
+    pub(crate) upstreams: Arc<Upstreams>,
+    pub(crate) remote: Remote,
     fetch: Fetch,
-    url: Url,
+    pub(crate) url: Url,
     key: String,
 }
 
@@ -102,8 +109,7 @@ impl Upstreams {
     /// Returns content from the cache, fetching or revalidating it if needed. `None` means that the
     /// upstream does not have it. The download continues if the caller goes away.
     pub async fn fetch(self: &Arc<Self>, remote: &Remote, fetch: &Fetch) -> Outcome {
-        let url = remote.url(&fetch.location)?;
-        let key = format!("{url} {}", fetch.accept);
+        let (url, key) = fetch.locate(remote)?;
         let id = remote.scope.entry_id(&key);
         if let Some((entry, until)) = self.recent.get(&id)
             && self.registry.db.now() < until
@@ -182,7 +188,7 @@ impl Upstreams {
 }
 
 impl Read {
-    fn now(&self) -> Timestamp {
+    pub(crate) fn now(&self) -> Timestamp {
         self.upstreams.registry.db.now()
     }
 
@@ -231,30 +237,42 @@ impl Read {
         &self,
         cached: Option<&Cached>,
     ) -> Result<(Option<Cached>, &'static str), UpstreamError> {
-        let response = self.send(self.request(cached).await?).await?;
+        let request = self.request(cached).await?;
+        let response = match (self.remote.is_container, cached) {
+            (false, _) => Some(self.send(request).await?),
+            (true, Some(entry)) if self.is_same_manifest(entry).await? => {
+                return self.confirm(entry).await;
+            }
+            (true, _) => self.send_to_registry(request).await?,
+        };
+        let Some(response) = response else {
+            return match cached {
+                Some(_) => Err(self.remote.failed("it denies access to the image")),
+                None => Ok((None, "missing")),
+            };
+        };
         match (response.status(), cached) {
             (StatusCode::OK, _) => Ok((Some(self.receive(response, cached).await?), "fetched")),
-            (StatusCode::NOT_MODIFIED, Some(entry)) => {
-                let (id, checked) = (self.remote.scope.entry_id(&self.key), self.now());
-                let confirm =
-                    "UPDATE registry_cache SET checked = $1 WHERE id = $2 AND sha256 = $3";
-                let db = &self.upstreams.registry.db;
-                db.execute(sql!(confirm, checked, id, entry.checksums.sha256))
-                    .await?;
-                Ok((
-                    Some(Cached {
-                        checked,
-                        ..entry.clone()
-                    }),
-                    "revalidated",
-                ))
-            }
+            (StatusCode::NOT_MODIFIED, Some(entry)) => self.confirm(entry).await,
             (StatusCode::NOT_FOUND | StatusCode::GONE, _) => Ok((None, "missing")),
             (status, _) => Err(self.remote.failed(format!("it responded with {status}"))),
         }
     }
 
-    async fn request(&self, cached: Option<&Cached>) -> Result<HttpRequest, UpstreamError> {
+    /// Records that the upstream still has the cached content.
+    async fn confirm(
+        &self,
+        entry: &Cached,
+    ) -> Result<(Option<Cached>, &'static str), UpstreamError> {
+        let (id, mut entry) = (self.remote.scope.entry_id(&self.key), entry.clone());
+        entry.checked = self.now();
+        let confirm = "UPDATE registry_cache SET checked = $1 WHERE id = $2 AND sha256 = $3";
+        let confirm = sql!(confirm, entry.checked, id, entry.checksums.sha256);
+        self.upstreams.registry.db.execute(confirm).await?;
+        Ok((Some(entry), "revalidated"))
+    }
+
+    pub(crate) async fn request(&self, cached: Option<&Cached>) -> Result<HttpRequest, UpstreamError> {
         let mut request = HttpRequest::new(Method::GET, self.url.clone());
         request.timeout = Some(DOWNLOAD_TIMEOUT);
         request.max_response_bytes = self.upstreams.registry.config.max_file_bytes;
@@ -313,7 +331,7 @@ impl Read {
         }))
     }
 
-    async fn send(&self, request: HttpRequest) -> Result<HttpResponse, UpstreamError> {
+    pub(crate) async fn send(&self, request: HttpRequest) -> Result<HttpResponse, UpstreamError> {
         let http = &self.upstreams.http;
         let sent = timeout(http.timeout(), http.send(request)).await;
         let sent = sent.map_err(|_| {

@@ -2,9 +2,11 @@
 //!
 //! A remote is a pull-through cache of one upstream URL. A virtual registry serves the packages of
 //! some owners first, and other names from its remotes if its [`Policy`] allows them. This crate
-//! stores both and fills the cache. It knows no protocol.
+//! stores both and fills the cache. It knows no protocol but the authentication and revalidation of
+//! container registries.
 
 mod cache;
+mod docker;
 mod error;
 mod fetch;
 mod limits;
@@ -41,6 +43,8 @@ pub struct Upstreams {
     /// The time until which a remote that failed is not asked about cached content.
     failing: quick_cache::sync::Cache<RegistryId, Timestamp>,
     flights: Mutex<HashMap<String, fetch::Flight>>,
+    /// The tokens of container registries, by remote, its last change and image.
+    tokens: quick_cache::sync::Cache<(RegistryId, Timestamp, String), docker::Token>,
     metrics: metrics::Metrics,
 }
 
@@ -54,6 +58,7 @@ impl Upstreams {
             recent: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
             failing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             flights: Mutex::default(),
+            tokens: quick_cache::sync::Cache::new(limits::TOKENS),
             metrics: metrics::Metrics::default(),
         })
     }

@@ -40,3 +40,15 @@ pub(crate) const EXPIRY_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 /// The cache entries that one batch removes.
 pub(crate) const EXPIRY_ROWS: u32 = 256;
+
+/// The number of container registries' tokens that a frontend remembers.
+pub(crate) const TOKENS: usize = 2000;
+
+/// The largest response of a token service.
+pub(crate) const MAX_TOKEN_RESPONSE_BYTES: u64 = 64 << 10;
+
+/// The longest time for which a token is used.
+pub(crate) const MAX_TOKEN_LIFETIME: Duration = Duration::from_secs(60 * 60);
+
+/// How long before its expiry a token is replaced.
+pub(crate) const TOKEN_MARGIN: Duration = Duration::from_secs(10);

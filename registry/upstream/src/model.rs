@@ -121,6 +121,8 @@ pub struct Remote {
     pub settings: RemoteSettings,
     /// The place of its content in the cache.
     pub scope: CacheScope,
+    /// Whether the upstream is a container registry.
+    pub(crate) is_container: bool,
 }
 
 impl Remote {

@@ -116,6 +116,7 @@ impl Upstreams {
                 id: member.id,
                 name: member.name,
                 updated: member.updated,
+                is_container: member.package_type == "container",
                 scope: CacheScope {
                     id: member.id.0,
                     charged_to: Some(member.owner_id),
