@@ -27,10 +27,16 @@ pub enum Change {
 /// The event of a change to a package's content.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PackageChanged {
+    /// A number that tells this change from others.
+    #[serde(default)]
+    pub id: i64,
     /// The package.
     pub package: PackageId,
     /// The version, unless the change concerns the whole package.
     pub version: Option<String>,
+    /// The tags that were published with the version.
+    #[serde(default)]
+    pub tags: Vec<String>,
     /// The kind of change.
     pub change: Change,
     /// The account that made it.
@@ -50,6 +56,17 @@ impl Registry {
         (package, version): (PackageId, Option<&str>),
         change: Change,
     ) -> Result<(), DbError> {
+        self.record_tagged_change(batch, viewer, (package, version, Vec::new()), change)
+    }
+
+    /// Like [`record_change`](Self::record_change), with the tags of a published version.
+    pub(crate) fn record_tagged_change(
+        &self,
+        batch: &mut Batch,
+        viewer: &Viewer,
+        (package, version, tags): (PackageId, Option<&str>, Vec<String>),
+        change: Change,
+    ) -> Result<(), DbError> {
         batch.push(sql!(
             "UPDATE registry_packages SET revision = $1 WHERE id = $2",
             self.db.new_id() % REVISIONS,
@@ -65,8 +82,10 @@ impl Registry {
             package,
         ));
         let event = PackageChanged {
+            id: self.db.new_id(),
             package,
             version: version.map(str::to_owned),
+            tags,
             change,
             actor: viewer.account(),
         };

@@ -77,7 +77,7 @@ pub struct Package {
     /// The linked repository, unless that is deleted.
     pub(crate) repository_id: Option<i64>,
     /// The linked repository, if its writers may publish.
-    pub(crate) granting_repository: Option<RepositoryKey>,
+    pub granting_repository: Option<RepositoryKey>,
     /// Whether a publish may still link it to its source repository.
     pub auto_link: bool,
     /// The tags of an image, or the versions of another package, that cannot change or be deleted.

@@ -143,8 +143,9 @@ impl Registry {
             }
             new.tags.iter().for_each(|tag| attempt.write_tag(tag));
             attempt.write_event();
-            let version = (package, Some(new.name.as_str()));
-            self.record_change(
+            let tags = new.tags.iter().map(|tag| tag.name.clone()).collect();
+            let version = (package, Some(new.name.as_str()), tags);
+            self.record_tagged_change(
                 &mut attempt.batch,
                 &target.viewer,
                 version,
