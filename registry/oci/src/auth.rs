@@ -38,7 +38,7 @@ struct Claims {
 }
 
 /// The sender of a request.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub(crate) viewer: Viewer,
     pub(crate) scopes: Scopes,

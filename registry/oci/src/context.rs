@@ -12,6 +12,7 @@ use frontend_core::request::{BaseUrl, BodyStream, Fault, Peer, drain_body, read_
 use http::request::Parts;
 use http::{HeaderName, header};
 use registry_core::{Authorized, Guarded, Registry, RegistryError};
+use registry_upstream::Upstreams;
 
 use crate::auth::Caller;
 use crate::error::{Code, OciError};
@@ -45,27 +46,35 @@ impl Query {
 pub(crate) struct Context {
     pub(crate) state: Arc<AppState>,
     pub(crate) registry: Arc<Registry>,
+    pub(crate) upstreams: Arc<Upstreams>,
     pub(crate) parts: Parts,
     pub(crate) query: Query,
     body: Mutex<Body>,
     /// Set once the body is being streamed.
     stream_state: OnceLock<Fault>,
+    /// Set once the credentials have been accepted.
+    caller: OnceLock<Caller>,
+    /// The requested name, if a virtual registry has resolved it to another local image.
+    alias: OnceLock<ImageName>,
 }
 
 impl Context {
     pub(crate) fn new(
         state: Arc<AppState>,
-        registry: Arc<Registry>,
+        upstreams: Arc<Upstreams>,
         request: http::Request<Body>,
     ) -> Self {
         let (parts, body) = request.into_parts();
         Self {
             state,
-            registry,
+            registry: Arc::clone(&upstreams.registry),
+            upstreams,
             query: Query::parse(parts.uri.query().unwrap_or_default().as_bytes()),
             parts,
             body: Mutex::new(body),
             stream_state: OnceLock::new(),
+            caller: OnceLock::new(),
+            alias: OnceLock::new(),
         }
     }
 
@@ -110,7 +119,25 @@ impl Context {
     }
 
     pub(crate) async fn caller(&self) -> Result<Caller, OciError> {
-        Caller::authenticate(&self.state, &self.parts.headers, self.peer()).await
+        if let Some(caller) = self.known_caller() {
+            return Ok(caller.clone());
+        }
+        let caller = Caller::authenticate(&self.state, &self.parts.headers, self.peer()).await?;
+        Ok(self.caller.get_or_init(|| caller).clone())
+    }
+
+    /// Returns the caller if an earlier step has authenticated it.
+    pub(crate) fn known_caller(&self) -> Option<&Caller> {
+        self.caller.get()
+    }
+
+    pub(crate) fn set_alias(&self, requested: &ImageName) {
+        self.alias.get_or_init(|| requested.clone());
+    }
+
+    /// Returns the name by which the client asked for a local image.
+    pub(crate) fn requested<'a>(&'a self, image: &'a ImageName) -> &'a ImageName {
+        self.alias.get().unwrap_or(image)
     }
 
     /// Like [`caller`](Self::caller), but challenges a request without credentials. Clients that
@@ -141,7 +168,7 @@ impl Context {
         caller: &Caller,
         image: &ImageName,
     ) -> Result<Authorized<Read>, OciError> {
-        caller.require_scope(Action::Pull, image)?;
+        caller.require_scope(Action::Pull, self.requested(image))?;
         let opened = self.registry.open(&caller.viewer, image.key()).await;
         opened.map_err(|error| refusal(caller, error))
     }
@@ -170,7 +197,7 @@ impl Context {
     ) -> Result<(Caller, Option<T>), OciError> {
         let (caller, found) = tokio::join!(self.caller(), lookup);
         let caller = caller?;
-        caller.require_scope(Action::Pull, image)?;
+        caller.require_scope(Action::Pull, self.requested(image))?;
         let value = match found? {
             Some(found) => Some(
                 self.registry
@@ -189,7 +216,7 @@ fn authentication_required() -> OciError {
 }
 
 /// An anonymous caller is challenged for hidden and missing images alike.
-fn refusal(caller: &Caller, error: RegistryError) -> OciError {
+pub(crate) fn refusal(caller: &Caller, error: RegistryError) -> OciError {
     match error {
         RegistryError::PackageNotFound if caller.viewer == Viewer::Anonymous => {
             authentication_required()

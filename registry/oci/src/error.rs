@@ -10,6 +10,7 @@ use http::StatusCode;
 use platform_blobs::BlobError;
 use platform_db::DbError;
 use registry_core::RegistryError;
+use registry_upstream::UpstreamError;
 use serde::Serialize;
 use serde_json::json;
 
@@ -103,7 +104,7 @@ impl OciError {
             }
             StatusCode::PAYLOAD_TOO_LARGE => Code::SizeInvalid,
             StatusCode::TOO_MANY_REQUESTS => Code::TooManyRequests,
-            StatusCode::SERVICE_UNAVAILABLE => Code::Unavailable,
+            StatusCode::SERVICE_UNAVAILABLE | StatusCode::BAD_GATEWAY => Code::Unavailable,
             status if status.is_client_error() => Code::BlobUploadInvalid,
             _ => Code::Unknown,
         };
@@ -175,7 +176,7 @@ macro_rules! from_failure {
     };
 }
 
-from_failure!(AdmissionError, AuthError, BodyError, DbError);
+from_failure!(AdmissionError, AuthError, BodyError, DbError, UpstreamError);
 
 impl IntoResponse for OciError {
     fn into_response(self) -> Response {

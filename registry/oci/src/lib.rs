@@ -12,6 +12,7 @@ mod limits;
 mod lists;
 mod manifest;
 mod metrics;
+mod mirror;
 mod name;
 mod pages;
 mod pull;

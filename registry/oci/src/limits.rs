@@ -40,3 +40,18 @@ pub(crate) const MAX_TOKEN_FORM_BYTES: usize = 64 << 10;
 
 /// How long a registry token is valid. Every request checks the credential behind it again.
 pub(crate) const TOKEN_LIFETIME: Duration = Duration::from_secs(60 * 60);
+
+/// The tags that one request to an upstream asks for.
+pub(crate) const UPSTREAM_TAGS_PER_PAGE: usize = 1000;
+
+/// The most tags of an upstream's image that are listed.
+pub(crate) const MAX_UPSTREAM_TAGS: usize = 100_000;
+
+/// The most requests to an upstream for one list of tags.
+pub(crate) const MAX_UPSTREAM_TAG_PAGES: usize = 200;
+
+/// The manifests of an upstream's tag among which one of the minimum age is sought.
+pub(crate) const MAX_TAG_HISTORY: usize = 100;
+
+/// The entries of an upstream's index that are dated by it.
+pub(crate) const MAX_DATED_ENTRIES: usize = 100;

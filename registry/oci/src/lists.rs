@@ -1,5 +1,7 @@
 //! The catalog, tags and referrers, paged by `Link` headers.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use http::{HeaderName, header};
@@ -10,6 +12,7 @@ use crate::digest::Digest;
 use crate::error::{Code, OciError, excerpt};
 use crate::limits::{MAX_LIST_ENTRIES, MAX_MANIFEST_BYTES, MAX_REFERRERS};
 use crate::manifest::{Descriptor, OCI_INDEX};
+use crate::mirror::NoLocalImage;
 use crate::name::ImageName;
 use crate::pull::read_manifest;
 use crate::scope::CATALOG_SCOPE;
@@ -49,8 +52,8 @@ impl<'a> Cursor<'a> {
         query
             .append_pair("n", &self.limit.to_string())
             .append_pair("last", last);
-        if let Some(filter) = self.context.query.get("artifactType") {
-            query.append_pair("artifactType", filter);
+        for name in ["artifactType", "ns"] {
+            query.extend_pairs(self.context.query.get(name).map(|value| (name, value)));
         }
         let path = self.context.parts.uri.path();
         (
@@ -93,15 +96,27 @@ pub(crate) async fn tags(context: &Context, image: &ImageName) -> Result<Respons
     let _permit = context.admit(&caller.viewer).await?;
     let access = context.open_for_pull(&caller, image).await?;
     let cursor = Cursor::parse(context, MAX_LIST_ENTRIES)?;
-    let mut tags = context
+    let tags = context
         .registry
         .tags(&access, cursor.last, cursor.limit + 1)
         .await?;
-    Ok((
-        cursor.cut(&mut tags),
-        Json(json!({"name": image.to_string(), "tags": tags})),
-    )
-        .into_response())
+    Ok(tag_page(&cursor, context.requested(image), tags))
+}
+
+/// Responds with the requested page of an upstream's tags.
+pub(crate) fn upstream_tags(
+    context: &Context,
+    image: &ImageName,
+    all: BTreeSet<String>,
+) -> Result<Response, OciError> {
+    let cursor = Cursor::parse(context, MAX_LIST_ENTRIES)?;
+    let rest = all.into_iter().filter(|tag| tag.as_str() > cursor.last);
+    Ok(tag_page(&cursor, image, rest.collect()))
+}
+
+fn tag_page(cursor: &Cursor<'_>, image: &ImageName, mut tags: Vec<String>) -> Response {
+    let link = cursor.cut(&mut tags);
+    (link, Json(json!({"name": image.to_string(), "tags": tags}))).into_response()
 }
 
 /// `GET /v2/{name}/referrers/{digest}`.
@@ -157,11 +172,16 @@ pub(crate) async fn referrers(
         ));
     }
     let index = Json(json!({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": descriptors}));
-    let response = (
+    let mut response = (
         AppendHeaders(headers),
         [(header::CONTENT_TYPE, OCI_INDEX)],
         index,
     )
         .into_response();
+    if access.package().is_err() {
+        // Without the permit, which must not be held while waiting for an upstream.
+        response.extensions_mut().insert(NoLocalImage);
+        return Ok(response);
+    }
     Ok(permit.hold_until_sent(response))
 }

@@ -28,8 +28,7 @@ pub(crate) async fn manifest(
     image: &ImageName,
     reference: &str,
 ) -> Result<Response, OciError> {
-    let unknown =
-        || Code::ManifestUnknown.error(format!("{image} has no manifest {}", excerpt(reference)));
+    let unknown = || unknown_manifest(image, reference);
     match reference.parse::<Reference>() {
         Err(error) if error.code == Code::DigestInvalid => return Err(error),
         Err(_) => return Err(unknown()),
@@ -87,7 +86,11 @@ pub(crate) fn unknown_blob(image: &ImageName, digest: &Digest) -> OciError {
     Code::BlobUnknown.error(format!("{image} has no blob {digest}"))
 }
 
-async fn serve(
+pub(crate) fn unknown_manifest(image: &ImageName, reference: &str) -> OciError {
+    Code::ManifestUnknown.error(format!("{image} has no manifest {}", excerpt(reference)))
+}
+
+pub(crate) async fn serve(
     context: &Context,
     caller: &Caller,
     blob: &Blob,

@@ -14,7 +14,7 @@ use crate::endpoint::Endpoint;
 use crate::error::{Code, OciError};
 use crate::name::ImageName;
 use crate::scope::{Action, CATALOG_SCOPE};
-use crate::{OciModule, auth, lists, pull, push, uploads};
+use crate::{OciModule, auth, lists, mirror, pull, push, uploads};
 
 /// A response, the `endpoint` label of its metrics, and the scope to name in a challenge.
 type Outcome = (Result<Response, OciError>, &'static str, Option<String>);
@@ -25,7 +25,7 @@ pub(crate) async fn handle(State(module): State<Arc<OciModule>>, request: Reques
     let started = clock.monotonic();
     let context = Context::new(
         Arc::clone(&module.state),
-        Arc::clone(&module.upstreams.registry),
+        Arc::clone(&module.upstreams),
         request,
     );
     let (result, endpoint, scope) = dispatch(&context).await;
@@ -85,7 +85,10 @@ async fn dispatch(context: &Context) -> Outcome {
                     Action::Push
                 };
                 let result = match action {
-                    Action::Pull => read(context, &image, &endpoint).await,
+                    Action::Pull if !matches!(*method, Method::GET | Method::HEAD) => {
+                        Err(method_not_allowed())
+                    }
+                    Action::Pull => mirror::read(context, &image, &endpoint).await,
                     // Boxed, so that pulls do not move this much larger future.
                     Action::Push => Box::pin(write(context, &image, &endpoint)).await,
                 };
@@ -97,14 +100,12 @@ async fn dispatch(context: &Context) -> Outcome {
     }
 }
 
-async fn read(
+/// Serves a pull from the local images.
+pub(crate) async fn read_local(
     context: &Context,
     image: &ImageName,
     endpoint: &Endpoint<'_>,
 ) -> Result<Response, OciError> {
-    if !matches!(context.parts.method, Method::GET | Method::HEAD) {
-        return Err(method_not_allowed());
-    }
     match endpoint {
         Endpoint::Manifest(reference) => pull::manifest(context, image, reference).await,
         Endpoint::Blob(digest) => pull::blob(context, image, digest).await,
@@ -121,6 +122,9 @@ async fn write(
 ) -> Result<Response, OciError> {
     let caller = context.caller().await?;
     let target = context.open_for_push(&caller, image).await?;
+    if target.package().is_err() {
+        mirror::check_new_image(context, image).await?;
+    }
     let method = context.parts.method.as_str();
     let permit = uploads::admit(context, &caller).await?;
     let actor = Actor::new(&caller.viewer, Some(context.peer().0));

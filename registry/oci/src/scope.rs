@@ -89,6 +89,11 @@ impl Scopes {
         !self.restricted || self.images.get(&image.to_string()) >= Some(&action)
     }
 
+    /// Whether the token was requested in order to push to an image.
+    pub(crate) fn is_for_push(&self, image: &ImageName) -> bool {
+        self.restricted && self.allows(Action::Push, image)
+    }
+
     pub(crate) fn allows_catalog(&self) -> bool {
         !self.restricted || self.catalog
     }

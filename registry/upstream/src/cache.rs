@@ -198,8 +198,13 @@ impl Upstreams {
         if let Some(existing) = self.cached(scope, &key).await? {
             return Ok(existing);
         }
-        let (blobs, options) = (&self.registry.state.forge.blobs, scope.write_options(u64::MAX));
-        let staged = blobs.put_bytes(&options, &Expected::default(), bytes).await?;
+        let (blobs, options) = (
+            &self.registry.state.forge.blobs,
+            scope.write_options(u64::MAX),
+        );
+        let staged = blobs
+            .put_bytes(&options, &Expected::default(), bytes)
+            .await?;
         let copy = Cached {
             blob: staged.blob,
             expires: scope.expiry(self.registry.db.now()),

@@ -178,7 +178,11 @@ fn parse_token(body: &[u8], now: Timestamp) -> Option<Token> {
     let lifetime = Duration::from_secs(response.expires_in.unwrap_or(DEFAULT_TOKEN_SECONDS));
     Some(Token {
         header: format!("Bearer {token}").try_into().ok()?,
-        expires: now.plus(lifetime.min(MAX_TOKEN_LIFETIME).saturating_sub(TOKEN_MARGIN)),
+        expires: now.plus(
+            lifetime
+                .min(MAX_TOKEN_LIFETIME)
+                .saturating_sub(TOKEN_MARGIN),
+        ),
     })
 }
 

@@ -272,7 +272,10 @@ impl Read {
         Ok((Some(entry), "revalidated"))
     }
 
-    pub(crate) async fn request(&self, cached: Option<&Cached>) -> Result<HttpRequest, UpstreamError> {
+    pub(crate) async fn request(
+        &self,
+        cached: Option<&Cached>,
+    ) -> Result<HttpRequest, UpstreamError> {
         let mut request = HttpRequest::new(Method::GET, self.url.clone());
         request.timeout = Some(DOWNLOAD_TIMEOUT);
         request.max_response_bytes = self.upstreams.registry.config.max_file_bytes;

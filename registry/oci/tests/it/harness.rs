@@ -1,7 +1,7 @@
 //! A frontend with the registry's modules, two users, and a client for each.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use domain::User;
@@ -29,6 +29,7 @@ pub(crate) const BOBS_DOMAIN: DedupDomain = DedupDomain(7);
 pub(crate) struct Harness {
     blobs: Blobs,
     pub(crate) forge: TestForge,
+    pub(crate) upstreams: Arc<Upstreams>,
     pub(crate) storage: Arc<TestStorage>,
     pub(crate) clock: ManualClock,
     pub(crate) alice_account: User,
@@ -48,7 +49,9 @@ impl Harness {
         let builder = TestForge::builder()
             .runtime(runtime.clone())
             .storage(storage.clone());
-        let builder = builder.modules(|state| {
+        let first = Arc::new(OnceLock::new());
+        let slot = Arc::clone(&first);
+        let builder = builder.modules(move |state| {
             let config = Config {
                 max_file_bytes: MAX_FILE_BYTES as u64,
                 ..Config::default()
@@ -59,6 +62,7 @@ impl Harness {
                 ..OutboundConfig::default()
             };
             let upstreams = Upstreams::new(&registry, HttpClient::new(&outbound).unwrap());
+            slot.get_or_init(|| Arc::clone(&upstreams));
             vec![
                 Box::new(RegistryModule::new(&registry)),
                 Box::new(UpstreamModule::new(&upstreams)),
@@ -87,6 +91,7 @@ impl Harness {
             bob: anonymous.with_token(&forge.token(&bob, &["all"]).await),
             anonymous,
             alice_account: alice,
+            upstreams: Arc::clone(first.get().unwrap()),
             forge,
             storage,
             clock,

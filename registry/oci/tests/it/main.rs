@@ -9,6 +9,7 @@ mod harness;
 mod image;
 mod lists;
 mod manifests;
+mod mirror;
 mod pages;
 mod skopeo;
 mod storage;

@@ -1,9 +1,10 @@
-//! A round trip with the real skopeo.
+//! Round trips with the real skopeo.
 
 use std::io::Write;
 use std::path::Path;
 
 use flate2::{Compression, write::GzEncoder};
+use registry_upstream::VirtualSettings;
 use runtime::{Random, SeededRandom};
 use serde_json::json;
 use tokio::process::Command;
@@ -74,14 +75,23 @@ async fn skopeo(directory: &Path, line: &str) -> Result<String, String> {
     }
 }
 
+async fn is_installed() -> bool {
+    let version = Command::new("skopeo").arg("--version").output().await;
+    version.is_ok()
+}
+
+fn assert_layout(directory: &Path, index: &Image) {
+    for (name, content) in layout_blobs(index) {
+        assert!(
+            std::fs::read(directory.join(&name)).unwrap() == content,
+            "{name}"
+        );
+    }
+}
+
 #[tokio::test]
 async fn skopeo_pushes_through_one_frontend_and_pulls_through_another() {
-    if Command::new("skopeo")
-        .arg("--version")
-        .output()
-        .await
-        .is_err()
-    {
+    if !is_installed().await {
         return println!("SKIPPED: skopeo is not installed");
     }
     let h = Harness::start().await;
@@ -113,12 +123,7 @@ async fn skopeo_pushes_through_one_frontend_and_pulls_through_another() {
     assert!(refused.contains("log in to the registry"), "{refused}");
     h.alice.set_visibility("alice/team/app", "public").await;
     run(pull).await.unwrap();
-    for (name, content) in layout_blobs(&index) {
-        assert!(
-            std::fs::read(directory.join("pulled").join(&name)).unwrap() == content,
-            "{name}"
-        );
-    }
+    assert_layout(&directory.join("pulled"), &index);
 
     let docker = format!("docker://{first}/alice/docker");
     run(format!(
@@ -136,4 +141,62 @@ async fn skopeo_pushes_through_one_frontend_and_pulls_through_another() {
         .await
         .unwrap();
     h.alice.manifest("GET", "alice/docker", "v2").await.ok(404);
+}
+
+#[tokio::test]
+async fn skopeo_pulls_through_a_virtual_registry_and_a_mirror() {
+    if !is_installed().await {
+        return println!("SKIPPED: skopeo is not installed");
+    }
+    let (h, mut upstream) = (Harness::start().await, Harness::start().await);
+    let (directory, forge, origin) = (
+        h.forge.scratch.path(),
+        h.forge.address,
+        upstream.forge.address,
+    );
+    let index = Image::index(&[&build_image("amd64", 1), &build_image("arm64", 2)]);
+    upstream.bob.push("bob/app", "v1", &index).await;
+    upstream.bob.set_visibility("bob/app", "public").await;
+    let library = upstream.forge.user("library").await;
+    let library = upstream
+        .anonymous
+        .with_token(&upstream.forge.token(&library, &["all"]).await);
+    library.push("library/alpine", "3", &index).await;
+    library.set_visibility("library/alpine", "public").await;
+    let rules = VirtualSettings {
+        deny: vec!["denied/*".to_owned()],
+        ..VirtualSettings::default()
+    };
+    let all = h
+        .create_virtual(&[&format!("http://{origin}")], rules)
+        .await;
+    h.upstreams.set_default(&all, true).await.unwrap();
+
+    let run = async |line: String| skopeo(directory, &line).await;
+    let (copy, prefix) = (
+        "copy --all --src-tls-verify=false",
+        format!("docker://{forge}/alice/all"),
+    );
+    run(format!("{copy} {prefix}/bob/app:v1 oci:prefixed"))
+        .await
+        .unwrap();
+    assert_layout(&directory.join("prefixed"), &index);
+    let tags = run(format!("list-tags --tls-verify=false {prefix}/bob/app")).await;
+    assert!(tags.unwrap().contains("\"v1\""));
+    let refused = run(format!("{copy} {prefix}/denied/app:v1 oci:denied"))
+        .await
+        .unwrap_err();
+    assert!(refused.contains("do not allow denied/app"), "{refused}");
+
+    // The second pull succeeds although the registry that it names is down.
+    let config = format!(
+        "[[registry]]\nlocation = '{origin}'\n[[registry.mirror]]\nlocation = '{forge}'\ninsecure = true\n"
+    );
+    std::fs::write(directory.join("registries.conf"), config).unwrap();
+    let mirrored =
+        format!("--registries-conf registries.conf copy --all docker://{origin}/library/alpine:3");
+    run(format!("{mirrored} oci:cold")).await.unwrap();
+    upstream.forge.stop().await;
+    run(format!("{mirrored} oci:warm")).await.unwrap();
+    assert_layout(&directory.join("warm"), &index);
 }

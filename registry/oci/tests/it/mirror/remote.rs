@@ -1,0 +1,190 @@
+//! The cache, the upstream's authentication, and the minimum age.
+
+use registry_upstream::VirtualSettings;
+use serde_json::json;
+
+use super::hub::Hub;
+use crate::harness::{Expect, HOUR, Harness};
+use crate::image::{Image, sha256};
+
+const NAME: &str = "alice/hub/team/app";
+const TOKEN: &str = "Bearer hub/repository:team/app:pull";
+
+async fn start(password: Option<&str>) -> (Harness, Hub, Image) {
+    let (h, hub, image) = (
+        Harness::start().await,
+        Hub::start().await,
+        Image::new("one"),
+    );
+    hub.put("team/app", "v1", &image);
+    h.create_remote("hub", &hub.url, password).await;
+    (h, hub, image)
+}
+
+#[tokio::test]
+async fn a_tag_is_revalidated_by_head_and_served_while_the_upstream_is_down() {
+    let (h, hub, first) = start(None).await;
+    h.anonymous.assert_pulls(NAME, "v1", &first).await;
+    hub.take_requests();
+    h.anonymous
+        .assert_pulls(NAME, &first.digest(), &first)
+        .await;
+    h.anonymous.assert_pulls(NAME, "v1", &first).await;
+    assert_eq!(hub.take_requests(), [format!("registry HEAD {TOKEN}")]);
+
+    let second = Image::index(&[&Image::new("two"), &Image::new("three")]);
+    hub.put("team/app", "v1", &second);
+    for failure in [("GET", 429), ("registry", 503), ("auth", 500)] {
+        hub.content().failure = Some(failure);
+        h.clock.advance(HOUR);
+        h.anonymous.assert_pulls(NAME, "v1", &first).await;
+        let uncached = h.anonymous.manifest("GET", NAME, "v2").await;
+        let message = uncached.fails(502, "UNAVAILABLE").text();
+        assert!(message.contains(&failure.1.to_string()), "{message}");
+    }
+    hub.content().failure = None;
+    h.clock.advance(HOUR);
+    h.anonymous.assert_pulls(NAME, "v1", &second).await;
+    for (name, tag) in [(NAME, "v2"), ("alice/hub/team/missing", "v1")] {
+        let missing = h.anonymous.manifest("GET", name, tag).await;
+        missing.fails(404, "MANIFEST_UNKNOWN");
+    }
+}
+
+#[tokio::test]
+async fn the_password_goes_only_to_the_realm_and_the_token_only_to_the_registry() {
+    let (h, hub, image) = start(Some("secret")).await;
+    let (basic, bearer) = (
+        "auth GET Basic YWxpY2U6c2VjcmV0",
+        &*format!("registry GET {TOKEN}"),
+    );
+    h.anonymous.blob("GET", NAME, "one").await.ok(401);
+    h.bob
+        .blob("GET", NAME, "one")
+        .await
+        .fails(404, "NAME_UNKNOWN");
+    h.alice.blob("GET", NAME, "one").await.ok(200);
+    assert_eq!(
+        hub.take_requests(),
+        ["registry GET -", basic, bearer, "cdn GET -"]
+    );
+
+    // The host of a redirect names itself as a realm.
+    hub.content().failure = Some(("cdn", 401));
+    h.alice.blob("GET", NAME, &image.blobs[0]).await.ok(502);
+    assert_eq!(hub.take_requests(), [bearer, "cdn GET -"]);
+
+    h.clock.advance(HOUR);
+    h.alice.manifest("GET", NAME, "v1").await.ok(200);
+    assert_eq!(hub.take_requests(), ["registry GET -", basic, bearer]);
+}
+
+#[tokio::test]
+async fn wrong_content_is_refused() {
+    let (h, hub, image) = start(None).await;
+    for (path, body, cause) in [
+        (format!("blobs/{}", sha256("one")), "other", "checksum"),
+        (format!("manifests/{}", image.digest()), "{}", "checksum"),
+        ("manifests/v1".to_owned(), "<html>", "invalid manifest"),
+        (
+            format!("referrers/{}", image.digest()),
+            "[]",
+            "invalid manifest",
+        ),
+    ] {
+        (hub.content().files).insert(format!("team/app/{path}"), body.into());
+        let response = h.anonymous.get(&format!("/v2/{NAME}/{path}")).await;
+        let message = response.fails(502, "UNAVAILABLE").text();
+        assert!(message.contains(cause), "{message}");
+        if cause == "checksum" {
+            assert_eq!(h.count("registry_cache").await, 0);
+        }
+    }
+}
+
+#[tokio::test]
+async fn tags_and_referrers_are_listed() {
+    let (h, hub, image) = start(None).await;
+    for tag in ["v2", "v3", "v4", "v5"] {
+        hub.put("team/app", tag, &image);
+    }
+    assert_eq!(
+        h.bob.tags(NAME).await,
+        json!(["v1", "v2", "v3", "v4", "v5"])
+    );
+    let page = h
+        .bob
+        .get(&format!("/v2/{NAME}/tags/list?n=2&last=v1"))
+        .await;
+    assert_eq!(page.json(), json!({"name": NAME, "tags": ["v2", "v3"]}));
+    assert!(page.header("link").unwrap().contains("last=v3"));
+
+    // Another forge is the upstream, and the URL's path is a prefix of names.
+    let (upstream, signature) = (
+        Harness::start().await,
+        image.referrer("text/plain", "signed"),
+    );
+    upstream.alice.push("alice/app", "v1", &image).await;
+    upstream
+        .alice
+        .push("alice/app", &signature.digest(), &signature)
+        .await;
+    let url = format!("http://{}/alice", upstream.forge.address);
+    h.create_remote("forge", &url, upstream.alice.bearer.as_deref())
+        .await;
+    let path = format!("/v2/alice/forge/app/referrers/{}", image.digest());
+    let index = h.alice.get(&path).await.ok(200).json();
+    assert_eq!(index["manifests"][0]["digest"], signature.digest());
+    h.alice
+        .assert_pulls("alice/forge/app", &signature.digest(), &signature)
+        .await;
+
+    h.create_remote("wrong", &url, Some("wrong")).await;
+    let refused = h.alice.manifest("GET", "alice/wrong/app", "v1").await;
+    assert!(
+        refused
+            .ok(502)
+            .text()
+            .contains("token service responded with 401")
+    );
+}
+
+#[tokio::test]
+async fn the_minimum_age_counts_from_the_first_sight_or_last_modified() {
+    let (h, hub, name) = (Harness::start().await, Hub::start().await, "alice/all/app");
+    let rules = VirtualSettings {
+        minimum_age_hours: 24,
+        minimum_age_exempt: vec!["exempt".to_owned()],
+        ..VirtualSettings::default()
+    };
+    h.create_virtual(&[&hub.url], rules).await;
+    let claim = json!({"org.opencontainers.image.created": "2001-01-01T00:00:00Z"});
+    let first = Image::index(&[&Image::new("one")]).with("annotations", claim);
+    hub.put("app", "v1", &first);
+    hub.put("exempt", "v1", &first);
+    h.bob.assert_pulls("alice/all/exempt", "v1", &first).await;
+    for reference in ["v1", &first.digest()] {
+        let refused = h.bob.manifest("GET", name, reference).await;
+        assert!(refused.fails(403, "DENIED").text().contains("24 hours"));
+        h.clock.advance(HOUR * 12);
+    }
+    // The index dates its entry, which is fetched only now.
+    h.bob.assert_pulls(name, "v1", &first).await;
+
+    let second = Image::new("two");
+    hub.put("app", "v1", &second);
+    h.bob.assert_pulls(name, "v1", &first).await;
+    let held = h.bob.manifest("HEAD", name, "v1").await;
+    assert!(held.header("warning").unwrap().contains("minimum age"));
+    h.clock.advance(HOUR * 24);
+    h.bob.assert_pulls(name, "v1", &second).await;
+
+    let (signature, old) = (Image::new("signature"), Image::new("old"));
+    hub.put("app", &second.cosign_tag(), &signature);
+    h.bob
+        .assert_pulls(name, &second.cosign_tag(), &signature)
+        .await;
+    hub.put("app", "old", &old);
+    hub.content().last_modified = Some("Mon, 01 Jan 2001 00:00:00 GMT");
+    h.bob.assert_pulls(name, "old", &old).await;
+}
