@@ -1,8 +1,10 @@
 // From the first start to a teammate's push, with only a browser and git; then every page that this has made.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
 import test from 'node:test';
 
@@ -38,6 +40,26 @@ pub fn delta_v(impulse: f64, wet: f64, dry: f64) -> f64 {
 }
 `,
 };
+
+/** Publishes version 1.0.0 of an npm package as bob. */
+async function publishNpm(url, name, fields) {
+  const manifest = { name, version: '1.0.0', ...fields };
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'devflow-npm-'));
+  fs.mkdirSync(path.join(directory, 'package'));
+  fs.writeFileSync(path.join(directory, 'package/package.json'), JSON.stringify(manifest));
+  fs.writeFileSync(path.join(directory, 'package/README.md'), FILES['README.md']);
+  const tarball = execFileSync('tar', ['-czf', '-', 'package'], { cwd: directory });
+  fs.rmSync(directory, { recursive: true });
+  const body = JSON.stringify({
+    name,
+    'dist-tags': { latest: '1.0.0' },
+    versions: { '1.0.0': manifest },
+    _attachments: { [`${name}-1.0.0.tgz`]: { data: tarball.toString('base64'), length: tarball.length } },
+  });
+  const headers = { authorization: `Basic ${btoa(`bob:${PASSWORD}`)}`, 'content-type': 'application/json' };
+  const response = await fetch(`${url}/api/packages/bob/npm/${name}`, { method: 'PUT', headers, body });
+  assert.ok(response.ok, await response.text());
+}
 
 test('a team starts working', NEEDS_BROWSER, async (t) => {
   const { url, password, directory, git } = await serve(t);
@@ -151,7 +173,7 @@ test('a team starts working', NEEDS_BROWSER, async (t) => {
   assert.deepEqual(errors, []);
 });
 
-test('the pages of a new account, an empty repository and an image are accessible', NEEDS_BROWSER, async (t) => {
+test('the pages of a new account, an empty repository, an image and a package are accessible', NEEDS_BROWSER, async (t) => {
   const { url, api } = await serve(t, { DEVFLOW_FRONTEND__SIGN_UP__ENABLED: 'true' });
   const { people, errors } = await launch(t, url, 1);
   const [bob] = people;
@@ -168,9 +190,15 @@ test('the pages of a new account, an empty repository and an image are accessibl
     const headers = { authorization: `Basic ${btoa(`bob:${PASSWORD}`)}`, 'content-type': mediaType };
     assert.equal((await fetch(`${url}/v2/bob/image/${route}`, { method, headers, body })).status, 201);
   }
+  await publishNpm(url, 'library', { description: SCRIPT, license: 'MIT', keywords: ['orbit'] });
+  await publishNpm(url, 'app', { dependencies: { library: '^1.0.0' } });
   await bob.page.goto('/login');
   await bob.submit('Sign in', { 'User name': 'bob', Password: PASSWORD });
-  const own = await crawl(bob.page, `${url}/bob`, 'new-', (route) => /^\/bob\/(empty$|-\/packages)/.test(route));
+  const isOwn = (route) => /^\/(bob\/(empty(\/packages)?$|-\/packages)|explore\/packages)/.test(route);
+  const own = await crawl(bob.page, `${url}/bob`, 'new-', (route) => isOwn(route) && !route.endsWith('/1.0.0'));
   assert.deepEqual([...signUp.problems, ...own.problems, ...errors], []);
-  assert.ok(own.kinds.has('bob-empty') && [...own.kinds].some((kind) => kind.includes('image')), [...own.kinds].join());
+  const pages = ['container-image', 'setup', 'npm', 'npm-app-dependencies', 'npm-library-versions'];
+  for (const kind of ['bob-empty-packages', 'explore-packages', ...pages.map((page) => `bob-packages-${page}`)]) {
+    assert.ok(own.kinds.has(kind), `no link leads to ${kind}`);
+  }
 });

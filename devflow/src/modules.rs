@@ -11,6 +11,7 @@ use frontend_releases::ReleasesModule;
 use frontend_wiki::WikiModule;
 use integrations_webhooks::WebhooksModule;
 use registry_core::{Registry, RegistryModule};
+use registry_management::ManagementModule;
 use registry_oci::OciModule;
 use registry_protocol::{PackageServer, ProtocolModule};
 use registry_upstream::{UpstreamModule, Upstreams};
@@ -48,10 +49,11 @@ pub(crate) fn features(
         Box::new(LicenseModule::new(state)),
         Box::new(ReleasesModule::new(state)),
         Box::new(WikiModule::new(state)),
-        Box::new(AdminModule::new(state).with_cluster(cluster)),
+        Box::new(AdminModule::new(state).with_cluster(Arc::clone(&cluster))),
         Box::new(RegistryModule::new(&registry)),
         Box::new(UpstreamModule::new(&upstreams)),
         Box::new(ProtocolModule::new(&packages)),
+        Box::new(ManagementModule::new(&packages).with_cluster(cluster)),
         Box::new(OciModule::new(state, &upstreams)),
         Box::new(tracker.clone()),
         Box::new(IssueApiModule::new(&tracker)),

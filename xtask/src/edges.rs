@@ -225,7 +225,12 @@ const FEATURES: &[(&str, &[&str])] = &[
     ),
     (
         "registry-management",
-        &["registry-core", "registry-protocol", "registry-upstream"],
+        &[
+            "frontend-admin",
+            "registry-core",
+            "registry-protocol",
+            "registry-upstream",
+        ],
     ),
     ("registry-oci", &["registry-core", "registry-upstream"]),
     ("registry-protocol", &["registry-core", "registry-upstream"]),

@@ -52,6 +52,12 @@ impl Fixture {
         let ids = fixture.create_conversations(&owner).await;
         fixture.ids.extend(ids);
         fixture.push_image(&owner).await;
+        let mut packages = fixture
+            .call(&owner, "GET /registry/packages", json!({}))
+            .await;
+        fixture
+            .ids
+            .push(("/registry/packages/", packages[0]["id"].take()));
         fixture
     }
 
@@ -184,13 +190,13 @@ impl Fixture {
             return Some(id.to_string());
         }
         Some(match name {
-            "org" | "owner" => SECRET.to_owned(),
+            "org" | "owner" | "namespace" => SECRET.to_owned(),
             "repo" | "repo_name" => format!("{SECRET}-app"),
             "team" => format!("{SECRET}-team"),
             "base" => "main".to_owned(),
             "head" | "label" => SECRET.to_owned(),
             "type" => "container".to_owned(),
-            "name" if path.starts_with("/packages/") => format!("{SECRET}-image"),
+            "name" if path.contains("/packages/") => format!("{SECRET}-image"),
             "version" if follows("/history/") => "0".to_owned(),
             "version" | "tag" => "v1".to_owned(),
             "filepath" | "path" => "README.md".to_owned(),

@@ -67,14 +67,19 @@ enum Expected {
 
 fn expected(caller: Caller, operation: &Operation<'_>) -> Expected {
     let path = operation.path;
-    let is_admin = path.starts_with("/admin/");
+    let is_admin = path.starts_with("/admin/") || path.starts_with("/registry/storage/");
     let is_private = is_admin
         || ["{org}", "{owner}", "{repo}"]
             .iter()
             .any(|name| path.contains(name))
-        || ["/teams/", "/repositories/", "/deleted/"]
-            .iter()
-            .any(|start| path.starts_with(start));
+        || [
+            "/teams/",
+            "/repositories/",
+            "/deleted/",
+            "/registry/packages/",
+        ]
+        .iter()
+        .any(|start| path.starts_with(start));
     let is_public = !is_private && PUBLIC_TAGS.contains(&operation.tag());
     let is_of_other_user = path.starts_with("/users/");
     let is_change = operation.is_change() && !is_public;
@@ -177,6 +182,9 @@ async fn every_route_checks_its_permission_and_its_token_scope() {
         "/repos/{owner}/{repo}/pulls/{index}/reviews/{id}",
         "/teams/{id}",
         "/packages/{owner}",
+        "/registry/search",
+        "/registry/packages/{type}/{namespace}/{name}",
+        "/registry/packages/{id}/versions/{version}",
     ] {
         let start = format!("get {path} as");
         assert!(served.iter().any(|line| line.starts_with(&start)), "{path}");

@@ -1,0 +1,75 @@
+//! Package management as a frontend module.
+
+use std::sync::Arc;
+
+use axum::{Extension, Router};
+use domain::Unit;
+use frontend_admin::ClusterSource;
+use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
+use platform_db::Schema;
+use registry_protocol::PackageServer;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::storage::Storage;
+use crate::{api, pages};
+
+/// The REST API below `/api/v1/registry`, and the pages of packages that are not images. It needs
+/// the registry's and the upstreams' modules.
+#[derive(Debug)]
+pub struct ManagementModule {
+    server: Arc<PackageServer>,
+    cluster: Option<Arc<dyn ClusterSource>>,
+}
+
+impl ManagementModule {
+    /// Creates the module.
+    pub fn new(server: &Arc<PackageServer>) -> Self {
+        Self {
+            server: Arc::clone(server),
+            cluster: None,
+        }
+    }
+
+    /// Adds the disk usage of the storage nodes to the storage statistics.
+    #[must_use]
+    pub fn with_cluster(mut self, source: Arc<dyn ClusterSource>) -> Self {
+        self.cluster = Some(source);
+        self
+    }
+}
+
+impl Module for ManagementModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(registry_core::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        let storage = Storage {
+            state: Arc::clone(&self.server.registry.state),
+            cluster: self.cluster.clone(),
+        };
+        api::routes()
+            .layer(Extension(Arc::clone(&self.server)))
+            .layer(Extension(storage))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(Arc::clone(&self.server)))
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let entry =
+            |area, path| NavigationEntry::new(area, "Packages", path).icon(icons::LuPackage);
+        vec![
+            entry(NavigationArea::Account, pages::EXPLORE).order(70),
+            entry(NavigationArea::Repository, "/packages")
+                .order(45)
+                .unit(Unit::Packages),
+        ]
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        vec![Asset::style(include_str!("../assets/packages.css"))]
+    }
+}
