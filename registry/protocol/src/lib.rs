@@ -10,6 +10,7 @@
 //! address. It reads a [`Package`] or a [`Catalog`], renders [`Document`]s from them with pure
 //! functions, and turns an [`Upload`] into a [`Publication`].
 
+mod account;
 mod catalog;
 mod context;
 mod document;
@@ -26,6 +27,7 @@ mod signing;
 mod upload;
 mod upstream;
 
+pub use account::{Password, TokenInfo, TokenRequest};
 pub use catalog::Catalog;
 pub use context::{Context, Site, encode_segment};
 pub use document::{Document, IndexFiles};

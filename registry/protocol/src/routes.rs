@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::middleware::{from_fn, from_fn_with_state};
+use axum::middleware::{from_fn, from_fn_with_state, map_request};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use domain::Viewer;
@@ -52,6 +52,7 @@ pub(crate) fn routes(server: &Arc<PackageServer>) -> Router<Arc<AppState>> {
             (Arc::clone(&server.registry.state), Area("packages")),
             observe,
         ))
+        .layer(map_request(crate::account::hide_token))
 }
 
 /// The registry that a path names.
@@ -175,7 +176,11 @@ fn no_registry() -> Error {
 /// Authenticates the request and gives the context the packages that the address serves.
 async fn open(context: &mut Context, address: Address) -> Result<()> {
     let server = Arc::clone(&context.server);
-    context.viewer = viewer(&server.registry.state, address.format, &context.parts).await?;
+    context.viewer = match viewer(&server.registry.state, address.format, &context.parts).await {
+        // A client that logs in again still sends its old token.
+        Err(_) if address.format.is_open(&context.path()) => Viewer::Anonymous,
+        found => found?,
+    };
     let Some(named) = address.named else {
         context.source.owners = Owners::Named(address.owner);
         return Ok(());
