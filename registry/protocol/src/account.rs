@@ -259,7 +259,10 @@ impl Context {
         let named = |name: &String| format!("{only}/{}/{name}", self.site.owner);
         let mut names = Vec::from_iter(request.packages.iter().map(named));
         if names.is_empty() {
-            let own = held.packages().iter().filter(|it| it.package_type == format);
+            let own = held
+                .packages()
+                .iter()
+                .filter(|it| it.package_type == format);
             names.extend(own.map(ToString::to_string));
         }
         if names.is_empty() {

@@ -50,7 +50,9 @@ pub(super) async fn log_in(context: &Context, id: &str) -> Result<Response> {
     let name = id.strip_prefix("org.couchdb.user:");
     let name = name.ok_or_else(|| context.unknown_route())?;
     let login: Login = parse::json("the login", &context.body(MAX_BODY_BYTES).await?)?;
-    let token = context.log_in(name, with_code(context, &login.password)).await?;
+    let token = context
+        .log_in(name, with_code(context, &login.password))
+        .await?;
     let body = json!({"ok": true, "id": id, "token": token});
     Ok(respond(StatusCode::CREATED, &body))
 }
@@ -87,7 +89,12 @@ fn token_request(new: &NewToken) -> Result<TokenRequest> {
     if new.cidr_whitelist.as_ref().is_some_and(|it| !it.is_empty()) {
         return refuse("a token cannot be limited to addresses; leave out --cidr");
     }
-    if !new.orgs.is_empty() || new.orgs_permission.as_ref().is_some_and(|it| it != "no-access") {
+    if !new.orgs.is_empty()
+        || new
+            .orgs_permission
+            .as_ref()
+            .is_some_and(|it| it != "no-access")
+    {
         return refuse("a token for npm cannot manage organisations; leave out --orgs");
     }
     if new.expires == Some(0) {

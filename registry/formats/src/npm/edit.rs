@@ -106,7 +106,9 @@ pub(super) async fn set_tag(context: &Context, name: &str, tag: &str) -> Result<
 pub(super) async fn delete_tag(context: &Context, name: &str, tag: &str) -> Result<Response> {
     let package = writable(context, name).await?;
     if tag == "latest" {
-        return Err(Error::invalid("the dist-tag latest can be moved but not removed"));
+        return Err(Error::invalid(
+            "the dist-tag latest can be moved but not removed",
+        ));
     }
     if !package.aliases.contains_key(tag) {
         return Err(Error::not_found(format!("dist-tag {tag} not found")));
@@ -126,7 +128,11 @@ pub(super) async fn delete_version(context: &Context, name: &str, file: &str) ->
 }
 
 /// Deletes a package. Gitea has no revisions, so its clients send a placeholder without a `-`.
-pub(super) async fn delete_package(context: &Context, name: &str, revision: &str) -> Result<Response> {
+pub(super) async fn delete_package(
+    context: &Context,
+    name: &str,
+    revision: &str,
+) -> Result<Response> {
     let package = writable(context, name).await?;
     check_revision(&package, Some(revision).filter(|it| it.contains('-')))?;
     context.delete_package(name).await?;

@@ -41,7 +41,8 @@ impl Object {
     /// Copies those of the named fields that `other` has.
     pub(super) fn copy(&mut self, other: &Self, keys: &[&str]) {
         let found = keys.iter().filter_map(|key| other.0.get_key_value(*key));
-        self.0.extend(found.map(|(key, value)| (key.clone(), value.clone())));
+        self.0
+            .extend(found.map(|(key, value)| (key.clone(), value.clone())));
     }
 }
 

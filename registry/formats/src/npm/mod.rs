@@ -58,14 +58,18 @@ impl Format for Npm {
     }
 
     fn error_response(&self, error: &Error) -> Response {
-        let mut response = json::respond(error.status, &serde_json::json!({"error": error.message}));
+        let mut response =
+            json::respond(error.status, &serde_json::json!({"error": error.message}));
         if error.status == StatusCode::UNAUTHORIZED {
             let challenge = match error.needs_second_factor() {
                 true => "OTP",
                 false => "Bearer realm=\"DevFlow Code\"",
             };
             let headers = response.headers_mut();
-            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static(challenge));
+            headers.insert(
+                header::WWW_AUTHENTICATE,
+                HeaderValue::from_static(challenge),
+            );
             // npm prints this header, but not the body of a 401.
             if let Ok(notice) = HeaderValue::from_str(&error.message) {
                 headers.insert("npm-notice", notice);

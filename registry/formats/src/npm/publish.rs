@@ -89,7 +89,8 @@ fn parse(name: &str, user: &str, upload: &Upload) -> Result<Change> {
     let body: Body<'_> =
         serde_json::from_slice(&bytes).or_invalid("the request is not a valid packument")?;
     let versions = body.versions.as_ref();
-    let versions = versions.or_invalid("the request has no versions; stars and owners are not kept")?;
+    let versions =
+        versions.or_invalid("the request has no versions; stars and owners are not kept")?;
     if let Some(other) = body.name.as_ref().filter(|other| *other != name) {
         let message = format!("the request is for {other}, but was sent to {name}");
         return Err(Error::invalid(message));
@@ -177,7 +178,9 @@ fn attachments(all: &BTreeMap<String, Attachment<'_>>) -> Result<(Upload, Option
             let bytes = STANDARD.decode(attachment.data.as_bytes());
             let bytes = bytes.or_invalid("the tarball is not valid Base64")?;
             if attachment.length.is_some_and(|it| it != bytes.len() as u64) {
-                return Err(Error::invalid("the tarball does not have its stated length"));
+                return Err(Error::invalid(
+                    "the tarball does not have its stated length",
+                ));
             }
             if !bytes.starts_with(&[0x1f, 0x8b]) {
                 return Err(Error::invalid("the tarball is not compressed with gzip"));
@@ -191,5 +194,8 @@ fn attachments(all: &BTreeMap<String, Attachment<'_>>) -> Result<(Upload, Option
             )));
         }
     }
-    Ok((tarball.or_invalid("the request has no tarball")?, provenance))
+    Ok((
+        tarball.or_invalid("the request has no tarball")?,
+        provenance,
+    ))
 }

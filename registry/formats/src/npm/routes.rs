@@ -134,7 +134,11 @@ async fn download(context: &Context, name: &str, file: &str) -> Result<Response>
     let (_, file) = found.ok_or_else(|| Error::not_found(format!("file {file} not found")))?;
     match file.name.ends_with(".tgz") {
         true => context.download(&package, file).await,
-        false => context.serve_file(&package, file, Freshness::Immutable).await,
+        false => {
+            context
+                .serve_file(&package, file, Freshness::Immutable)
+                .await
+        }
     }
 }
 

@@ -40,7 +40,9 @@ pub(super) async fn fetch(upstream: &Upstream, name: &str) -> Result<Option<Pack
         return Ok(None);
     };
     let name = name.to_owned();
-    upstream.blocking(move || parse(name, &bytes).map(Some)).await
+    upstream
+        .blocking(move || parse(name, &bytes).map(Some))
+        .await
 }
 
 fn parse(name: String, bytes: &[u8]) -> Result<PackageIndex> {

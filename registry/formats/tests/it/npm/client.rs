@@ -23,7 +23,10 @@ fn shell(h: &Harness, path: &str, programs: &[&str]) -> Option<Shell> {
 fn signed_in(h: &Harness, path: &str, programs: &[&str]) -> Option<Shell> {
     let shell = shell(h, path, programs)?;
     let token = format!("//{}/:_authToken={}\n", h.forge.address, h.token);
-    shell.write(".npmrc", [shell.read(".npmrc"), token.into_bytes()].concat());
+    shell.write(
+        ".npmrc",
+        [shell.read(".npmrc"), token.into_bytes()].concat(),
+    );
     Some(shell)
 }
 
@@ -57,23 +60,52 @@ async fn npm_publishes_workspaces_and_installs_private_packages() {
         return;
     };
     let step = |title| instruction(&h, "@acme/ui", title);
-    project(&shell, "repo", &json!({"private": true, "workspaces": ["core", "ui"]}));
-    project(&shell, "repo/core", &json!({"name": "@acme/core", "version": "1.2.0"}));
+    project(
+        &shell,
+        "repo",
+        &json!({"private": true, "workspaces": ["core", "ui"]}),
+    );
+    project(
+        &shell,
+        "repo/core",
+        &json!({"name": "@acme/core", "version": "1.2.0"}),
+    );
     let ui = json!({"name": "@acme/ui", "version": "1.0.0", "dependencies": {"@acme/core": "^1"}});
     project(&shell, "repo/ui", &ui);
     project(&shell, "app", &json!({}));
     let anonymous = shell.read(".npmrc");
     let (set_up, publish) = (step("Set up"), step("Publish"));
-    shell.run(&format!("{set_up}\ncd repo\n{publish} --workspaces")).await;
+    shell
+        .run(&format!("{set_up}\ncd repo\n{publish} --workspaces"))
+        .await;
 
-    let script = format!("cd app\n{}\nnode -p 'require(\"@acme/core\")'", step("Install"));
+    let script = format!(
+        "cd app\n{}\nnode -p 'require(\"@acme/core\")'",
+        step("Install")
+    );
     let output = shell.run(&script).await;
-    assert!(output.ends_with("1.2.0\n") && !output.contains("vulnerabilities"), "{output}");
-    shell.fails("cd app; npm audit", "no security advisories").await;
-    project(&shell, "repo/core", &json!({"name": "@acme/core", "version": "1.3.0"}));
-    shell.fails("cd repo/core; npm publish --access public", "the package is private").await;
+    assert!(
+        output.ends_with("1.2.0\n") && !output.contains("vulnerabilities"),
+        "{output}"
+    );
+    shell
+        .fails("cd app; npm audit", "no security advisories")
+        .await;
+    project(
+        &shell,
+        "repo/core",
+        &json!({"name": "@acme/core", "version": "1.3.0"}),
+    );
+    shell
+        .fails(
+            "cd repo/core; npm publish --access public",
+            "the package is private",
+        )
+        .await;
     shell.write(".npmrc", anonymous);
-    shell.fails("npm view @acme/ui --cache empty", "authentication required").await;
+    shell
+        .fails("npm view @acme/ui --cache empty", "authentication required")
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -88,11 +120,16 @@ async fn npm_tags_deprecates_searches_and_unpublishes() {
     let script = "npm dist-tag add @acme/lib@1.0.0 old; npm deprecate @acme/lib@2 'too slow'
         npm search lib; cd app; npm install @acme/lib";
     let output = shell.run(script).await;
-    for expected in ["Version 2.0.0 published", "deprecated @acme/lib@2.0.0: too slow"] {
+    for expected in [
+        "Version 2.0.0 published",
+        "deprecated @acme/lib@2.0.0: too slow",
+    ] {
         assert!(output.contains(expected), "{output}");
     }
     assert_eq!(read(&h, "@acme/lib/old").await["version"], "1.0.0");
-    shell.run("npm deprecate @acme/lib@2 ''; npm unpublish @acme/lib@1.0.0").await;
+    shell
+        .run("npm deprecate @acme/lib@2 ''; npm unpublish @acme/lib@1.0.0")
+        .await;
     let packument = read(&h, "@acme/lib").await;
     assert_eq!(packument["dist-tags"], json!({"latest": "2.0.0"}));
     assert_eq!(packument["versions"]["2.0.0"].get("deprecated"), None);
@@ -119,13 +156,17 @@ async fn npm_logs_in_and_manages_tokens() {
     };
     shell.write("answer.js", ANSWER);
     let npm = format!("node answer.js '{PASSWORD}'");
-    let output = shell.run(&format!("{npm} login; npm ping; npm whoami")).await;
+    let output = shell
+        .run(&format!("{npm} login; npm ping; npm whoami"))
+        .await;
     assert!(output.ends_with("alice\n"), "{output}");
     let output = shell.run(&format!("{npm} token create")).await;
     let created = &output[output.find("dft_").unwrap()..][..44];
     let listed = shell.run("npm token list").await;
     assert_eq!(listed.matches("with id").count(), 2, "{listed}");
-    shell.run(&format!("npm token revoke {created}; npm logout")).await;
+    shell
+        .run(&format!("npm token revoke {created}; npm logout"))
+        .await;
     assert_eq!(h.count("tokens").await, 1);
 }
 
@@ -135,16 +176,21 @@ async fn with_upstream() -> (Harness, Harness, String) {
     upstream.publish_publicly().await;
     publish(&upstream, "foreign", &["1.0.0", "1.5.0"]).await;
     publish(&upstream, "@acme/lib", &["1.9.0"]).await;
-    let all = h.virtual_registry("npm", &upstream.url(BASE), VirtualSettings::default()).await;
+    let all = h
+        .virtual_registry("npm", &upstream.url(BASE), VirtualSettings::default())
+        .await;
     (h, upstream, all)
 }
 
 /// Publishes a private package that needs `foreign`, and installs both through the virtual registry.
 async fn publish_and_install(shell: &Shell, publish: &str, add: &str) {
-    let manifest = json!({"name": "@acme/lib", "version": "1.0.0", "dependencies": {"foreign": "^1"}});
+    let manifest =
+        json!({"name": "@acme/lib", "version": "1.0.0", "dependencies": {"foreign": "^1"}});
     project(shell, "lib", &manifest);
     project(shell, "app", &json!({}));
-    shell.run(&format!("cd lib; {publish}; cd ../app; {add} @acme/lib@^1")).await;
+    shell
+        .run(&format!("cd lib; {publish}; cd ../app; {add} @acme/lib@^1"))
+        .await;
     let versions = "cd app; node -p 'const paths = [require.resolve(\"@acme/lib\")];
         require(paths[0]) + \" \" + require(require.resolve(\"foreign/package.json\", {paths})).version'";
     assert_eq!(shell.run(versions).await, "1.0.0 1.5.0\n");
@@ -164,7 +210,9 @@ async fn pnpm_publishes_and_installs_through_a_virtual_registry() {
     let (h, _upstream, all) = with_upstream().await;
     if let Some(shell) = signed_in(&h, &all, &["pnpm", "npm", "node"]) {
         publish_and_install(&shell, "pnpm publish --no-git-checks", "pnpm add").await;
-        shell.fails("cd app; pnpm audit", "no security advisories").await;
+        shell
+            .fails("cd app; pnpm audit", "no security advisories")
+            .await;
     }
 }
 
@@ -181,11 +229,24 @@ async fn yarn_publishes_and_installs_through_a_virtual_registry() {
     });
     shell.write(".yarnrc.yml", settings.to_string());
     publish_and_install(&shell, "yarn install; yarn npm publish", "yarn add").await;
-    shell.run("cd lib; yarn npm tag add @acme/lib@1.0.0 stable").await;
+    shell
+        .run("cd lib; yarn npm tag add @acme/lib@1.0.0 stable")
+        .await;
     assert_eq!(read(&h, "@acme/lib/stable").await["version"], "1.0.0");
-    project(&shell, "plain", &json!({"name": "plain", "version": "1.0.0"}));
-    shell.fails("cd plain; yarn install; yarn npm publish", "publishConfig.access").await;
-    shell.run("cd plain; yarn npm publish --access restricted").await;
+    project(
+        &shell,
+        "plain",
+        &json!({"name": "plain", "version": "1.0.0"}),
+    );
+    shell
+        .fails(
+            "cd plain; yarn install; yarn npm publish",
+            "publishConfig.access",
+        )
+        .await;
+    shell
+        .run("cd plain; yarn npm publish --access restricted")
+        .await;
     assert_eq!(h.forge.get(&format!("{BASE}/plain")).await.status, 401);
 }
 
@@ -202,10 +263,15 @@ async fn real_packages_are_published_and_installed() {
     };
     // Without a manifest of its own, npm would take the shell's directory for the project.
     project(&shell, "real", &json!({}));
-    if !shell.download(&format!("cd real; npm pack {DIRECT} {INDIRECT}")).await {
+    if !shell
+        .download(&format!("cd real; npm pack {DIRECT} {INDIRECT}"))
+        .await
+    {
         return;
     }
-    shell.run("cd real; for file in *.tgz; do npm publish \"./$file\"; done").await;
+    shell
+        .run("cd real; for file in *.tgz; do npm publish \"./$file\"; done")
+        .await;
     assert_eq!(h.count("registry_packages").await, 16);
     project(&shell, "app", &json!({}));
     let script = format!(
@@ -214,5 +280,8 @@ async fn real_packages_are_published_and_installed() {
         node_modules/.bin/semver --increment 1.2.3"
     );
     let output = shell.run(&script).await;
-    assert!(output.contains("added 16 packages") && output.ends_with("1.2.4\n"), "{output}");
+    assert!(
+        output.contains("added 16 packages") && output.ends_with("1.2.4\n"),
+        "{output}"
+    );
 }

@@ -60,7 +60,10 @@ fn request(method: &str, path: &str, body: &Value) -> Request {
 
 async fn publish(h: &Harness, name: &str, versions: &[&str]) {
     for version in versions {
-        expect(201, h.send(request("PUT", name, &minimal(name, version))).await);
+        expect(
+            201,
+            h.send(request("PUT", name, &minimal(name, version))).await,
+        );
     }
 }
 

@@ -48,9 +48,19 @@ async fn packuments_and_tarballs_have_several_forms() {
         "@acme%2fLib/-/1.0.0/lib-1.0.0.tgz",
         "@acme/Lib/-/@acme/Lib-1.0.0.tgz",
     ] {
-        assert_eq!(expect(200, h.get(&format!("{BASE}/{path}")).await).body, content);
+        assert_eq!(
+            expect(200, h.get(&format!("{BASE}/{path}")).await).body,
+            content
+        );
     }
-    for path in ["", "@acme", "@acme/Lib/2.0.0", "@acme/Lib/-/x.tgz", "-/package", "-/x"] {
+    for path in [
+        "",
+        "@acme",
+        "@acme/Lib/2.0.0",
+        "@acme/Lib/-/x.tgz",
+        "-/package",
+        "-/x",
+    ] {
         assert!(expect(404, h.get(&format!("{BASE}/{path}")).await).json()["error"].is_string());
     }
 }
@@ -58,7 +68,15 @@ async fn packuments_and_tarballs_have_several_forms() {
 #[tokio::test(flavor = "multi_thread")]
 async fn versions_are_in_semantic_order() {
     let h = Harness::start().await;
-    let mut ordered = ["1.0.0-2", "1.0.0-10", "1.0.0-a", "1.0.0-a.1", "1.0.0", "1.2.0", "1.10.0"];
+    let mut ordered = [
+        "1.0.0-2",
+        "1.0.0-10",
+        "1.0.0-a",
+        "1.0.0-a.1",
+        "1.0.0",
+        "1.2.0",
+        "1.10.0",
+    ];
     ordered.reverse();
     publish(&h, "demo", &ordered).await;
     ordered.reverse();
@@ -89,9 +107,16 @@ async fn dist_tags_move_and_latest_falls_back() {
     assert_eq!(read(&h, TAGS).await, tags);
 
     h.yank(("npm", "@acme/lib"), "2.0.0", "broken").await;
-    assert_eq!(read(&h, TAGS).await, json!({"latest": "1.1.0", "next": "3.0.0-rc.1"}));
+    assert_eq!(
+        read(&h, TAGS).await,
+        json!({"latest": "1.1.0", "next": "3.0.0-rc.1"})
+    );
     assert_eq!(read(&h, "@acme/lib/2.0.0").await["deprecated"], "broken");
-    let delete = request("DELETE", "@acme/lib/-/1.1.0/lib-1.1.0.tgz/-rev/undefined", &Value::Null);
+    let delete = request(
+        "DELETE",
+        "@acme/lib/-/1.1.0/lib-1.1.0.tgz/-rev/undefined",
+        &Value::Null,
+    );
     expect(200, h.send(delete).await);
     assert_eq!(read(&h, TAGS).await["latest"], "1.0.0");
 }
@@ -103,7 +128,10 @@ async fn an_edited_packument_deprecates_but_never_revives_or_deletes() {
     h.yank(("npm", "demo"), "3.0.0", "broken").await;
     for message in ["use <other>", ""] {
         let mut document = read(&h, "demo?write=true").await;
-        document["versions"].as_object_mut().unwrap().remove("2.0.0");
+        document["versions"]
+            .as_object_mut()
+            .unwrap()
+            .remove("2.0.0");
         for version in ["1.0.0", "3.0.0"] {
             document["versions"][version]["deprecated"] = message.into();
         }
@@ -116,7 +144,8 @@ async fn an_edited_packument_deprecates_but_never_revives_or_deletes() {
     }
     let mut document = minimal("demo", "4.0.0");
     document["_attachments"] = json!({});
-    h.assert_refused(request("PUT", "demo", &document), 400, "already published").await;
+    h.assert_refused(request("PUT", "demo", &document), 400, "already published")
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -125,18 +154,32 @@ async fn unpublishing_spares_a_version_that_was_published_meanwhile() {
     publish(&h, "demo", &["1.0.0", "2.0.0"]).await;
     let without_first = async || {
         let mut document = read(&h, "demo?write=true").await;
-        document["versions"].as_object_mut().unwrap().remove("1.0.0");
-        (format!("demo/-rev/{}", document["_rev"].as_str().unwrap()), document)
+        document["versions"]
+            .as_object_mut()
+            .unwrap()
+            .remove("1.0.0");
+        (
+            format!("demo/-rev/{}", document["_rev"].as_str().unwrap()),
+            document,
+        )
     };
     let (path, stale) = without_first().await;
     publish(&h, "demo", &["3.0.0"]).await;
     for method in ["PUT", "DELETE"] {
-        h.assert_refused(request(method, &path, &stale), 409, "has changed").await;
+        h.assert_refused(request(method, &path, &stale), 409, "has changed")
+            .await;
     }
     let (path, current) = without_first().await;
     expect(200, h.send(request("PUT", &path, &current)).await);
-    assert_eq!(versions(&h.get(&format!("{BASE}/demo")).await), ["2.0.0", "3.0.0"]);
-    expect(200, h.send(request("DELETE", "demo/-rev/undefined", &Value::Null)).await);
+    assert_eq!(
+        versions(&h.get(&format!("{BASE}/demo")).await),
+        ["2.0.0", "3.0.0"]
+    );
+    expect(
+        200,
+        h.send(request("DELETE", "demo/-rev/undefined", &Value::Null))
+            .await,
+    );
     expect(404, h.get(&format!("{BASE}/demo")).await);
 }
 
@@ -148,10 +191,17 @@ async fn search_is_paged_and_hides_private_packages() {
     publish(&h, "lib-public", &["1.0.0", "2.0.0"]).await;
     publish(&h, "other", &["1.0.0"]).await;
     let page = read(&h, "-/v1/search?text=lib&size=1&from=1").await;
-    assert_eq!((&page["total"], page["objects"].as_array().unwrap().len()), (&json!(2), 1));
+    assert_eq!(
+        (&page["total"], page["objects"].as_array().unwrap().len()),
+        (&json!(2), 1)
+    );
     let found = &page["objects"][0]["package"];
     assert_eq!(
-        json!([found["name"], found["version"], found["publisher"]["username"]]),
+        json!([
+            found["name"],
+            found["version"],
+            found["publisher"]["username"]
+        ]),
         json!(["lib-public", "2.0.0", "alice"])
     );
     let anonymous = h.forge.get(&format!("{BASE}/-/v1/search?text=lib")).await;

@@ -41,7 +41,11 @@ async fn the_manifest_comes_from_the_tarball() {
     expect(201, h.send(request("PUT", "@acme/tool", &body)).await);
 
     let response = h.get(&format!("{BASE}/@acme/tool/1.0.0")).await;
-    assert!(response.text().contains(r#"{"import":"./a.mjs","default":"./a.js"}"#));
+    assert!(
+        response
+            .text()
+            .contains(r#"{"import":"./a.mjs","default":"./a.js"}"#)
+    );
     let url = format!("http://forge.example{BASE}/@acme/tool/-/tool-1.0.0.tgz");
     for (pointer, value) in [
         ("/version", json!("1.0.0")),
@@ -88,12 +92,19 @@ async fn manifests_are_accepted_as_people_save_them() {
     for (name, bytes) in [
         ("crlf", text("crlf").into_bytes()),
         ("bom", format!("\u{feff}{}", text("bom")).into_bytes()),
-        ("utf16", utf16.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+        (
+            "utf16",
+            utf16.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        ),
         ("latin1", text("latin1").chars().map(|c| c as u8).collect()),
     ] {
         let body = publication(name, "1.0.0", &tar_gz(&[("package/package.json", &bytes)]));
         expect(201, h.send(request("PUT", name, &body)).await);
-        assert_eq!(read(&h, name).await["description"], "Café für Müller", "{name}");
+        assert_eq!(
+            read(&h, name).await["description"],
+            "Café für Müller",
+            "{name}"
+        );
     }
 }
 
@@ -118,7 +129,8 @@ async fn bad_tarballs_are_refused() {
         (tarball(&huge, &[]), 400, "metadata"),
     ] {
         let body = publication("demo", "1.0.0", &content);
-        h.assert_refused(request("PUT", "demo", &body), status, cause).await;
+        h.assert_refused(request("PUT", "demo", &body), status, cause)
+            .await;
     }
 }
 
@@ -126,7 +138,18 @@ async fn bad_tarballs_are_refused() {
 async fn bad_requests_are_refused() {
     let h = Harness::start().await;
     let long = "a".repeat(215);
-    for name in [".a", "_a", "a%20b", "a%00", "@a%2f..", "@%2fa", "a%2fb", "%C3%A9", "node_modules", &long] {
+    for name in [
+        ".a",
+        "_a",
+        "a%20b",
+        "a%00",
+        "@a%2f..",
+        "@%2fa",
+        "a%2fb",
+        "%C3%A9",
+        "node_modules",
+        &long,
+    ] {
         let put = request("PUT", name, &minimal("demo", "1.0.0"));
         h.assert_refused(put, 400, "invalid package name").await;
     }
@@ -135,22 +158,39 @@ async fn bad_requests_are_refused() {
         (json!([1]), "not a valid packument"),
         (minimal("other", "1.0.0"), "was sent to demo"),
         (minimal("demo", "1.0"), "not a semantic version"),
-        (with("versions", json!({"1.0.0": {}, "2.0.0": {}})), "only one version"),
+        (
+            with("versions", json!({"1.0.0": {}, "2.0.0": {}})),
+            "only one version",
+        ),
         (with("versions", Value::Null), "stars and owners"),
-        (with("versions", json!({"1.0.0": {"dist": {"shasum": "00"}}})), "checksum"),
-        (with("dist-tags", json!({"1.x": "1.0.0"})), "invalid dist-tag"),
+        (
+            with("versions", json!({"1.0.0": {"dist": {"shasum": "00"}}})),
+            "checksum",
+        ),
+        (
+            with("dist-tags", json!({"1.x": "1.0.0"})),
+            "invalid dist-tag",
+        ),
         (with("dist-tags", json!({"next": "2.0.0"})), "must point at"),
         (with("access", json!("everyone")), "public or restricted"),
         (attached("a.tgz", json!({"data": "!"})), "Base64"),
-        (attached("a.tgz", json!({"data": "AAAA", "length": 4})), "stated length"),
+        (
+            attached("a.tgz", json!({"data": "AAAA", "length": 4})),
+            "stated length",
+        ),
         (attached("a.txt", json!({"data": ""})), "cannot be stored"),
         (attached("a.sigstore", json!({"data": "{}"})), "no tarball"),
     ] {
-        h.assert_refused(request("PUT", "demo", &body), 400, cause).await;
+        h.assert_refused(request("PUT", "demo", &body), 400, cause)
+            .await;
     }
     publish(&h, "demo", &["1.0.0"]).await;
-    for (name, version, cause) in [("Demo", "2.0.0", "differs only"), ("demo", "1.0.0+b", "already exists")] {
-        h.assert_refused(request("PUT", name, &minimal(name, version)), 409, cause).await;
+    for (name, version, cause) in [
+        ("Demo", "2.0.0", "differs only"),
+        ("demo", "1.0.0+b", "already exists"),
+    ] {
+        h.assert_refused(request("PUT", name, &minimal(name, version)), 409, cause)
+            .await;
     }
 }
 
@@ -167,17 +207,28 @@ async fn access_is_obeyed_or_refused() {
     expect(201, h.send(put("open", "1.1.0", "public")).await);
     h.publish_publicly().await;
     expect(201, h.send(put("@a/closed", "1.0.0", "restricted")).await);
-    h.assert_refused(put("open", "2.0.0", "restricted"), 409, "is public").await;
-    h.assert_refused(put("@a/closed", "2.0.0", "public"), 409, "is private").await;
-    assert_eq!((anonymous("open").await, anonymous("@a/closed").await), (200, 401));
+    h.assert_refused(put("open", "2.0.0", "restricted"), 409, "is public")
+        .await;
+    h.assert_refused(put("@a/closed", "2.0.0", "public"), 409, "is private")
+        .await;
+    assert_eq!(
+        (anonymous("open").await, anonymous("@a/closed").await),
+        (200, 401)
+    );
 
     let mut from_yarn = with("access", json!("public"));
     from_yarn["versions"]["1.0.0"] = json!({});
-    h.assert_refused(request("PUT", "demo", &from_yarn), 400, "publishConfig.access").await;
+    h.assert_refused(
+        request("PUT", "demo", &from_yarn),
+        400,
+        "publishConfig.access",
+    )
+    .await;
 
     let hide = sql!("UPDATE users SET visibility = $1", Visibility::Limited);
     h.forge.forge.db.execute(hide).await.unwrap();
-    h.assert_refused(put("new", "1.0.0", "public"), 409, "cannot be public").await;
+    h.assert_refused(put("new", "1.0.0", "public"), 409, "cannot be public")
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -54,12 +54,18 @@ async fn start() -> (Harness, StaticUpstream, String) {
 async fn a_public_packument_is_served_with_verified_tarballs() {
     let (h, upstream, _) = start().await;
     let response = expect(200, h.get(&format!("{REMOTE}/@acme/lib")).await);
-    assert_eq!(versions(&response), ["0.1.0beta", "1.0.0", "1.1.0", "2.0.0"]);
+    assert_eq!(
+        versions(&response),
+        ["0.1.0beta", "1.0.0", "1.1.0", "2.0.0"]
+    );
     assert!(!response.text().contains(&upstream.url));
     for (pointer, value) in [
         ("/dist-tags", json!({"latest": "2.0.0", "old": "0.1.0beta"})),
         ("/time/1.0.0", json!("2015-06-01T12:00:00.123Z")),
-        ("/versions/0.1.0beta/deprecated", json!("This version is deprecated.")),
+        (
+            "/versions/0.1.0beta/deprecated",
+            json!("This version is deprecated."),
+        ),
         ("/versions/0.1.0beta/dist/integrity", Value::Null),
         ("/versions/1.0.0/_id", json!("@acme/lib@1.0.0")),
         ("/versions/1.0.0/name", json!("@acme/lib")),
@@ -72,12 +78,22 @@ async fn a_public_packument_is_served_with_verified_tarballs() {
         let found = response.json().pointer(pointer).cloned();
         assert_eq!(found.unwrap_or_default(), value, "{pointer}");
     }
-    for (version, status) in [("0.1.0beta", 200), ("2.0.0", 200), ("1.0.0", 502), ("1.1.0", 404)] {
-        let download = h.get(&format!("{REMOTE}/@acme/lib/-/lib-{version}.tgz")).await;
+    for (version, status) in [
+        ("0.1.0beta", 200),
+        ("2.0.0", 200),
+        ("1.0.0", 502),
+        ("1.1.0", 404),
+    ] {
+        let download = h
+            .get(&format!("{REMOTE}/@acme/lib/-/lib-{version}.tgz"))
+            .await;
         assert_eq!(download.status, status, "{version}");
     }
     upstream.put("/broken", "<html>");
-    upstream.put("/removed", r#"{"name": "removed", "time": {"unpublished": {}}}"#);
+    upstream.put(
+        "/removed",
+        r#"{"name": "removed", "time": {"unpublished": {}}}"#,
+    );
     expect(502, h.get(&format!("{REMOTE}/broken")).await);
     expect(404, h.get(&format!("{REMOTE}/removed")).await);
 }
@@ -88,5 +104,6 @@ async fn latest_falls_back_while_its_target_is_too_new() {
     let packument = expect(200, h.get(&format!("{all}/@acme/lib")).await).json();
     assert_eq!(packument["dist-tags"]["latest"], "1.1.0");
     let unpublish = Request::new("DELETE", &format!("{all}/@acme/lib/-rev/undefined"));
-    h.assert_refused(unpublish, 403, "was not published to this registry").await;
+    h.assert_refused(unpublish, 403, "was not published to this registry")
+        .await;
 }
