@@ -97,6 +97,12 @@ impl Context {
         self.source.is_remote()
     }
 
+    /// Returns the armored key that signs a remote's upstream, if the address is a remote with one.
+    pub fn mirror_key(&self) -> Option<&str> {
+        let remote = self.source.remotes.first().filter(|_| self.is_mirror())?;
+        Some(remote.settings.signing_key.as_str()).filter(|key| !key.is_empty())
+    }
+
     /// Responds with the upstream's own bytes at the request's path, so that its signatures stay
     /// valid. Only a remote does this; a virtual registry's rules need package names.
     pub async fn mirror(&self, freshness: Freshness, expected: Checksums) -> Result<Response> {

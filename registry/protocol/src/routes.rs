@@ -75,6 +75,14 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
         .filter(|segment| !segment.is_empty());
     let mut path =
         Vec::from_iter(segments.map(|it| percent_decode_str(it).decode_utf8_lossy().into_owned()));
+    // The suffix of `/api/packages/{owner}/rpm.repo` is a path below the registry's address.
+    if let [_, kind, _, name] = &mut path[..]
+        && kind == "packages"
+        && let Some(dot) = name.find('.')
+    {
+        let suffix = name.split_off(dot);
+        path.push(suffix);
+    }
     let address = match find_address(&server, &path).await {
         Ok(address) => address,
         Err(error) => {

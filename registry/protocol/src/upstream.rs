@@ -107,13 +107,15 @@ impl Listing {
         if let Subject::Package(_) = subject {
             return self.packages.first();
         }
-        let name = name.to_lowercase();
+        let key = name.to_lowercase();
         let first = self
             .packages
-            .partition_point(|index| index.name.to_lowercase() < name);
-        self.packages
-            .get(first)
-            .filter(|index| index.name.to_lowercase() == name)
+            .partition_point(|index| index.name.to_lowercase() < key);
+        let mut matches =
+            (self.packages[first..].iter()).take_while(|index| index.name.to_lowercase() == key);
+        // An upstream can have names that differ only in case.
+        let exact = matches.clone().find(|index| index.name == name);
+        exact.or_else(|| matches.next())
     }
 
     /// Returns the number of versions and files that were published until `cutoff`.
