@@ -187,8 +187,21 @@ impl Harness {
         upstream_url: &str,
         rules: VirtualSettings,
     ) -> String {
+        self.virtual_registry_with_key(package_type, upstream_url, "", rules)
+            .await
+    }
+
+    /// Like [`virtual_registry`](Self::virtual_registry), with the key that signs the upstream.
+    pub(crate) async fn virtual_registry_with_key(
+        &self,
+        package_type: &str,
+        upstream_url: &str,
+        signing_key: &str,
+        rules: VirtualSettings,
+    ) -> String {
         let remote = RemoteSettings {
             url: upstream_url.to_owned(),
+            signing_key: signing_key.to_owned(),
             max_age_seconds: 0,
             ..RemoteSettings::default()
         };

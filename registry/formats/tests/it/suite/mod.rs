@@ -22,6 +22,9 @@ pub(crate) trait Fixture {
     /// The stored type.
     const TYPE: &'static str;
 
+    /// The path of the key that signs a registry's indexes, if a remote needs it.
+    const KEY_PATH: Option<&'static str> = None;
+
     /// Returns the stored package name for a word such as `demo-lib`.
     fn name(word: &str) -> String {
         word.to_owned()

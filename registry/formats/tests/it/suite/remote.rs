@@ -11,11 +11,26 @@ use crate::harness::{Harness, base, expect};
 
 const REMOTE: &str = "/api/registries/alice/remote";
 
-async fn start_upstream<F: Fixture>() -> (Harness, String) {
+async fn start_upstream() -> Harness {
     let upstream = Harness::start().await;
     upstream.publish_publicly().await;
-    let url = F::upstream_url(&upstream.url(&base(F::TYPE)));
-    (upstream, url)
+    upstream
+}
+
+/// Creates the remote and the virtual registry in front of `upstream`. Returns the latter's path.
+pub(crate) async fn connect<F: Fixture>(
+    h: &Harness,
+    upstream: &Harness,
+    rules: VirtualSettings,
+) -> String {
+    let base = base(F::TYPE);
+    let key = match F::KEY_PATH {
+        Some(path) => expect(200, upstream.get(&format!("{base}{path}")).await).text(),
+        None => String::new(),
+    };
+    let url = F::upstream_url(&upstream.url(&base));
+    h.virtual_registry_with_key(F::TYPE, &url, &key, rules)
+        .await
 }
 
 /// Publishes to the upstream. Its absolute URLs follow the `Host` header, so they lead back to it.
@@ -28,10 +43,9 @@ fn download<F: Fixture>(base: &str, word: &str, number: &str) -> String {
 }
 
 pub(crate) async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixture>() {
-    let (h, (mut upstream, url)) = (Harness::start().await, start_upstream::<F>().await);
+    let (h, mut upstream) = (Harness::start().await, start_upstream().await);
     let content = publish_upstream::<F>(&upstream, WORD, "1.0.0").await;
-    h.virtual_registry(F::TYPE, &url, VirtualSettings::default())
-        .await;
+    connect::<F>(&h, &upstream, VirtualSettings::default()).await;
     assert_eq!(offered::<F>(&h, REMOTE, WORD).await, ["1.0.0"]);
     publish_upstream::<F>(&upstream, WORD, "2.0.0").await;
     assert_eq!(offered::<F>(&h, REMOTE, WORD).await, ["1.0.0", "2.0.0"]);
@@ -53,12 +67,10 @@ pub(crate) async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F:
 }
 
 pub(crate) async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream<F: Fixture>() {
-    let (h, (upstream, url)) = (Harness::start().await, start_upstream::<F>().await);
+    let (h, upstream) = (Harness::start().await, start_upstream().await);
     publish_upstream::<F>(&upstream, WORD, "99.0.0").await;
     let content = publish_upstream::<F>(&upstream, "foreign", "1.0.0").await;
-    let all = h
-        .virtual_registry(F::TYPE, &url, VirtualSettings::default())
-        .await;
+    let all = connect::<F>(&h, &upstream, VirtualSettings::default()).await;
     assert_eq!(offered::<F>(&h, &all, WORD).await, ["99.0.0"]);
     let local = F::sample(&all, WORD, "1.0.0", "local");
     assert!(h.send(local.request).await.status < 300);
@@ -111,13 +123,7 @@ pub(crate) async fn a_virtual_registry_applies_patterns_and_the_minimum_age<F: F
         minimum_age_exempt: vec![F::name("demo-urgent")],
         ..VirtualSettings::default()
     };
-    let all = h
-        .virtual_registry(
-            F::TYPE,
-            &F::upstream_url(&upstream.url(&base(F::TYPE))),
-            rules,
-        )
-        .await;
+    let all = connect::<F>(&h, &upstream, rules).await;
     let status = async |word, number| h.get(&download::<F>(&all, word, number)).await.status;
     assert!(offered::<F>(&h, &all, WORD).await.is_empty());
     assert_eq!(status(WORD, "1.0.0").await, 403);
