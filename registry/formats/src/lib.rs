@@ -5,6 +5,7 @@
 
 mod cargo;
 mod debian;
+mod distro;
 mod helm;
 mod maven;
 mod npm;
