@@ -4,11 +4,11 @@ use axum::{Extension, Json};
 use frontend_core::api::{ApiError, Query, SiteAdmin};
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 use crate::storage::{Garbage, Storage, StorageStats};
 
-#[derive(Debug, Default, Deserialize, IntoParams)]
+#[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
 #[serde(default)]
 #[into_params(parameter_in = Query)]
 pub(super) struct CollectQuery {

@@ -1,5 +1,7 @@
 //! Packages that are linked to repositories.
 
+use domain::Viewer;
+use domain::permissions::AccessLevel;
 use platform_testkit::Browser;
 use serde_json::{Value, json};
 
@@ -94,14 +96,26 @@ async fn write_access_to_the_linked_repository_allows_publishing() {
     h.publish("alice lib 1", manifest.clone()).await;
     let publish =
         async |version: &str| h.try_publish("bob", version, manifest.clone()).await.status;
-    let collaborator = "PUT /repos/alice/lib/collaborators/bob";
+    let (forge, alice) = (&h.forge.forge, Viewer::with_password(h.alice.clone()));
+    let repository = forge
+        .repositories
+        .find_as(&alice, "alice", "lib")
+        .await
+        .unwrap()
+        .unwrap();
+    let bob = forge.accounts.by_name("bob").await.unwrap().unwrap();
+    let grant = async |level| {
+        forge
+            .repositories
+            .put_collaborator(&repository, &bob, level)
+            .await
+            .unwrap()
+    };
     assert_eq!(publish("alice lib 2").await, 403);
-    h.send("alice", collaborator, json!({"permission": "read"}), 204)
-        .await;
+    grant(AccessLevel::Read).await;
     assert_eq!(h.listed("bob", "/registry/packages", "name").await, "lib");
     assert_eq!(publish("alice lib 2").await, 403);
-    h.send("alice", collaborator, json!({"permission": "write"}), 204)
-        .await;
+    grant(AccessLevel::Write).await;
     assert_eq!(publish("alice lib 2").await, 200);
     assert_eq!(publish("alice another 1").await, 403);
     h.call("alice", "POST /packages/alice/demo/lib/-/unlink", 201)

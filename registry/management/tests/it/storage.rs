@@ -1,5 +1,7 @@
 //! Storage statistics and garbage collection.
 
+use std::time::Duration;
+
 use domain::Viewer;
 use registry_core::Visibility;
 use registry_upstream::{Definition, Fetch, RemoteSettings, Settings};
@@ -74,6 +76,9 @@ async fn the_cache_of_a_remote_is_counted_by_its_type() {
 #[tokio::test]
 async fn collecting_runs_the_jobs_before_their_time_and_a_dry_run_does_not() {
     let h = Harness::start().await;
+    // The jobs run on the minute, so every period below ends between two of their runs.
+    let second = Duration::from_secs(1);
+    h.pass(30 * second).await;
     h.publish("alice lib 1", json!({})).await;
     h.publish("alice lib 2", json!({"files": {"other": "abc"}}))
         .await;
@@ -86,8 +91,6 @@ async fn collecting_runs_the_jobs_before_their_time_and_a_dry_run_does_not() {
     };
     assert_eq!(dry_run().await["due"]["versions"], 0);
 
-    // The window ends a second after the scheduled jobs have run.
-    let second = std::time::Duration::from_secs(1);
     h.pass(7 * DAY - second).await;
     h.pass(second).await;
     let counted = dry_run().await;
