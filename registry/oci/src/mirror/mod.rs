@@ -288,8 +288,8 @@ impl Pull<'_> {
             .read(&self.caller.viewer, guarded)
             .await
         {
-            Err(RegistryError::PackageNotFound) => return Ok(None),
-            head => head?,
+            Ok(head) => head,
+            Err(error) => return Err(refusal(&self.caller, error)),
         };
         let local = ImageName {
             owner: head.owner.to_ascii_lowercase(),
