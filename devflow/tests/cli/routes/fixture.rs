@@ -58,6 +58,9 @@ impl Fixture {
         fixture
             .ids
             .push(("/registry/packages/", packages[0]["id"].take()));
+        let registry = json!({ "name": SECRET, "type": "npm", "kind": "virtual" });
+        let line = format!("POST /registry/registries/{SECRET}");
+        fixture.call(&owner, &line, registry).await;
         fixture
     }
 
@@ -197,6 +200,7 @@ impl Fixture {
             "head" | "label" => SECRET.to_owned(),
             "type" => "container".to_owned(),
             "name" if path.contains("/packages/") => format!("{SECRET}-image"),
+            "name" if path.starts_with("/registry/registries/") => SECRET.to_owned(),
             "version" if follows("/history/") => "0".to_owned(),
             "version" | "tag" => "v1".to_owned(),
             "filepath" | "path" => "README.md".to_owned(),

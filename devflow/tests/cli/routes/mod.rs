@@ -185,6 +185,7 @@ async fn every_route_checks_its_permission_and_its_token_scope() {
         "/registry/search",
         "/registry/packages/{type}/{namespace}/{name}",
         "/registry/packages/{id}/versions/{version}",
+        "/registry/registries/{owner}/{name}",
     ] {
         let start = format!("get {path} as");
         assert!(served.iter().any(|line| line.starts_with(&start)), "{path}");

@@ -5,7 +5,7 @@ mod download;
 mod lists;
 mod package;
 mod readme;
-mod setup;
+pub(crate) mod setup;
 mod tabs;
 
 use std::sync::Arc;

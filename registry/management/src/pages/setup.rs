@@ -81,7 +81,7 @@ pub(super) fn step(instruction: &Instruction) -> Markup {
 }
 
 /// Renders all steps below their headings, and how to get the token that they use.
-pub(super) fn steps(instructions: &[Instruction]) -> Markup {
+pub(crate) fn steps(instructions: &[Instruction]) -> Markup {
     html! {
         div.package-steps {
             @for group in instructions.chunk_by(|a, b| a.title == b.title) {

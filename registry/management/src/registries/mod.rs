@@ -1,5 +1,49 @@
 //! The REST routes and pages of remote and virtual registries.
 
+mod api;
+mod change;
+mod form;
+mod model;
+mod pages;
+mod types;
+
+use std::sync::Arc;
+
+use axum::{Extension, Router};
+use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
+use platform_db::Schema;
+use registry_protocol::PackageServer;
+use utoipa_axum::router::OpenApiRouter;
+
 /// The REST routes and pages of remote and virtual registries.
 #[derive(Debug)]
-pub struct RegistriesModule;
+pub struct RegistriesModule(Arc<PackageServer>);
+
+impl RegistriesModule {
+    /// Creates the module. It needs the registry's and the upstreams' modules.
+    pub fn new(server: &Arc<PackageServer>) -> Self {
+        Self(Arc::clone(server))
+    }
+}
+
+impl Module for RegistriesModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(registry_core::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes()
+            .layer(Extension(Arc::clone(&self.0)))
+            .layer(Extension(Arc::clone(&self.0.registry)))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(Arc::clone(&self.0)))
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let tab = NavigationEntry::new(NavigationArea::Owner, "Registries", "/-/registries");
+        vec![tab.icon(icons::LuLayers).order(21)]
+    }
+}
