@@ -241,6 +241,7 @@ const FEATURES: &[(&str, &[&str])] = &[
             "frontend-code",
             "frontend-releases",
             "frontend-wiki",
+            "registry-core",
             "review-merge",
             "review-pulls",
             "review-reviews",

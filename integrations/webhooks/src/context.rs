@@ -72,10 +72,10 @@ impl FromRequestParts<Arc<AppState>> for Context {
             return Err(ApiError::forbidden(Reason::PublicOnly));
         }
         let ids: Ids = path_parameters(parts).await?;
-        // The scopes for an account's settings alone must not reveal what is in its repositories.
+        // The scopes for an account's settings alone must not reveal its repositories or packages.
         let is_change = matches!(parts.method, Method::POST | Method::PATCH);
         if kind != Some(ScopeKind::Repository) && (is_change || ids.delivery_id.is_some()) {
-            for category in [Category::Repository, Category::Issue] {
+            for category in [Category::Repository, Category::Issue, Category::Package] {
                 signed_in(&viewer, Level::Read, category)?;
             }
         }

@@ -11,7 +11,7 @@ pub(crate) const EVERYTHING: &str = "*";
 
 /// The events that a hook can choose, with their labels and descriptions.
 #[rustfmt::skip]
-pub(crate) const CHOICES: [(&str, &str, &str); 25] = [
+pub(crate) const CHOICES: [(&str, &str, &str); 26] = [
     (EVERYTHING, "Everything", "All events, also future kinds"),
     ("push", "Pushes", "To a branch or tag"),
     ("create", "Branch or tag created", ""),
@@ -19,6 +19,7 @@ pub(crate) const CHOICES: [(&str, &str, &str); 25] = [
     ("fork", "Forks", ""),
     ("repository", "Repositories", "Created or deleted"),
     ("release", "Releases", "Published, updated or deleted"),
+    ("package", "Packages", "A version published or deleted"),
     ("wiki", "Wiki pages", "Created, edited or deleted"),
     ("status", "Commit statuses", ""),
     ("issues_only", "Issues", "Opened, edited, closed or reopened"),

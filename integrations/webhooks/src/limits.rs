@@ -58,3 +58,6 @@ pub(crate) const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The most deliveries that one statement deletes.
 pub(crate) const DELETED_DELIVERIES: u64 = 200;
+
+/// The most versions that are reported when a whole package is deleted or restored.
+pub(crate) const PACKAGE_VERSIONS: u32 = 500;

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use domain::repositories::{RepositoryCreated, RepositoryDeleted, wiki_counterpart};
 use domain::statuses::StatusSet;
 use domain::{AccountId, RepositoryKey};
+use frontend_core::request::BaseUrl;
 use frontend_releases::ReleaseChanged;
 use platform_db::{Statement, sql};
 use platform_jobs::{JobError, Progress, RefsPushed, Registry};
+use registry_core::PackageChanged;
 use review_merge::MergeGroupChanged;
 use tracker_core::IssueChanged;
 
@@ -15,7 +17,9 @@ use crate::WebhooksModule;
 use crate::delivery::Cause;
 use crate::error::HookError;
 use crate::hook::{Hook, ScopeKind};
-use crate::payload::{Context, EventType, Payload, issue_event, ref_events, repository_deleted};
+use crate::payload::{
+    Context, EventType, PackageEvent, Payload, issue_event, ref_events, repository_deleted,
+};
 
 type JobResult = Result<Progress, JobError>;
 
@@ -27,6 +31,7 @@ pub(crate) fn register(webhooks: &WebhooksModule, registry: &mut Registry) {
     registry.subscribe(NAME, webhooks.clone(), on_creation);
     registry.subscribe(NAME, webhooks.clone(), on_deletion);
     registry.subscribe(NAME, webhooks.clone(), on_release);
+    registry.subscribe(NAME, webhooks.clone(), on_package);
     registry.subscribe(NAME, webhooks.clone(), on_status);
     registry.subscribe(NAME, webhooks.clone(), on_issue);
     registry.subscribe(NAME, webhooks.clone(), on_merge_group);
@@ -55,20 +60,24 @@ impl WebhooksModule {
         self.group(hooks, repository, actor).await
     }
 
-    async fn group(
-        &self,
-        hooks: Vec<Hook>,
-        repository: RepositoryKey,
-        actor: Option<AccountId>,
-    ) -> Result<Vec<Audience>, HookError> {
+    fn by_base_url(&self, hooks: Vec<Hook>) -> Vec<(BaseUrl, Vec<Hook>)> {
         let mut groups = BTreeMap::new();
         for hook in hooks {
             let base = self.base_url(&hook);
             let group = groups.entry(base.as_str().to_owned());
             group.or_insert((base, Vec::new())).1.push(hook);
         }
+        groups.into_values().collect()
+    }
+
+    async fn group(
+        &self,
+        hooks: Vec<Hook>,
+        repository: RepositoryKey,
+        actor: Option<AccountId>,
+    ) -> Result<Vec<Audience>, HookError> {
         let mut audiences = Vec::new();
-        for (base, hooks) in groups.into_values() {
+        for (base, hooks) in self.by_base_url(hooks) {
             if let Some(repository) = self.state.forge.repositories.by_key(repository).await? {
                 let context = Context::new(&self.state, repository, actor, &base).await?;
                 audiences.push(Audience { context, hooks });
@@ -205,6 +214,26 @@ async fn on_release(webhooks: WebhooksModule, event: ReleaseChanged) -> JobResul
         webhooks
             .publish(&it.hooks, &payload, &event.occurrence())
             .await?;
+    }
+    Ok(Progress::Done)
+}
+
+async fn on_package(webhooks: WebhooksModule, change: PackageChanged) -> JobResult {
+    let Some(event) = PackageEvent::load(&webhooks.db, &change).await? else {
+        return Ok(Progress::Done);
+    };
+    let repository = event.package.granting_repository.map_or(0, |key| key.0);
+    let row = "SELECT CAST($1 AS BIGINT) AS id, CAST($2 AS BIGINT) AS owner_id";
+    let mut hooks = webhooks
+        .active_hooks(sql!(row, repository, event.owner))
+        .await?;
+    hooks.retain(|hook| hook.wants(EventType::Package));
+    for (base, hooks) in webhooks.by_base_url(hooks) {
+        let versions = event.versions(&webhooks.db).await?;
+        for (version, payload) in event.payloads(&webhooks.state, &versions, &base).await? {
+            let occurrence = format!("{} {version}", change.id);
+            webhooks.publish(&hooks, &payload, &occurrence).await?;
+        }
     }
     Ok(Progress::Done)
 }

@@ -51,6 +51,12 @@ fn describe(event: EventType, body: &Value) -> (String, String) {
             let release = link(&release["html_url"], text(&release["tag_name"]));
             format!("{action} the release {release}")
         }
+        EventType::Package => {
+            let package = &body["package"];
+            let name = format!("{} {}", text(&package["name"]), text(&package["version"]));
+            let verb = action.replace("created", "published");
+            format!("{verb} the package {}", link(&package["html_url"], &name))
+        }
         EventType::Status => {
             let check = link(&body["target_url"], text(&body["context"]));
             let commit = link(&body["commit"]["url"], short(&body["sha"]));

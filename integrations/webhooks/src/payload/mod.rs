@@ -2,6 +2,7 @@
 
 mod git;
 mod issue;
+mod package;
 mod repository;
 
 use std::sync::Arc;
@@ -20,6 +21,7 @@ use serde_json::{Map, Value, json};
 pub use crate::error::HookError;
 pub use git::ref_events;
 pub use issue::issue_event;
+pub use package::PackageEvent;
 pub use repository::repository_deleted;
 
 text_enum! {
@@ -33,6 +35,7 @@ text_enum! {
         Fork = "fork",
         Repository = "repository",
         Release = "release",
+        Package = "package",
         Wiki = "wiki",
         Status = "status",
         Issues = "issues",

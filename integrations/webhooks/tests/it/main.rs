@@ -5,6 +5,7 @@
 mod delivery;
 mod events;
 mod manage;
+mod packages;
 mod sink;
 
 use std::ops::Deref;
@@ -20,6 +21,9 @@ use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::pulls::Project;
 use platform_testkit::{TestForge, api, manual_clock};
+use registry_core::{Registry, RegistryModule};
+use registry_oci::OciModule;
+use registry_upstream::{UpstreamModule, Upstreams};
 use review_protection::Protection;
 use review_pulls::Pulls;
 use review_reviews::Reviews;
@@ -60,7 +64,15 @@ fn webhooks(state: &Arc<AppState>, allow: &str) -> (WebhooksModule, Reviews) {
 
 fn modules(state: &Arc<AppState>, allow: &str) -> Vec<Box<dyn Module>> {
     let (webhooks, reviews) = webhooks(state, allow);
+    let registry = Registry::new(state, registry_core::Config::default());
+    let upstreams = Upstreams::new(
+        &registry,
+        HttpClient::new(&OutboundConfig::default()).unwrap(),
+    );
     vec![
+        Box::new(RegistryModule::new(&registry)),
+        Box::new(UpstreamModule::new(&upstreams)),
+        Box::new(OciModule::new(state, &upstreams)),
         Box::new(OrgsModule::new(state)),
         Box::new(ReleasesModule::new(state)),
         Box::new(WikiModule::new(state)),

@@ -93,9 +93,14 @@ async fn an_accounts_hooks_need_a_token_that_reads_its_repositories() {
         .await
         .unwrap()
         .unwrap();
-    let scopes = ["write:user", "read:repository", "read:issue"];
+    let scopes = [
+        "write:user",
+        "read:repository",
+        "read:issue",
+        "read:package",
+    ];
     let body = json!({ "type": "gitea", "config": { "url": world.sink.url } });
-    for count in 1..=3 {
+    for count in 1..=4 {
         let token = world.forge.token(&alice, &scopes[..count]).await;
         for line in [
             "POST /user/hooks".to_owned(),
@@ -106,7 +111,7 @@ async fn an_accounts_hooks_need_a_token_that_reads_its_repositories() {
             let request = request("", &line).token(&token).json(&body);
             let status = world.forge.send(request).await.status;
             assert!(
-                if count == 3 {
+                if count == 4 {
                     status < 300
                 } else {
                     status == 403
@@ -125,7 +130,10 @@ async fn bad_input_is_refused_by_name() {
     let other_host = world.sink.url.replace("127.0.0.1", "localhost");
     for (body, name) in [
         (json!({ "type": "slack" }), "type"),
-        (json!({ "events": ["push", "package"] }), "package"),
+        (
+            json!({ "events": ["push", "workflow_run"] }),
+            "workflow_run",
+        ),
         (json!({ "branch_filter": "{main" }), "branch_filter"),
         (
             json!({ "branch_filter": "{a,b".repeat(90) + &"}".repeat(90) }),
