@@ -227,6 +227,24 @@ impl Registry {
         Ok(self.db.fetch_optional::<i64>(query).await?.is_some())
     }
 
+    /// Finds a package that the viewer sees and that has a file of this name in a live version.
+    pub async fn find_by_file(
+        &self,
+        viewer: &Viewer,
+        scope: (&Owners, &str),
+        file_name: &str,
+    ) -> Result<Option<PackageHead>, RegistryError> {
+        let query = select_visible(&head_columns(), viewer, scope)?
+            .push(sql!(
+                "AND EXISTS (SELECT 1 FROM registry_versions v JOIN registry_files f ON f.version_id = v.id \
+                 WHERE v.package_id = p.id AND v.deletion IS NULL AND f.name = $1) \
+                 ORDER BY p.created, p.id LIMIT 1",
+                search_text(file_name)
+            ))
+            .build();
+        Ok(self.db.fetch_optional(query).await?)
+    }
+
     /// Finds the packages with a live version whose name or description has every word of `text`.
     /// An exact name comes first, then the most downloaded.
     pub async fn search_heads(

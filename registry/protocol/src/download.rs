@@ -128,35 +128,86 @@ impl Context {
         })
     }
 
-    /// Responds with the upstream's file at the request's path, for a type whose indexes do not
-    /// list files. The path must belong to the package `name`, whose rules apply. The minimum age
-    /// goes by the file's `Last-Modified`.
-    pub async fn upstream_file(&self, name: &str, freshness: Freshness) -> Result<Response> {
+    /// Caches and returns an upstream's file in the directory of the request's path, for a type whose
+    /// indexes do not list files. The path must belong to the package `name`, whose rules apply. The
+    /// minimum age goes by `Last-Modified`. An immutable file must match a `.sha1` file beside it.
+    pub async fn upstream_file(
+        &self,
+        name: &str,
+        file_name: &str,
+        freshness: Freshness,
+    ) -> Result<(Package, ReleaseFile)> {
         let missing = || Error::not_found("file not found");
         let Lookup::Upstream(name) = self.look_up(name).await? else {
             return Err(missing());
         };
-        let fetch = Fetch {
-            freshness,
-            ..Fetch::index(self.upstream_path()?)
-        };
+        let path = self.upstream_sibling(file_name)?;
         for remote in &self.source.remotes {
+            let mut fetch = Fetch { freshness, ..Fetch::index(&path) };
+            if freshness == Freshness::Immutable {
+                fetch.expected.sha1 = self.announced_sha1(remote, &fetch).await?;
+            }
             let Some(found) = self.fetch(remote, &fetch).await? else {
                 continue;
             };
-            if self
-                .source
-                .policy
-                .cutoff_of(&name, self.now())
-                .is_some_and(|cutoff| found.existed() > cutoff)
-            {
+            let cutoff = self.source.policy.cutoff_of(&name, self.now());
+            if cutoff.is_some_and(|cutoff| found.existed() > cutoff) {
                 return Err(self.too_new("this file"));
             }
-            return self
-                .send_blob(&found.blob, freshness == Freshness::Immutable)
-                .await;
+            let package = Package {
+                index: Default::default(),
+                fingerprint: Default::default(),
+                origin: Origin::Remote(remote.clone().into()),
+            };
+            let file = ReleaseFile {
+                name: file_name.to_owned(),
+                size: found.blob.size,
+                checksums: found.checksums,
+                source: FileSource::Upstream(path),
+                ..ReleaseFile::default()
+            };
+            return Ok((package, file));
         }
         Err(missing())
+    }
+
+    /// Like [`upstream_file`](Self::upstream_file) for an index, which has no minimum age. Returns
+    /// the content from every remote that has it.
+    pub async fn upstream_indexes(&self, name: &str, file_name: &str, limit: u64) -> Result<Vec<Bytes>> {
+        let (blobs, mut contents) = (&self.registry().state.forge.blobs, Vec::new());
+        if let Lookup::Upstream(_) = self.look_up(name).await? {
+            let fetch = Fetch::index(self.upstream_sibling(file_name)?);
+            for remote in &self.source.remotes {
+                if let Some(found) = self.fetch(remote, &fetch).await? {
+                    contents.push(blobs.read_to_bytes(&found.blob, limit).await?);
+                }
+            }
+        }
+        Ok(contents)
+    }
+
+    /// Returns the hash in the `.sha1` file beside an upstream's file, or `""` if there is none.
+    async fn announced_sha1(&self, remote: &Remote, file: &Fetch) -> Result<String> {
+        let fetch = Fetch::file(format!("{}.sha1", file.location), Checksums::default());
+        let found = match self.fetch(remote, &fetch).await {
+            // The absence of a checksum is not cached, and a cached file needs none.
+            Err(_) if self.server.upstreams.is_cached(remote, file).await? => None,
+            found => found?,
+        };
+        let Some(found) = found.filter(|it| it.blob.size <= SMALL_DOWNLOAD_BYTES) else {
+            return Ok(String::new());
+        };
+        let blobs = &self.registry().state.forge.blobs;
+        let content = blobs.read_to_bytes(&found.blob, SMALL_DOWNLOAD_BYTES).await?;
+        let text = String::from_utf8_lossy(&content);
+        let is_hash = |word: &&str| word.len() == 40 && word.bytes().all(|it| it.is_ascii_hexdigit());
+        Ok(text.split_whitespace().find(is_hash).unwrap_or_default().to_owned())
+    }
+
+    fn upstream_sibling(&self, file_name: &str) -> Result<String> {
+        let mut path = self.upstream_path()?;
+        path.truncate(path.rfind('/').map_or(0, |slash| slash + 1));
+        Ok(path + &crate::encode_segment(file_name))
     }
 
     /// Returns the request's path for an upstream. It cannot leave the upstream's address.

@@ -26,6 +26,9 @@ pub(crate) const BLOCK_BYTES: usize = 1 << 20;
 /// The most results of one search.
 pub(crate) const MAX_SEARCH_RESULTS: u32 = 250;
 
+/// The most matches of a search that a type filters and pages itself.
+pub(crate) const MAX_FILTERED_RESULTS: u64 = 5000;
+
 /// The packages whose indexes are read together.
 pub(crate) const INDEX_PACKAGES: usize = 500;
 

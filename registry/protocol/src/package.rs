@@ -8,7 +8,7 @@ use registry_core::{NameMatches, PackageHead, Visibility};
 use registry_upstream::Remote;
 use runtime::Timestamp;
 
-use crate::limits::{INDEX_PACKAGES, MAX_SEARCH_RESULTS};
+use crate::limits::{INDEX_PACKAGES, MAX_FILTERED_RESULTS, MAX_SEARCH_RESULTS};
 use crate::server::{Fingerprint, Weighed};
 use crate::upstream::Subject;
 use crate::{Context, Error, FileSource, Format, PackageIndex, PackageServer, Release, Result};
@@ -214,6 +214,27 @@ impl Context {
             total: page.total,
             packages,
         })
+    }
+
+    /// Returns the first 5,000 matches of [`search`](Self::search), for a type that filters them.
+    pub async fn search_all(&self, text: &str) -> Result<Vec<Package>> {
+        let mut packages = Vec::new();
+        for offset in (0..MAX_FILTERED_RESULTS).step_by(MAX_SEARCH_RESULTS as usize) {
+            let page = self.search(text, offset, MAX_SEARCH_RESULTS).await?;
+            packages.extend(page.packages);
+            if page.total <= offset + u64::from(MAX_SEARCH_RESULTS) {
+                break;
+            }
+        }
+        Ok(packages)
+    }
+
+    /// Finds a local package by the name of one of its files.
+    pub async fn package_with_file(&self, file_name: &str) -> Result<Option<Package>> {
+        let _permit = self.admit().await?;
+        let scope = (&self.source.owners, self.format.name());
+        let head = self.registry().find_by_file(&self.viewer, scope, file_name).await?;
+        Ok(self.server.load(self.format, Vec::from_iter(head)).await?.pop())
     }
 
     pub(crate) async fn find_local(&self, name: &str) -> Result<NameMatches> {

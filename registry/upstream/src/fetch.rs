@@ -143,6 +143,12 @@ impl Upstreams {
         })
     }
 
+    /// Whether the cache has the content, however old.
+    pub async fn is_cached(&self, remote: &Remote, fetch: &Fetch) -> Result<bool, UpstreamError> {
+        let (_, key) = fetch.locate(remote)?;
+        Ok(self.cached(&remote.scope, &key).await?.is_some())
+    }
+
     fn flights(&self) -> MutexGuard<'_, std::collections::HashMap<String, Flight>> {
         self.flights.lock().unwrap_or_else(PoisonError::into_inner)
     }
