@@ -1,10 +1,20 @@
-//! Maven packages.
+//! Maven repositories, for Maven, Gradle and other JVM build tools. A package is `group:artifact`.
+
+mod instructions;
+mod layout;
+mod metadata;
+mod pom;
+mod read;
+mod version;
+mod write;
 
 use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_protocol::{Context, Format, Instruction, Result, Setup};
+use registry_protocol::{Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+
+use self::layout::{METADATA_FILE, Resource};
 
 #[derive(Debug)]
 pub(crate) struct Maven;
@@ -20,18 +30,49 @@ impl Format for Maven {
     }
 
     fn canonical_name(&self, name: &str) -> Result<String> {
-        Ok(name.to_owned())
+        match name.split_once(':') {
+            Some((group, artifact)) if group.split('.').chain([artifact]).all(layout::is_segment) => Ok(name.to_owned()),
+            _ => Err(Error::invalid(format!("{name:?} is not a valid group:artifact"))),
+        }
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {
-        a.cmp(b)
+        version::compare(a, b)
+    }
+
+    fn is_prerelease(&self, version: &str) -> bool {
+        version::is_prerelease(version)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {
-        Err(context.unknown_route())
+        match (context.method(), layout::parse(&context.path())) {
+            ("GET", Ok((Resource::File(path), checksum))) => read::file(context, &path, checksum).await,
+            ("GET", Ok((Resource::Snapshot(path), checksum))) => read::snapshot(context, &path, checksum).await,
+            ("GET", Ok((Resource::Directory(directory), checksum))) => read::directory(context, &directory, checksum).await,
+            ("PUT", Ok((Resource::File(path), None))) => write::file(context, path).await,
+            ("PUT", Ok((Resource::File(path), Some(checksum)))) => write::checksum(context, &path, checksum).await,
+            ("PUT", Ok((Resource::Snapshot(path), _))) => write::metadata(context, Some(path.name()), None).await,
+            ("PUT", Ok((Resource::Directory(directory), _))) => write::metadata(context, directory.artifact, directory.group).await,
+            ("PUT", Err(error)) => Err(error),
+            _ => Err(context.unknown_route()),
+        }
     }
 
-    fn instructions(&self, _: &Setup<'_>) -> Vec<Instruction> {
-        Vec::new()
+    fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
+        instructions::render(setup)
+    }
+
+    fn public_upstream(&self) -> Option<&'static str> {
+        Some("https://repo.maven.apache.org/maven2")
+    }
+
+    async fn fetch_package(&self, upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
+        let (group, artifact) = name.split_once(':').unwrap_or_default();
+        let path = format!("{}/{artifact}/{METADATA_FILE}", group.replace('.', "/"));
+        let Some(bytes) = upstream.get(Fetch::index(path)).await? else {
+            return Ok(None);
+        };
+        let name = name.to_owned();
+        upstream.blocking(move || metadata::parse_versions(name, &bytes).map(Some)).await
     }
 }

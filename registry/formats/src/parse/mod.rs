@@ -4,6 +4,7 @@ mod archive;
 mod compression;
 mod text;
 mod time;
+pub mod tree;
 
 use std::cmp::Ordering;
 
