@@ -62,9 +62,10 @@ fn document(content: &str) -> String {
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<metadata modelVersion=\"1.1.0\">\n{content}</metadata>\n")
 }
 
+/// Formats a time as `20260102030405`.
 fn format_time(time: Option<Timestamp>) -> String {
-    let time = time.and_then(|time| jiff::Timestamp::from_second(time.seconds().try_into().ok()?).ok());
-    time.map(|time| time.strftime("%Y%m%d%H%M%S").to_string()).unwrap_or_default()
+    let text = time.and_then(parse::format_time).unwrap_or_default();
+    text.matches(char::is_numeric).collect()
 }
 
 /// Renders the versions of an artifact and the plugins of the group in the same directory.

@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use registry_protocol::{Checksums, Fetch, FileSource, OrInvalid, PackageIndex, Release, ReleaseFile, Result, Upstream, VersionState};
-use runtime::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::manifest::Manifest;
 use super::names::{self, Version};
-use crate::parse::{self, decompress_to_vec, to_metadata};
+use crate::parse::{self, decompress_to_vec, parse_time, to_metadata};
 
 /// The largest document of an upstream, decompressed.
 const MAX_DOCUMENT_BYTES: u64 = 64 << 20;
@@ -81,11 +80,10 @@ pub(super) async fn fetch_package(upstream: &Upstream, name: &str) -> Result<Opt
 fn release(entry: &Value, id: &str, content: &str) -> Option<Release> {
     let manifest = Manifest::deserialize(entry).ok()?;
     let version = Version::parse(&manifest.version)?.to_string();
-    let time = entry["published"].as_str().and_then(|it| it.parse::<jiff::Timestamp>().ok());
-    // An unlisted version is dated 1900.
-    let published = time.and_then(|it| it.as_millisecond().try_into().ok()).map(Timestamp);
+    let time = entry["published"].as_str().unwrap_or_default();
+    let published = parse_time(time);
     let deprecation = &entry["deprecation"];
-    let (state, reason) = match entry["listed"].as_bool().unwrap_or(time.is_none() || published.is_some()) {
+    let (state, reason) = match entry["listed"].as_bool().unwrap_or(!time.starts_with("1900-")) {
         false => (VersionState::Yanked, ""),
         true if deprecation.is_object() => (VersionState::Deprecated, deprecation["message"].as_str().unwrap_or_default()),
         true => (VersionState::Active, ""),

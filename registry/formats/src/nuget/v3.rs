@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::manifest::{Manifest, download_url};
 use super::names::{self, Version};
 use super::find_release;
+use crate::parse::format_time;
 
 /// The versions of one registration page.
 const PAGE_VERSIONS: usize = 64;
@@ -56,8 +57,7 @@ pub(super) fn registration_url(site: &Site, package: &Package, name: &str) -> St
 
 /// Returns the time of publishing in RFC 3339, or `""`.
 pub(super) fn published(release: &Release) -> String {
-    let time = release.published.and_then(|it| jiff::Timestamp::from_second(it.seconds().try_into().ok()?).ok());
-    time.map(|time| time.to_string()).unwrap_or_default()
+    release.published.and_then(format_time).unwrap_or_default()
 }
 
 /// Returns the size of a version's `.nupkg` and its SHA-512 in Base64, if they are known.
