@@ -143,7 +143,10 @@ impl Context {
         };
         let path = self.upstream_sibling(file_name)?;
         for remote in &self.source.remotes {
-            let mut fetch = Fetch { freshness, ..Fetch::index(&path) };
+            let mut fetch = Fetch {
+                freshness,
+                ..Fetch::index(&path)
+            };
             if freshness == Freshness::Immutable {
                 fetch.expected.sha1 = self.announced_sha1(remote, &fetch).await?;
             }
@@ -173,7 +176,12 @@ impl Context {
 
     /// Like [`upstream_file`](Self::upstream_file) for an index, which has no minimum age. Returns
     /// the content from every remote that has it.
-    pub async fn upstream_indexes(&self, name: &str, file_name: &str, limit: u64) -> Result<Vec<Bytes>> {
+    pub async fn upstream_indexes(
+        &self,
+        name: &str,
+        file_name: &str,
+        limit: u64,
+    ) -> Result<Vec<Bytes>> {
         let (blobs, mut contents) = (&self.registry().state.forge.blobs, Vec::new());
         if let Lookup::Upstream(_) = self.look_up(name).await? {
             let fetch = Fetch::index(self.upstream_sibling(file_name)?);
@@ -198,10 +206,17 @@ impl Context {
             return Ok(String::new());
         };
         let blobs = &self.registry().state.forge.blobs;
-        let content = blobs.read_to_bytes(&found.blob, SMALL_DOWNLOAD_BYTES).await?;
+        let content = blobs
+            .read_to_bytes(&found.blob, SMALL_DOWNLOAD_BYTES)
+            .await?;
         let text = String::from_utf8_lossy(&content);
-        let is_hash = |word: &&str| word.len() == 40 && word.bytes().all(|it| it.is_ascii_hexdigit());
-        Ok(text.split_whitespace().find(is_hash).unwrap_or_default().to_owned())
+        let is_hash =
+            |word: &&str| word.len() == 40 && word.bytes().all(|it| it.is_ascii_hexdigit());
+        Ok(text
+            .split_whitespace()
+            .find(is_hash)
+            .unwrap_or_default()
+            .to_owned())
     }
 
     fn upstream_sibling(&self, file_name: &str) -> Result<String> {

@@ -233,8 +233,15 @@ impl Context {
     pub async fn package_with_file(&self, file_name: &str) -> Result<Option<Package>> {
         let _permit = self.admit().await?;
         let scope = (&self.source.owners, self.format.name());
-        let head = self.registry().find_by_file(&self.viewer, scope, file_name).await?;
-        Ok(self.server.load(self.format, Vec::from_iter(head)).await?.pop())
+        let head = self
+            .registry()
+            .find_by_file(&self.viewer, scope, file_name)
+            .await?;
+        Ok(self
+            .server
+            .load(self.format, Vec::from_iter(head))
+            .await?
+            .pop())
     }
 
     pub(crate) async fn find_local(&self, name: &str) -> Result<NameMatches> {

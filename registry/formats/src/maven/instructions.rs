@@ -7,10 +7,17 @@ use crate::parse::escape_xml;
 
 pub(super) fn render(setup: &Setup<'_>) -> Vec<Instruction> {
     let Setup { url, label, .. } = *setup;
-    let package = setup.package.filter(|(_, release)| is_segment(&release.version));
-    let (name, version) = package.map_or(("GROUP:ARTIFACT", "VERSION"), |(name, it)| (name, &it.version));
+    let package = setup
+        .package
+        .filter(|(_, release)| is_segment(&release.version));
+    let (name, version) = package.map_or(("GROUP:ARTIFACT", "VERSION"), |(name, it)| {
+        (name, &it.version)
+    });
     let (group, artifact) = name.split_once(':').unwrap_or_default();
-    let repository = format!("  <repository>\n    <id>{label}</id>\n    <url>{}</url>\n  </repository>", escape_xml(url));
+    let repository = format!(
+        "  <repository>\n    <id>{label}</id>\n    <url>{}</url>\n  </repository>",
+        escape_xml(url)
+    );
     let server = format!(
         "<servers>\n  <server>\n    <id>{label}</id>\n    <username>token</username>\n    \
          <password>${{env.DEVFLOW_TOKEN}}</password>\n  </server>\n</servers>"
@@ -25,11 +32,17 @@ pub(super) fn render(setup: &Setup<'_>) -> Vec<Instruction> {
             lines.push("allowInsecureProtocol = true".to_owned());
         }
         if has_credentials {
-            lines.push("credentials { username = \"token\"; password = System.getenv(\"DEVFLOW_TOKEN\") }".to_owned());
+            lines.push(
+                "credentials { username = \"token\"; password = System.getenv(\"DEVFLOW_TOKEN\") }"
+                    .to_owned(),
+            );
         }
         format!("maven {{\n    {}\n}}", lines.join("\n    "))
     };
-    let install = format!("repositories.{}\ndependencies {{\n    implementation \"{name}:{version}\"\n}}", maven(setup.is_private));
+    let install = format!(
+        "repositories.{}\ndependencies {{\n    implementation \"{name}:{version}\"\n}}",
+        maven(setup.is_private)
+    );
     let publish = format!(
         "apply plugin: \"maven-publish\"\npublishing.publications {{\n    library(MavenPublication) {{ from components.java }}\n}}\n\
          publishing.repositories.{}",
@@ -37,8 +50,16 @@ pub(super) fn render(setup: &Setup<'_>) -> Vec<Instruction> {
     );
     vec![
         Instruction::file("Set up", "~/.m2/settings.xml", server),
-        Instruction::file("Install", "pom.xml", format!("<repositories>\n{repository}\n</repositories>\n{dependency}")),
-        Instruction::file("Set up publishing", "pom.xml", format!("<distributionManagement>\n{repository}\n</distributionManagement>")),
+        Instruction::file(
+            "Install",
+            "pom.xml",
+            format!("<repositories>\n{repository}\n</repositories>\n{dependency}"),
+        ),
+        Instruction::file(
+            "Set up publishing",
+            "pom.xml",
+            format!("<distributionManagement>\n{repository}\n</distributionManagement>"),
+        ),
         Instruction::commands("Publish", "mvn deploy".to_owned()),
         Instruction::file("Install with Gradle", "build.gradle", install),
         Instruction::file("Set up publishing with Gradle", "build.gradle", publish),

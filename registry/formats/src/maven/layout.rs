@@ -17,10 +17,26 @@ pub(super) struct Algorithm {
 }
 
 pub(super) const ALGORITHMS: [Algorithm; 4] = [
-    Algorithm { extension: ".md5", header: "x-checksum-md5", field: |it| &mut it.md5 },
-    Algorithm { extension: ".sha1", header: "x-checksum-sha1", field: |it| &mut it.sha1 },
-    Algorithm { extension: ".sha256", header: "x-checksum-sha256", field: |it| &mut it.sha256 },
-    Algorithm { extension: ".sha512", header: "x-checksum-sha512", field: |it| &mut it.sha512 },
+    Algorithm {
+        extension: ".md5",
+        header: "x-checksum-md5",
+        field: |it| &mut it.md5,
+    },
+    Algorithm {
+        extension: ".sha1",
+        header: "x-checksum-sha1",
+        field: |it| &mut it.sha1,
+    },
+    Algorithm {
+        extension: ".sha256",
+        header: "x-checksum-sha256",
+        field: |it| &mut it.sha256,
+    },
+    Algorithm {
+        extension: ".sha512",
+        header: "x-checksum-sha512",
+        field: |it| &mut it.sha512,
+    },
 ];
 
 impl Algorithm {
@@ -70,7 +86,8 @@ pub(super) fn is_segment(text: &str) -> bool {
 }
 
 fn group_of(segments: &[&str]) -> Option<String> {
-    (!segments.is_empty() && !segments.iter().any(|it| it.contains('.'))).then(|| segments.join("."))
+    (!segments.is_empty() && !segments.iter().any(|it| it.contains('.')))
+        .then(|| segments.join("."))
 }
 
 /// Parses a path. The algorithm is that of a checksum file.
@@ -80,9 +97,15 @@ pub(super) fn parse(path: &[&str]) -> Result<(Resource, Option<Algorithm>)> {
             "{segment:?} is not valid in a Maven path: use letters, digits, '-', '_', '.', '+' and '~'"
         )));
     }
-    let malformed = || Error::invalid("the path must be group/artifact/version/artifact-version.extension, with '/' for each '.' of the group");
+    let malformed = || {
+        Error::invalid(
+            "the path must be group/artifact/version/artifact-version.extension, with '/' for each '.' of the group",
+        )
+    };
     let (last, directories) = path.split_last().ok_or_else(malformed)?;
-    let checksum = ALGORITHMS.into_iter().find(|it| last.ends_with(it.extension));
+    let checksum = ALGORITHMS
+        .into_iter()
+        .find(|it| last.ends_with(it.extension));
     let file = &last[..last.len() - checksum.map_or(0, |it| it.extension.len())];
     let file_path = match directories {
         [group @ .., artifact, version] => group_of(group).map(|group| FilePath {
@@ -94,13 +117,19 @@ pub(super) fn parse(path: &[&str]) -> Result<(Resource, Option<Algorithm>)> {
         _ => None,
     };
     let resource = match (file_path, directories) {
-        (Some(path), _) if file == METADATA_FILE && is_snapshot(&path.version) => Resource::Snapshot(path),
+        (Some(path), _) if file == METADATA_FILE && is_snapshot(&path.version) => {
+            Resource::Snapshot(path)
+        }
         (_, [parents @ .., artifact]) if file == METADATA_FILE => Resource::Directory(Directory {
             artifact: group_of(parents).map(|group| format!("{group}:{artifact}")),
             group: group_of(directories),
         }),
         // Only the version is required, since sbt's plugins omit a suffix of the artifact.
-        (Some(path), _) if file.contains(&format!("-{}", path.version.trim_end_matches("SNAPSHOT"))) => Resource::File(path),
+        (Some(path), _)
+            if file.contains(&format!("-{}", path.version.trim_end_matches("SNAPSHOT"))) =>
+        {
+            Resource::File(path)
+        }
         _ => return Err(malformed()),
     };
     Ok((resource, checksum))
@@ -109,7 +138,13 @@ pub(super) fn parse(path: &[&str]) -> Result<(Resource, Option<Algorithm>)> {
 /// Splits `20260102.030405-7` off the start of a text.
 fn split_build(text: &str) -> Option<((u32, &str), &str)> {
     let (time, rest) = text.split_once('-')?;
-    let is_expected = |(at, c): (usize, char)| if at == 8 { c == '.' } else { c.is_ascii_digit() };
+    let is_expected = |(at, c): (usize, char)| {
+        if at == 8 {
+            c == '.'
+        } else {
+            c.is_ascii_digit()
+        }
+    };
     let (number, rest) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
     let is_time = time.len() == 15 && time.char_indices().all(is_expected);
     is_time.then_some(((number.parse().ok()?, time), rest))
@@ -135,7 +170,11 @@ impl FilePath {
         Some(FileName {
             build,
             version: &versioned[..versioned.len() - rest.len()],
-            classifier: if classifier.is_empty() { "" } else { classifier.strip_prefix('-')? },
+            classifier: if classifier.is_empty() {
+                ""
+            } else {
+                classifier.strip_prefix('-')?
+            },
             extension,
         })
     }
@@ -147,6 +186,8 @@ impl FilePath {
 
     /// Returns the file's extension if it has no classifier.
     pub(super) fn main_extension(&self) -> Option<&str> {
-        self.split(&self.file).filter(|name| name.classifier.is_empty()).map(|name| name.extension)
+        self.split(&self.file)
+            .filter(|name| name.classifier.is_empty())
+            .map(|name| name.extension)
     }
 }

@@ -12,7 +12,9 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_protocol::{Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+use registry_protocol::{
+    Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+};
 
 use self::layout::{METADATA_FILE, Resource};
 
@@ -31,8 +33,14 @@ impl Format for Maven {
 
     fn canonical_name(&self, name: &str) -> Result<String> {
         match name.split_once(':') {
-            Some((group, artifact)) if group.split('.').chain([artifact]).all(layout::is_segment) => Ok(name.to_owned()),
-            _ => Err(Error::invalid(format!("{name:?} is not a valid group:artifact"))),
+            Some((group, artifact))
+                if group.split('.').chain([artifact]).all(layout::is_segment) =>
+            {
+                Ok(name.to_owned())
+            }
+            _ => Err(Error::invalid(format!(
+                "{name:?} is not a valid group:artifact"
+            ))),
         }
     }
 
@@ -46,13 +54,25 @@ impl Format for Maven {
 
     async fn handle(&self, context: &Context) -> Result<Response> {
         match (context.method(), layout::parse(&context.path())) {
-            ("GET", Ok((Resource::File(path), checksum))) => read::file(context, &path, checksum).await,
-            ("GET", Ok((Resource::Snapshot(path), checksum))) => read::snapshot(context, &path, checksum).await,
-            ("GET", Ok((Resource::Directory(directory), checksum))) => read::directory(context, &directory, checksum).await,
+            ("GET", Ok((Resource::File(path), checksum))) => {
+                read::file(context, &path, checksum).await
+            }
+            ("GET", Ok((Resource::Snapshot(path), checksum))) => {
+                read::snapshot(context, &path, checksum).await
+            }
+            ("GET", Ok((Resource::Directory(directory), checksum))) => {
+                read::directory(context, &directory, checksum).await
+            }
             ("PUT", Ok((Resource::File(path), None))) => write::file(context, path).await,
-            ("PUT", Ok((Resource::File(path), Some(checksum)))) => write::checksum(context, &path, checksum).await,
-            ("PUT", Ok((Resource::Snapshot(path), _))) => write::metadata(context, Some(path.name()), None).await,
-            ("PUT", Ok((Resource::Directory(directory), _))) => write::metadata(context, directory.artifact, directory.group).await,
+            ("PUT", Ok((Resource::File(path), Some(checksum)))) => {
+                write::checksum(context, &path, checksum).await
+            }
+            ("PUT", Ok((Resource::Snapshot(path), _))) => {
+                write::metadata(context, Some(path.name()), None).await
+            }
+            ("PUT", Ok((Resource::Directory(directory), _))) => {
+                write::metadata(context, directory.artifact, directory.group).await
+            }
             ("PUT", Err(error)) => Err(error),
             _ => Err(context.unknown_route()),
         }
@@ -73,6 +93,8 @@ impl Format for Maven {
             return Ok(None);
         };
         let name = name.to_owned();
-        upstream.blocking(move || metadata::parse_versions(name, &bytes).map(Some)).await
+        upstream
+            .blocking(move || metadata::parse_versions(name, &bytes).map(Some))
+            .await
     }
 }

@@ -14,7 +14,11 @@ enum Item {
     ServicePack,
     Word(String),
     /// A number after `.` is above any after `-`. Zero has no digits.
-    Number { follows_dot: bool, length: usize, digits: String },
+    Number {
+        follows_dot: bool,
+        length: usize,
+        digits: String,
+    },
 }
 
 fn items(version: &str) -> Vec<Item> {
@@ -37,7 +41,11 @@ fn items(version: &str) -> Vec<Item> {
         items.extend(match token {
             _ if is_number => {
                 let digits = token.trim_start_matches('0').to_owned();
-                Some(Item::Number { follows_dot, length: digits.len(), digits })
+                Some(Item::Number {
+                    follows_dot,
+                    length: digits.len(),
+                    digits,
+                })
             }
             "ga" | "final" | "release" => None,
             "sp" => Some(Item::ServicePack),
@@ -45,7 +53,12 @@ fn items(version: &str) -> Vec<Item> {
             "b" if has_number => Some(Item::Preview(1)),
             "m" if has_number => Some(Item::Preview(2)),
             "cr" => Some(Item::Preview(3)),
-            word => Some(PREVIEWS.iter().position(|it| *it == word).map_or_else(|| Item::Word(word.to_owned()), Item::Preview)),
+            word => Some(
+                PREVIEWS
+                    .iter()
+                    .position(|it| *it == word)
+                    .map_or_else(|| Item::Word(word.to_owned()), Item::Preview),
+            ),
         });
         follows_dot = after.starts_with('.');
         rest = after.strip_prefix(is_separator).unwrap_or(after);
@@ -61,7 +74,9 @@ pub(super) fn compare(a: &str, b: &str) -> Ordering {
 }
 
 pub(super) fn is_prerelease(version: &str) -> bool {
-    items(version).iter().any(|item| matches!(item, Item::Preview(_)))
+    items(version)
+        .iter()
+        .any(|item| matches!(item, Item::Preview(_)))
 }
 
 /// Whether a version can be deployed more than once.

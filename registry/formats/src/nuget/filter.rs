@@ -51,23 +51,38 @@ struct Parser<'a> {
 /// Compiles a filter, or fails with a 400 error.
 pub(super) fn parse(filter: &str) -> Result<Condition> {
     if filter.len() > MAX_FILTER_BYTES {
-        return Err(Error::invalid(format!("$filter is longer than {MAX_FILTER_BYTES} bytes")));
+        return Err(Error::invalid(format!(
+            "$filter is longer than {MAX_FILTER_BYTES} bytes"
+        )));
     }
-    let mut parser = Parser { rest: filter, depth: 0 };
+    let mut parser = Parser {
+        rest: filter,
+        depth: 0,
+    };
     let condition = parser.list("or").and_then(Expression::condition);
-    condition.filter(|_| parser.rest.trim().is_empty()).ok_or_else(|| {
-        let read = &filter[..filter.len() - parser.rest.len()];
-        let end = &read[read.ceil_char_boundary(read.len().saturating_sub(40))..];
-        Error::invalid(format!("this $filter is not supported; it was understood up to {end:?}"))
-    })
+    condition
+        .filter(|_| parser.rest.trim().is_empty())
+        .ok_or_else(|| {
+            let read = &filter[..filter.len() - parser.rest.len()];
+            let end = &read[read.ceil_char_boundary(read.len().saturating_sub(40))..];
+            Error::invalid(format!(
+                "this $filter is not supported; it was understood up to {end:?}"
+            ))
+        })
 }
 
 impl<'a> Parser<'a> {
     /// Splits off a word or a single other character.
     fn peek(&self) -> (&'a str, &'a str) {
         let rest = self.rest.trim_start();
-        let end = rest.find(|c: char| !c.is_ascii_alphanumeric()).unwrap_or(rest.len());
-        rest.split_at(if end == 0 { rest.chars().next().map_or(0, char::len_utf8) } else { end })
+        let end = rest
+            .find(|c: char| !c.is_ascii_alphanumeric())
+            .unwrap_or(rest.len());
+        rest.split_at(if end == 0 {
+            rest.chars().next().map_or(0, char::len_utf8)
+        } else {
+            end
+        })
     }
 
     fn take(&mut self, wanted: &str) -> Option<()> {
@@ -77,7 +92,13 @@ impl<'a> Parser<'a> {
 
     /// Parses operands that are joined by `or`, or by `and`.
     fn list(&mut self, operator: &'static str) -> Option<Expression> {
-        let operand = |parser: &mut Self| if operator == "or" { parser.list("and") } else { parser.comparison() };
+        let operand = |parser: &mut Self| {
+            if operator == "or" {
+                parser.list("and")
+            } else {
+                parser.comparison()
+            }
+        };
         let first = operand(self)?;
         if self.peek().0 != operator {
             return Some(first);
@@ -99,8 +120,12 @@ impl<'a> Parser<'a> {
             return Some(left);
         }
         Some(match (left, self.operand()?) {
-            (Expression::Text(a), Expression::Text(b)) => Expression::from_condition(move |it| (a(it) == b(it)) == is_equal),
-            (Expression::Condition(a), Expression::Condition(b)) => Expression::from_condition(move |it| (a(it) == b(it)) == is_equal),
+            (Expression::Text(a), Expression::Text(b)) => {
+                Expression::from_condition(move |it| (a(it) == b(it)) == is_equal)
+            }
+            (Expression::Condition(a), Expression::Condition(b)) => {
+                Expression::from_condition(move |it| (a(it) == b(it)) == is_equal)
+            }
             _ => return None,
         })
     }
@@ -116,7 +141,9 @@ impl<'a> Parser<'a> {
                 let condition = self.operand()?.condition()?;
                 Expression::from_condition(move |it| !condition(it))
             }
-            "tolower" | "toupper" if self.peek().0 == "(" => Expression::Text(self.operand()?.text()?),
+            "tolower" | "toupper" if self.peek().0 == "(" => {
+                Expression::Text(self.operand()?.text()?)
+            }
             "substringof" => self.call(|part, text| text.contains(part))?,
             "startswith" => self.call(|text, part| text.starts_with(part))?,
             "endswith" => self.call(|text, part| text.ends_with(part))?,
@@ -124,7 +151,9 @@ impl<'a> Parser<'a> {
             "false" => Expression::from_condition(|_| false),
             "null" => Expression::from_text(|_| String::new()),
             "Id" => Expression::from_text(|it| it.package.name.clone()),
-            "Version" | "NormalizedVersion" => Expression::from_text(|it| it.release.version.clone()),
+            "Version" | "NormalizedVersion" => {
+                Expression::from_text(|it| it.release.version.clone())
+            }
             "Title" => Expression::from_text(|it| it.manifest().title.clone()),
             "Description" => Expression::from_text(|it| it.manifest().description.clone()),
             "Authors" => Expression::from_text(|it| it.manifest().authors.clone()),
@@ -158,6 +187,8 @@ impl<'a> Parser<'a> {
         let mut argument = |before| self.take(before).and_then(|()| self.operand()?.text());
         let (a, b) = (argument("(")?, argument(",")?);
         self.take(")")?;
-        Some(Expression::from_condition(move |it| function(&a(it), &b(it))))
+        Some(Expression::from_condition(move |it| {
+            function(&a(it), &b(it))
+        }))
     }
 }

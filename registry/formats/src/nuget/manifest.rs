@@ -1,6 +1,8 @@
 //! A version's metadata, which has the shape of a V3 catalog entry, and reading it from a `.nuspec`.
 
-use registry_protocol::{Dependency, Details, Error, OrInvalid, Package, Release, Result, Site, encode_segment};
+use registry_protocol::{
+    Dependency, Details, Error, OrInvalid, Package, Release, Result, Site, encode_segment,
+};
 use roxmltree::Node;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -85,14 +87,23 @@ impl Manifest {
     pub(super) fn of(release: &Release) -> Self {
         let mut manifest: Self = from_metadata(&release.metadata);
         let build = Version::parse(&manifest.version).and_then(|it| it.build);
-        manifest.version = build.map_or_else(|| release.version.clone(), |it| format!("{}+{it}", release.version));
+        manifest.version = build.map_or_else(
+            || release.version.clone(),
+            |it| format!("{}+{it}", release.version),
+        );
         if Version::parse(&manifest.min_client_version).is_none() {
             manifest.min_client_version.clear();
         }
         for group in &mut manifest.dependency_groups {
             group.target_framework.retain(|c| !matches!(c, ':' | '|'));
-            group.dependencies.retain(|it| names::check_id(&it.id).is_ok());
-            for dependency in group.dependencies.iter_mut().filter(|it| names::range_bounds(&it.range).is_none()) {
+            group
+                .dependencies
+                .retain(|it| names::check_id(&it.id).is_ok());
+            for dependency in group
+                .dependencies
+                .iter_mut()
+                .filter(|it| names::range_bounds(&it.range).is_none())
+            {
                 dependency.range.clear();
             }
         }
@@ -101,38 +112,61 @@ impl Manifest {
 
     /// Whether its version, or a bound of a dependency, needs Semantic Versioning 2.0.0.
     pub(super) fn is_semver2(&self) -> bool {
-        let ranges = self.dependency_groups.iter().flat_map(|group| &group.dependencies);
+        let ranges = self
+            .dependency_groups
+            .iter()
+            .flat_map(|group| &group.dependencies);
         let bounds = ranges.flat_map(|it| names::range_bounds(&it.range).unwrap_or_default());
-        bounds.chain([self.version.as_str()]).filter_map(Version::parse).any(|it| it.is_semver2())
+        bounds
+            .chain([self.version.as_str()])
+            .filter_map(Version::parse)
+            .any(|it| it.is_semver2())
     }
 
     pub(super) fn tag_list(&self) -> Vec<&str> {
-        self.tags.split([' ', ',', ';', '\n', '\t']).filter(|tag| !tag.is_empty()).collect()
+        self.tags
+            .split([' ', ',', ';', '\n', '\t'])
+            .filter(|tag| !tag.is_empty())
+            .collect()
     }
 
     pub(super) fn has_type(&self, name: &str) -> bool {
-        self.type_names().iter().any(|it| it.eq_ignore_ascii_case(name))
+        self.type_names()
+            .iter()
+            .any(|it| it.eq_ignore_ascii_case(name))
     }
 
     pub(super) fn type_names(&self) -> Vec<&str> {
         match self.package_types.is_empty() {
             true => vec!["Dependency"],
-            false => self.package_types.iter().map(|it| it.name.as_str()).collect(),
+            false => self
+                .package_types
+                .iter()
+                .map(|it| it.name.as_str())
+                .collect(),
         }
     }
 
     /// Returns the distinct dependencies of all frameworks.
     pub(super) fn dependencies(&self) -> Vec<Dependency> {
-        let all = self.dependency_groups.iter().flat_map(|group| &group.dependencies);
+        let all = self
+            .dependency_groups
+            .iter()
+            .flat_map(|group| &group.dependencies);
         let distinct = std::collections::BTreeSet::from_iter(all.map(|it| (&it.id, &it.range)));
-        let dependency = |(id, range): (&String, &String)| Dependency { kind: "runtime".to_owned(), name: id.clone(), requirement: range.clone() };
+        let dependency = |(id, range): (&String, &String)| Dependency {
+            kind: "runtime".to_owned(),
+            name: id.clone(),
+            requirement: range.clone(),
+        };
         distinct.into_iter().map(dependency).collect()
     }
 }
 
 /// Returns the address of a version's `.nupkg`.
 pub(super) fn download_url(site: &Site, package: &Package, release: &Release) -> String {
-    let [id, version] = [&package.name, &release.version].map(|it| encode_segment(&it.to_lowercase()));
+    let [id, version] =
+        [&package.name, &release.version].map(|it| encode_segment(&it.to_lowercase()));
     format!("{}/package/{id}/{version}/{id}.{version}.nupkg", site.url)
 }
 
@@ -156,11 +190,19 @@ fn parse_group(node: Node<'_, '_>) -> Result<Group> {
     let requirement = |node| {
         let (id, range) = (attribute(node, "id"), attribute(node, "version"));
         names::check_id(&id)?;
-        names::range_bounds(&range).or_invalid(&format!("the version range {range:?} of the dependency {id} is not valid"))?;
+        names::range_bounds(&range).or_invalid(&format!(
+            "the version range {range:?} of the dependency {id} is not valid"
+        ))?;
         Ok(Requirement { id, range })
     };
-    let dependencies = elements(node, "dependency").into_iter().map(requirement).collect::<Result<_>>()?;
-    Ok(Group { target_framework: attribute(node, "targetFramework"), dependencies })
+    let dependencies = elements(node, "dependency")
+        .into_iter()
+        .map(requirement)
+        .collect::<Result<_>>()?;
+    Ok(Group {
+        target_framework: attribute(node, "targetFramework"),
+        dependencies,
+    })
 }
 
 pub(super) fn parse_nuspec(bytes: &[u8]) -> Result<Nuspec> {
@@ -173,7 +215,12 @@ pub(super) fn parse_nuspec(bytes: &[u8]) -> Result<Nuspec> {
         text.truncate(text.floor_char_boundary(MAX_TEXT_BYTES));
         text
     };
-    let attribute_at = |path, name| elements(metadata, path).first().map(|it| attribute(*it, name)).unwrap_or_default();
+    let attribute_at = |path, name| {
+        elements(metadata, path)
+            .first()
+            .map(|it| attribute(*it, name))
+            .unwrap_or_default()
+    };
     let (id, written) = (text("id"), text("version"));
     names::check_id(&id)?;
     let invalid = || Error::invalid(format!("{written:?} is not a valid NuGet version"));
@@ -193,23 +240,43 @@ pub(super) fn parse_nuspec(bytes: &[u8]) -> Result<Nuspec> {
         project_url: text("projectUrl"),
         icon_url: text("iconUrl"),
         license_url: text("licenseUrl"),
-        license_expression: if attribute_at("license", "type") == "expression" { text("license") } else { String::new() },
+        license_expression: if attribute_at("license", "type") == "expression" {
+            text("license")
+        } else {
+            String::new()
+        },
         copyright: text("copyright"),
         release_notes: text("releaseNotes"),
         min_client_version: attribute(metadata, "minClientVersion"),
         require_license_acceptance: text("requireLicenseAcceptance").eq_ignore_ascii_case("true"),
-        package_types: types.map(|it| PackageType { name: attribute(it, "name") }).collect(),
+        package_types: types
+            .map(|it| PackageType {
+                name: attribute(it, "name"),
+            })
+            .collect(),
         dependency_groups: groups.into_iter().map(parse_group).collect::<Result<_>>()?,
     };
-    let authors = manifest.authors.split(',').map(str::trim).filter(|it| !it.is_empty());
+    let authors = manifest
+        .authors
+        .split(',')
+        .map(str::trim)
+        .filter(|it| !it.is_empty());
     let details = Details {
         description: manifest.description.clone(),
-        license: Some(text("license")).filter(|it| !it.is_empty()).unwrap_or_else(|| text("licenseUrl")),
+        license: Some(text("license"))
+            .filter(|it| !it.is_empty())
+            .unwrap_or_else(|| text("licenseUrl")),
         homepage: manifest.project_url.clone(),
         repository_url: attribute_at("repository", "url"),
         keywords: manifest.tag_list().into_iter().map(str::to_owned).collect(),
         authors: authors.map(str::to_owned).collect(),
         ..Details::default()
     };
-    Ok(Nuspec { id, version, manifest, details, readme: text("readme") })
+    Ok(Nuspec {
+        id,
+        version,
+        manifest,
+        details,
+        readme: text("readme"),
+    })
 }

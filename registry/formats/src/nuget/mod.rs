@@ -15,7 +15,8 @@ use async_trait::async_trait;
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use registry_protocol::{
-    Context, Error, Format, Freshness, Instruction, Package, PackageIndex, Release, Result, Setup, Upstream, VersionState,
+    Context, Error, Format, Freshness, Instruction, Package, PackageIndex, Release, Result, Setup,
+    Upstream, VersionState,
 };
 
 use self::names::Version;
@@ -67,7 +68,9 @@ impl Format for NuGet {
             ("GET", ["registration", id, rest @ ..]) => v3::registration(context, id, rest).await,
             ("GET", ["package", id, "index.json"]) => v3::versions(context, id).await,
             ("GET", ["package", id, version, file]) => download(context, id, version, file).await,
-            ("GET", ["symbols", file, key, again]) if file.eq_ignore_ascii_case(again) => symbols(context, file, key).await,
+            ("GET", ["symbols", file, key, again]) if file.eq_ignore_ascii_case(again) => {
+                symbols(context, file, key).await
+            }
             ("GET", path) => v2::handle(context, path).await,
             ("PUT", []) => push::package(context).await,
             ("PUT", ["symbolpackage"]) => push::symbols(context).await,
@@ -86,12 +89,19 @@ impl Format for NuGet {
         if setup.is_private {
             add += " \\\n    --username token --password \"$DEVFLOW_TOKEN\" --store-password-in-clear-text";
         }
-        let package = setup.package.filter(|(_, release)| Version::parse(&release.version).is_some());
+        let package = setup
+            .package
+            .filter(|(_, release)| Version::parse(&release.version).is_some());
         let (id, version) = package.map_or(("PACKAGE", "VERSION"), |(id, it)| (id, &it.version));
-        let push = format!("dotnet pack\ndotnet nuget push \"bin/Release/*.nupkg\" --source {label} --api-key \"$DEVFLOW_TOKEN\"");
+        let push = format!(
+            "dotnet pack\ndotnet nuget push \"bin/Release/*.nupkg\" --source {label} --api-key \"$DEVFLOW_TOKEN\""
+        );
         vec![
             Instruction::commands("Set up", add),
-            Instruction::commands("Install", format!("dotnet add package {id} --version {version}")),
+            Instruction::commands(
+                "Install",
+                format!("dotnet add package {id} --version {version}"),
+            ),
             Instruction::commands("Publish", push),
         ]
     }
@@ -107,8 +117,13 @@ impl Format for NuGet {
 
 /// Finds a version by any of its spellings.
 fn find_release<'a>(package: &'a Package, version: &str) -> Result<&'a Release> {
-    let wanted = Version::parse(version).map(|it| it.to_string()).unwrap_or_default();
-    let found = package.releases.iter().find(|it| it.version.eq_ignore_ascii_case(&wanted));
+    let wanted = Version::parse(version)
+        .map(|it| it.to_string())
+        .unwrap_or_default();
+    let found = package
+        .releases
+        .iter()
+        .find(|it| it.version.eq_ignore_ascii_case(&wanted));
     found.ok_or_else(|| Error::not_found(format!("{} has no version {version}", package.name)))
 }
 
@@ -123,35 +138,61 @@ async fn challenge_if_empty(context: &Context, is_empty: bool) -> Result<()> {
 
 /// Parses a query parameter.
 fn parameter<T: std::str::FromStr>(context: &Context, name: &str) -> Result<Option<T>> {
-    let parse = |text: String| text.to_lowercase().parse().map_err(|_| Error::invalid(format!("the parameter {name} cannot be {text:?}")));
-    context.query(name).filter(|text| !text.is_empty()).map(parse).transpose()
+    let parse = |text: String| {
+        text.to_lowercase()
+            .parse()
+            .map_err(|_| Error::invalid(format!("the parameter {name} cannot be {text:?}")))
+    };
+    context
+        .query(name)
+        .filter(|text| !text.is_empty())
+        .map(parse)
+        .transpose()
 }
 
 async fn download(context: &Context, id: &str, version: &str, file: &str) -> Result<Response> {
     let package = context.package(id).await?;
     let release = find_release(&package, version)?;
     let name = match file.to_lowercase() {
-        name if name == names::package_file(id, version) => names::package_file(id, &release.version),
+        name if name == names::package_file(id, version) => {
+            names::package_file(id, &release.version)
+        }
         name => name,
     };
     match release.file(&name) {
         Some(file) if name.ends_with(".nupkg") => context.download(&package, file).await,
-        Some(file) => context.serve_file(&package, file, Freshness::Immutable).await,
+        Some(file) => {
+            context
+                .serve_file(&package, file, Freshness::Immutable)
+                .await
+        }
         None => Err(Error::not_found(format!("the version has no file {file}"))),
     }
 }
 
 /// Serves a portable PDB. A debugger's key for it is its GUID followed by `FFFFFFFF`.
 async fn symbols(context: &Context, file: &str, key: &str) -> Result<Response> {
-    let (key, missing) = (key.to_lowercase(), || Error::not_found("symbol file not found"));
+    let (key, missing) = (key.to_lowercase(), || {
+        Error::not_found("symbol file not found")
+    });
     let name = names::symbol_file(key.strip_suffix("ffffffff").ok_or_else(missing)?, file);
-    let package = context.package_with_file(&name).await?.ok_or_else(missing)?;
+    let package = context
+        .package_with_file(&name)
+        .await?
+        .ok_or_else(missing)?;
     let (_, file) = package.file(&name).ok_or_else(missing)?;
-    context.serve_file(&package, file, Freshness::Immutable).await
+    context
+        .serve_file(&package, file, Freshness::Immutable)
+        .await
 }
 
 /// Unlists or relists a version.
-async fn set_listed(context: &Context, id: &str, version: &str, is_listed: bool) -> Result<Response> {
+async fn set_listed(
+    context: &Context,
+    id: &str,
+    version: &str,
+    is_listed: bool,
+) -> Result<Response> {
     let package = context.writable_package(id).await?;
     let package = package.ok_or_else(|| Error::not_found(format!("package {id} not found")))?;
     let release = find_release(&package, version)?;

@@ -9,7 +9,9 @@ const MAX_ID_BYTES: usize = 100;
 const MAX_VERSION_BYTES: usize = 128;
 
 pub(super) fn check_id(id: &str) -> Result<()> {
-    let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let is_word = |word: &str| {
+        !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    };
     match id.len() <= MAX_ID_BYTES && id.split(['.', '-']).all(is_word) {
         true => Ok(()),
         false => Err(Error::invalid(format!(
@@ -34,19 +36,34 @@ enum Label {
 
 impl<'a> Version<'a> {
     pub(super) fn parse(text: &'a str) -> Option<Self> {
-        let split = |text: &'a str, at: char| text.split_once(at).map_or((text, None), |(a, b)| (a, Some(b)));
+        let split = |text: &'a str, at: char| {
+            text.split_once(at)
+                .map_or((text, None), |(a, b)| (a, Some(b)))
+        };
         let (rest, build) = split(text, '+');
         let (core, prerelease) = split(rest, '-');
         let mut numbers = [0; 4];
         for (at, number) in core.split('.').enumerate() {
-            *numbers.get_mut(at)? = number.parse().ok().filter(|it| i32::try_from(*it).is_ok())?;
+            *numbers.get_mut(at)? = number
+                .parse()
+                .ok()
+                .filter(|it| i32::try_from(*it).is_ok())?;
         }
-        let is_label = |label: &str| !label.is_empty() && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-        let is_padded = |label: &str| label.len() > 1 && label.starts_with('0') && label.bytes().all(|it| it.is_ascii_digit());
+        let is_label = |label: &str| {
+            !label.is_empty() && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
+        };
+        let is_padded = |label: &str| {
+            label.len() > 1 && label.starts_with('0') && label.bytes().all(|it| it.is_ascii_digit())
+        };
         let is_valid = text.len() <= MAX_VERSION_BYTES
-            && prerelease.is_none_or(|labels| labels.split('.').all(|it| is_label(it) && !is_padded(it)))
+            && prerelease
+                .is_none_or(|labels| labels.split('.').all(|it| is_label(it) && !is_padded(it)))
             && build.is_none_or(|labels| labels.split('.').all(is_label));
-        is_valid.then_some(Self { numbers, prerelease, build })
+        is_valid.then_some(Self {
+            numbers,
+            prerelease,
+            build,
+        })
     }
 
     /// Whether only clients that know Semantic Versioning 2.0.0 can parse it.
@@ -55,9 +72,19 @@ impl<'a> Version<'a> {
     }
 
     fn key(self) -> ([u32; 4], bool, Vec<Label>) {
-        let label = |it: &str| it.parse().map_or_else(|_| Label::Word(it.to_ascii_lowercase()), Label::Number);
-        let labels = self.prerelease.into_iter().flat_map(|labels| labels.split('.'));
-        (self.numbers, self.prerelease.is_none(), labels.map(label).collect())
+        let label = |it: &str| {
+            it.parse()
+                .map_or_else(|_| Label::Word(it.to_ascii_lowercase()), Label::Number)
+        };
+        let labels = self
+            .prerelease
+            .into_iter()
+            .flat_map(|labels| labels.split('.'));
+        (
+            self.numbers,
+            self.prerelease.is_none(),
+            labels.map(label).collect(),
+        )
     }
 }
 
@@ -68,7 +95,8 @@ impl fmt::Display for Version<'_> {
         if revision > 0 {
             write!(f, ".{revision}")?;
         }
-        self.prerelease.map_or(Ok(()), |labels| write!(f, "-{labels}"))
+        self.prerelease
+            .map_or(Ok(()), |labels| write!(f, "-{labels}"))
     }
 }
 
@@ -90,7 +118,8 @@ pub(super) fn range_bounds(range: &str) -> Option<Vec<&str>> {
         Some(rest) => Vec::from_iter(rest.strip_suffix([']', ')'])?.splitn(2, ',').map(str::trim)),
         None => vec![range],
     };
-    let is_version = |bound: &&str| bound.is_empty() || Version::parse(&bound.replace('*', "0")).is_some();
+    let is_version =
+        |bound: &&str| bound.is_empty() || Version::parse(&bound.replace('*', "0")).is_some();
     bounds.iter().all(is_version).then_some(bounds)
 }
 

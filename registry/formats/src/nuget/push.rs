@@ -24,7 +24,10 @@ async fn receive(context: &Context) -> Result<Upload> {
 
 /// Returns a path as NuGet compares it: archives percent-encode it, and case does not matter.
 fn path_key(path: &str) -> String {
-    percent_decode_str(path).decode_utf8_lossy().replace('\\', "/").to_lowercase()
+    percent_decode_str(path)
+        .decode_utf8_lossy()
+        .replace('\\', "/")
+        .to_lowercase()
 }
 
 /// Checks an archive and returns the files whose [`path_key`] is wanted.
@@ -37,26 +40,51 @@ fn read(upload: &Upload, wanted: impl Fn(&str) -> bool) -> Result<Files> {
         }
         wanted(&key)
     })?;
-    escaping.map_or(Ok(files), |path| Err(Error::invalid(format!("the archive's path {path:?} leaves its directory"))))
+    escaping.map_or(Ok(files), |path| {
+        Err(Error::invalid(format!(
+            "the archive's path {path:?} leaves its directory"
+        )))
+    })
 }
 
 fn read_nuspec(upload: &Upload) -> Result<(Nuspec, Vec<u8>)> {
-    let mut found = read(upload, |path| path.ends_with(".nuspec") && !path.contains('/'))?.into_values();
+    let mut found = read(upload, |path| {
+        path.ends_with(".nuspec") && !path.contains('/')
+    })?
+    .into_values();
     match (found.next(), found.next()) {
         (Some(bytes), None) => Ok((parse_nuspec(&bytes)?, bytes)),
-        _ => Err(Error::invalid("the package must have exactly one .nuspec file in its root")),
+        _ => Err(Error::invalid(
+            "the package must have exactly one .nuspec file in its root",
+        )),
     }
 }
 
 fn describe_package(upload: Upload) -> Result<Publication> {
-    let (Nuspec { id, version, manifest, mut details, readme }, bytes) = read_nuspec(&upload)?;
+    let (
+        Nuspec {
+            id,
+            version,
+            manifest,
+            mut details,
+            readme,
+        },
+        bytes,
+    ) = read_nuspec(&upload)?;
     if manifest.has_type(SYMBOLS_TYPE) {
-        return Err(Error::invalid("this is a symbol package; push it to /symbolpackage"));
+        return Err(Error::invalid(
+            "this is a symbol package; push it to /symbolpackage",
+        ));
     }
     if !readme.is_empty() {
         let readme = path_key(&readme);
-        let found = read(&upload, |path| path == readme.trim_start_matches("./").trim_start_matches('/'))?;
-        let text = found.values().next().and_then(|bytes| parse::decode("the README", bytes).ok());
+        let found = read(&upload, |path| {
+            path == readme.trim_start_matches("./").trim_start_matches('/')
+        })?;
+        let text = found
+            .values()
+            .next()
+            .and_then(|bytes| parse::decode("the README", bytes).ok());
         (details.readme, details.readme_is_markdown) = (text.unwrap_or_default(), true);
     }
     Ok(Publication {
@@ -77,7 +105,9 @@ fn describe_package(upload: Upload) -> Result<Publication> {
 /// Publishes a `.nupkg`.
 pub(super) async fn package(context: &Context) -> Result<Response> {
     let upload = receive(context).await?;
-    context.publish(context.blocking(|| describe_package(upload)).await?).await?;
+    context
+        .publish(context.blocking(|| describe_package(upload)).await?)
+        .await?;
     Ok(StatusCode::CREATED.into_response())
 }
 
@@ -85,7 +115,9 @@ pub(super) async fn package(context: &Context) -> Result<Response> {
 fn pdb_guid(pdb: &[u8]) -> Option<String> {
     let number = |at: usize| Some(u32::from_le_bytes(*pdb.get(at..)?.first_chunk()?) as usize);
     // The version string is followed by 16 bits of flags, the number of streams, and their headers.
-    let flags = number(12).filter(|_| pdb.starts_with(b"BSJB"))?.checked_add(16)?;
+    let flags = number(12)
+        .filter(|_| pdb.starts_with(b"BSJB"))?
+        .checked_add(16)?;
     let (streams, mut header) = (number(flags)? >> 16, flags + 4);
     for _ in 0..streams {
         let name = pdb.get(header + 8..)?.split(|byte| *byte == 0).next()?;
@@ -102,14 +134,27 @@ fn pdb_guid(pdb: &[u8]) -> Option<String> {
 }
 
 fn describe_symbols(upload: Upload) -> Result<Publication> {
-    let (Nuspec { id, version, manifest, .. }, _) = read_nuspec(&upload)?;
+    let (
+        Nuspec {
+            id,
+            version,
+            manifest,
+            ..
+        },
+        _,
+    ) = read_nuspec(&upload)?;
     if !manifest.has_type(SYMBOLS_TYPE) {
-        return Err(Error::invalid(format!("a symbol package must have the package type {SYMBOLS_TYPE}")));
+        return Err(Error::invalid(format!(
+            "a symbol package must have the package type {SYMBOLS_TYPE}"
+        )));
     }
     let mut files = BTreeMap::new();
     for (path, pdb) in read(&upload, |path| path.ends_with(".pdb"))? {
         let guid = pdb_guid(&pdb).or_invalid(&format!("{path} is not a portable PDB"))?;
-        let name = names::symbol_file(&guid, path_key(&path).rsplit('/').next().unwrap_or_default());
+        let name = names::symbol_file(
+            &guid,
+            path_key(&path).rsplit('/').next().unwrap_or_default(),
+        );
         files.insert(name, Upload::from_bytes(pdb));
     }
     if files.is_empty() {
@@ -121,7 +166,10 @@ fn describe_symbols(upload: Upload) -> Result<Publication> {
         version_key: version.to_lowercase(),
         version,
         extends: true,
-        files: files.into_iter().map(|(name, upload)| PublishedFile::new(name, upload)).collect(),
+        files: files
+            .into_iter()
+            .map(|(name, upload)| PublishedFile::new(name, upload))
+            .collect(),
         ..Publication::default()
     })
 }
@@ -133,7 +181,9 @@ pub(super) async fn symbols(context: &Context) -> Result<Response> {
     let Publication { name, version, .. } = &publication;
     let package = context.writable_package(name).await?;
     if package.is_none_or(|package| find_release(&package, version).is_err()) {
-        return Err(Error::not_found(format!("push {name} {version} before its symbols")));
+        return Err(Error::not_found(format!(
+            "push {name} {version} before its symbols"
+        )));
     }
     context.publish(publication).await?;
     Ok(StatusCode::CREATED.into_response())

@@ -21,23 +21,35 @@ pub(super) struct Accepted {
 impl Accepted {
     pub(super) fn of(context: &Context, prerelease: bool) -> Self {
         let level = context.query("semVerLevel").unwrap_or_default();
-        Self { prerelease, semver2: names::compare(&level, "2.0.0").is_ge() }
+        Self {
+            prerelease,
+            semver2: names::compare(&level, "2.0.0").is_ge(),
+        }
     }
 
     /// Returns the accepted versions, listed or not, lowest first.
     pub(super) fn releases(self, package: &Package) -> Vec<&Release> {
         let mut releases = releases(package);
-        releases.retain(|it| (self.prerelease || !names::is_prerelease(&it.version)) && (self.semver2 || !Manifest::of(it).is_semver2()));
+        releases.retain(|it| {
+            (self.prerelease || !names::is_prerelease(&it.version))
+                && (self.semver2 || !Manifest::of(it).is_semver2())
+        });
         releases
     }
 
     fn listed(self, package: &Package) -> Vec<&Release> {
-        self.releases(package).into_iter().filter(|it| !it.is_yanked()).collect()
+        self.releases(package)
+            .into_iter()
+            .filter(|it| !it.is_yanked())
+            .collect()
     }
 }
 
 fn accepted(context: &Context) -> Result<Accepted> {
-    Ok(Accepted::of(context, parameter(context, "prerelease")?.unwrap_or(false)))
+    Ok(Accepted::of(
+        context,
+        parameter(context, "prerelease")?.unwrap_or(false),
+    ))
 }
 
 /// Responds with one page of the matches for which `is_match` holds, given the text of the search.
@@ -48,21 +60,34 @@ async fn respond(
 ) -> Result<Response> {
     let (accepted, site) = (accepted(context)?, context.site().clone());
     let skip: usize = parameter(context, "skip")?.unwrap_or(0);
-    let take = parameter(context, "take")?.unwrap_or(DEFAULT_RESULTS).min(MAX_RESULTS);
-    let [text, package_type] = ["q", "packageType"].map(|name| context.query(name).unwrap_or_default().to_lowercase());
+    let take = parameter(context, "take")?
+        .unwrap_or(DEFAULT_RESULTS)
+        .min(MAX_RESULTS);
+    let [text, package_type] =
+        ["q", "packageType"].map(|name| context.query(name).unwrap_or_default().to_lowercase());
     // Clients ask for one package in this way.
-    let exact = text.strip_prefix("packageid:").map(|id| id.trim().to_owned());
+    let exact = text
+        .strip_prefix("packageid:")
+        .map(|id| id.trim().to_owned());
     let packages = context.search_all(exact.as_ref().unwrap_or(&text)).await?;
     challenge_if_empty(context, packages.is_empty()).await?;
     let work = move || {
-        let is_named = |it: &&Package| exact.as_ref().map_or_else(|| is_match(it, &text), |id| it.name.eq_ignore_ascii_case(id));
+        let is_named = |it: &&Package| {
+            exact.as_ref().map_or_else(
+                || is_match(it, &text),
+                |id| it.name.eq_ignore_ascii_case(id),
+            )
+        };
         let matches = Vec::from_iter(packages.iter().filter(is_named).filter_map(|package| {
             let releases = accepted.listed(package);
             let latest = Manifest::of(releases.last()?);
-            (package_type.is_empty() || latest.has_type(&package_type)).then_some((package, releases, latest))
+            (package_type.is_empty() || latest.has_type(&package_type))
+                .then_some((package, releases, latest))
         }));
         let page = matches.iter().skip(skip).take(take);
-        let data = Vec::from_iter(page.map(|(package, releases, latest)| render(&site, package, releases, latest)));
+        let data = Vec::from_iter(
+            page.map(|(package, releases, latest)| render(&site, package, releases, latest)),
+        );
         Document::json(&json!({"totalHits": matches.len(), "data": data}))
     };
     context.respond(context.blocking(work).await?).await
@@ -99,7 +124,8 @@ pub(super) async fn query(context: &Context) -> Result<Response> {
 /// Completes an id, or lists the versions of the package `id`.
 pub(super) async fn autocomplete(context: &Context) -> Result<Response> {
     let Some(id) = context.query("id") else {
-        let is_match = |package: &Package, text: &str| package.name.to_lowercase().contains(text.trim());
+        let is_match =
+            |package: &Package, text: &str| package.name.to_lowercase().contains(text.trim());
         return respond(context, is_match, |_, package, _, _| json!(package.name)).await;
     };
     let (accepted, package) = (accepted(context)?, package_or_none(context, &id).await?);
@@ -113,7 +139,9 @@ pub(super) async fn autocomplete(context: &Context) -> Result<Response> {
 /// Finds a package for a request to which an unknown id gives an empty list.
 pub(super) async fn package_or_none(context: &Context, id: &str) -> Result<Option<Package>> {
     match context.package(id).await {
-        Err(error) if error.is_not_found() => challenge_if_empty(context, true).await.map(|()| None),
+        Err(error) if error.is_not_found() => {
+            challenge_if_empty(context, true).await.map(|()| None)
+        }
         found => found.map(Some),
     }
 }

@@ -3,12 +3,14 @@
 use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use registry_protocol::{Context, Document, Error, Package, Release, Result, Site, VersionState, encode_segment};
+use registry_protocol::{
+    Context, Document, Error, Package, Release, Result, Site, VersionState, encode_segment,
+};
 use serde_json::{Value, json};
 
+use super::find_release;
 use super::manifest::{Manifest, download_url};
 use super::names::{self, Version};
-use super::find_release;
 use crate::parse::format_time;
 
 /// The versions of one registration page.
@@ -19,9 +21,21 @@ const MAX_INLINED_VERSIONS: usize = 128;
 
 /// The path of each resource, its type, and the versions of that type.
 const RESOURCES: [(&str, &str, &[&str]); 6] = [
-    ("/query", "SearchQueryService", &["", "/3.0.0-beta", "/3.0.0-rc", "/3.5.0"]),
-    ("/autocomplete", "SearchAutocompleteService", &["", "/3.0.0-beta", "/3.0.0-rc", "/3.5.0"]),
-    ("/registration/", "RegistrationsBaseUrl", &["", "/3.0.0-beta", "/3.0.0-rc", "/3.4.0", "/3.6.0"]),
+    (
+        "/query",
+        "SearchQueryService",
+        &["", "/3.0.0-beta", "/3.0.0-rc", "/3.5.0"],
+    ),
+    (
+        "/autocomplete",
+        "SearchAutocompleteService",
+        &["", "/3.0.0-beta", "/3.0.0-rc", "/3.5.0"],
+    ),
+    (
+        "/registration/",
+        "RegistrationsBaseUrl",
+        &["", "/3.0.0-beta", "/3.0.0-rc", "/3.4.0", "/3.6.0"],
+    ),
     ("/package/", "PackageBaseAddress", &["/3.0.0"]),
     ("", "PackagePublish", &["/2.0.0"]),
     ("/symbolpackage", "SymbolPackagePublish", &["/4.9.0"]),
@@ -30,14 +44,20 @@ const RESOURCES: [(&str, &str, &[&str]); 6] = [
 pub(super) fn service_index(site: &Site) -> Result<Document> {
     let resources = RESOURCES.iter().flat_map(|(path, kind, versions)| {
         let url = format!("{}{path}", site.url);
-        versions.iter().map(move |version| json!({"@id": url, "@type": format!("{kind}{version}")}))
+        versions
+            .iter()
+            .map(move |version| json!({"@id": url, "@type": format!("{kind}{version}")}))
     });
     Document::json(&json!({"version": "3.0.0", "resources": Vec::from_iter(resources)}))
 }
 
 /// Returns the versions that clients can parse, lowest first.
 pub(super) fn releases(package: &Package) -> Vec<&Release> {
-    package.releases.iter().filter(|it| Version::parse(&it.version).is_some()).collect()
+    package
+        .releases
+        .iter()
+        .filter(|it| Version::parse(&it.version).is_some())
+        .collect()
 }
 
 /// Lists all versions. Unlisted ones are included, since a client restores only what is here.
@@ -46,7 +66,9 @@ pub(super) async fn versions(context: &Context, id: &str) -> Result<Response> {
         let versions = Vec::from_iter(releases(package).iter().map(|it| it.version.to_lowercase()));
         Document::json(&json!({"versions": versions}))
     };
-    context.document(&context.package(id).await?, "versions", render).await
+    context
+        .document(&context.package(id).await?, "versions", render)
+        .await
 }
 
 /// Returns the address of a package's registration document `{name}.json`.
@@ -63,7 +85,9 @@ pub(super) fn published(release: &Release) -> String {
 /// Returns the size of a version's `.nupkg` and its SHA-512 in Base64, if they are known.
 pub(super) fn size_and_hash(package: &Package, release: &Release) -> Option<(u64, String)> {
     let file = release.file(&names::package_file(&package.name, &release.version))?;
-    let hash = hex::decode(&file.checksums.sha512).ok().filter(|hash| !hash.is_empty())?;
+    let hash = hex::decode(&file.checksums.sha512)
+        .ok()
+        .filter(|hash| !hash.is_empty())?;
     Some((file.size, STANDARD.encode(hash)))
 }
 
@@ -76,7 +100,10 @@ pub(super) fn compact(mut object: Value) -> Value {
 }
 
 fn page_item(site: &Site, package: &Package, release: &Release) -> Value {
-    let (manifest, url) = (Manifest::of(release), registration_url(site, package, &release.version));
+    let (manifest, url) = (
+        Manifest::of(release),
+        registration_url(site, package, &release.version),
+    );
     let (mut entry, content) = (json!(manifest), download_url(site, package, release));
     entry["@id"] = json!(url);
     entry["id"] = json!(package.name);
@@ -95,12 +122,16 @@ fn page_item(site: &Site, package: &Package, release: &Release) -> Value {
 }
 
 fn page(site: &Site, package: &Package, releases: &[&Release], has_items: bool) -> Value {
-    let [lower, upper] = [releases.first(), releases.last()].map(|it| it.map_or("", |it| it.version.as_str()));
+    let [lower, upper] =
+        [releases.first(), releases.last()].map(|it| it.map_or("", |it| it.version.as_str()));
     let url = registration_url(site, package, &format!("page/{lower}/{upper}"));
     let mut page = json!({"@id": url, "count": releases.len(), "lower": lower, "upper": upper});
     if has_items {
         page["parent"] = json!(registration_url(site, package, "index"));
-        page["items"] = releases.iter().map(|release| page_item(site, package, release)).collect();
+        page["items"] = releases
+            .iter()
+            .map(|release| page_item(site, package, release))
+            .collect();
     }
     page
 }
@@ -108,8 +139,14 @@ fn page(site: &Site, package: &Package, releases: &[&Release], has_items: bool) 
 fn index(package: &Package, site: &Site) -> Result<Document> {
     let releases = releases(package);
     let is_inlined = releases.len() <= MAX_INLINED_VERSIONS;
-    let pages = Vec::from_iter(releases.chunks(PAGE_VERSIONS).map(|it| page(site, package, it, is_inlined)));
-    Document::json(&json!({"@id": registration_url(site, package, "index"), "count": pages.len(), "items": pages}))
+    let pages = Vec::from_iter(
+        releases
+            .chunks(PAGE_VERSIONS)
+            .map(|it| page(site, package, it, is_inlined)),
+    );
+    Document::json(
+        &json!({"@id": registration_url(site, package, "index"), "count": pages.len(), "items": pages}),
+    )
 }
 
 /// Serves a package's registration index, one of its pages, or the leaf of a version.
@@ -119,11 +156,17 @@ pub(super) async fn registration(context: &Context, id: &str, path: &[&str]) -> 
         ["index.json"] => context.document(&package, "index", index).await,
         // A page is named by its bounds, so an index stays valid while versions come and go.
         ["page", lower, upper] => {
-            let (lower, upper) = ((*lower).to_owned(), upper.trim_end_matches(".json").to_owned());
+            let (lower, upper) = (
+                (*lower).to_owned(),
+                upper.trim_end_matches(".json").to_owned(),
+            );
             let variant = format!("page {lower:?} {upper:?}");
             let render = move |package: &Package, site: &Site| {
                 let mut releases = releases(package);
-                releases.retain(|it| names::compare(&lower, &it.version).is_le() && names::compare(&it.version, &upper).is_le());
+                releases.retain(|it| {
+                    names::compare(&lower, &it.version).is_le()
+                        && names::compare(&it.version, &upper).is_le()
+                });
                 match releases.is_empty() {
                     true => Err(Error::not_found("the page has no versions")),
                     false => Document::json(&page(site, package, &releases, true)),
@@ -132,7 +175,10 @@ pub(super) async fn registration(context: &Context, id: &str, path: &[&str]) -> 
             context.document(&package, &variant, render).await
         }
         [version] => {
-            let (site, release) = (context.site(), find_release(&package, version.trim_end_matches(".json"))?);
+            let (site, release) = (
+                context.site(),
+                find_release(&package, version.trim_end_matches(".json"))?,
+            );
             let leaf = json!({
                 "@id": registration_url(site, &package, &release.version),
                 "listed": !release.is_yanked(),

@@ -20,7 +20,11 @@ fn put(path: &str, content: impl Into<Vec<u8>>) -> Request {
 
 /// Uploads a new file to a path below `org/example`.
 async fn deploy(h: &Harness, path: &str, content: impl Into<Vec<u8>>) {
-    expect(201, h.send(put(&format!("{BASE}/org/example/{path}"), content)).await);
+    expect(
+        201,
+        h.send(put(&format!("{BASE}/org/example/{path}"), content))
+            .await,
+    );
 }
 
 /// Returns the text of each element of a name.
@@ -28,11 +32,14 @@ fn texts(response: &Response, name: &str) -> Vec<String> {
     let text = response.text();
     let tree = roxmltree::Document::parse(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
     let elements = tree.descendants().filter(|it| it.has_tag_name(name));
-    elements.map(|it| it.text().unwrap_or_default().to_owned()).collect()
+    elements
+        .map(|it| it.text().unwrap_or_default().to_owned())
+        .collect()
 }
 
 fn plugin_jar(prefix: &str) -> Vec<u8> {
-    let descriptor = format!("<plugin><name>A &amp; B</name><goalPrefix>{prefix}</goalPrefix></plugin>");
+    let descriptor =
+        format!("<plugin><name>A &amp; B</name><goalPrefix>{prefix}</goalPrefix></plugin>");
     zip(&[("META-INF/maven/plugin.xml", descriptor.as_bytes())])
 }
 
@@ -49,8 +56,15 @@ impl Fixture for Maven {
 
     fn sample(base: &str, word: &str, number: &str, payload: &str) -> Sample {
         let download = format!("{base}/org/example/{word}/{number}/{word}-{number}.jar");
-        let content = zip(&[("payload.txt", format!("{word} {number} {payload}").as_bytes())]);
-        Sample { request: put(&download, content.clone()), download, content }
+        let content = zip(&[(
+            "payload.txt",
+            format!("{word} {number} {payload}").as_bytes(),
+        )]);
+        Sample {
+            request: put(&download, content.clone()),
+            download,
+            content,
+        }
     }
 
     fn wrong_hash(base: &str) -> Option<Request> {
@@ -62,7 +76,12 @@ impl Fixture for Maven {
         format!("{base}/org/example/{word}/maven-metadata.xml")
     }
 
-    async fn offered(_: &str, _: &str, index: &Response, _: impl AsyncFn(&str) -> Response) -> Vec<String> {
+    async fn offered(
+        _: &str,
+        _: &str,
+        index: &Response,
+        _: impl AsyncFn(&str) -> Response,
+    ) -> Vec<String> {
         texts(index, "version")
     }
 }

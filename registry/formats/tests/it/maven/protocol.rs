@@ -12,7 +12,10 @@ use crate::harness::archive::{zip, zip_bomb};
 use crate::harness::{Harness, expect};
 
 fn format() -> &'static dyn Format {
-    *registry_formats::ALL.iter().find(|it| it.name() == "maven").unwrap()
+    *registry_formats::ALL
+        .iter()
+        .find(|it| it.name() == "maven")
+        .unwrap()
 }
 
 fn at(path: &str) -> String {
@@ -27,10 +30,21 @@ fn versions_are_in_mavens_order() {
     let versions = Vec::from_iter(ASCENDING.split_whitespace());
     for (at, lower) in versions.iter().enumerate() {
         for higher in &versions[at + 1..] {
-            assert!(format().compare_versions(lower, higher).is_lt(), "{lower} < {higher}");
+            assert!(
+                format().compare_versions(lower, higher).is_lt(),
+                "{lower} < {higher}"
+            );
         }
     }
-    let previews = ["1-SNAPSHOT", "1.0-M1", "1.0.RC1", "1.0", "33.0-jre", "1.0.Final"].map(|it| format().is_prerelease(it));
+    let previews = [
+        "1-SNAPSHOT",
+        "1.0-M1",
+        "1.0.RC1",
+        "1.0",
+        "33.0-jre",
+        "1.0.Final",
+    ]
+    .map(|it| format().is_prerelease(it));
     assert_eq!(previews, [true, true, true, false, false, false]);
 }
 
@@ -49,7 +63,8 @@ async fn a_release_takes_more_files_but_none_is_overwritten() {
     for suffix in [".jar", "-sources.jar", ".jar.asc", ".module", "-bin.tar.gz"] {
         let path = format!("lib/1.0/lib-1.0{suffix}");
         deploy(&h, &path, suffix).await;
-        h.assert_refused(put(&at(&path), "other"), 409, "already exists").await;
+        h.assert_refused(put(&at(&path), "other"), 409, "already exists")
+            .await;
         expect(200, h.send(put(&at(&path), suffix)).await);
         let response = expect(200, h.get(&at(&path)).await);
         assert_eq!(response.text(), suffix);
@@ -58,9 +73,18 @@ async fn a_release_takes_more_files_but_none_is_overwritten() {
     deploy(&h, "tool_2.12_1.0/3/tool-3.jar", "an sbt plugin").await;
     h.server.registry.flush_downloads().await;
     assert_eq!(h.count("registry_versions WHERE downloads = 1").await, 1);
-    let head = expect(200, h.send(Request::new("HEAD", &at("lib/1.0/lib-1.0.jar"))).await);
+    let head = expect(
+        200,
+        h.send(Request::new("HEAD", &at("lib/1.0/lib-1.0.jar")))
+            .await,
+    );
     assert_eq!(head.header("content-length"), Some("4"));
-    for path in ["lib/1.0/lib-1.0.pom", "lib/2.0/lib-2.0.jar", "lib/1.0", "lib/1.0/lib-1.0.pom.sha1"] {
+    for path in [
+        "lib/1.0/lib-1.0.pom",
+        "lib/2.0/lib-2.0.jar",
+        "lib/1.0",
+        "lib/1.0/lib-1.0.pom.sha1",
+    ] {
         expect(404, h.get(&at(path)).await);
     }
 }
@@ -68,16 +92,31 @@ async fn a_release_takes_more_files_but_none_is_overwritten() {
 #[tokio::test(flavor = "multi_thread")]
 async fn checksums_are_computed_and_uploaded_ones_are_verified() {
     let (h, jar) = (Harness::start().await, at("lib/1.0/lib-1.0.jar"));
-    h.assert_refused(put(&format!("{jar}.sha1"), sha1("abc")), 404, "before its checksum").await;
+    h.assert_refused(
+        put(&format!("{jar}.sha1"), sha1("abc")),
+        404,
+        "before its checksum",
+    )
+    .await;
     deploy(&h, "lib/1.0/lib-1.0.jar", "abc").await;
-    for (extension, start, length) in [("md5", "90015098", 32), ("sha1", "a9993e36", 40), ("sha256", "ba7816bf", 64), ("sha512", "ddaf35a1", 128)] {
+    for (extension, start, length) in [
+        ("md5", "90015098", 32),
+        ("sha1", "a9993e36", 40),
+        ("sha256", "ba7816bf", 64),
+        ("sha512", "ddaf35a1", 128),
+    ] {
         let path = format!("{jar}.{extension}");
         let hash = expect(200, h.get(&path).await).text();
         assert!(hash.starts_with(start) && hash.len() == length, "{hash}");
-        for saved in [hash.clone(), format!("\u{feff}{}  lib-1.0.jar\r\n", hash.to_uppercase()), format!("HASH(lib-1.0.jar)= {hash}\n")] {
+        for saved in [
+            hash.clone(),
+            format!("\u{feff}{}  lib-1.0.jar\r\n", hash.to_uppercase()),
+            format!("HASH(lib-1.0.jar)= {hash}\n"),
+        ] {
             expect(200, h.send(put(&path, saved)).await);
         }
-        h.assert_refused(put(&path, "0".repeat(length)), 400, "was announced").await;
+        h.assert_refused(put(&path, "0".repeat(length)), 400, "was announced")
+            .await;
         h.assert_refused(put(&path, ""), 400, "has no hash").await;
         expect(403, h.forge.send(put(&path, hash).by("bob")).await);
     }
@@ -90,18 +129,29 @@ async fn the_server_computes_the_metadata_whatever_clients_upload() {
     for version in ["1.10", "2.0-SNAPSHOT", "1.9"] {
         deploy(&h, &format!("lib/{version}/lib-{version}.jar"), version).await;
     }
-    let own = "<metadata><versioning><versions><version>7</version></versions></versioning></metadata>";
+    let own =
+        "<metadata><versioning><versions><version>7</version></versions></versioning></metadata>";
     for path in [path.clone(), at("lib/2.0-SNAPSHOT/maven-metadata.xml")] {
-        for (path, content) in [(path.clone(), own.to_owned()), (format!("{path}.sha1"), sha1(own))] {
+        for (path, content) in [
+            (path.clone(), own.to_owned()),
+            (format!("{path}.sha1"), sha1(own)),
+        ] {
             expect(200, h.send(put(&path, content.clone())).await);
-            expect(403, h.forge.send(put(&path, content.clone()).by("bob")).await);
+            expect(
+                403,
+                h.forge.send(put(&path, content.clone()).by("bob")).await,
+            );
             expect(401, h.forge.send(put(&path, content)).await);
         }
-        assert_eq!(h.get(&format!("{path}.sha1")).await.text(), sha1(h.get(&path).await.body));
+        assert_eq!(
+            h.get(&format!("{path}.sha1")).await.text(),
+            sha1(h.get(&path).await.body)
+        );
     }
     let index = h.get(&path).await;
     assert_eq!(texts(&index, "version"), ["1.9", "1.10", "2.0-SNAPSHOT"]);
-    let fields = ["groupId", "artifactId", "latest", "release"].map(|name| texts(&index, name).concat());
+    let fields =
+        ["groupId", "artifactId", "latest", "release"].map(|name| texts(&index, name).concat());
     assert_eq!(fields, ["org.example", "lib", "2.0-SNAPSHOT", "1.10"]);
     assert_eq!(texts(&index, "lastUpdated")[0].len(), 14);
 }
@@ -110,26 +160,69 @@ async fn the_server_computes_the_metadata_whatever_clients_upload() {
 async fn a_snapshot_names_its_current_files() {
     let (h, clock) = Harness::start_with_manual_clock().await;
     let file = |rest: &str| format!("lib/1.0-SNAPSHOT/lib-1.0-{rest}");
-    for rest in ["20260102.030405-10.jar", "20260101.000000-9.jar", "20260101.000000-9-sources.jar"] {
+    for rest in [
+        "20260102.030405-10.jar",
+        "20260101.000000-9.jar",
+        "20260101.000000-9-sources.jar",
+    ] {
         deploy(&h, &file(rest), rest).await;
     }
-    h.assert_refused(put(&at(&file("20260101.000000-9.jar")), "other"), 409, "already exists").await;
-    let (path, plain) = (at("lib/1.0-SNAPSHOT/maven-metadata.xml"), at(&file("SNAPSHOT.jar")));
+    h.assert_refused(
+        put(&at(&file("20260101.000000-9.jar")), "other"),
+        409,
+        "already exists",
+    )
+    .await;
+    let (path, plain) = (
+        at("lib/1.0-SNAPSHOT/maven-metadata.xml"),
+        at(&file("SNAPSHOT.jar")),
+    );
     let index = h.get(&path).await;
-    let fields = ["timestamp", "buildNumber", "classifier", "value"].map(|name| texts(&index, name).join(" "));
-    assert_eq!(fields, ["20260102.030405", "10", "sources", "1.0-20260102.030405-10 1.0-20260101.000000-9"]);
+    let fields = ["timestamp", "buildNumber", "classifier", "value"]
+        .map(|name| texts(&index, name).join(" "));
+    assert_eq!(
+        fields,
+        [
+            "20260102.030405",
+            "10",
+            "sources",
+            "1.0-20260102.030405-10 1.0-20260101.000000-9"
+        ]
+    );
     assert_eq!(h.get(&plain).await.text(), "20260102.030405-10.jar");
-    assert_eq!(h.get(&at(&file("20260101.000000-9.jar"))).await.text(), "20260101.000000-9.jar");
+    assert_eq!(
+        h.get(&at(&file("20260101.000000-9.jar"))).await.text(),
+        "20260101.000000-9.jar"
+    );
 
-    for (rest, content, value) in [("SNAPSHOT.jar", "a", "SNAPSHOT"), ("SNAPSHOT.jar", "b", "SNAPSHOT"), ("20260103.000000-11.jar", "c", "20260103.000000-11")] {
+    for (rest, content, value) in [
+        ("SNAPSHOT.jar", "a", "SNAPSHOT"),
+        ("SNAPSHOT.jar", "b", "SNAPSHOT"),
+        ("20260103.000000-11.jar", "c", "20260103.000000-11"),
+    ] {
         clock.advance(Duration::from_secs(1));
         deploy(&h, &file(rest), content).await;
         assert_eq!(h.get(&plain).await.text(), content);
         assert_eq!(h.get(&format!("{plain}.sha1")).await.text(), sha1(content));
-        assert_eq!(texts(&h.get(&path).await, "value")[0], format!("1.0-{value}"));
+        assert_eq!(
+            texts(&h.get(&path).await, "value")[0],
+            format!("1.0-{value}")
+        );
     }
-    expect(200, h.manage("PATCH", ("maven", "org.example:lib"), "/-/settings", json!({"visibility": "public"})).await);
-    assert_eq!(h.forge.get(&plain).await.header("cache-control"), Some("private, no-cache"));
+    expect(
+        200,
+        h.manage(
+            "PATCH",
+            ("maven", "org.example:lib"),
+            "/-/settings",
+            json!({"visibility": "public"}),
+        )
+        .await,
+    );
+    assert_eq!(
+        h.forge.get(&plain).await.header("cache-control"),
+        Some("private, no-cache")
+    );
     expect(404, h.get(&at("lib/2.0-SNAPSHOT/maven-metadata.xml")).await);
 }
 
@@ -146,34 +239,58 @@ async fn a_group_lists_the_plugins_that_the_viewer_sees() {
     assert_eq!(texts(&index, "prefix"), ["new", "hush"]);
     assert_eq!(texts(&index, "artifactId"), ["open", "secret"]);
     assert_eq!(texts(&index, "name")[0], "A & B");
-    assert_eq!(h.get(&format!("{path}.sha1")).await.text(), sha1(index.body));
+    assert_eq!(
+        h.get(&format!("{path}.sha1")).await.text(),
+        sha1(index.body)
+    );
 
-    deploy(&h, "tools/5/tools-5.jar", "the same directory is also an artifact's").await;
+    deploy(
+        &h,
+        "tools/5/tools-5.jar",
+        "the same directory is also an artifact's",
+    )
+    .await;
     assert_eq!(texts(&h.get(&path).await, "prefix").len(), 2);
     let both = h.forge.get(&path).await;
-    assert_eq!([texts(&both, "version"), texts(&both, "prefix")].concat(), ["5", "new"]);
+    assert_eq!(
+        [texts(&both, "version"), texts(&both, "prefix")].concat(),
+        ["5", "new"]
+    );
     for (name, status) in [("open", 200), ("library", 403)] {
         let scope = format!("package-only:maven/alice/org.example.tools:{name}");
         let token = h.forge.token(&h.alice, &["write:package", &scope]).await;
-        expect(status, h.forge.send(put(&path, "<metadata/>").token(&token)).await);
+        expect(
+            status,
+            h.forge.send(put(&path, "<metadata/>").token(&token)).await,
+        );
     }
 }
 
 async fn details(h: &Harness) -> Vec<Value> {
     let query = platform_db::sql!("SELECT details FROM registry_details");
     let rows: Vec<String> = h.forge.forge.db.fetch_all(query).await.unwrap();
-    rows.iter().map(|row| serde_json::from_str(row).unwrap()).collect()
+    rows.iter()
+        .map(|row| serde_json::from_str(row).unwrap())
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn details_and_dependencies_come_from_the_pom() {
     let h = Harness::start().await;
-    let dependency = |name: &str, rest: &str| format!("<dependency><groupId>${{project.groupId}}</groupId><artifactId>{name}</artifactId>{rest}</dependency>");
-    let managed = dependency("bom", "<version>3</version><scope>import</scope>") + &dependency("managed", "<version>4</version><scope>test</scope>");
+    let dependency = |name: &str, rest: &str| {
+        format!(
+            "<dependency><groupId>${{project.groupId}}</groupId><artifactId>{name}</artifactId>{rest}</dependency>"
+        )
+    };
+    let managed = dependency("bom", "<version>3</version><scope>import</scope>")
+        + &dependency("managed", "<version>4</version><scope>test</scope>");
     let direct = [
         dependency("sibling", "<version>${project.version}</version>"),
         dependency("managed", ""),
-        dependency("nested", "<version>${unknown}-${a}</version><optional>true</optional>"),
+        dependency(
+            "nested",
+            "<version>${unknown}-${a}</version><optional>true</optional>",
+        ),
         dependency("cycle", "<version>${loop}</version>"),
     ];
     let pom = format!(
@@ -190,10 +307,38 @@ async fn details_and_dependencies_come_from_the_pom() {
     deploy(&h, "lib/1.0/lib-1.0.jar", "the jar comes first").await;
     deploy(&h, "lib/1.0/lib-1.0.pom", pom).await;
     let details = &details(&h).await[0];
-    let fields = ["description", "homepage", "repository_url", "license", "authors"].map(|it| &details[it]);
-    assert_eq!(json!(fields), json!(["The lib", "https://example.org", "https://example.org/lib.git", "MIT", ["alice"]]));
-    let listed = h.manage("GET", ("maven", "org.example:lib"), "/1.0/dependencies", Value::Null).await.json();
-    let line = |it: &Value| ["kind", "name", "requirement"].map(|field| it[field].as_str().unwrap()).join(" ");
+    let fields = [
+        "description",
+        "homepage",
+        "repository_url",
+        "license",
+        "authors",
+    ]
+    .map(|it| &details[it]);
+    assert_eq!(
+        json!(fields),
+        json!([
+            "The lib",
+            "https://example.org",
+            "https://example.org/lib.git",
+            "MIT",
+            ["alice"]
+        ])
+    );
+    let listed = h
+        .manage(
+            "GET",
+            ("maven", "org.example:lib"),
+            "/1.0/dependencies",
+            Value::Null,
+        )
+        .await
+        .json();
+    let line = |it: &Value| {
+        ["kind", "name", "requirement"]
+            .map(|field| it[field].as_str().unwrap())
+            .join(" ")
+    };
     assert_eq!(
         Vec::from_iter(listed.as_array().unwrap().iter().map(line)),
         [
@@ -208,21 +353,39 @@ async fn details_and_dependencies_come_from_the_pom() {
 }
 
 fn pom(start: &str, version: &str, name: &str) -> String {
-    format!("{start}<project>\n<groupId>org.example</groupId><artifactId>lib</artifactId>\n<version>{version}</version><name>{name}</name></project>\n")
+    format!(
+        "{start}<project>\n<groupId>org.example</groupId><artifactId>lib</artifactId>\n<version>{version}</version><name>{name}</name></project>\n"
+    )
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn poms_are_read_as_people_save_them() {
     const NAME: &str = "Smørrebrød &amp; café";
-    let declared = |encoding: &str| pom(&format!("<?xml version='1.0' encoding='{encoding}'?>"), "${revision}", NAME);
+    let declared = |encoding: &str| {
+        pom(
+            &format!("<?xml version='1.0' encoding='{encoding}'?>"),
+            "${revision}",
+            NAME,
+        )
+    };
     let latin_1 = |text: String| Vec::from_iter(text.chars().map(|c| c as u8));
     let variants = [
-        pom("\u{feff}", "0", NAME).replace('\n', "\r\n").into_bytes(),
+        pom("\u{feff}", "0", NAME)
+            .replace('\n', "\r\n")
+            .into_bytes(),
         latin_1(declared("ISO-8859-1")),
         latin_1(declared("UTF-8")),
-        format!("\u{feff}{}", declared("UTF-16")).encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        format!("\u{feff}{}", declared("UTF-16"))
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect(),
         pom("\n", " 4 ", "Sm&oslash;rrebr&#248;d &amp; caf&eacute;").into_bytes(),
-        pom("<!DOCTYPE xml>\n<!-- &hellip; -->", "5", "<![CDATA[Smørrebrød & café]]>").into_bytes(),
+        pom(
+            "<!DOCTYPE xml>\n<!-- &hellip; -->",
+            "5",
+            "<![CDATA[Smørrebrød & café]]>",
+        )
+        .into_bytes(),
     ];
     let (h, count) = (Harness::start().await, variants.len());
     for (version, bytes) in variants.into_iter().enumerate() {
@@ -240,24 +403,61 @@ async fn bad_input_is_refused() {
     let (h, jar, pom_path) = (Harness::start().await, "lib/1/lib-1.jar", "lib/1/lib-1.pom");
     let bomb = "<!DOCTYPE project [<!ENTITY a 'aaaa'><!ENTITY b '&a;&a;&a;'>]>";
     let cases: [(&str, Vec<u8>, u16, &str); 14] = [
-        (jar, zip(&[("../a.class", b"")]), 400, "leaves its directory"),
+        (
+            jar,
+            zip(&[("../a.class", b"")]),
+            400,
+            "leaves its directory",
+        ),
         (jar, zip(&[("a -> /etc/passwd", b"")]), 400, "is a link"),
         (jar, zip_bomb("a.class"), 413, "larger than the limit"),
-        (jar, b"PK\x03\x04 cut short".to_vec(), 400, "not a valid zip"),
-        (pom_path, pom("", "2", "").into(), 400, "the POM's version is \"2\""),
-        ("other/1/other-1.pom", pom("", "1", "").into(), 400, "the POM's artifactId"),
+        (
+            jar,
+            b"PK\x03\x04 cut short".to_vec(),
+            400,
+            "not a valid zip",
+        ),
+        (
+            pom_path,
+            pom("", "2", "").into(),
+            400,
+            "the POM's version is \"2\"",
+        ),
+        (
+            "other/1/other-1.pom",
+            pom("", "1", "").into(),
+            400,
+            "the POM's artifactId",
+        ),
         (pom_path, pom(bomb, "1", "&b;").into(), 400, "not valid XML"),
         (pom_path, "<a>".repeat(100).into(), 400, "nested"),
         (pom_path, "<html/>".into(), 400, "no project element"),
-        ("lib/1/..%2Flib-1.jar", vec![], 400, "not valid in a Maven path"),
-        ("lib/%2E%2E/lib-1.jar", vec![], 400, "not valid in a Maven path"),
+        (
+            "lib/1/..%2Flib-1.jar",
+            vec![],
+            400,
+            "not valid in a Maven path",
+        ),
+        (
+            "lib/%2E%2E/lib-1.jar",
+            vec![],
+            400,
+            "not valid in a Maven path",
+        ),
         ("a:b/1/a:b-1.jar", vec![], 400, "not valid in a Maven path"),
         ("a.b/lib/1/lib-1.jar", vec![], 400, "the path must be"),
-        ("lib/maven-metadata.xml.asc", vec![], 400, "the path must be"),
+        (
+            "lib/maven-metadata.xml.asc",
+            vec![],
+            400,
+            "the path must be",
+        ),
     ];
     for (path, content, status, cause) in cases {
-        h.assert_refused(put(&at(path), content), status, cause).await;
+        h.assert_refused(put(&at(path), content), status, cause)
+            .await;
     }
     deploy(&h, jar, "content").await;
-    h.assert_refused(put(&at("Lib/2/Lib-2.jar"), "content"), 409, "differs only").await;
+    h.assert_refused(put(&at("Lib/2/Lib-2.jar"), "content"), 409, "differs only")
+        .await;
 }

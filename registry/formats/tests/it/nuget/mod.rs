@@ -23,11 +23,18 @@ fn nuspec(id: &str, version: &str, rest: &str) -> String {
 }
 
 fn nupkg(id: &str, version: &str, rest: &str) -> Vec<u8> {
-    zip(&[(&format!("{id}.nuspec"), nuspec(id, version, rest).as_bytes())])
+    zip(&[(
+        &format!("{id}.nuspec"),
+        nuspec(id, version, rest).as_bytes(),
+    )])
 }
 
 fn push_to(path: &str, content: &[u8]) -> Request {
-    multipart(Request::new("PUT", path), &[], &[("package", "package.nupkg", content)])
+    multipart(
+        Request::new("PUT", path),
+        &[],
+        &[("package", "package.nupkg", content)],
+    )
 }
 
 async fn push(h: &Harness, id: &str, version: &str, rest: &str) {
@@ -46,7 +53,11 @@ fn path_of(url: &str) -> &str {
 
 /// Returns the catalog entries of the pages that a registration index holds.
 fn entries(index: &Value) -> Vec<&Value> {
-    let leaves = index["items"].as_array().unwrap().iter().flat_map(|page| page["items"].as_array().unwrap());
+    let leaves = index["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .flat_map(|page| page["items"].as_array().unwrap());
     leaves.map(|leaf| &leaf["catalogEntry"]).collect()
 }
 
@@ -58,9 +69,17 @@ impl Fixture for NuGet {
     }
 
     fn sample(base: &str, word: &str, number: &str, payload: &str) -> Sample {
-        let content = nupkg(word, number, &format!("<description>{payload}</description>"));
+        let content = nupkg(
+            word,
+            number,
+            &format!("<description>{payload}</description>"),
+        );
         let download = format!("{base}/package/{word}/{number}/{word}.{number}.nupkg");
-        Sample { request: push_to(base, &content), download, content }
+        Sample {
+            request: push_to(base, &content),
+            download,
+            content,
+        }
     }
 
     fn wrong_hash(_: &str) -> Option<Request> {
@@ -71,10 +90,19 @@ impl Fixture for NuGet {
         format!("{base}/registration/{word}/index.json")
     }
 
-    async fn offered(_: &str, _: &str, index: &Response, _: impl AsyncFn(&str) -> Response) -> Vec<String> {
+    async fn offered(
+        _: &str,
+        _: &str,
+        index: &Response,
+        _: impl AsyncFn(&str) -> Response,
+    ) -> Vec<String> {
         let index = index.json();
-        let listed = entries(&index).into_iter().filter(|entry| entry["listed"] == true);
-        listed.map(|entry| entry["version"].as_str().unwrap().to_owned()).collect()
+        let listed = entries(&index)
+            .into_iter()
+            .filter(|entry| entry["listed"] == true);
+        listed
+            .map(|entry| entry["version"].as_str().unwrap().to_owned())
+            .collect()
     }
 }
 
