@@ -88,12 +88,17 @@ impl Format for Cargo {
         });
         let with_token = format!("{index}\"\ncredential-provider = \"cargo:token\"");
         let log_in = format!("echo \"$DEVFLOW_TOKEN\" | cargo login --registry {label}");
-        Vec::from_iter(anonymous.into_iter().chain([
+        let replacement = (!url.contains("/api/packages/")).then(|| {
+            let text = format!("[source.crates-io]\nreplace-with = \"{label}\"");
+            Instruction::file("Use in place of crates.io", CONFIG, text)
+        });
+        let steps = anonymous.into_iter().chain([
             Instruction::file("Set up with a token", CONFIG, with_token),
             Instruction::commands("Log in", log_in),
             Instruction::commands("Install", format!("cargo add {wanted} --registry {label}")),
             Instruction::commands("Publish", format!("cargo publish --registry {label}")),
-        ]))
+        ]);
+        steps.chain(replacement).collect()
     }
 
     fn public_upstream(&self) -> Option<&'static str> {

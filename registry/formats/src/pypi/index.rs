@@ -76,7 +76,9 @@ impl<'a> Link<'a> {
     fn new(site: &Site, package: &Package, release: &Release, file: &'a ReleaseFile) -> Self {
         let info: FileInfo = from_metadata(&file.metadata);
         let path = [&package.name, &release.version, &file.name].map(|it| encode_segment(it));
-        let metadata = release.file(&format!("{}{METADATA_SUFFIX}", file.name));
+        let sibling = format!("{}{METADATA_SUFFIX}", file.name);
+        let found = release.files.binary_search_by(|it| it.name.cmp(&sibling));
+        let metadata = found.ok().map(|at| &release.files[at]);
         let yanked = (info.yanked).or_else(|| release.is_yanked().then(|| release.reason.clone()));
         Self {
             filename: &file.name,

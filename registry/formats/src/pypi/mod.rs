@@ -60,10 +60,14 @@ impl Format for PyPi {
         });
         let wanted = wanted.as_deref().unwrap_or("NAME");
         let login = "-u __token__ -p \"$DEVFLOW_TOKEN\"";
+        let note = match url.contains("/api/packages/") {
+            true => "# This replaces PyPI. To install from both, use a virtual registry.\n",
+            false => "",
+        };
         let steps = [
             (
                 "Set up",
-                format!("pip config --user set global.index-url \"{index}/simple/\""),
+                format!("{note}pip config --user set global.index-url \"{index}/simple/\""),
             ),
             (
                 "Install",

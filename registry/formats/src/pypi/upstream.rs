@@ -78,6 +78,10 @@ fn to_index(name: String, body: &[u8], mut base: Url) -> Result<PackageIndex> {
         });
         add_file(release, entry, &url, file)?;
     }
+    // The index finds a file's metadata by a binary search.
+    for release in releases.values_mut() {
+        release.files.sort_by(|a, b| a.name.cmp(&b.name));
+    }
     Ok(PackageIndex {
         name,
         releases: releases.into_values().collect(),
