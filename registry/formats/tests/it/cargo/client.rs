@@ -200,7 +200,10 @@ async fn cargo_uses_a_virtual_registry_as_an_alternative_and_in_place_of_crates_
         shell.run("cd app; cargo check").await;
     }
 
-    shell.write(CONFIG, config + &step(&h, &all, "all", "Use in place of crates.io"));
+    shell.write(
+        CONFIG,
+        config + &step(&h, &all, "all", "Use in place of crates.io"),
+    );
     publish("local", "alice", "branch = '1'", "pub use branch::Leaf;").await;
     // This compiles only if both paths lead to the same crate.
     let code = "pub const LEAF: leaf::Leaf = local::Leaf;";
@@ -243,7 +246,8 @@ async fn real_crates_resolve_as_on_crates_io() {
     shell.set("CARGO_REGISTRIES_ALICE_TOKEN", &h.token);
     shell.write(
         CONFIG,
-        step(&h, BASE, "alice", "Set up with a token") + "[source.crates-io]\nreplace-with = 'alice'",
+        step(&h, BASE, "alice", "Set up with a token")
+            + "[source.crates-io]\nreplace-with = 'alice'",
     );
     shell
         .run("cd app; cargo fetch; diff ../expected.lock Cargo.lock")

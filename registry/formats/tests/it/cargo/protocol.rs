@@ -279,8 +279,6 @@ async fn bad_crates_are_refused() {
     let (path, good) = ("demo-1.0.0/Cargo.toml", manifest("demo", "1.0.0", ""));
     let with = |extra: &str| demo(&tar_gz(&[(path, good.as_bytes()), (extra, b"")]));
     let of = |text: &str| demo(&tar_gz(&[(path, text.as_bytes())]));
-    let needing =
-        |text: &str| crate_with(BASE, "demo", "1.0.0", &format!("[dependencies]\n{text}")).request;
     let raw = |body: &[u8]| {
         Request::new("PUT", &format!("{BASE}/api/v1/crates/new")).body("text/plain", body)
     };
@@ -326,25 +324,18 @@ async fn bad_crates_are_refused() {
             400,
             "Cargo.toml is invalid",
         ),
-        (needing("log = 'newest'"), 400, "dependency log is invalid"),
-        (needing("log = { path = '../log' }"), 400, "has no version"),
-        (
-            needing("log = { version = '1', registry = 'mine' }"),
-            400,
-            "without its address",
-        ),
-        (
-            needing("log = { version = '1', registry-index = '/x' }"),
-            400,
-            "dependency log is invalid",
-        ),
-        (
-            needing("log = { version = '1', artifact = 'bin' }"),
-            400,
-            "not supported",
-        ),
     ] {
         h.assert_refused(request, status, cause).await;
+    }
+    for (value, cause) in [
+        ("'newest'", "dependency log is invalid"),
+        ("{ path = '../log' }", "has no version"),
+        ("{ version = '1', registry = 'mine' }", "its address"),
+        ("{ version = '1', registry-index = '/x' }", "is invalid"),
+        ("{ version = '1', artifact = 'bin' }", "not supported"),
+    ] {
+        let request = of(&format!("{good}[dependencies]\nlog = {value}"));
+        h.assert_refused(request, 400, cause).await;
     }
 }
 

@@ -14,6 +14,19 @@ const FIELDS: &str = "Summary: A demo\nRequires-Python: >=3.8,<4\nProvides-Extra
     Project-URL: Source Code, https://example.org/demo\nLicense: MIT\n        The whole text\n\
     Description-Content-Type: text/markdown\n\n# Demo\n\nName: not a field\n";
 
+const WHEEL: &str = "demo-1.0-py3-none-any.whl";
+const SDIST: &str = "demo-1.0.tar.gz";
+
+/// Builds an upload of any file as demo 1.0.
+fn upload_file(file: &str, content: Vec<u8>) -> Request {
+    let fields = [("name", "demo"), ("version", "1.0")];
+    multipart(
+        Request::new("POST", BASE),
+        &fields,
+        &[("content", file, &content)],
+    )
+}
+
 fn sha256(bytes: impl AsRef<[u8]>) -> String {
     hex::encode(Sha256::digest(bytes))
 }
@@ -247,122 +260,61 @@ async fn every_announced_digest_is_verified() {
 }
 
 #[tokio::test]
-async fn bad_uploads_are_refused() {
-    const WHEEL: &str = "demo-1.0-py3-none-any.whl";
-    const SDIST: &str = "demo-1.0.tar.gz";
-    let (h, good, text) = (
-        Harness::start().await,
-        wheel("demo", "1.0", ""),
-        metadata("demo", "1.0", ""),
-    );
-    let file = |file: &str, content| {
-        Distribution {
-            file: file.to_owned(),
-            content,
-            ..good.clone()
-        }
-        .upload(BASE, &[])
-    };
-    let named = |name| file(name, good.content.clone());
+async fn bad_forms_are_refused() {
+    let (h, good) = (Harness::start().await, wheel("demo", "1.0", ""));
+    let post = || Request::new("POST", BASE);
+    let named = |file| upload_file(file, good.content.clone());
     let field = |name, value| good.upload(BASE, &[(name, value)]);
-    let in_wheel = |path| {
-        file(
-            WHEEL,
-            zip(&[
-                ("demo-1.0.dist-info/METADATA", text.as_bytes()),
-                (path, b""),
-            ]),
-        )
-    };
-    let in_sdist = |path| {
-        file(
-            SDIST,
-            tar_gz(&[("demo-1.0/PKG-INFO", text.as_bytes()), (path, b"")]),
-        )
-    };
     let signed = [
         ("content", WHEEL, &good.content[..]),
         ("gpg_signature", "a.asc", b"x"),
     ];
-    for (request, status, cause) in [
-        (
-            Request::new("POST", BASE).json(&Value::Null),
-            400,
-            "multipart/form-data",
-        ),
-        (
-            multipart(Request::new("POST", BASE), &[("name", "demo")], &[]),
-            400,
-            "one file",
-        ),
-        (
-            multipart(Request::new("POST", BASE), &[], &signed),
-            400,
-            "no signature",
-        ),
-        (field(":action", "submit"), 400, "file_upload"),
-        (
-            field("attestations", "[{}]"),
-            400,
-            "attestations are not supported",
-        ),
-        (field("name", ""), 400, "no name"),
-        (field("name", "../demo"), 400, "invalid project name"),
-        (field("name", "dém-o"), 400, "invalid project name"),
-        (field("version", "newest"), 400, "invalid version"),
-        (field("version", "1.1"), 400, "not a valid file name"),
-        (
-            named("other-1.0-py3-none-any.whl"),
-            400,
-            "not a valid file name",
-        ),
-        (named("demo-1.0.whl"), 400, "not a valid file name"),
-        (
-            named("demo-1.0-py3-none-a/../ny.whl"),
-            400,
-            "not a valid file name",
-        ),
-        (named("demo-1.0-py3.11.egg"), 400, "only .whl"),
-        (file(WHEEL, b"text".to_vec()), 400, "not a valid zip"),
-        (
-            file(WHEEL, zip(&[("demo.py", b"")])),
-            400,
-            "exactly one *.dist-info/METADATA",
-        ),
-        (
-            file(WHEEL, wheel("other", "1.0", "").content),
-            400,
-            "describes \"other\"",
-        ),
-        (
-            file(WHEEL, wheel("demo", "1.1", "").content),
-            400,
-            "describes \"demo\" \"1.1\"",
-        ),
-        (file(WHEEL, zip_bomb("zeros")), 413, "unpacked archive"),
-        (
-            file(SDIST, tar_gz_bomb("demo-1.0/zeros")),
-            413,
-            "unpacked archive",
-        ),
-        (
-            file(SDIST, tar(&[("demo-1.0/PKG-INFO", text.as_bytes())])),
-            400,
-            "not a gzipped",
-        ),
-        (in_wheel("other-1.0.dist-info/METADATA"), 400, "exactly one"),
-        (in_wheel("../escape.py"), 400, "leaves its directory"),
-        (in_wheel("link -> /etc/passwd"), 400, "is a link"),
-        (in_sdist("/absolute"), 400, "leaves its directory"),
-        (
-            in_sdist("demo-1.0/link -> ../../outside"),
-            400,
-            "leaves its directory",
-        ),
+    for (request, cause) in [
+        (post().json(&Value::Null), "multipart/form-data"),
+        (multipart(post(), &[("name", "demo")], &[]), "one file"),
+        (multipart(post(), &[], &signed), "no signature"),
+        (field(":action", "submit"), "file_upload"),
+        (field("attestations", "[{}]"), "not supported"),
+        (field("name", ""), "no name"),
+        (field("name", "../demo"), "invalid project name"),
+        (field("name", "dém-o"), "invalid project name"),
+        (field("version", "newest"), "invalid version"),
+        (field("version", "1.1"), "not a valid file name"),
+        (named("other-1.0-py3-none-any.whl"), "valid file name"),
+        (named("demo-1.0.whl"), "not a valid file name"),
+        (named("demo-1.0-py3-none-a/../ny.whl"), "valid file name"),
+        (named("demo-1.0-py3.11.egg"), "only .whl"),
     ] {
-        h.assert_refused(request, status, cause).await;
+        h.assert_refused(request, 400, cause).await;
     }
-    expect(201, h.send(in_sdist("demo-1.0/link -> PKG-INFO")).await);
+}
+
+#[tokio::test]
+async fn bad_archives_are_refused() {
+    let (h, text) = (Harness::start().await, metadata("demo", "1.0", ""));
+    let in_wheel = ("demo-1.0.dist-info/METADATA", text.as_bytes());
+    let in_sdist = ("demo-1.0/PKG-INFO", text.as_bytes());
+    let wheel_and = |path| zip(&[in_wheel, (path, b"")]);
+    let sdist_and = |path| tar_gz(&[in_sdist, (path, b"")]);
+    for (file, content, status, cause) in [
+        (WHEEL, b"text".to_vec(), 400, "not a valid zip"),
+        (WHEEL, zip(&[("demo.py", b"")]), 400, "exactly one"),
+        (WHEEL, wheel("other", "1.0", "").content, 400, "\"other\""),
+        (WHEEL, wheel("demo", "1.1", "").content, 400, "\"1.1\""),
+        (WHEEL, wheel_and("b.dist-info/METADATA"), 400, "exactly one"),
+        (WHEEL, wheel_and("../escape.py"), 400, "leaves its"),
+        (WHEEL, wheel_and("link -> /etc/passwd"), 400, "is a link"),
+        (WHEEL, zip_bomb("zeros"), 413, "unpacked archive"),
+        (SDIST, tar_gz_bomb("zeros"), 413, "unpacked archive"),
+        (SDIST, tar(&[in_sdist]), 400, "not a gzipped"),
+        (SDIST, sdist_and("/absolute"), 400, "leaves its"),
+        (SDIST, sdist_and("a/link -> ../../b"), 400, "leaves its"),
+    ] {
+        h.assert_refused(upload_file(file, content), status, cause)
+            .await;
+    }
+    let linked = sdist_and("demo-1.0/link -> PKG-INFO");
+    expect(201, h.send(upload_file(SDIST, linked)).await);
 }
 
 #[tokio::test]
