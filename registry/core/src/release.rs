@@ -70,14 +70,20 @@ impl NewRelease {
         }
     }
 
-    fn validate(&self, package: &str) -> Result<(), RegistryError> {
+    /// Checks everything but the files.
+    fn validate_version(&self, package: &str) -> Result<(), RegistryError> {
         let count = RegistryError::check_count;
         check_name("package name", package)?;
         check_name("version", &self.version)?;
         check_name("version", self.key())?;
         count("bytes of metadata", self.metadata.len(), MAX_METADATA_BYTES)?;
+        count("dependencies", self.dependencies.len(), MAX_VERSION_ITEMS)
+    }
+
+    fn validate(&self, package: &str) -> Result<(), RegistryError> {
+        let count = RegistryError::check_count;
+        self.validate_version(package)?;
         count("files", self.files.len(), MAX_VERSION_ITEMS)?;
-        count("dependencies", self.dependencies.len(), MAX_VERSION_ITEMS)?;
         for file in &self.files {
             check_name("file name", &file.name)?;
             count("bytes of metadata", file.metadata.len(), MAX_METADATA_BYTES)?;
@@ -122,13 +128,17 @@ impl Registry {
         Err(RegistryError::Contended)
     }
 
-    /// Fails if publishing the named files would conflict. Call it before storing their content.
+    /// Fails if the version is invalid or the named files would conflict. Call it before storing them.
     pub async fn check_release(
         &self,
         target: &Authorized<Write>,
         new: &NewRelease,
         files: &[&str],
     ) -> Result<(), RegistryError> {
+        new.validate_version(&target.key.name)?;
+        for name in files {
+            check_name("file name", name)?;
+        }
         self.find_conflicts(target, new, files).await.map(drop)
     }
 
