@@ -22,7 +22,7 @@ fn shell(h: &Harness, path: &str, programs: &[&str]) -> Option<Shell> {
 /// Like [`shell`], with alice's token.
 fn signed_in(h: &Harness, path: &str, programs: &[&str]) -> Option<Shell> {
     let shell = shell(h, path, programs)?;
-    let token = format!("//{}/:_authToken={}\n", h.forge.address, h.token);
+    let token = format!("//{}{path}/:_authToken={}\n", h.forge.address, h.token);
     shell.write(
         ".npmrc",
         [shell.read(".npmrc"), token.into_bytes()].concat(),
@@ -118,7 +118,7 @@ async fn npm_tags_deprecates_searches_and_unpublishes() {
     h.yank(("npm", "@acme/lib"), "3.0.0", "broken").await;
     project(&shell, "app", &json!({}));
     let script = "npm dist-tag add @acme/lib@1.0.0 old; npm deprecate @acme/lib@2 'too slow'
-        npm search lib; cd app; npm install @acme/lib";
+        npm search lib; cd app; npm install @acme/lib@2";
     let output = shell.run(script).await;
     for expected in [
         "Version 2.0.0 published",
@@ -261,7 +261,6 @@ async fn real_packages_are_published_and_installed() {
     let Some(shell) = signed_in(&h, BASE, &["npm", "node"]) else {
         return;
     };
-    // Without a manifest of its own, npm would take the shell's directory for the project.
     project(&shell, "real", &json!({}));
     if !shell
         .download(&format!("cd real; npm pack {DIRECT} {INDIRECT}"))
