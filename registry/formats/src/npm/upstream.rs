@@ -8,13 +8,13 @@ use registry_protocol::{
     Checksums, Fetch, FileSource, OrInvalid, PackageIndex, Release, ReleaseFile, Result, Upstream,
     VersionState, encode_segment,
 };
-use runtime::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::json::Object;
 use super::names::file_name;
+use crate::parse::parse_time;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -78,8 +78,6 @@ fn release(name: &str, version: String, raw: &RawValue, times: &Object) -> Optio
         Value::Bool(true) => (VersionState::Deprecated, String::new()),
         _ => (VersionState::Active, String::new()),
     };
-    let time = times.text(&version).parse::<jiff::Timestamp>().ok();
-    let millis = time.and_then(|time| u64::try_from(time.as_millisecond()).ok());
     let file = ReleaseFile {
         name: file_name(name, &version, "tgz"),
         checksums: checksums(&dist)?,
@@ -87,11 +85,11 @@ fn release(name: &str, version: String, raw: &RawValue, times: &Object) -> Optio
         ..ReleaseFile::default()
     };
     Some(Release {
+        published: parse_time(&times.text(&version)),
         version,
         state,
         reason,
         metadata: raw.get().to_owned(),
-        published: millis.map(Timestamp),
         files: vec![file],
     })
 }

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use sha1::{Digest, Sha1};
 
 use super::{integrity, versions};
+use crate::harness::client::Shell;
 use crate::harness::upstream::StaticUpstream;
 use crate::harness::{Harness, expect};
 
@@ -106,4 +107,31 @@ async fn latest_falls_back_while_its_target_is_too_new() {
     let unpublish = Request::new("DELETE", &format!("{all}/@acme/lib/-rev/undefined"));
     h.assert_refused(unpublish, 403, "was not published to this registry")
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: downloads packuments from the public registry"]
+async fn real_packuments_lose_no_version() {
+    let Some(shell) = Shell::with(&["npm"]) else {
+        return;
+    };
+    let (h, upstream, _) = start().await;
+    for name in ["express", "typescript"] {
+        // npm's cache has the packument as the registry sent it.
+        let script = format!(
+            "npm view {name} version --no-update-notifier --cache {name}
+            cat {name}/_cacache/content-v2/*/*/*/* >packument"
+        );
+        if !shell.download(&script).await {
+            return;
+        }
+        upstream.put(&format!("/{name}"), shell.read("packument"));
+        let real: Value = serde_json::from_slice(&shell.read("packument")).unwrap();
+        let served = expect(200, h.get(&format!("{REMOTE}/{name}")).await).json();
+        assert_eq!(served["dist-tags"]["latest"], real["dist-tags"]["latest"]);
+        for (version, manifest) in real["versions"].as_object().unwrap() {
+            let summary = |it: &Value| json!([it["dependencies"], it["bin"], it["dist"]["shasum"]]);
+            assert_eq!(summary(&served["versions"][version]), summary(manifest), "{name} {version}");
+        }
+    }
 }
