@@ -183,13 +183,16 @@ async fn with_upstream() -> (Harness, Harness, String) {
 }
 
 /// Publishes a private package that needs `foreign`, and installs both through the virtual registry.
+/// npm wants an explicit tag, because the upstream has a higher version of that name.
 async fn publish_and_install(shell: &Shell, publish: &str, add: &str) {
     let manifest =
         json!({"name": "@acme/lib", "version": "1.0.0", "dependencies": {"foreign": "^1"}});
     project(shell, "lib", &manifest);
     project(shell, "app", &json!({}));
     shell
-        .run(&format!("cd lib; {publish}; cd ../app; {add} @acme/lib@^1"))
+        .run(&format!(
+            "cd lib; {publish} --tag latest; cd ../app; {add} @acme/lib@^1"
+        ))
         .await;
     let versions = "cd app; node -p 'const paths = [require.resolve(\"@acme/lib\")];
         require(paths[0]) + \" \" + require(require.resolve(\"foreign/package.json\", {paths})).version'";

@@ -131,7 +131,11 @@ async fn real_packuments_lose_no_version() {
         assert_eq!(served["dist-tags"]["latest"], real["dist-tags"]["latest"]);
         for (version, manifest) in real["versions"].as_object().unwrap() {
             let summary = |it: &Value| json!([it["dependencies"], it["bin"], it["dist"]["shasum"]]);
-            assert_eq!(summary(&served["versions"][version]), summary(manifest), "{name} {version}");
+            assert_eq!(
+                summary(&served["versions"][version]),
+                summary(manifest),
+                "{name} {version}"
+            );
         }
     }
 }
