@@ -19,6 +19,8 @@ pub(super) struct Content {
     /// A host or a method, with the status that all its requests get.
     pub(super) failure: Option<(&'static str, u16)>,
     pub(super) last_modified: Option<&'static str>,
+    /// The Basic header that the registry demands instead of a token.
+    pub(super) basic: Option<&'static str>,
     urls: BTreeMap<&'static str, String>,
     requests: Vec<String>,
 }
@@ -96,7 +98,14 @@ async fn respond(
             let token = format!("{}/{}", query["service"], query["scope"]);
             Json(json!({"access_token": token, "expires_in": 300})).into_response()
         }
-        ("registry", ..) if !is_allowed => challenge(401, &content.urls["auth"]),
+        ("registry", ..) if content.basic.is_some_and(|basic| basic != authorization) => (
+            StatusCode::UNAUTHORIZED,
+            [(header::WWW_AUTHENTICATE, "Basic realm=\"hub\"")],
+        )
+            .into_response(),
+        ("registry", ..) if !is_allowed && content.basic.is_none() => {
+            challenge(401, &content.urls["auth"])
+        }
         _ if path.ends_with("/tags/list") => {
             let (prefix, last) = (format!("{name}/manifests/"), query.get("last"));
             let tags = content

@@ -80,6 +80,27 @@ async fn the_password_goes_only_to_the_realm_and_the_token_only_to_the_registry(
 }
 
 #[tokio::test]
+async fn a_basic_challenge_is_answered_with_the_credentials() {
+    let (h, hub, image) = start(Some("secret")).await;
+    hub.content().basic = Some("Basic YWxpY2U6c2VjcmV0");
+    h.alice.assert_pulls(NAME, "v1", &image).await;
+    let mut requests = hub.take_requests();
+    requests.retain(|request| !request.starts_with("registry"));
+    assert_eq!(requests, ["cdn GET -"; 2]);
+    for (name, password, cause) in [
+        ("none", None, "requires"),
+        ("wrong", Some("wrong"), "refused"),
+    ] {
+        h.create_remote(name, &hub.url, password).await;
+        let refused = h
+            .alice
+            .manifest("GET", &format!("alice/{name}/team/app"), "v1")
+            .await;
+        assert!(refused.ok(502).text().contains(cause), "{name}");
+    }
+}
+
+#[tokio::test]
 async fn wrong_content_is_refused() {
     let (h, hub, image) = start(None).await;
     for (path, body, cause) in [
