@@ -6,6 +6,7 @@
 mod cargo;
 mod debian;
 mod distro;
+mod file_names;
 mod helm;
 mod maven;
 mod npm;
