@@ -3,17 +3,11 @@
 //! The index is JSON, which is also YAML, and which Helm reads with less time and memory.
 
 use registry_protocol::{Catalog, Document, Package, Release, Site, VersionState};
-use runtime::Timestamp;
 use serde_json::{Value, json};
 
 use super::{chart, metadata, version};
 use crate::file_names::is_name;
 use crate::parse;
-
-fn format_time(time: Timestamp) -> String {
-    let millis = i64::try_from(time.millis()).unwrap_or_default();
-    jiff::Timestamp::from_millisecond(millis).unwrap_or_default().to_string()
-}
 
 /// Returns a version's entry, unless it is malformed. Its URL is relative to the repository.
 pub(super) fn entry(name: &str, release: &Release) -> Option<Value> {
@@ -27,7 +21,7 @@ pub(super) fn entry(name: &str, release: &Release) -> Option<Value> {
         ("version", json!(release.version)),
         ("urls", json!([file.name])),
         ("digest", json!(Some(&file.checksums.sha256).filter(|it| !it.is_empty()))),
-        ("created", json!(release.published.map(format_time))),
+        ("created", json!(release.published.and_then(parse::format_time))),
         ("deprecated", json!((release.state == VersionState::Deprecated).then_some(true))),
     ];
     let known = fields.into_iter().filter(|(_, value)| !value.is_null());
@@ -52,8 +46,8 @@ pub(super) fn charts(catalog: &Catalog, offset: usize, limit: usize) -> String {
 pub(super) fn index(catalog: &Catalog, site: &Site) -> Document {
     let path = url::Url::parse(&site.url).map(|url| url.path().to_owned());
     let json = format!(
-        "{{\"apiVersion\": \"v1\", \"generated\": \"{}\", \"serverInfo\": {}, \"entries\": {}}}\n",
-        format_time(catalog.changed),
+        "{{\"apiVersion\": \"v1\", \"generated\": {}, \"serverInfo\": {}, \"entries\": {}}}\n",
+        json!(parse::format_time(catalog.changed)),
         json!({"contextPath": path.unwrap_or_default()}),
         charts(catalog, 0, usize::MAX),
     );

@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, HashSet};
 use registry_protocol::{
     Checksums, Error, FileSource, OrInvalid, PackageIndex, Release, ReleaseFile, Result,
 };
-use runtime::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
-use serde_saphyr::options::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
+use serde_saphyr::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
 
 use super::metadata::{self, list, text};
 use super::{chart, version};
@@ -58,8 +57,7 @@ fn parse_entry(entry: Value) -> Option<Release> {
     let location = urls.find(|it| is_fetchable(it))?.to_owned();
     let sha256 = text(&entry, "digest").trim_start_matches("sha256:").to_ascii_lowercase();
     let is_digest = matches!(sha256.len(), 0 | 64) && sha256.bytes().all(|it| it.is_ascii_hexdigit());
-    let published = text(&entry, "created").parse::<jiff::Timestamp>().ok();
-    let published = published.and_then(|it| u64::try_from(it.as_millisecond()).ok().map(Timestamp));
+    let published = parse::parse_time(text(&entry, "created"));
     let is_removed = entry.get("removed") == Some(&Value::Bool(true));
     let chart = metadata::clean(entry).ok()?;
     let version = text(&chart, "version");

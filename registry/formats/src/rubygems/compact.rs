@@ -10,7 +10,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use md5::Md5;
 use registry_protocol::{Catalog, Document, Package, Release};
-use runtime::Timestamp;
 use sha2::{Digest, Sha256};
 
 use super::spec::{ANY_VERSION, Spec};
@@ -29,11 +28,6 @@ pub(super) fn document(text: String) -> Document {
         .header("repr-digest", &format!("sha-256=:{sha256}:"))
 }
 
-fn format_time(time: Timestamp) -> String {
-    let seconds = i64::try_from(time.seconds()).unwrap_or_default();
-    jiff::Timestamp::from_second(seconds).unwrap_or_default().to_string()
-}
-
 /// Returns a version's position and its line of `/info`, unless it is yanked or malformed.
 fn info_line(name: &str, release: &Release) -> Option<(usize, String)> {
     let spec: Spec = parse::from_metadata(&release.metadata);
@@ -50,7 +44,7 @@ fn info_line(name: &str, release: &Release) -> Option<(usize, String)> {
         ("checksum", file.checksums.sha256.clone()),
         ("ruby", spec.ruby.join("&")),
         ("rubygems", spec.rubygems.join("&")),
-        ("created_at", file.published.map(format_time).unwrap_or_default()),
+        ("created_at", file.published.and_then(parse::format_time).unwrap_or_default()),
     ];
     let fields = fields.iter().filter(|(_, value)| !value.is_empty() && value != ANY_VERSION);
     let fields = Vec::from_iter(fields.map(|(key, value)| format!("{key}:{value}"))).join(",");
@@ -98,7 +92,8 @@ pub(super) fn offered(package: &Package) -> Vec<&str> {
 pub(super) fn versions(catalog: &Catalog) -> String {
     let (local, remote): (Vec<_>, Vec<_>) = catalog.packages.iter().partition(|it| it.head().is_some());
     let times = local.iter().flat_map(|it| &it.releases).filter_map(|it| it.published);
-    let mut text = format!("created_at: {}\n{SEPARATOR}", format_time(times.min().unwrap_or_default()));
+    let created = parse::format_time(times.min().unwrap_or_default()).unwrap_or_default();
+    let mut text = format!("created_at: {created}\n{SEPARATOR}");
     for package in local {
         // A gem whose versions are all yanked is listed too, or clients would keep their old `/info`.
         let changes = Vec::from_iter(well_formed(package).map(|it| match it.is_yanked() {

@@ -156,7 +156,13 @@ impl Members {
     fn yaml<T: serde::de::DeserializeOwned>(&self, name: &str) -> Result<T> {
         let (mut reader, mut bytes) = (self.gzipped(name)?.reader().take(MAX_MANIFEST_BYTES), Vec::new());
         reader.read_to_end(&mut bytes).map_err(Error::internal)?;
-        parse::yaml(name, &parse::decompress_to_vec(name, &bytes, MAX_MANIFEST_BYTES)?)
+        let text = parse::decode(name, &parse::decompress_to_vec(name, &bytes, MAX_MANIFEST_BYTES)?)?;
+        // Ruby 1.9 wrote some strings in Base64 with a tag of its own. They need not be UTF-8.
+        let standard = text.contains("!binary ").then(|| text.replace("!binary ", "!!binary "));
+        match standard.map(|text| parse::yaml(name, text.as_bytes())) {
+            Some(Ok(parsed)) => Ok(parsed),
+            _ => parse::yaml(name, text.as_bytes()),
+        }
     }
 
     /// Verifies the checksums file, which gems built before RubyGems 2 do not have.

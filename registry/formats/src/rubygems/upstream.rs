@@ -91,8 +91,7 @@ fn parse_info_line(name: &str, position: usize, line: &str) -> Option<Release> {
     if !version::is_valid(stored) || spec.check().is_err() || !(sha256.is_empty() || is_hex(&sha256, 64)) {
         return None;
     }
-    let published = field("created_at").parse::<jiff::Timestamp>().ok();
-    let published = published.and_then(|it| u64::try_from(it.as_millisecond()).ok().map(Timestamp));
+    let published = parse::parse_time(field("created_at"));
     let file = |directory: &str, extension: &str, sha256| ReleaseFile {
         name: format!("{name}-{stored}{extension}"),
         checksums: Checksums { sha256, ..Checksums::default() },

@@ -64,6 +64,7 @@ async fn start_forge(builder: Builder, config: Config) -> (TestForge, Arc<Packag
             Box::new(RegistryModule::new(&registry)),
             Box::new(UpstreamModule::new(&upstreams)),
             Box::new(ProtocolModule::new(&server)),
+            Box::new(registry_oci::OciModule::new(state, &upstreams)),
         ]
     });
     let forge = Box::pin(builder.start()).await;
