@@ -54,7 +54,7 @@ impl Format for Helm {
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
         let package = (setup.package).filter(|(_, release)| version::is_valid(&release.version));
-        let (name, version) = package.map_or(("NAME", "VERSION"), |(name, it)| (name, &it.version));
+        let (name, version) = package.map_or(("NAME", "VERSION"), |(name, it)| (name, it.version.as_str()));
         let (url, label) = (setup.url, setup.label);
         let mut add = format!("helm repo add {label} {url}");
         if setup.is_private {

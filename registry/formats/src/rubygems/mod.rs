@@ -54,7 +54,7 @@ impl Format for RubyGems {
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
         let package = (setup.package).filter(|(_, release)| version::is_valid(&release.version));
-        let (name, stored) = package.map_or(("NAME", "VERSION"), |(name, it)| (name, &it.version));
+        let (name, stored) = package.map_or(("NAME", "VERSION"), |(name, it)| (name, it.version.as_str()));
         let (url, (number, platform)) = (setup.url, version::split(stored));
         let (mut steps, mut source) = (Vec::new(), format!("{url}/"));
         if setup.is_private {

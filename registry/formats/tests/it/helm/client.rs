@@ -8,7 +8,7 @@ use crate::harness::client::Shell;
 use crate::harness::{Harness, expect};
 
 fn start_shell(h: &Harness, programs: &[&str]) -> Option<Shell> {
-    let mut shell = Shell::with(&[&["helm", "curl"], programs].concat())?;
+    let mut shell = Shell::with(&[&["helm", "curl"][..], programs].concat())?;
     shell.set("DEVFLOW_TOKEN", &h.token);
     shell.set("URL", &h.url(BASE));
     Some(shell)

@@ -65,7 +65,7 @@ async fn the_compact_index_can_be_verified_whole_or_by_range() {
             ("Accept-Encoding", "gzip", 200, whole.as_str()),
             ("Range", "bytes=3-", 206, &whole[3..]),
             ("Range", "bytes=9999-", 416, ""),
-            ("If-None-Match", &etag, 304, ""),
+            ("If-None-Match", etag.as_str(), 304, ""),
         ] {
             let request = Request::get(&format!("{BASE}/{path}")).header(header, value);
             let response = expect(status, h.send(request).await);
