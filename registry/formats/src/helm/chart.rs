@@ -35,7 +35,11 @@ impl Identity {
     /// Returns the checked name and version.
     fn check(&self) -> Result<(String, String)> {
         let name = check_name(self.name.as_deref().or_invalid("the chart has no name")?)?;
-        match self.version.as_deref().or_invalid("the chart has no version")? {
+        match self
+            .version
+            .as_deref()
+            .or_invalid("the chart has no version")?
+        {
             valid if version::is_valid(valid) => Ok((name, valid.to_owned())),
             other => Err(Error::invalid(format!(
                 "the version {other:?} is invalid: use Semantic Versioning, such as 1.2.0, and at \
@@ -53,17 +57,29 @@ pub(super) fn file_name(name: &str, version: &str) -> String {
 /// Checks the archive and returns the files of interest in its top directory, by name.
 fn read_files(archive: &Upload) -> Result<parse::Files> {
     let mut reader = archive.reader();
-    if !reader.fill_buf().is_ok_and(|start| start.starts_with(&[0x1f, 0x8b])) {
-        return Err(Error::invalid("the file is not a chart archive; make one with `helm package`"));
+    if !reader
+        .fill_buf()
+        .is_ok_and(|start| start.starts_with(&[0x1f, 0x8b]))
+    {
+        return Err(Error::invalid(
+            "the file is not a chart archive; make one with `helm package`",
+        ));
     }
-    let is_wanted = |path: &str| matches!(path.split_once('/'), Some((_, MANIFEST | README | REQUIREMENTS)));
+    let is_wanted = |path: &str| {
+        matches!(
+            path.split_once('/'),
+            Some((_, MANIFEST | README | REQUIREMENTS))
+        )
+    };
     let limit = parse::unpack_limit(archive.size());
     let mut files = parse::Files::new();
     // Helm ignores the name of the top directory, so it would mix the files of several.
     for (path, content) in parse::read_tar(reader, limit, Links::Refuse, is_wanted)? {
         let (_, name) = path.split_once('/').unwrap_or_default();
         if files.insert(name.to_owned(), content).is_some() {
-            return Err(Error::invalid(format!("the archive has more than one {name}")));
+            return Err(Error::invalid(format!(
+                "the archive has more than one {name}"
+            )));
         }
     }
     Ok(files)
@@ -80,10 +96,18 @@ fn details(chart: &Metadata, readme: Option<&Vec<u8>>) -> Details {
         description: text(chart, "description").to_owned(),
         license: license.map(string).unwrap_or_default(),
         homepage: text(chart, "home").to_owned(),
-        repository_url: list(chart, "sources").first().map(string).unwrap_or_default(),
+        repository_url: list(chart, "sources")
+            .first()
+            .map(string)
+            .unwrap_or_default(),
         keywords: list(chart, "keywords").iter().map(string).collect(),
-        authors: list(chart, "maintainers").iter().map(|it| string(&it["name"])).collect(),
-        readme: readme.and_then(|bytes| parse::decode(README, bytes).ok()).unwrap_or_default(),
+        authors: list(chart, "maintainers")
+            .iter()
+            .map(|it| string(&it["name"]))
+            .collect(),
+        readme: readme
+            .and_then(|bytes| parse::decode(README, bytes).ok())
+            .unwrap_or_default(),
         readme_is_markdown: true,
     }
 }
@@ -91,7 +115,8 @@ fn details(chart: &Metadata, readme: Option<&Vec<u8>>) -> Details {
 /// Checks a chart archive and returns what to publish.
 pub(super) fn read(archive: Upload) -> Result<Publication> {
     let files = read_files(&archive)?;
-    let manifest = (files.get(MANIFEST)).or_invalid("the archive has no Chart.yaml in its top directory")?;
+    let manifest =
+        (files.get(MANIFEST)).or_invalid("the archive has no Chart.yaml in its top directory")?;
     let identity: Identity = parse::yaml(MANIFEST, manifest)?;
     let (name, version) = identity.check()?;
     let mut chart: Metadata = parse::yaml(MANIFEST, manifest)?;
@@ -125,7 +150,9 @@ pub(super) fn read(archive: Upload) -> Result<Publication> {
 }
 
 fn version_key(version: &str) -> String {
-    version::parse(version).map(|it| it.to_string()).unwrap_or_default()
+    version::parse(version)
+        .map(|it| it.to_string())
+        .unwrap_or_default()
 }
 
 /// A provenance file: a chart's manifest and checksum, signed. Clients verify the signature.
@@ -148,13 +175,21 @@ impl Provenance {
             return Err(Error::too_large(WHAT, MAX_PROVENANCE_BYTES));
         }
         let mut bytes = Vec::new();
-        upload.reader().read_to_end(&mut bytes).map_err(Error::internal)?;
+        upload
+            .reader()
+            .read_to_end(&mut bytes)
+            .map_err(Error::internal)?;
         let message = signed_message(&parse::decode(WHAT, &bytes)?).unwrap_or_default();
         let (manifest, files) = (message.split_once("\n...\n"))
             .or_invalid("the file is not a provenance file; make one with `helm package --sign`")?;
         let (name, version) = parse::yaml::<Identity>(WHAT, manifest.as_bytes())?.check()?;
         let checksums = parse::yaml::<SignedFiles>(WHAT, files.as_bytes())?.files;
-        Ok(Self { name, version, checksums, upload })
+        Ok(Self {
+            name,
+            version,
+            checksums,
+            upload,
+        })
     }
 
     /// Returns the file to publish, if it is for the archive of that name and SHA-256.

@@ -20,9 +20,18 @@ pub(super) fn entry(name: &str, release: &Release) -> Option<Value> {
         ("name", json!(name)),
         ("version", json!(release.version)),
         ("urls", json!([file.name])),
-        ("digest", json!(Some(&file.checksums.sha256).filter(|it| !it.is_empty()))),
-        ("created", json!(release.published.and_then(parse::format_time))),
-        ("deprecated", json!((release.state == VersionState::Deprecated).then_some(true))),
+        (
+            "digest",
+            json!(Some(&file.checksums.sha256).filter(|it| !it.is_empty())),
+        ),
+        (
+            "created",
+            json!(release.published.and_then(parse::format_time)),
+        ),
+        (
+            "deprecated",
+            json!((release.state == VersionState::Deprecated).then_some(true)),
+        ),
     ];
     let known = fields.into_iter().filter(|(_, value)| !value.is_null());
     entry.extend(known.map(|(key, value)| (key.to_owned(), value)));
@@ -32,14 +41,19 @@ pub(super) fn entry(name: &str, release: &Release) -> Option<Value> {
 /// Renders the list of a chart's versions that are not yanked, highest first, unless it is empty.
 pub(super) fn versions(package: &Package) -> Option<String> {
     let offered = package.releases.iter().rev().filter(|it| !it.is_yanked());
-    let lines = Vec::from_iter(offered.filter_map(|it| Some(entry(&package.name, it)?.to_string())));
+    let lines =
+        Vec::from_iter(offered.filter_map(|it| Some(entry(&package.name, it)?.to_string())));
     (!lines.is_empty()).then(|| format!("[\n    {}\n  ]", lines.join(",\n    ")))
 }
 
 /// Renders the object of charts by name, leaving out `offset` charts and all after `limit` more.
 pub(super) fn charts(catalog: &Catalog, offset: usize, limit: usize) -> String {
-    let members = (catalog.packages.iter()).filter_map(|it| Some(format!("\n  \"{}\": {}", it.name, versions(it)?)));
-    format!("{{{}\n }}", Vec::from_iter(members.skip(offset).take(limit)).join(","))
+    let members = (catalog.packages.iter())
+        .filter_map(|it| Some(format!("\n  \"{}\": {}", it.name, versions(it)?)));
+    format!(
+        "{{{}\n }}",
+        Vec::from_iter(members.skip(offset).take(limit)).join(",")
+    )
 }
 
 /// Renders `index.yaml`. Helm's `cm-push` plugin finds the upload address by `contextPath`.

@@ -22,7 +22,11 @@ enum Kind {
 
 const TEXTS: Kind = Kind::List(&Kind::Text);
 
-const MAINTAINER: Fields = &[("name", Kind::Text), ("email", Kind::Text), ("url", Kind::Text)];
+const MAINTAINER: Fields = &[
+    ("name", Kind::Text),
+    ("email", Kind::Text),
+    ("url", Kind::Text),
+];
 
 const DEPENDENCY: Fields = &[
     ("name", Kind::Text),
@@ -70,14 +74,21 @@ impl Kind {
                 "n" | "no" | "off" => false.into(),
                 _ => return None,
             },
-            (Self::List(kind), Value::Array(items)) => {
-                Value::Array(items.into_iter().map(|it| kind.convert(it)).collect::<Option<_>>()?)
-            }
+            (Self::List(kind), Value::Array(items)) => Value::Array(
+                items
+                    .into_iter()
+                    .map(|it| kind.convert(it))
+                    .collect::<Option<_>>()?,
+            ),
             (Self::Dictionary, Value::Object(pairs)) => {
-                let pairs = pairs.into_iter().map(|(key, it)| Some((key, Self::Text.convert(it)?)));
+                let pairs = pairs
+                    .into_iter()
+                    .map(|(key, it)| Some((key, Self::Text.convert(it)?)));
                 Value::Object(pairs.collect::<Option<_>>()?)
             }
-            (Self::Record(fields), Value::Object(record)) => Value::Object(select(fields, record).ok()?),
+            (Self::Record(fields), Value::Object(record)) => {
+                Value::Object(select(fields, record).ok()?)
+            }
             _ => return None,
         })
     }
@@ -104,10 +115,16 @@ pub(super) fn clean(record: Metadata) -> Result<Metadata> {
 
 /// Returns a field that is a string, or `""`.
 pub(super) fn text<'a>(record: &'a Metadata, field: &str) -> &'a str {
-    record.get(field).and_then(Value::as_str).unwrap_or_default()
+    record
+        .get(field)
+        .and_then(Value::as_str)
+        .unwrap_or_default()
 }
 
 /// Returns a field that is a list, or no items.
 pub(super) fn list<'a>(record: &'a Metadata, field: &str) -> &'a [Value] {
-    record.get(field).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+    record
+        .get(field)
+        .and_then(Value::as_array)
+        .map_or(&[], Vec::as_slice)
 }

@@ -54,14 +54,18 @@ impl Format for Helm {
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
         let package = (setup.package).filter(|(_, release)| version::is_valid(&release.version));
-        let (name, version) = package.map_or(("NAME", "VERSION"), |(name, it)| (name, it.version.as_str()));
+        let (name, version) = package.map_or(("NAME", "VERSION"), |(name, it)| {
+            (name, it.version.as_str())
+        });
         let (url, label) = (setup.url, setup.label);
         let mut add = format!("helm repo add {label} {url}");
         if setup.is_private {
             add = format!("echo \"$DEVFLOW_TOKEN\" | {add} --username token --password-stdin");
         }
         let install = format!("helm install {label}/{name} --version {version} --generate-name");
-        let dependency = format!("dependencies:\n  - name: \"{name}\"\n    version: \"{version}\"\n    repository: {url}");
+        let dependency = format!(
+            "dependencies:\n  - name: \"{name}\"\n    version: \"{version}\"\n    repository: {url}"
+        );
         let publish = format!(
             "helm package {name}\ncurl --fail-with-body -H \"Authorization: Bearer $DEVFLOW_TOKEN\" \\\n    \
              --data-binary @{name}-{version}.tgz {url}/api/charts"
@@ -77,6 +81,8 @@ impl Format for Helm {
     async fn fetch_catalog(&self, upstream: &Upstream, _: &str) -> Result<Vec<PackageIndex>> {
         let bytes = upstream.get(Fetch::index("index.yaml")).await?;
         let bytes = bytes.or_invalid("it has no index.yaml")?;
-        upstream.blocking(move || upstream::parse_index(&bytes)).await
+        upstream
+            .blocking(move || upstream::parse_index(&bytes))
+            .await
     }
 }

@@ -22,7 +22,10 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
         ("GET", [INDEX]) => {
             context
                 .catalog_file((SECTION, INDEX), INDEX, |catalog, site| {
-                    Ok(IndexFiles::from([(INDEX.to_owned(), index::index(catalog, site))]))
+                    Ok(IndexFiles::from([(
+                        INDEX.to_owned(),
+                        index::index(catalog, site),
+                    )]))
                 })
                 .await
         }
@@ -44,26 +47,42 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
 
 async fn download(context: &Context, name: &str) -> Result<Response> {
     let archive = name.strip_suffix(".prov").unwrap_or(name);
-    let stem = archive.strip_suffix(".tgz").ok_or_else(|| context.unknown_route())?;
-    let (package, _) = Readings::of(stem, version::is_valid).find(context, Some(SECTION)).await?;
-    let (_, file) = (package.file(name)).ok_or_else(|| Error::not_found(format!("{name} not found")))?;
+    let stem = archive
+        .strip_suffix(".tgz")
+        .ok_or_else(|| context.unknown_route())?;
+    let (package, _) = Readings::of(stem, version::is_valid)
+        .find(context, Some(SECTION))
+        .await?;
+    let (_, file) =
+        (package.file(name)).ok_or_else(|| Error::not_found(format!("{name} not found")))?;
     match archive == name {
         true => context.download(&package, file).await,
-        false => context.serve_file(&package, file, Freshness::Immutable).await,
+        false => {
+            context
+                .serve_file(&package, file, Freshness::Immutable)
+                .await
+        }
     }
 }
 
 async fn list_charts(context: &Context) -> Result<Response> {
     let number = |name: &str, default: usize| match context.query(name) {
-        Some(text) => text.parse::<usize>().or_invalid(&format!("{name} must be a number")),
+        Some(text) => text
+            .parse::<usize>()
+            .or_invalid(&format!("{name} must be a number")),
         None => Ok(default),
     };
     let (offset, limit) = (number("offset", 0)?, number("limit", usize::MAX)?);
     context
-        .catalog_file((SECTION, &format!("charts {offset} {limit}")), "", move |catalog, _| {
-            let document = Document::new("application/json", index::charts(catalog, offset, limit));
-            Ok(IndexFiles::from([(String::new(), document)]))
-        })
+        .catalog_file(
+            (SECTION, &format!("charts {offset} {limit}")),
+            "",
+            move |catalog, _| {
+                let document =
+                    Document::new("application/json", index::charts(catalog, offset, limit));
+                Ok(IndexFiles::from([(String::new(), document)]))
+            },
+        )
         .await
 }
 
@@ -84,37 +103,54 @@ async fn describe(context: &Context, name: &str, version: &str) -> Result<Respon
         _ => package.release(version),
     };
     let entry = release.and_then(|release| index::entry(&package.name, release));
-    let entry = entry.ok_or_else(|| Error::not_found(format!("{name} has no version {version}")))?;
+    let entry =
+        entry.ok_or_else(|| Error::not_found(format!("{name} has no version {version}")))?;
     context.respond(Document::json(&entry)?).await
 }
 
 /// Receives a chart, a provenance file or both, as a form or else as the body.
-async fn receive(context: &Context, is_provenance: bool) -> Result<(Option<Upload>, Option<Upload>)> {
+async fn receive(
+    context: &Context,
+    is_provenance: bool,
+) -> Result<(Option<Upload>, Option<Upload>)> {
     if !context.is_multipart() {
         let upload = Some(context.upload().await?);
-        return Ok(if is_provenance { (None, upload) } else { (upload, None) });
+        return Ok(if is_provenance {
+            (None, upload)
+        } else {
+            (upload, None)
+        });
     }
     let form = context.multipart().await?;
-    let [archive, provenance] = ["chart", "prov"].map(|field| form.file(field).map(|it| it.upload.clone()));
+    let [archive, provenance] =
+        ["chart", "prov"].map(|field| form.file(field).map(|it| it.upload.clone()));
     let known = usize::from(archive.is_some()) + usize::from(provenance.is_some());
     match known == form.files.len() + form.fields.len() {
         true => Ok((archive, provenance)),
-        false => Err(Error::invalid("the form can have only the files `chart` and `prov`, once each")),
+        false => Err(Error::invalid(
+            "the form can have only the files `chart` and `prov`, once each",
+        )),
     }
 }
 
 async fn upload(context: &Context, is_provenance: bool) -> Result<()> {
     let (archive, provenance) = receive(context, is_provenance).await?;
-    let provenance = context.blocking(move || provenance.map(Provenance::read).transpose()).await?;
+    let provenance = context
+        .blocking(move || provenance.map(Provenance::read).transpose())
+        .await?;
     let Some(archive) = archive else {
         let provenance = provenance.or_invalid("the form has no file `chart` or `prov`")?;
-        return context.publish(add_provenance(context, provenance).await?).await;
+        return context
+            .publish(add_provenance(context, provenance).await?)
+            .await;
     };
     let sha256 = archive.checksums().sha256;
     let mut publication = context.blocking(move || chart::read(archive)).await?;
     let (name, version) = (&publication.name, &publication.version);
     let stem = format!("{name}-{version}");
-    Readings::of(&stem, version::is_valid).check_unused(context, name).await?;
+    Readings::of(&stem, version::is_valid)
+        .check_unused(context, name)
+        .await?;
     if let Some(provenance) = provenance {
         let file = provenance.into_file(&chart::file_name(name, version), &sha256)?;
         publication.files.push(file);
@@ -126,6 +162,10 @@ async fn add_provenance(context: &Context, provenance: Provenance) -> Result<Pub
     let package = context.writable_package(&provenance.name).await?;
     let name = chart::file_name(&provenance.name, &provenance.version);
     let archive = package.as_ref().and_then(|package| package.file(&name));
-    let missing = || Error::not_found(format!("upload {name} before its provenance file, or with it"));
+    let missing = || {
+        Error::not_found(format!(
+            "upload {name} before its provenance file, or with it"
+        ))
+    };
     provenance.into_publication(&archive.ok_or_else(missing)?.1.checksums.sha256)
 }

@@ -55,8 +55,11 @@ fn parse_entry(entry: Value) -> Option<Release> {
     };
     let mut urls = list(&entry, "urls").iter().filter_map(Value::as_str);
     let location = urls.find(|it| is_fetchable(it))?.to_owned();
-    let sha256 = text(&entry, "digest").trim_start_matches("sha256:").to_ascii_lowercase();
-    let is_digest = matches!(sha256.len(), 0 | 64) && sha256.bytes().all(|it| it.is_ascii_hexdigit());
+    let sha256 = text(&entry, "digest")
+        .trim_start_matches("sha256:")
+        .to_ascii_lowercase();
+    let is_digest =
+        matches!(sha256.len(), 0 | 64) && sha256.bytes().all(|it| it.is_ascii_hexdigit());
     let published = parse::parse_time(text(&entry, "created"));
     let is_removed = entry.get("removed") == Some(&Value::Bool(true));
     let chart = metadata::clean(entry).ok()?;
@@ -67,7 +70,10 @@ fn parse_entry(entry: Value) -> Option<Release> {
     let archive = chart::file_name(text(&chart, "name"), version);
     let file = |extension: &str, sha256| ReleaseFile {
         name: format!("{archive}{extension}"),
-        checksums: Checksums { sha256, ..Checksums::default() },
+        checksums: Checksums {
+            sha256,
+            ..Checksums::default()
+        },
         source: FileSource::Upstream(format!("{location}{extension}")),
         ..ReleaseFile::default()
     };
@@ -100,12 +106,23 @@ pub(super) fn parse_index(bytes: &[u8]) -> Result<Vec<PackageIndex>> {
         return Err(Error::too_large("its index.yaml", MAX_INDEX_BYTES as u64));
     }
     let index: Index = serde_json::from_slice(bytes).or_else(|_| parse_yaml(bytes))?;
-    let charts = index.entries.into_iter().flatten().filter(|(name, _)| is_name(name));
+    let charts = index
+        .entries
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| is_name(name));
     let package = |(name, Entries(mut releases)): (String, Entries)| {
         let mut seen = HashSet::new();
         // An entry that is listed under another chart's name has no such file.
-        releases.retain(|it| it.file(&chart::file_name(&name, &it.version)).is_some() && seen.insert(it.version.clone()));
-        PackageIndex { name, releases, ..PackageIndex::default() }
+        releases.retain(|it| {
+            it.file(&chart::file_name(&name, &it.version)).is_some()
+                && seen.insert(it.version.clone())
+        });
+        PackageIndex {
+            name,
+            releases,
+            ..PackageIndex::default()
+        }
     };
     Ok(charts.map(package).collect())
 }

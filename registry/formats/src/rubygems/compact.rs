@@ -44,12 +44,22 @@ fn info_line(name: &str, release: &Release) -> Option<(usize, String)> {
         ("checksum", file.checksums.sha256.clone()),
         ("ruby", spec.ruby.join("&")),
         ("rubygems", spec.rubygems.join("&")),
-        ("created_at", file.published.and_then(parse::format_time).unwrap_or_default()),
+        (
+            "created_at",
+            file.published
+                .and_then(parse::format_time)
+                .unwrap_or_default(),
+        ),
     ];
-    let fields = fields.iter().filter(|(_, value)| !value.is_empty() && value != ANY_VERSION);
+    let fields = fields
+        .iter()
+        .filter(|(_, value)| !value.is_empty() && value != ANY_VERSION);
     let fields = Vec::from_iter(fields.map(|(key, value)| format!("{key}:{value}"))).join(",");
     let dependencies = Vec::from_iter(dependencies).join(",");
-    Some((spec.position, format!("{} {dependencies}|{fields}\n", release.version)))
+    Some((
+        spec.position,
+        format!("{} {dependencies}|{fields}\n", release.version),
+    ))
 }
 
 /// Renders `/info/NAME` in the order of publishing. An upstream's file comes out as it came in, so
@@ -90,8 +100,12 @@ pub(super) fn offered(package: &Package) -> Vec<&str> {
 /// Renders `/versions`: a line for each local gem, and then the upstreams' lines in their order.
 /// What the largest upstream appends to its file is thus appended to this one.
 pub(super) fn versions(catalog: &Catalog) -> String {
-    let (local, remote): (Vec<_>, Vec<_>) = catalog.packages.iter().partition(|it| it.head().is_some());
-    let times = local.iter().flat_map(|it| &it.releases).filter_map(|it| it.published);
+    let (local, remote): (Vec<_>, Vec<_>) =
+        catalog.packages.iter().partition(|it| it.head().is_some());
+    let times = local
+        .iter()
+        .flat_map(|it| &it.releases)
+        .filter_map(|it| it.published);
     let created = parse::format_time(times.min().unwrap_or_default()).unwrap_or_default();
     let mut text = format!("created_at: {created}\n{SEPARATOR}");
     for package in local {
@@ -120,5 +134,7 @@ pub(super) fn versions(catalog: &Catalog) -> String {
 /// Renders `/names`.
 pub(super) fn names(catalog: &Catalog) -> String {
     let packages = catalog.packages.iter().filter(|it| !offered(it).is_empty());
-    packages.fold(SEPARATOR.to_owned(), |text, package| text + &package.name + "\n")
+    packages.fold(SEPARATOR.to_owned(), |text, package| {
+        text + &package.name + "\n"
+    })
 }

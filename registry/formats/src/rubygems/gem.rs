@@ -81,7 +81,9 @@ impl Manifest {
     fn version(&self) -> Result<String> {
         let number = self.version.as_ref().or_invalid("the gem has no version")?;
         let platform = match &self.platform {
-            Value::Object(_) => ["cpu", "os", "version"].map(|part| texts(&self.platform[part])).concat(),
+            Value::Object(_) => ["cpu", "os", "version"]
+                .map(|part| texts(&self.platform[part]))
+                .concat(),
             other => texts(other),
         };
         let joined = version::join(&number.version, &platform.join("-"));
@@ -104,7 +106,12 @@ impl Manifest {
         description.truncate(description.floor_char_boundary(MAX_DESCRIPTION_BYTES));
         let metadata = self.metadata.into_iter().flatten();
         Spec {
-            dependencies: self.dependencies.into_iter().flatten().map(dependency).collect(),
+            dependencies: self
+                .dependencies
+                .into_iter()
+                .flatten()
+                .map(dependency)
+                .collect(),
             ruby: constraints(self.required_ruby_version),
             rubygems: constraints(self.required_rubygems_version),
             position: 0,
@@ -114,7 +121,9 @@ impl Manifest {
             email: texts(&self.email),
             homepage: self.homepage.unwrap_or_default(),
             licenses: texts(&self.licenses),
-            metadata: metadata.filter_map(|(key, value)| Some((key, value?))).collect(),
+            metadata: metadata
+                .filter_map(|(key, value)| Some((key, value?)))
+                .collect(),
             date: self.date.unwrap_or_default(),
             built_with: self.rubygems_version.unwrap_or_default(),
         }
@@ -154,11 +163,19 @@ impl Members {
     }
 
     fn yaml<T: serde::de::DeserializeOwned>(&self, name: &str) -> Result<T> {
-        let (mut reader, mut bytes) = (self.gzipped(name)?.reader().take(MAX_MANIFEST_BYTES), Vec::new());
+        let (mut reader, mut bytes) = (
+            self.gzipped(name)?.reader().take(MAX_MANIFEST_BYTES),
+            Vec::new(),
+        );
         reader.read_to_end(&mut bytes).map_err(Error::internal)?;
-        let text = parse::decode(name, &parse::decompress_to_vec(name, &bytes, MAX_MANIFEST_BYTES)?)?;
+        let text = parse::decode(
+            name,
+            &parse::decompress_to_vec(name, &bytes, MAX_MANIFEST_BYTES)?,
+        )?;
         // Ruby 1.9 wrote some strings in Base64 with a tag of its own. They need not be UTF-8.
-        let standard = text.contains("!binary ").then(|| text.replace("!binary ", "!!binary "));
+        let standard = text
+            .contains("!binary ")
+            .then(|| text.replace("!binary ", "!!binary "));
         match standard.map(|text| parse::yaml(name, text.as_bytes())) {
             Some(Ok(parsed)) => Ok(parsed),
             _ => parse::yaml(name, text.as_bytes()),
@@ -181,7 +198,10 @@ impl Members {
                     "SHA512" => Some(sums.sha512),
                     _ => None,
                 };
-                if actual.or_invalid(&format!("{CHECKSUMS} has the unknown algorithm {algorithm}"))? != *expected {
+                if actual.or_invalid(&format!(
+                    "{CHECKSUMS} has the unknown algorithm {algorithm}"
+                ))? != *expected
+                {
                     return Err(Error::invalid(format!(
                         "the {algorithm} checksum of {name} differs from the one in {CHECKSUMS}"
                     )));
@@ -196,19 +216,28 @@ impl Members {
 fn details(data: &Upload, spec: &Spec) -> Result<Details> {
     let is_readme = |path: &str| {
         let path = path.to_ascii_lowercase();
-        matches!(path.strip_prefix("readme"), Some("" | ".md" | ".markdown" | ".rdoc" | ".txt"))
+        matches!(
+            path.strip_prefix("readme"),
+            Some("" | ".md" | ".markdown" | ".rdoc" | ".txt")
+        )
     };
     let limit = parse::unpack_limit(data.size());
     let readmes = parse::read_tar(data.reader(), limit, Links::Inside, is_readme)?;
-    let readme = (readmes.iter()).find_map(|(path, bytes)| Some((path, parse::decode(path, bytes).ok()?)));
+    let readme =
+        (readmes.iter()).find_map(|(path, bytes)| Some((path, parse::decode(path, bytes).ok()?)));
     Ok(Details {
         description: spec.summary.clone(),
         license: spec.licenses.join(", "),
         homepage: spec.homepage.clone(),
-        repository_url: spec.metadata.get("source_code_uri").unwrap_or(&spec.homepage).clone(),
+        repository_url: spec
+            .metadata
+            .get("source_code_uri")
+            .unwrap_or(&spec.homepage)
+            .clone(),
         keywords: Vec::new(),
         authors: spec.authors.clone(),
-        readme_is_markdown: (readme.as_ref()).is_some_and(|(path, _)| path.to_ascii_lowercase().contains(".m")),
+        readme_is_markdown: (readme.as_ref())
+            .is_some_and(|(path, _)| path.to_ascii_lowercase().contains(".m")),
         readme: readme.map_or_else(|| spec.description.clone(), |(_, text)| text),
     })
 }

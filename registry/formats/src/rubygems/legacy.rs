@@ -34,7 +34,9 @@ pub(super) fn list(catalog: &Catalog, selection: Selection) -> Result<Document> 
         if selection == Selection::Latest {
             let mut latest = BTreeMap::new();
             for candidate in versions {
-                let best = latest.entry(version::split(candidate).1).or_insert(candidate);
+                let best = latest
+                    .entry(version::split(candidate).1)
+                    .or_insert(candidate);
                 *best = std::cmp::max_by(*best, candidate, |a, b| version::compare(a, b));
             }
             versions = latest.into_values().collect();
@@ -53,7 +55,11 @@ pub(super) fn list(catalog: &Catalog, selection: Selection) -> Result<Document> 
 
 fn write_requirement(out: &mut Marshal, constraints: &[String]) {
     let any = [ANY_VERSION.to_owned()];
-    let constraints = if constraints.is_empty() { &any[..] } else { constraints };
+    let constraints = if constraints.is_empty() {
+        &any[..]
+    } else {
+        constraints
+    };
     out.wrapper("Gem::Requirement").array(constraints.len());
     for constraint in constraints {
         let (operator, number) = constraint.split_once(' ').unwrap_or_default();
@@ -80,9 +86,14 @@ pub(super) fn specification(name: &str, release: &Release) -> Result<Document> {
     let spec: Spec = parse::from_metadata(&release.metadata);
     spec.check()?;
     let (number, platform) = version::split(&release.version);
-    let date = spec.date.get(..10).and_then(|day| day.parse::<jiff::civil::Date>().ok());
+    let date = spec
+        .date
+        .get(..10)
+        .and_then(|day| day.parse::<jiff::civil::Date>().ok());
     let mut out = Marshal::new();
-    out.array(19).string(&spec.built_with).integer(SPECIFICATION_VERSION);
+    out.array(19)
+        .string(&spec.built_with)
+        .integer(SPECIFICATION_VERSION);
     out.string(name).wrapper("Gem::Version").string(number);
     out.optional(&date.map(|date| date.to_string()).unwrap_or_default());
     out.string(&spec.summary);
@@ -98,7 +109,9 @@ pub(super) fn specification(name: &str, release: &Release) -> Result<Document> {
     }
     // `rubyforge_project` and `has_rdoc`, before and after these fields, are no longer used.
     out.nil().strings(&spec.email).strings(&spec.authors);
-    out.optional(&spec.description).optional(&spec.homepage).nil();
+    out.optional(&spec.description)
+        .optional(&spec.homepage)
+        .nil();
     write_platform(&mut out, platform);
     out.strings(&spec.licenses).hash(spec.metadata.len());
     for (key, value) in &spec.metadata {
@@ -106,6 +119,8 @@ pub(super) fn specification(name: &str, release: &Release) -> Result<Document> {
     }
     let mut encoder = ZlibEncoder::new(Vec::new(), Compression::default());
     let written = encoder.write_all(Marshal::new().nested("Gem::Specification", &out).bytes());
-    let body = written.and_then(|()| encoder.finish()).map_err(Error::internal)?;
+    let body = written
+        .and_then(|()| encoder.finish())
+        .map_err(Error::internal)?;
     Ok(Document::new("application/octet-stream", body))
 }

@@ -54,7 +54,9 @@ impl Format for RubyGems {
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
         let package = (setup.package).filter(|(_, release)| version::is_valid(&release.version));
-        let (name, stored) = package.map_or(("NAME", "VERSION"), |(name, it)| (name, it.version.as_str()));
+        let (name, stored) = package.map_or(("NAME", "VERSION"), |(name, it)| {
+            (name, it.version.as_str())
+        });
         let (url, (number, platform)) = (setup.url, version::split(stored));
         let (mut steps, mut source) = (Vec::new(), format!("{url}/"));
         if setup.is_private {
@@ -67,10 +69,15 @@ impl Format for RubyGems {
         if platform != version::ANY_PLATFORM {
             install += &format!(" --platform {platform}");
         }
-        let push = format!("GEM_HOST_API_KEY=\"$DEVFLOW_TOKEN\" gem push --host {url} {name}-{stored}.gem");
+        let push = format!(
+            "GEM_HOST_API_KEY=\"$DEVFLOW_TOKEN\" gem push --host {url} {name}-{stored}.gem"
+        );
         steps.extend([
             Instruction::file("Install with Bundler", "Gemfile", gemfile),
-            Instruction::commands("Install", format!("{install} --clear-sources --source \"{source}\"")),
+            Instruction::commands(
+                "Install",
+                format!("{install} --clear-sources --source \"{source}\""),
+            ),
             Instruction::commands("Publish", format!("gem build {name}.gemspec\n{push}")),
         ]);
         steps
@@ -85,12 +92,16 @@ impl Format for RubyGems {
             return Ok(None);
         };
         let name = name.to_owned();
-        upstream.blocking(move || upstream::parse_info(name, &bytes).map(Some)).await
+        upstream
+            .blocking(move || upstream::parse_info(name, &bytes).map(Some))
+            .await
     }
 
     async fn fetch_catalog(&self, upstream: &Upstream, _: &str) -> Result<Vec<PackageIndex>> {
         let bytes = upstream.get(Fetch::index("versions")).await?;
         let bytes = bytes.or_invalid("it has no compact index at /versions")?;
-        upstream.blocking(move || upstream::parse_versions(&bytes)).await
+        upstream
+            .blocking(move || upstream::parse_versions(&bytes))
+            .await
     }
 }

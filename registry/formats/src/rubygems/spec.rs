@@ -61,7 +61,9 @@ impl Spec {
         let of_dependencies = self.dependencies.iter().flat_map(|it| &it.constraints);
         let mut constraints = of_dependencies.chain(&self.ruby).chain(&self.rubygems);
         match constraints.find(|it| !version::is_constraint(it)) {
-            Some(bad) => Err(Error::invalid(format!("the requirement {bad:?} is invalid"))),
+            Some(bad) => Err(Error::invalid(format!(
+                "the requirement {bad:?} is invalid"
+            ))),
             None => Ok(()),
         }
     }

@@ -61,16 +61,20 @@ pub(super) fn parse_versions(bytes: &[u8]) -> Result<Vec<PackageIndex>> {
 
 /// Returns the positions and texts of the lines that [`parse_versions`] has kept for a gem.
 pub(super) fn lines(package: &PackageIndex) -> impl Iterator<Item = (usize, &str)> {
-    (package.releases.iter()).map(|it| (it.version.parse().unwrap_or_default(), it.metadata.as_str()))
+    (package.releases.iter())
+        .map(|it| (it.version.parse().unwrap_or_default(), it.metadata.as_str()))
 }
 
 fn parse_info_line(name: &str, position: usize, line: &str) -> Option<Release> {
     let (stored, rest) = line.split_once(' ')?;
     let (dependencies, fields) = rest.split_once('|').unwrap_or((rest, ""));
-    let list = |text: &str| Vec::from_iter(text.split_terminator('&').map(|it| it.trim().to_owned()));
+    let list =
+        |text: &str| Vec::from_iter(text.split_terminator('&').map(|it| it.trim().to_owned()));
     let field = |key: &str| {
         let mut pairs = fields.split(',').filter_map(|it| it.split_once(':'));
-        pairs.find(|(found, _)| *found == key).map_or("", |(_, value)| value)
+        pairs
+            .find(|(found, _)| *found == key)
+            .map_or("", |(_, value)| value)
     };
     let dependency = |text: &str| {
         let (name, constraints) = text.split_once(':').unwrap_or((text, ""));
@@ -88,13 +92,19 @@ fn parse_info_line(name: &str, position: usize, line: &str) -> Option<Release> {
         ..Spec::default()
     };
     let sha256 = field("checksum").to_ascii_lowercase();
-    if !version::is_valid(stored) || spec.check().is_err() || !(sha256.is_empty() || is_hex(&sha256, 64)) {
+    if !version::is_valid(stored)
+        || spec.check().is_err()
+        || !(sha256.is_empty() || is_hex(&sha256, 64))
+    {
         return None;
     }
     let published = parse::parse_time(field("created_at"));
     let file = |directory: &str, extension: &str, sha256| ReleaseFile {
         name: format!("{name}-{stored}{extension}"),
-        checksums: Checksums { sha256, ..Checksums::default() },
+        checksums: Checksums {
+            sha256,
+            ..Checksums::default()
+        },
         published,
         source: FileSource::Upstream(format!("{directory}/{name}-{stored}{extension}")),
         ..ReleaseFile::default()

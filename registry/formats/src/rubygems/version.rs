@@ -32,9 +32,8 @@ pub(super) fn join(number: &str, platform: &str) -> String {
 
 /// Whether a text is a `Gem::Version` as RubyGems writes it.
 pub(super) fn is_number(number: &str) -> bool {
-    let is_made_of = |part: &str, class: fn(&u8) -> bool| {
-        !part.is_empty() && part.as_bytes().iter().all(class)
-    };
+    let is_made_of =
+        |part: &str, class: fn(&u8) -> bool| !part.is_empty() && part.as_bytes().iter().all(class);
     let mut parts = number.split('.');
     (parts.next()).is_some_and(|first| is_made_of(first, u8::is_ascii_digit))
         && parts.all(|part| is_made_of(part, u8::is_ascii_alphanumeric))
@@ -64,7 +63,8 @@ fn segments(number: &str) -> Vec<Segment<'_>> {
     while let Some(start) = rest.find(|c: char| c.is_ascii_alphanumeric()) {
         rest = &rest[start..];
         let is_digits = rest.as_bytes()[0].is_ascii_digit();
-        let end = rest.find(|c: char| !c.is_ascii_alphanumeric() || c.is_ascii_digit() != is_digits);
+        let end =
+            rest.find(|c: char| !c.is_ascii_alphanumeric() || c.is_ascii_digit() != is_digits);
         let run;
         (run, rest) = rest.split_at(end.unwrap_or(rest.len()));
         if is_digits {

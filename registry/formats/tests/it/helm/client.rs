@@ -16,8 +16,16 @@ fn start_shell(h: &Harness, programs: &[&str]) -> Option<Shell> {
 
 /// Returns one step of the instructions for version 1.0.0 of a chart in a private registry.
 fn step(h: &Harness, base: &str, title: &str, name: &str) -> String {
-    let release = Release { version: "1.0.0".to_owned(), ..Release::default() };
-    let setup = Setup { url: &h.url(base), label: "alice", is_private: true, package: Some((name, &release)) };
+    let release = Release {
+        version: "1.0.0".to_owned(),
+        ..Release::default()
+    };
+    let setup = Setup {
+        url: &h.url(base),
+        label: "alice",
+        is_private: true,
+        package: Some((name, &release)),
+    };
     let steps = h.server.format("helm").unwrap().instructions(&setup);
     steps.into_iter().find(|it| it.title == title).unwrap().text
 }
@@ -31,29 +39,54 @@ fn write_chart(shell: &Shell, name: &str, rest: &str) {
 
 #[track_caller]
 fn assert_has(output: &str, expected: &[&str]) {
-    assert!(expected.iter().all(|it| output.contains(it)), "{expected:?} is not in:\n{output}");
+    assert!(
+        expected.iter().all(|it| output.contains(it)),
+        "{expected:?} is not in:\n{output}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn helm_searches_and_installs_a_private_chart_with_its_dependency() {
     let h = Harness::start().await;
-    let Some(shell) = start_shell(&h, &[]) else { return };
+    let Some(shell) = start_shell(&h, &[]) else {
+        return;
+    };
     let step = |title, name| step(&h, BASE, title, name);
-    write_chart(&shell, "base", "description: \"Caf\u{e9} \\x85\\u2028 \u{1f600}\"\nunknown: field\n");
+    write_chart(
+        &shell,
+        "base",
+        "description: \"Caf\u{e9} \\x85\\u2028 \u{1f600}\"\nunknown: field\n",
+    );
     shell.run(&step("Publish", "base")).await;
-    shell.fails(&step("Publish", "base"), "already exists").await;
-    shell.fails("helm repo add alice $URL", "401 authentication required").await;
+    shell
+        .fails(&step("Publish", "base"), "already exists")
+        .await;
+    shell
+        .fails("helm repo add alice $URL", "401 authentication required")
+        .await;
     shell.run(&step("Set up", "base")).await;
 
     write_chart(&shell, "app", &step("Use as a dependency", "base"));
-    shell.run(&format!("helm dependency update app\n{}", step("Publish", "app"))).await;
-    let output = shell.run(&format!("{} --dry-run=client", step("Install", "app"))).await;
+    shell
+        .run(&format!(
+            "helm dependency update app\n{}",
+            step("Publish", "app")
+        ))
+        .await;
+    let output = shell
+        .run(&format!("{} --dry-run=client", step("Install", "app")))
+        .await;
     assert_has(&output, &["from-app", "from-base"]);
 
     upload(&h, chart("base", "v2.0.0+build", "")).await;
     let search = "helm repo update\nhelm search repo alice --versions";
-    assert_has(&shell.run(search).await, &["alice/app", "v2.0.0+build", "Caf\u{e9}"]);
-    shell.run("helm pull alice/base\ntest -f base-v2.0.0+build.tgz").await;
+    assert_has(
+        &shell.run(search).await,
+        &["alice/app", "v2.0.0+build", "Caf\u{e9}"],
+    );
+    shell
+        .run("helm pull alice/base\ntest -f base-v2.0.0+build.tgz")
+        .await;
     h.yank(("helm", "base"), "v2.0.0+build", "").await;
     assert!(!shell.run(search).await.contains("v2.0.0"));
 }
@@ -61,9 +94,13 @@ async fn helm_searches_and_installs_a_private_chart_with_its_dependency() {
 #[tokio::test(flavor = "multi_thread")]
 async fn helm_verifies_and_resolves_through_a_virtual_registry() {
     let (h, upstream) = (Harness::start().await, Harness::start().await);
-    let Some(shell) = start_shell(&h, &["gpg"]) else { return };
+    let Some(shell) = start_shell(&h, &["gpg"]) else {
+        return;
+    };
     upstream.publish_publicly().await;
-    let all = h.virtual_registry("helm", &upstream.url(BASE), VirtualSettings::default()).await;
+    let all = h
+        .virtual_registry("helm", &upstream.url(BASE), VirtualSettings::default())
+        .await;
     write_chart(&shell, "base", "keywords: [one, two]\n");
     let sign = format!(
         "trap 'gpgconf --kill gpg-agent' EXIT
@@ -80,30 +117,58 @@ async fn helm_verifies_and_resolves_through_a_virtual_registry() {
     upload(&h, chart("unsigned", "1.0.0", "")).await;
     shell.run(&step(&h, &all, "Set up", "base")).await;
     let verify = "helm pull --verify --keyring public.gpg";
-    assert_has(&shell.run(&format!("{verify} alice/base")).await, &["Signed by: alice", "Chart Hash Verified"]);
-    shell.fails(&format!("{verify} alice/unsigned"), "provenance").await;
+    assert_has(
+        &shell.run(&format!("{verify} alice/base")).await,
+        &["Signed by: alice", "Chart Hash Verified"],
+    );
+    shell
+        .fails(&format!("{verify} alice/unsigned"), "provenance")
+        .await;
 
-    write_chart(&shell, "app", &step(&h, &all, "Use as a dependency", "base"));
-    assert_has(&shell.run("helm dependency update app\nhelm template app").await, &["from-base"]);
+    write_chart(
+        &shell,
+        "app",
+        &step(&h, &all, "Use as a dependency", "base"),
+    );
+    assert_has(
+        &shell
+            .run("helm dependency update app\nhelm template app")
+            .await,
+        &["from-base"],
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn helm_pushes_pulls_and_resolves_over_oci() {
     let h = Harness::start().await;
-    let Some(mut shell) = start_shell(&h, &[]) else { return };
+    let Some(mut shell) = start_shell(&h, &[]) else {
+        return;
+    };
     let host = h.forge.address.to_string();
     shell.set("HOST", &host);
     write_chart(&shell, "base", "");
     let push = "helm push base-1.0.0.tgz oci://$HOST/alice/charts --plain-http";
-    shell.fails(&format!("helm package base\n{push}"), "401").await;
-    let login = "echo $DEVFLOW_TOKEN | helm registry login $HOST --plain-http -u alice --password-stdin";
+    shell
+        .fails(&format!("helm package base\n{push}"), "401")
+        .await;
+    let login =
+        "echo $DEVFLOW_TOKEN | helm registry login $HOST --plain-http -u alice --password-stdin";
     shell.run(&format!("{login}\n{push}")).await;
-    shell.run("mkdir pulled\nhelm pull oci://$HOST/alice/charts/base --plain-http -d pulled").await;
-    assert_eq!(shell.read("pulled/base-1.0.0.tgz"), shell.read("base-1.0.0.tgz"));
+    shell
+        .run("mkdir pulled\nhelm pull oci://$HOST/alice/charts/base --plain-http -d pulled")
+        .await;
+    assert_eq!(
+        shell.read("pulled/base-1.0.0.tgz"),
+        shell.read("base-1.0.0.tgz")
+    );
 
-    let dependency = format!("dependencies: [{{name: base, version: 1.x, repository: 'oci://{host}/alice/charts'}}]");
+    let dependency = format!(
+        "dependencies: [{{name: base, version: 1.x, repository: 'oci://{host}/alice/charts'}}]"
+    );
     write_chart(&shell, "app", &dependency);
-    let output = shell.run("helm dependency update app --plain-http\nhelm template app").await;
+    let output = shell
+        .run("helm dependency update app --plain-http\nhelm template app")
+        .await;
     assert_has(&output, &["from-app", "from-base"]);
 }
 
@@ -127,9 +192,16 @@ const REAL_CHARTS: [&str; 12] = [
 #[ignore = "long: downloads Helm's Go module"]
 async fn real_charts_are_published_and_installed() {
     let h = Harness::start().await;
-    let Some(shell) = start_shell(&h, &["go"]) else { return };
+    let Some(shell) = start_shell(&h, &["go"]) else {
+        return;
+    };
     let module = "helm.sh/helm/v3@v3.22.2";
-    if !shell.download(&format!("go mod download {module}\nln -s \"$(go env GOMODCACHE)/{module}\" module")).await {
+    if !shell
+        .download(&format!(
+            "go mod download {module}\nln -s \"$(go env GOMODCACHE)/{module}\" module"
+        ))
+        .await
+    {
         return;
     }
     for path in REAL_CHARTS {
@@ -144,8 +216,16 @@ async fn real_charts_are_published_and_installed() {
         helm pull alice/signtest --verify --keyring module/cmd/helm/testdata/helm-test-key.pub
         ls *.tgz | wc -l";
     assert_eq!(shell.run(pull).await.lines().last().unwrap().trim(), "12");
-    let dependencies = ["mariadb", "common"].map(|name| format!("- {{name: {name}, version: '*', repository: '@alice'}}\n"));
-    write_chart(&shell, "app", &format!("dependencies:\n{}", dependencies.concat()));
+    let dependencies = ["mariadb", "common"]
+        .map(|name| format!("- {{name: {name}, version: '*', repository: '@alice'}}\n"));
+    write_chart(
+        &shell,
+        "app",
+        &format!("dependencies:\n{}", dependencies.concat()),
+    );
     let script = "helm dependency update app\nhelm template app\nhelm template alice/chart-with-compressed-dependencies";
-    assert_has(&shell.run(script).await, &["app/charts/mariadb/", "dependencies/charts/mariadb/"]);
+    assert_has(
+        &shell.run(script).await,
+        &["app/charts/mariadb/", "dependencies/charts/mariadb/"],
+    );
 }

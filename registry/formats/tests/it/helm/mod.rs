@@ -80,17 +80,33 @@ impl Fixture for Charts {
     fn wrong_hash(base: &str) -> Option<Request> {
         let files: [(&str, &str, &[u8]); 2] = [
             ("chart", "a.tgz", &chart("demo-lib", "1.0.0", "")),
-            ("prov", "a.tgz.prov", &provenance("demo-lib", "1.0.0", b"other")),
+            (
+                "prov",
+                "a.tgz.prov",
+                &provenance("demo-lib", "1.0.0", b"other"),
+            ),
         ];
-        Some(crate::harness::archive::multipart(post(base, "charts"), &[], &files))
+        Some(crate::harness::archive::multipart(
+            post(base, "charts"),
+            &[],
+            &files,
+        ))
     }
 
     fn index(base: &str, _: &str) -> String {
         format!("{base}/index.yaml")
     }
 
-    async fn offered(_: &str, word: &str, index: &Response, _: impl AsyncFn(&str) -> Response) -> Vec<String> {
-        versions(&index.json()["entries"][word]).into_iter().rev().collect()
+    async fn offered(
+        _: &str,
+        word: &str,
+        index: &Response,
+        _: impl AsyncFn(&str) -> Response,
+    ) -> Vec<String> {
+        versions(&index.json()["entries"][word])
+            .into_iter()
+            .rev()
+            .collect()
     }
 }
 

@@ -13,11 +13,23 @@ fn entry(version: &str, url: &str, rest: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn charts_on_other_hosts_are_served_and_malformed_entries_are_skipped() {
-    let (h, upstream, other) = (Harness::start().await, StaticUpstream::start().await, StaticUpstream::start().await);
+    let (h, upstream, other) = (
+        Harness::start().await,
+        StaticUpstream::start().await,
+        StaticUpstream::start().await,
+    );
     let digest = format!("digest: {}", sha256(b"chart"));
     let entries = [
-        entry("v3.0.0", &format!("{}/releases/web.tgz", other.url), &digest),
-        entry("2.0.0", "charts/web-2.0.0.tgz", "created: 2024-05-01T14:00:00.123456789+02:00\n    appVersion: 5"),
+        entry(
+            "v3.0.0",
+            &format!("{}/releases/web.tgz", other.url),
+            &digest,
+        ),
+        entry(
+            "2.0.0",
+            "charts/web-2.0.0.tgz",
+            "created: 2024-05-01T14:00:00.123456789+02:00\n    appVersion: 5",
+        ),
         entry("1.0.0", "/damaged.tgz", &digest),
         entry("1.0.0", "again.tgz", ""),
         entry("0.9.0", "oci://registry.example.org/web:0.9.0", ""),
@@ -25,14 +37,24 @@ async fn charts_on_other_hosts_are_served_and_malformed_entries_are_skipped() {
         entry("0.7.0", "a.tgz", "digest: short"),
         entry("0.6.0", "a.tgz", "removed: true"),
         entry("latest", "a.tgz", ""),
-        "  - null\n  - {name: other, version: 0.5.0, urls: [a.tgz]}\n  broken: 1\n  empty:\n".to_owned(),
+        "  - null\n  - {name: other, version: 0.5.0, urls: [a.tgz]}\n  broken: 1\n  empty:\n"
+            .to_owned(),
     ];
-    upstream.put("/stable/index.yaml", format!("apiVersion: v1\nentries:\n  web:\n{}", entries.concat()));
+    upstream.put(
+        "/stable/index.yaml",
+        format!("apiVersion: v1\nentries:\n  web:\n{}", entries.concat()),
+    );
     upstream.put("/stable/charts/web-2.0.0.tgz", "relative");
     upstream.put("/damaged.tgz", "damaged");
     other.put("/releases/web.tgz", "chart");
     other.put("/releases/web.tgz.prov", "signed");
-    let all = h.virtual_registry("helm", &format!("{}/stable", upstream.url), VirtualSettings::default()).await;
+    let all = h
+        .virtual_registry(
+            "helm",
+            &format!("{}/stable", upstream.url),
+            VirtualSettings::default(),
+        )
+        .await;
 
     let entries = &index(&h, &all).await["entries"];
     assert_eq!(entries.as_object().unwrap().len(), 1);
@@ -55,10 +77,23 @@ async fn charts_on_other_hosts_are_served_and_malformed_entries_are_skipped() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_without_a_readable_index_is_reported() {
     let (h, upstream) = (Harness::start().await, StaticUpstream::start().await);
-    let settings = RemoteSettings { url: upstream.url.clone(), max_age_seconds: 0, ..RemoteSettings::default() };
-    h.create_registry("remote", "helm", Settings::Remote(settings)).await;
-    let bomb = format!("apiVersion: v1\na: &a {}\nb: [{}]", "x".repeat(4 << 20), "*a, ".repeat(50));
-    for (body, cause) in [(None, "no index.yaml"), (Some("<html>"), "is invalid"), (Some(bomb.as_str()), "is invalid")] {
+    let settings = RemoteSettings {
+        url: upstream.url.clone(),
+        max_age_seconds: 0,
+        ..RemoteSettings::default()
+    };
+    h.create_registry("remote", "helm", Settings::Remote(settings))
+        .await;
+    let bomb = format!(
+        "apiVersion: v1\na: &a {}\nb: [{}]",
+        "x".repeat(4 << 20),
+        "*a, ".repeat(50)
+    );
+    for (body, cause) in [
+        (None, "no index.yaml"),
+        (Some("<html>"), "is invalid"),
+        (Some(bomb.as_str()), "is invalid"),
+    ] {
         if let Some(body) = body {
             upstream.put("/index.yaml", body);
         }
@@ -77,14 +112,20 @@ async fn an_index_beyond_the_limits_of_a_manifest_is_read() {
     );
     let mut yaml = "apiVersion: v1\nentries:\n".to_owned();
     for chart in 0..100 {
-        let entries = String::from_iter((0..300).map(|n| entry(&format!("1.{n}.0"), "a.tgz", &rest)));
+        let entries =
+            String::from_iter((0..300).map(|n| entry(&format!("1.{n}.0"), "a.tgz", &rest)));
         yaml += &format!("  web:\n{entries}").replace("web", &format!("web{chart}"));
     }
     assert!(yaml.len() > 30 << 20);
     upstream.put_with("/index.yaml", &[("etag", "\"1\"")], yaml);
     upstream.put("/a.tgz", "chart");
-    let all = h.virtual_registry("helm", &upstream.url, VirtualSettings::default()).await;
+    let all = h
+        .virtual_registry("helm", &upstream.url, VirtualSettings::default())
+        .await;
     let index = expect(200, h.get(&format!("{all}/index.yaml")).await).json();
     assert_eq!(versions(&index["entries"]["web99"]).len(), 300);
-    assert_eq!(h.get(&format!("{all}/web99-1.299.0.tgz")).await.text(), "chart");
+    assert_eq!(
+        h.get(&format!("{all}/web99-1.299.0.tgz")).await.text(),
+        "chart"
+    );
 }

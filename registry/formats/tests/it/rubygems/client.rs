@@ -29,8 +29,16 @@ fn start_shell(h: &Harness) -> Option<Shell> {
 
 /// Returns one step of the instructions for a gem of a private registry.
 fn step(h: &Harness, base: &str, title: &str, (name, version): (&str, &str)) -> String {
-    let release = Release { version: version.to_owned(), ..Release::default() };
-    let setup = Setup { url: &h.url(base), label: "alice", is_private: true, package: Some((name, &release)) };
+    let release = Release {
+        version: version.to_owned(),
+        ..Release::default()
+    };
+    let setup = Setup {
+        url: &h.url(base),
+        label: "alice",
+        is_private: true,
+        package: Some((name, &release)),
+    };
     let steps = h.server.format("rubygems").unwrap().instructions(&setup);
     steps.into_iter().find(|it| it.title == title).unwrap().text + "\n"
 }
@@ -38,19 +46,27 @@ fn step(h: &Harness, base: &str, title: &str, (name, version): (&str, &str)) -> 
 /// Builds and pushes a gem that prints its name and version. `rest` is Ruby code for the gemspec.
 async fn publish(shell: &Shell, h: &Harness, (name, version): (&str, &str), rest: &str) {
     let (number, platform) = version.split_once('-').unwrap_or((version, "ruby"));
-    shell.write(&format!("src/lib/{name}.rb"), format!("puts 'loaded {name} {version}'"));
+    shell.write(
+        &format!("src/lib/{name}.rb"),
+        format!("puts 'loaded {name} {version}'"),
+    );
     let gemspec = format!(
         "Gem::Specification.new('{name}', '{number}') do |s|\ns.summary = 'Caf\u{e9}'\ns.author = 'alice'\n\
          s.files = ['lib/{name}.rb']\ns.platform = '{platform}'\n{rest}\nend\n"
     );
     shell.write(&format!("src/{name}.gemspec"), gemspec);
     let commands = step(h, BASE, "Publish", (name, version));
-    shell.run(&format!("cd src\nDEVFLOW_TOKEN={}\n{commands}", h.token)).await;
+    shell
+        .run(&format!("cd src\nDEVFLOW_TOKEN={}\n{commands}", h.token))
+        .await;
 }
 
 #[track_caller]
 fn assert_has(output: &str, expected: &str) {
-    assert!(output.contains(expected), "{expected:?} is not in:\n{output}");
+    assert!(
+        output.contains(expected),
+        "{expected:?} is not in:\n{output}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,13 +78,21 @@ async fn gem_pushes_searches_installs_and_yanks() {
     for version in ["1.0.0", &native] {
         publish(&shell, &h, ("demo-base", version), "").await;
     }
-    publish(&shell, &h, ("demo-app", "1.0.0"), "s.add_dependency 'demo-base', '~> 1.0'").await;
+    publish(
+        &shell,
+        &h,
+        ("demo-app", "1.0.0"),
+        "s.add_dependency 'demo-base', '~> 1.0'",
+    )
+    .await;
     let again = "GEM_HOST_API_KEY=$DEVFLOW_TOKEN gem push --host $URL src/demo-app-1.0.0.gem";
     shell.fails(again, "already exists").await;
     shell.fails("gem install demo-app", "401").await;
 
     let install = step(&h, BASE, "Install", ("demo-app", "1.0.0"));
-    let output = shell.run(&format!("{install}ruby -r demo-app -r demo-base -e ''")).await;
+    let output = shell
+        .run(&format!("{install}ruby -r demo-app -r demo-base -e ''"))
+        .await;
     assert_has(&output, &format!("loaded demo-base {native}"));
     let source = h.url(BASE).replace("://", "://alice:$DEVFLOW_TOKEN@");
     let search = format!("gem search demo --details --clear-sources --source {source}");
@@ -78,8 +102,13 @@ async fn gem_pushes_searches_installs_and_yanks() {
     }
 
     let yank = "GEM_HOST_API_KEY=$DEVFLOW_TOKEN gem yank --host $URL demo-base -v 1.0.0";
-    assert_has(&shell.run(&format!("{yank} --platform {platform}")).await, &format!("Yanked demo-base {native}"));
-    let output = shell.run(&format!("rm -r gems\n{install}ruby -r demo-base -e ''")).await;
+    assert_has(
+        &shell.run(&format!("{yank} --platform {platform}")).await,
+        &format!("Yanked demo-base {native}"),
+    );
+    let output = shell
+        .run(&format!("rm -r gems\n{install}ruby -r demo-base -e ''"))
+        .await;
     assert_has(&output, "loaded demo-base 1.0.0\n");
 }
 
@@ -88,17 +117,32 @@ async fn bundler_keeps_its_cache_equal_to_the_index() {
     let h = Harness::start().await;
     let Some(shell) = start_shell(&h) else { return };
     publish(&shell, &h, ("demo-lib", "1.0.0"), "").await;
-    shell.write("Gemfile", format!("source '{}'\ngem 'demo-lib'\n", h.url(BASE)));
-    shell.fails("bundle install", "Authentication is required").await;
-    shell.run(&step(&h, BASE, "Set up", ("demo-lib", "1.0.0"))).await;
-    assert_has(&shell.run("bundle install").await, "Installing demo-lib 1.0.0");
+    shell.write(
+        "Gemfile",
+        format!("source '{}'\ngem 'demo-lib'\n", h.url(BASE)),
+    );
+    shell
+        .fails("bundle install", "Authentication is required")
+        .await;
+    shell
+        .run(&step(&h, BASE, "Set up", ("demo-lib", "1.0.0")))
+        .await;
+    assert_has(
+        &shell.run("bundle install").await,
+        "Installing demo-lib 1.0.0",
+    );
 
     let update = async |expected: &str, response: &str| {
         let output = shell.run("bundle lock --update --verbose").await;
         assert_has(&output, response);
-        assert_has(&String::from_utf8(shell.read("Gemfile.lock")).unwrap(), expected);
+        assert_has(
+            &String::from_utf8(shell.read("Gemfile.lock")).unwrap(),
+            expected,
+        );
         for path in ["versions", "info/demo-lib"] {
-            let cached = shell.run(&format!("cat .bundle/cache/compact_index/*/{path}")).await;
+            let cached = shell
+                .run(&format!("cat .bundle/cache/compact_index/*/{path}"))
+                .await;
             assert_eq!(cached, super::text(&h, BASE, path).await);
         }
     };
@@ -122,20 +166,38 @@ async fn both_clients_install_through_a_virtual_registry() {
     upstream.publish_publicly().await;
     publish(&shell, &upstream, ("demo-base", "1.0.0"), "").await;
     push(&upstream, gem("demo-app", "99.0.0", "")).await;
-    publish(&shell, &h, ("demo-app", "1.0.0"), "s.add_dependency 'demo-base'").await;
-    let all = h.virtual_registry("rubygems", &upstream.url(BASE), VirtualSettings::default()).await;
+    publish(
+        &shell,
+        &h,
+        ("demo-app", "1.0.0"),
+        "s.add_dependency 'demo-base'",
+    )
+    .await;
+    let all = h
+        .virtual_registry("rubygems", &upstream.url(BASE), VirtualSettings::default())
+        .await;
     let step = |title| step(&h, &all, title, ("demo-app", "1.0.0"));
     shell.write("Gemfile", step("Install with Bundler"));
     let load = "ruby -e 'require \"demo-app\"; require \"demo-base\"'";
     for script in [
         format!("{}{load}", step("Install")),
-        format!("rm -r gems\n{}bundle install\nbundle exec {load}", step("Set up")),
+        format!(
+            "rm -r gems\n{}bundle install\nbundle exec {load}",
+            step("Set up")
+        ),
         format!("rm -r gems Gemfile.lock\nbundle install --full-index\nbundle exec {load}"),
     ] {
-        assert_has(&shell.run(&script).await, "loaded demo-app 1.0.0\nloaded demo-base 1.0.0");
+        assert_has(
+            &shell.run(&script).await,
+            "loaded demo-app 1.0.0\nloaded demo-base 1.0.0",
+        );
     }
     let source = h.url(&all).replace("://", "://alice:$DEVFLOW_TOKEN@");
-    let found = shell.run(&format!("gem search demo --all --clear-sources --source {source}")).await;
+    let found = shell
+        .run(&format!(
+            "gem search demo --all --clear-sources --source {source}"
+        ))
+        .await;
     assert_has(&found, "demo-app (1.0.0)\ndemo-base (1.0.0)");
 }
 
@@ -168,26 +230,38 @@ async fn ruby_agrees_with_the_marshal_writer_and_the_order_of_versions() {
     shell.write("compare.rb", COMPARE);
     shell.run("ruby compare.rb src/*.gem").await;
     let sort = "print ARGV.reverse.sort_by { |it| Gem::Version.new(it) }.join(' ')";
-    assert_eq!(shell.run(&format!("ruby -e \"{sort}\" {ORDERED}")).await, ORDERED);
+    assert_eq!(
+        shell.run(&format!("ruby -e \"{sort}\" {ORDERED}")).await,
+        ORDERED
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: publishes the gems from rubygems.org that come with Ruby"]
 async fn real_gems_are_published_and_installed() {
     let h = Harness::start().await;
-    let Some(mut shell) = start_shell(&h) else { return };
-    let files = shell.run("ruby -e 'puts Dir[File.join(Gem.default_dir, \"cache/*.gem\")]'").await;
+    let Some(mut shell) = start_shell(&h) else {
+        return;
+    };
+    let files = shell
+        .run("ruby -e 'puts Dir[File.join(Gem.default_dir, \"cache/*.gem\")]'")
+        .await;
     if !files.contains("/csv-") {
-        return println!("SKIPPED: this Ruby has no bundled .gem files; `./dev clients rubygems` installs one");
+        return println!(
+            "SKIPPED: this Ruby has no bundled .gem files; `./dev clients rubygems` installs one"
+        );
     }
     h.publish_publicly().await;
     for file in files.lines() {
         push(&h, std::fs::read(file).unwrap()).await;
     }
     shell.write("compare.rb", COMPARE);
-    shell.run(&format!("ruby compare.rb {}", files.replace('\n', " "))).await;
+    shell
+        .run(&format!("ruby compare.rb {}", files.replace('\n', " ")))
+        .await;
 
-    let names = "abbrev base64 csv drb getoptlong logger matrix observer ostruct rake rss test-unit";
+    let names =
+        "abbrev base64 csv drb getoptlong logger matrix observer ostruct rake rss test-unit";
     let gems = String::from_iter(names.split(' ').map(|name| format!("gem '{name}'\n")));
     shell.write("Gemfile", format!("source '{}'\n{gems}", h.url(BASE)));
     // Otherwise the clients would use Ruby's own copies.
@@ -199,6 +273,9 @@ async fn real_gems_are_published_and_installed() {
     ] {
         let output = shell.run(&script).await;
         assert_has(&output, "power_assert");
-        assert_has(output.lines().last().unwrap(), &shell.path("").display().to_string());
+        assert_has(
+            output.lines().last().unwrap(),
+            &shell.path("").display().to_string(),
+        );
     }
 }

@@ -17,12 +17,20 @@ pub(super) const ORDERED: &str = "0.9 1.0.A 1.0.a 1.0.a.2 1.0.0.a10 1.0.b1 1.0.0
     1.0 1.0.1.a 1.0.1 1.9 1.10 1.99999999999999999999998 1.99999999999999999999999 02";
 
 fn format() -> &'static dyn Format {
-    *registry_formats::ALL.iter().find(|it| it.name() == "rubygems").unwrap()
+    *registry_formats::ALL
+        .iter()
+        .find(|it| it.name() == "rubygems")
+        .unwrap()
 }
 
 #[test]
 fn versions_are_ordered_as_gem_version_orders_them() {
-    let versions = Vec::from_iter(ORDERED.split(' ').chain(["3-java", "3-x86_64-linux", "3", "3.1-java"]));
+    let versions =
+        Vec::from_iter(
+            ORDERED
+                .split(' ')
+                .chain(["3-java", "3-x86_64-linux", "3", "3.1-java"]),
+        );
     for (i, a) in versions.iter().enumerate() {
         for (j, b) in versions.iter().enumerate() {
             assert_eq!(format().compare_versions(a, b), i.cmp(&j), "{a} {b}");
@@ -48,12 +56,21 @@ async fn the_compact_index_can_be_verified_whole_or_by_range() {
     let first = gem("demo", "2.0.0", &(depends_on("rack", "~>", "3.0") + ruby));
     push(&h, first.clone()).await;
     let before = text(&h, BASE, "info/demo").await;
-    let line = format!("---\n2.0.0 rack:~> 3.0|checksum:{},ruby:>= 3.1,created_at:2", sha256(&first));
+    let line = format!(
+        "---\n2.0.0 rack:~> 3.0|checksum:{},ruby:>= 3.1,created_at:2",
+        sha256(&first)
+    );
     assert!(before.starts_with(&line), "{before}");
     push(&h, gem("demo", "1.0.0", "")).await;
     let after = text(&h, BASE, "info/demo").await;
-    assert!(after.starts_with(&before) && listed(&after) == ["2.0.0", "1.0.0"], "{after}");
-    let line = format!("\n---\ndemo 1.0.0,2.0.0 {}\n", hex::encode(Md5::digest(&after)));
+    assert!(
+        after.starts_with(&before) && listed(&after) == ["2.0.0", "1.0.0"],
+        "{after}"
+    );
+    let line = format!(
+        "\n---\ndemo 1.0.0,2.0.0 {}\n",
+        hex::encode(Md5::digest(&after))
+    );
     assert!(text(&h, BASE, "versions").await.ends_with(&line));
     assert_eq!(text(&h, BASE, "names").await, "---\ndemo\n");
 
@@ -86,14 +103,18 @@ async fn a_gem_without_offered_versions_still_tells_clients_to_update() {
     for path in ["info/demo", "names"] {
         assert_eq!(text(&h, BASE, path).await, "---\n");
     }
-    assert_eq!(gunzip(&h.get(&format!("{BASE}/specs.4.8.gz")).await.body), b"\x04\x08[\x00");
+    assert_eq!(
+        gunzip(&h.get(&format!("{BASE}/specs.4.8.gz")).await.body),
+        b"\x04\x08[\x00"
+    );
 }
 
 /// Returns the strings of a Marshal list of short strings, joined by spaces.
 pub(super) async fn marshalled(h: &Harness, base: &str, list: &str) -> String {
     let bytes = gunzip(&expect(200, h.get(&format!("{base}/{list}.4.8.gz")).await).body);
     let starts = (0..bytes.len()).filter(|at| bytes[*at..].starts_with(b"I\""));
-    let strings = starts.map(|at| str::from_utf8(&bytes[at + 3..][..usize::from(bytes[at + 2] - 5)]).unwrap());
+    let strings = starts
+        .map(|at| str::from_utf8(&bytes[at + 3..][..usize::from(bytes[at + 2] - 5)]).unwrap());
     Vec::from_iter(strings).join(" ")
 }
 
@@ -110,7 +131,14 @@ async fn the_marshal_lists_select_versions() {
     ] {
         assert_eq!(marshalled(&h, BASE, list).await, expected);
     }
-    for (file, status) in [("a-1.9-java.gemspec.rz", 200), ("a-1.10-java.gemspec.rz", 404), ("a.gemspec.rz", 404)] {
-        expect(status, h.get(&format!("{BASE}/quick/Marshal.4.8/{file}")).await);
+    for (file, status) in [
+        ("a-1.9-java.gemspec.rz", 200),
+        ("a-1.10-java.gemspec.rz", 404),
+        ("a.gemspec.rz", 404),
+    ] {
+        expect(
+            status,
+            h.get(&format!("{BASE}/quick/Marshal.4.8/{file}")).await,
+        );
     }
 }

@@ -48,8 +48,13 @@ fn sha256(bytes: &[u8]) -> String {
 fn pack(manifest: impl AsRef<[u8]>, data: &[u8]) -> Vec<u8> {
     let metadata = gzip(manifest.as_ref());
     let (of_metadata, of_data) = (sha256(&metadata), sha256(data));
-    let checksums = format!("---\nSHA256:\n  metadata.gz: {of_metadata}\n  data.tar.gz: {of_data}\n");
-    tar(&[("metadata.gz", &metadata), ("data.tar.gz", data), ("checksums.yaml.gz", &gzip(checksums.as_bytes()))])
+    let checksums =
+        format!("---\nSHA256:\n  metadata.gz: {of_metadata}\n  data.tar.gz: {of_data}\n");
+    tar(&[
+        ("metadata.gz", &metadata),
+        ("data.tar.gz", data),
+        ("checksums.yaml.gz", &gzip(checksums.as_bytes())),
+    ])
 }
 
 fn data(payload: &str) -> Vec<u8> {
@@ -74,7 +79,11 @@ async fn text(h: &Harness, base: &str, path: &str) -> String {
 
 /// Returns the versions in the text of `/info/NAME`.
 fn listed(info: &str) -> Vec<&str> {
-    Vec::from_iter(info.lines().skip(1).map(|line| line.split_once(' ').unwrap().0))
+    Vec::from_iter(
+        info.lines()
+            .skip(1)
+            .map(|line| line.split_once(' ').unwrap().0),
+    )
 }
 
 struct Gems;
@@ -94,7 +103,10 @@ impl Fixture for Gems {
     fn wrong_hash(base: &str) -> Option<Request> {
         let checksums = format!("SHA256:\n  data.tar.gz: {}\n", sha256(b"other"));
         let members: [(&str, &[u8]); 3] = [
-            ("metadata.gz", &gzip(manifest("demo-lib", "1.0.0", "").as_bytes())),
+            (
+                "metadata.gz",
+                &gzip(manifest("demo-lib", "1.0.0", "").as_bytes()),
+            ),
             ("data.tar.gz", &data("")),
             ("checksums.yaml.gz", &gzip(checksums.as_bytes())),
         ];
@@ -106,10 +118,23 @@ impl Fixture for Gems {
     }
 
     /// Returns the versions of `/info` in the order of `/versions`, which must list them all.
-    async fn offered(base: &str, word: &str, index: &Response, get: impl AsyncFn(&str) -> Response) -> Vec<String> {
-        let (info, all) = (index.text(), expect(200, get(&format!("{base}/versions")).await).text());
-        let line = all.lines().find(|it| it.starts_with(&format!("{word} "))).unwrap();
-        let versions = line.split([' ', ',']).filter(|it| listed(&info).contains(it));
+    async fn offered(
+        base: &str,
+        word: &str,
+        index: &Response,
+        get: impl AsyncFn(&str) -> Response,
+    ) -> Vec<String> {
+        let (info, all) = (
+            index.text(),
+            expect(200, get(&format!("{base}/versions")).await).text(),
+        );
+        let line = all
+            .lines()
+            .find(|it| it.starts_with(&format!("{word} ")))
+            .unwrap();
+        let versions = line
+            .split([' ', ','])
+            .filter(|it| listed(&info).contains(it));
         let versions = Vec::from_iter(versions.map(str::to_owned));
         assert_eq!(versions.len(), listed(&info).len(), "{line}");
         versions

@@ -14,9 +14,16 @@ use crate::harness::{Harness, expect};
 async fn bad_gems_are_refused() {
     let (h, good) = (Harness::start().await, manifest("demo", "1.0.0", ""));
     let (metadata, files) = (gzip(good.as_bytes()), data(""));
-    let with_member = |name, content: &[u8]| tar(&[("metadata.gz", &metadata), ("data.tar.gz", &files), (name, content)]);
+    let with_member = |name, content: &[u8]| {
+        tar(&[
+            ("metadata.gz", &metadata),
+            ("data.tar.gz", &files),
+            (name, content),
+        ])
+    };
     let with_checksums = |yaml: &str| with_member("checksums.yaml.gz", &gzip(yaml.as_bytes()));
-    let aliases = (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{}, ", n - 1).repeat(9)));
+    let aliases =
+        (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{}, ", n - 1).repeat(9)));
     let yaml_bomb = format!("a0: &a0 [x]\n{}", String::from_iter(aliases));
     for (gem, status, cause) in [
         (b"not a gem".repeat(100), 400, "not a gem"),
@@ -25,16 +32,40 @@ async fn bad_gems_are_refused() {
         (tar(&[("metadata.gz", &metadata)]), 400, "no data.tar.gz"),
         (with_member("metadata.gz", &metadata), 400, "repeated entry"),
         (with_member("metadata", good.as_bytes()), 400, "unexpected"),
-        (with_member("data.tar.gz.sig -> /etc", b""), 400, "unexpected"),
-        (with_checksums("SHA512:\n  metadata.gz: ab\n"), 400, "SHA512 checksum of metadata.gz"),
+        (
+            with_member("data.tar.gz.sig -> /etc", b""),
+            400,
+            "unexpected",
+        ),
+        (
+            with_checksums("SHA512:\n  metadata.gz: ab\n"),
+            400,
+            "SHA512 checksum of metadata.gz",
+        ),
         (with_checksums("SHA256:\n  other: ab\n"), 400, "lists other"),
-        (with_checksums("CRC:\n  metadata.gz: ab\n"), 400, "unknown algorithm CRC"),
+        (
+            with_checksums("CRC:\n  metadata.gz: ab\n"),
+            400,
+            "unknown algorithm CRC",
+        ),
         (pack(&good, &tar(&[("a", b"")])), 400, "not compressed"),
-        (pack(&good, &tar_gz(&[("../a", b"")])), 400, "leaves its directory"),
-        (pack(&good, &tar_gz(&[("a -> /etc", b"")])), 400, "leaves its directory"),
+        (
+            pack(&good, &tar_gz(&[("../a", b"")])),
+            400,
+            "leaves its directory",
+        ),
+        (
+            pack(&good, &tar_gz(&[("a -> /etc", b"")])),
+            400,
+            "leaves its directory",
+        ),
         (pack(&good, &tar_gz_bomb("a")), 413, "unpacked archive"),
         (pack(vec![b' '; 9 << 20], &files), 413, "metadata.gz"),
-        (gem("demo", "1.0.0", &yaml_bomb), 400, "metadata.gz is invalid"),
+        (
+            gem("demo", "1.0.0", &yaml_bomb),
+            400,
+            "metadata.gz is invalid",
+        ),
         (pack("name: demo\n", &files), 400, "no version"),
         (gem("", "1.0.0", ""), 400, "no name"),
         (gem("../demo", "1.0.0", ""), 400, "the name"),
@@ -43,14 +74,31 @@ async fn bad_gems_are_refused() {
         (gem("demo", "one", ""), 400, "the version"),
         (gem("demo", "1..0", ""), 400, "the version"),
         (gem("demo", "1.0.0-x86 linux", ""), 400, "the version"),
-        (gem("demo", "1.0.0", &depends_on("a|b", "=", "1")), 400, "dependency name"),
-        (gem("demo", "1.0.0", &depends_on("a", "^", "1")), 400, "requirement"),
-        (gem("demo", "1.0.0", &depends_on("a", "=", "1,b:= 2")), 400, "requirement"),
+        (
+            gem("demo", "1.0.0", &depends_on("a|b", "=", "1")),
+            400,
+            "dependency name",
+        ),
+        (
+            gem("demo", "1.0.0", &depends_on("a", "^", "1")),
+            400,
+            "requirement",
+        ),
+        (
+            gem("demo", "1.0.0", &depends_on("a", "=", "1,b:= 2")),
+            400,
+            "requirement",
+        ),
     ] {
-        h.assert_refused(push_request(BASE, gem), status, cause).await;
+        h.assert_refused(push_request(BASE, gem), status, cause)
+            .await;
     }
     let form = Request::new("POST", &format!("{BASE}/api/v1/gems"));
-    let form = multipart(form, &[("attestations", "[]")], &[("gem", "demo.gem", &gem("demo", "1", ""))]);
+    let form = multipart(
+        form,
+        &[("attestations", "[]")],
+        &[("gem", "demo.gem", &gem("demo", "1", ""))],
+    );
     h.assert_refused(form, 400, "attestations").await;
 }
 
@@ -66,26 +114,42 @@ async fn one_version_or_file_name_is_published_once() {
         ("Demo", "2.0", "differs only"),
         ("lib", "2-core-1.0", "as version 1.0 of lib-2-core"),
     ] {
-        h.assert_refused(push_request(BASE, gem(name, version, "")), 409, cause).await;
+        h.assert_refused(push_request(BASE, gem(name, version, "")), 409, cause)
+            .await;
     }
-    assert_eq!(h.get(&format!("{BASE}/gems/lib-2-core-1.0.gem")).await.body, ambiguous);
+    assert_eq!(
+        h.get(&format!("{BASE}/gems/lib-2-core-1.0.gem")).await.body,
+        ambiguous
+    );
     expect(404, h.get(&format!("{BASE}/info/Demo")).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn specifications_are_read_in_any_encoding() {
     let h = Harness::start().await;
-    let yaml = |name| manifest(name, "1.10", "summary: Un caf\u{e9} tr\u{e8}s pr\u{e9}cieux\n");
+    let yaml = |name| {
+        manifest(
+            name,
+            "1.10",
+            "summary: Un caf\u{e9} tr\u{e8}s pr\u{e9}cieux\n",
+        )
+    };
     let utf16 = format!("\u{feff}{}", yaml("utf16"));
     for (name, bytes) in [
         ("bom", format!("\u{feff}{}", yaml("bom")).into_bytes()),
         ("crlf", yaml("crlf").replace('\n', "\r\n").into_bytes()),
         ("latin1", yaml("latin1").chars().map(|c| c as u8).collect()),
-        ("utf16", utf16.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+        (
+            "utf16",
+            utf16.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        ),
         ("unquoted", yaml("unquoted").replace('\'', "").into_bytes()),
     ] {
         push(&h, pack(bytes, &data(""))).await;
-        assert_eq!(listed(&text(&h, BASE, &format!("info/{name}")).await), ["1.10"]);
+        assert_eq!(
+            listed(&text(&h, BASE, &format!("info/{name}")).await),
+            ["1.10"]
+        );
     }
     let described = "registry_packages WHERE description = 'Un caf\u{e9} tr\u{e8}s pr\u{e9}cieux'";
     assert_eq!(h.count(described).await, 5);
@@ -135,22 +199,51 @@ summary:
 #[tokio::test(flavor = "multi_thread")]
 async fn gems_of_old_versions_of_rubygems_are_read() {
     let (h, metadata) = (Harness::start().await, gzip(OLD_MANIFEST.as_bytes()));
-    let files = tar_gz(&[("README.md", b"# Old"), ("docs/README -> ../README.md", b"")]);
+    let files = tar_gz(&[
+        ("README.md", b"# Old"),
+        ("docs/README -> ../README.md", b""),
+    ]);
     let sha1 = STANDARD.encode(hex::encode(Sha1::digest(&metadata)));
-    let checksums = gzip(format!("---\n!binary \"U0hBMQ==\":\n  metadata.gz: !binary |-\n    {sha1}\n").as_bytes());
-    push(&h, tar(&[("data.tar.gz", &files), ("metadata.gz", &metadata), ("checksums.yaml.gz", &checksums)])).await;
+    let checksums = gzip(
+        format!("---\n!binary \"U0hBMQ==\":\n  metadata.gz: !binary |-\n    {sha1}\n").as_bytes(),
+    );
+    push(
+        &h,
+        tar(&[
+            ("data.tar.gz", &files),
+            ("metadata.gz", &metadata),
+            ("checksums.yaml.gz", &checksums),
+        ]),
+    )
+    .await;
     let info = text(&h, BASE, "info/old").await;
-    assert!(info.starts_with("---\n1.0-x86-mswin32-60 rake:>= 0.8.0&< 2|checksum:"), "{info}");
+    assert!(
+        info.starts_with("---\n1.0-x86-mswin32-60 rake:>= 0.8.0&< 2|checksum:"),
+        "{info}"
+    );
     let path = "/1.0-x86-mswin32-60/dependencies";
     let expected = json!([
         {"kind": "runtime", "name": "rake", "requirement": ">= 0.8.0, < 2"},
         {"kind": "development", "name": "rspec", "requirement": "= 0.8.0"},
     ]);
-    assert_eq!(h.manage("GET", ("rubygems", "old"), path, Value::Null).await.json(), expected);
-    assert_eq!(h.count("registry_details WHERE details LIKE '%# Old%'").await, 1);
+    assert_eq!(
+        h.manage("GET", ("rubygems", "old"), path, Value::Null)
+            .await
+            .json(),
+        expected
+    );
+    assert_eq!(
+        h.count("registry_details WHERE details LIKE '%# Old%'")
+            .await,
+        1
+    );
 
     let unchecked = gzip(manifest("older", "1", "").as_bytes());
-    push(&h, tar(&[("metadata.gz", &unchecked), ("data.tar.gz", &files)])).await;
+    push(
+        &h,
+        tar(&[("metadata.gz", &unchecked), ("data.tar.gz", &files)]),
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -160,7 +253,8 @@ async fn each_platform_is_yanked_on_its_own() {
         push(&h, gem("demo", version, "")).await;
     }
     let yank = |form: &str| {
-        Request::new("DELETE", &format!("{BASE}/api/v1/gems/yank")).body("application/x-www-form-urlencoded", form)
+        Request::new("DELETE", &format!("{BASE}/api/v1/gems/yank"))
+            .body("application/x-www-form-urlencoded", form)
     };
     let all = "gem_name=demo&version=1.0.0";
     expect(401, h.forge.send(yank(all)).await);
@@ -174,8 +268,15 @@ async fn each_platform_is_yanked_on_its_own() {
         (all, 200, 1),
     ] {
         expect(status, h.send(yank(form)).await);
-        assert_eq!(listed(&text(&h, BASE, "info/demo").await).len(), left, "{form}");
+        assert_eq!(
+            listed(&text(&h, BASE, "info/demo").await).len(),
+            left,
+            "{form}"
+        );
     }
     let versions = text(&h, "/api/packages/alice/gem", "versions").await;
-    assert!(versions.contains("\ndemo -1.0.0-java,1.0.0-x86_64-linux,-1.0.0 "), "{versions}");
+    assert!(
+        versions.contains("\ndemo -1.0.0-java,1.0.0-x86_64-linux,-1.0.0 "),
+        "{versions}"
+    );
 }

@@ -32,38 +32,81 @@ async fn an_info_file_comes_out_as_it_came_in_without_malformed_lines() {
     upstream.put("/gems/http-2-2.0.0.gem", "other");
     upstream.put("/gems/http-2-1.9.0-x86_64-linux-gnu.gem", "gem");
     upstream.put("/quick/Marshal.4.8/http-2-2.0.0.gemspec.rz", "spec");
-    assert_eq!(text(&h, &all, "gems/http-2-1.9.0-x86_64-linux-gnu.gem").await, "gem");
-    assert_eq!(text(&h, &all, "quick/Marshal.4.8/http-2-2.0.0.gemspec.rz").await, "spec");
+    assert_eq!(
+        text(&h, &all, "gems/http-2-1.9.0-x86_64-linux-gnu.gem").await,
+        "gem"
+    );
+    assert_eq!(
+        text(&h, &all, "quick/Marshal.4.8/http-2-2.0.0.gemspec.rz").await,
+        "spec"
+    );
     let damaged = expect(502, h.get(&format!("{all}/gems/http-2-2.0.0.gem")).await);
     assert!(damaged.text().contains("checksum"));
 
     upstream.put("/info/page", "<html>Sign in</html>");
     expect(502, h.get(&format!("{all}/info/page")).await);
-    assert!(expect(502, h.get(&format!("{all}/versions")).await).text().contains("no compact index"));
+    assert!(
+        expect(502, h.get(&format!("{all}/versions")).await)
+            .text()
+            .contains("no compact index")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upstream_lines_follow_local_ones_and_obey_the_rules() {
-    let rules = VirtualSettings { deny: vec!["evil".into()], minimum_age_hours: 1, ..VirtualSettings::default() };
+    let rules = VirtualSettings {
+        deny: vec!["evil".into()],
+        minimum_age_hours: 1,
+        ..VirtualSettings::default()
+    };
     let (h, upstream, all) = start(rules).await;
-    let lines = |lines: &[&str]| String::from_iter(lines.iter().map(|line| format!("{line} {MD5}\n")));
-    let kept = lines(&["zeta 1.0,1.1,2.0.a", "gone 1.0", "new 1.0", "zeta -1.1,0.9", "gone -1.0"]);
+    let lines =
+        |lines: &[&str]| String::from_iter(lines.iter().map(|line| format!("{line} {MD5}\n")));
+    let kept = lines(&[
+        "zeta 1.0,1.1,2.0.a",
+        "gone 1.0",
+        "new 1.0",
+        "zeta -1.1,0.9",
+        "gone -1.0",
+    ]);
     let dropped = lines(&["evil 1.0", "my_gem 9.0", "a/b 1.0", "odd x", "odd"]);
     upstream.put("/versions", format!("{HEADER}{dropped}\n{kept}"));
     upstream.put("/info/gone", "---\n");
     upstream.put("/info/new", "---\n1.0 |created_at:2999-01-01T00:00:00Z\n");
-    upstream.put("/info/zeta", "---\n1.0 |created_at:2020-01-01T00:00:00Z\n0.9 |\n");
+    upstream.put(
+        "/info/zeta",
+        "---\n1.0 |created_at:2020-01-01T00:00:00Z\n0.9 |\n",
+    );
     push(&h, gem("my-gem", "1.0", "")).await;
 
     let versions = text(&h, &all, "versions").await;
-    let (local, rest) = versions.split_once("---\n").unwrap().1.split_once('\n').unwrap();
-    assert!(local.starts_with("my-gem 1.0 ") && rest == kept, "{versions}");
+    let (local, rest) = versions
+        .split_once("---\n")
+        .unwrap()
+        .1
+        .split_once('\n')
+        .unwrap();
+    assert!(
+        local.starts_with("my-gem 1.0 ") && rest == kept,
+        "{versions}"
+    );
     assert_eq!(text(&h, &all, "names").await, "---\nmy-gem\nnew\nzeta\n");
-    assert_eq!(marshalled(&h, &all, "latest_specs").await, "my-gem 1.0 ruby new 1.0 ruby zeta 1.0 ruby");
+    assert_eq!(
+        marshalled(&h, &all, "latest_specs").await,
+        "my-gem 1.0 ruby new 1.0 ruby zeta 1.0 ruby"
+    );
     for (name, offered) in [("zeta", &["1.0"][..]), ("gone", &[]), ("new", &[])] {
-        assert_eq!(listed(&text(&h, &all, &format!("info/{name}")).await), offered);
+        assert_eq!(
+            listed(&text(&h, &all, &format!("info/{name}")).await),
+            offered
+        );
     }
-    for (path, status) in [("info/evil", 403), ("info/absent", 404), ("info/my_gem", 404), ("gems/new-1.0.gem", 403)] {
+    for (path, status) in [
+        ("info/evil", 403),
+        ("info/absent", 404),
+        ("info/my_gem", 404),
+        ("gems/new-1.0.gem", 403),
+    ] {
         expect(status, h.get(&format!("{all}/{path}")).await);
     }
 }
@@ -75,7 +118,10 @@ async fn an_upstream_gem_cannot_take_the_file_name_of_a_local_one() {
     upstream.put("/gems/lib-2-core-1.0.gem", "upstream");
     let local = gem("lib-2-core", "1.0", "");
     push(&h, local.clone()).await;
-    assert_eq!(h.get(&format!("{all}/gems/lib-2-core-1.0.gem")).await.body, local);
+    assert_eq!(
+        h.get(&format!("{all}/gems/lib-2-core-1.0.gem")).await.body,
+        local
+    );
 }
 
 /// Checks that `/versions` needs no other request, and that a client gets an update by range.
@@ -92,9 +138,16 @@ async fn follow_an_upstream_of(gems: usize) {
     let appended = format!("some-gem1 2.0.0 {MD5}\nanother 1.0 {MD5}\n");
     upstream.put("/versions", lines + &appended);
     let range = format!("bytes={}-", cached.len() - 1);
-    let tail = h.send(Request::get(&format!("{all}/versions")).header("Range", &range)).await;
+    let tail = h
+        .send(Request::get(&format!("{all}/versions")).header("Range", &range))
+        .await;
     assert_eq!(expect(206, tail).text(), format!("\n{appended}"));
-    assert!(upstream.take_requests().iter().all(|(path, _)| path == "/versions"));
+    assert!(
+        upstream
+            .take_requests()
+            .iter()
+            .all(|(path, _)| path == "/versions")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
