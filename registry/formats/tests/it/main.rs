@@ -5,6 +5,7 @@
 
 mod cargo;
 mod debian;
+mod distro;
 mod harness;
 mod helm;
 mod maven;
