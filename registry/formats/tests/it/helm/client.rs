@@ -62,7 +62,7 @@ async fn helm_searches_and_installs_a_private_chart_with_its_dependency() {
         .fails(&step("Publish", "base"), "already exists")
         .await;
     shell
-        .fails("helm repo add alice $URL", "401 authentication required")
+        .fails("helm repo add alice $URL", "401 Unauthorized")
         .await;
     shell.run(&step("Set up", "base")).await;
 

@@ -12,7 +12,7 @@ use crate::harness::client::Shell;
 fn start_shell(h: &Harness) -> Option<Shell> {
     let mut shell = Shell::with(&["ruby", "gem", "bundle"])?;
     let (url, gems) = (h.url(BASE), shell.path("gems").display().to_string());
-    let settings = format!(":sources: [\"{url}/\"]\ninstall: --no-document\n");
+    let settings = format!(":sources:\n- {url}/\ngemhome: {gems}\ninstall: --no-document\n");
     shell.write(".gemrc", settings);
     for (name, value) in [
         ("GEM_HOME", gems.as_str()),
@@ -133,7 +133,8 @@ async fn bundler_keeps_its_cache_equal_to_the_index() {
     );
 
     let update = async |expected: &str, response: &str| {
-        let output = shell.run("bundle lock --update --verbose").await;
+        // Bundler would not go below the version in the lock file.
+        let output = shell.run("rm Gemfile.lock\nbundle lock --verbose").await;
         assert_has(&output, response);
         assert_has(
             &String::from_utf8(shell.read("Gemfile.lock")).unwrap(),
