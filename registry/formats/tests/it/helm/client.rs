@@ -223,7 +223,8 @@ async fn real_charts_are_published_and_installed() {
         "app",
         &format!("dependencies:\n{}", dependencies.concat()),
     );
-    let script = "helm dependency update app\nhelm template app\nhelm template alice/chart-with-compressed-dependencies";
+    let script = "helm dependency update app\nhelm template app\n\
+        helm template alice/chart-with-compressed-dependencies";
     assert_has(
         &shell.run(script).await,
         &["app/charts/mariadb/", "dependencies/charts/mariadb/"],

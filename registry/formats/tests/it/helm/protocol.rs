@@ -26,13 +26,9 @@ fn versions_are_ordered_as_helm_orders_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bad_charts_are_refused() {
+async fn bad_archives_are_refused() {
     let (h, good) = (Harness::start().await, manifest("demo", "1.0.0", ""));
     let with = |path| tar_gz(&[("demo/Chart.yaml", good.as_bytes()), (path, b"")]);
-    let aliases =
-        (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{}, ", n - 1).repeat(9)));
-    let yaml_bomb = format!("a0: &a0 [x]\n{}", String::from_iter(aliases));
-    upload(&h, chart("taken", "1.0.0-1.0.0", "")).await;
     for (archive, status, cause) in [
         (Vec::new(), 400, "not a chart archive"),
         (
@@ -54,6 +50,20 @@ async fn bad_charts_are_refused() {
         (with("demo/../../a"), 400, "leaves its directory"),
         (with("demo/link -> Chart.yaml"), 400, "is a link"),
         (tar_gz_bomb("demo/a"), 413, "unpacked archive"),
+    ] {
+        h.assert_refused(upload_request("charts", archive), status, cause)
+            .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bad_manifests_are_refused() {
+    let h = Harness::start().await;
+    let aliases =
+        (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{}, ", n - 1).repeat(9)));
+    let yaml_bomb = format!("a0: &a0 [x]\n{}", String::from_iter(aliases));
+    upload(&h, chart("taken", "1.0.0-1.0.0", "")).await;
+    for (archive, status, cause) in [
         (
             chart("demo", "1.0.0", &yaml_bomb),
             400,

@@ -11,7 +11,7 @@ use crate::harness::archive::{gzip, multipart, tar, tar_gz, tar_gz_bomb};
 use crate::harness::{Harness, expect};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bad_gems_are_refused() {
+async fn bad_archives_are_refused() {
     let (h, good) = (Harness::start().await, manifest("demo", "1.0.0", ""));
     let (metadata, files) = (gzip(good.as_bytes()), data(""));
     let with_member = |name, content: &[u8]| {
@@ -22,9 +22,6 @@ async fn bad_gems_are_refused() {
         ])
     };
     let with_checksums = |yaml: &str| with_member("checksums.yaml.gz", &gzip(yaml.as_bytes()));
-    let aliases =
-        (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{}, ", n - 1).repeat(9)));
-    let yaml_bomb = format!("a0: &a0 [x]\n{}", String::from_iter(aliases));
     for (gem, status, cause) in [
         (b"not a gem".repeat(100), 400, "not a gem"),
         (gem("demo", "1.0.0", "")[..550].to_vec(), 400, "cut short"),
@@ -61,6 +58,19 @@ async fn bad_gems_are_refused() {
         ),
         (pack(&good, &tar_gz_bomb("a")), 413, "unpacked archive"),
         (pack(vec![b' '; 9 << 20], &files), 413, "metadata.gz"),
+    ] {
+        h.assert_refused(push_request(BASE, gem), status, cause)
+            .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bad_specifications_are_refused() {
+    let (h, files) = (Harness::start().await, data(""));
+    let aliases =
+        (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{}, ", n - 1).repeat(9)));
+    let yaml_bomb = format!("a0: &a0 [x]\n{}", String::from_iter(aliases));
+    for (gem, status, cause) in [
         (
             gem("demo", "1.0.0", &yaml_bomb),
             400,
