@@ -121,7 +121,7 @@ async fn list(server: Server, visitor: Visitor, Path(owner): Path<String>) -> Pa
         div.tools {
             span.faint.grow { "A remote caches another registry. A virtual registry puts local packages in front of remotes." }
             @if is_administrator {
-                (menu("New remote", Kind::Remote)) (menu("New virtual registry", Kind::Virtual).right())
+                div.row { (menu("New remote", Kind::Remote)) (menu("New virtual registry", Kind::Virtual).right()) }
             }
         }
         @if page.is_empty() {

@@ -71,7 +71,7 @@ impl PackageType {
             package: None,
         });
         let is_remote = matches!(named.settings, Settings::Remote(_));
-        steps.retain(|step| !(is_remote && step.title.starts_with("Publish")));
+        steps.retain(|step| !(is_remote && step.title.to_lowercase().contains("publish")));
         steps
     }
 }
