@@ -1,5 +1,7 @@
 //! Tests through the HTTP interface.
 
+#![allow(clippy::unwrap_used, reason = "a test fails at the first error")]
+
 mod api;
 mod harness;
 mod linking;
