@@ -11,6 +11,7 @@ mod clients;
 mod figures;
 mod git;
 mod gitea;
+mod packages;
 mod processes;
 mod registry;
 mod report;
@@ -34,6 +35,8 @@ enum Command {
     Git(git::Options),
     /// The container registry beside docker-registry and Gitea.
     Registry(registry::Options),
+    /// The npm registry beside Gitea and Verdaccio.
+    Packages(packages::Options),
     /// Pages and REST beside Gitea, and lists at scale.
     Web(web::Options),
     /// The storage tier beside other stores and the bare disk.
@@ -50,6 +53,7 @@ fn main() -> ExitCode {
     let outcome = match Cli::parse().command {
         Command::Git(options) => git::run(&options),
         Command::Registry(options) => registry::run(&options),
+        Command::Packages(options) => packages::run(&options),
         Command::Web(options) => web::run(&options),
         Command::Figures(options) => figures::run(&options),
         Command::Synchronise(arguments) => figures::synchronise(&arguments),

@@ -110,7 +110,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "bench",
-        "measure git serving beside git's http-backend (bare repositories; --help), or `registry` or `web`",
+        "measure git serving beside git's http-backend (bare repositories; --help), or `registry`, `packages` or `web`",
         programs::bench,
     ),
     (

@@ -7,6 +7,7 @@ use crate::setup;
 
 const CLIENTS: &[&str] = &["crane=0.21.6", "oras=1.2.3", "cosign=3.0.4"];
 const SCHEMATHESIS: &str = "schemathesis==4.32.5";
+const VERDACCIO: &str = "verdaccio@6.8.0";
 const CONFORMANCE: &str =
     "github.com/opencontainers/distribution-spec/conformance@v0.0.0-20260831232431-97274622c111";
 
@@ -38,6 +39,22 @@ pub(crate) fn registry_peers() -> Result<Vec<String>, String> {
         return Err("install Debian's docker-registry first; its service need not run".to_owned());
     }
     gitea()
+}
+
+/// Installs the peers of `./dev bench packages` and returns the arguments that locate them.
+pub(crate) fn package_peers() -> Result<Vec<String>, String> {
+    let prefix = directory("verdaccio")?;
+    let program = prefix.join("node_modules/.bin/verdaccio");
+    if !program.exists() {
+        let options = "install --silent --no-audit --ignore-scripts --prefix".split(' ');
+        report(install(
+            Command::new("npm").args(options).arg(prefix).arg(VERDACCIO),
+        ));
+    }
+    let verdaccio = format!("--verdaccio={}", program.display());
+    let mut arguments = gitea()?;
+    arguments.extend(program.exists().then_some(verdaccio));
+    Ok(arguments)
 }
 
 /// Installs Gitea and returns the argument that locates it, if that succeeds.

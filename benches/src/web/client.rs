@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::git::http::{Connection, Request, Target};
 
-pub(super) fn anonymous(address: &str) -> Target {
+pub(crate) fn anonymous(address: &str) -> Target {
     Target {
         address: address.trim_start_matches("http://").to_owned(),
         tls: None,
@@ -17,7 +17,7 @@ pub(super) fn anonymous(address: &str) -> Target {
 }
 
 /// Creates an access token and returns a target that sends it.
-pub(super) fn with_token(address: &str, user: &str, password: &str) -> anyhow::Result<Target> {
+pub(crate) fn with_token(address: &str, user: &str, password: &str) -> anyhow::Result<Target> {
     let mut target = anonymous(address);
     let basic = STANDARD.encode(format!("{user}:{password}"));
     target.authorization = Some(format!("Basic {basic}"));
@@ -38,7 +38,7 @@ pub(super) fn new_user(name: &str) -> Value {
     json!({ "username": name, "email": email, "password": PASSWORD, "must_change_password": false })
 }
 
-pub(super) fn post(
+pub(crate) fn post(
     connection: &mut Connection,
     route: &str,
     body: &Value,

@@ -37,7 +37,7 @@ pub(super) fn start(options: &Options, directory: &Path) -> anyhow::Result<Proce
 }
 
 /// Calls `create` with each number below `count`, on several connections at once.
-pub(super) fn fill(
+pub(crate) fn fill(
     target: &Target,
     count: usize,
     create: impl Fn(&mut Connection, usize) -> anyhow::Result<()> + Sync,

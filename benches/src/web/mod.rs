@@ -1,8 +1,8 @@
 //! Pages and REST: request rates and pull requests beside Gitea, and the latency of lists on a large instance.
 
-mod client;
+pub(crate) mod client;
 mod issues;
-mod latency;
+pub(crate) mod latency;
 mod pulls;
 mod rates;
 mod scale;

@@ -1,0 +1,150 @@
+//! One owner's npm registry on DevFlow or Gitea, and generated packages for it.
+
+use std::io::Read;
+use std::ops::Range;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use flate2::{Compression, write::GzEncoder};
+use jepsen::harness::{ADMINISTRATOR, PASSWORD, Process, free_address};
+use ring::digest::{SHA512, digest};
+use serde_json::{Value, json};
+
+use crate::git::http::{Connection, Request, Target};
+use crate::web::{client, latency::fill};
+
+/// The lines of a package's source file, which compress to about 4 KiB.
+const SOURCE_LINES: usize = 50;
+
+/// The headers with which npm asks for an abbreviated index.
+pub(super) const ABBREVIATED: &[(&str, &str)] = &[
+    ("Accept", "application/vnd.npm.install-v1+json"),
+    ("Accept-Encoding", "gzip"),
+];
+
+/// A version of a public package. The same arguments give the same bytes.
+pub(super) struct Package {
+    /// The tarball's path below a registry.
+    path: String,
+    tarball: Vec<u8>,
+    /// The body with which `npm publish --access public` sends it.
+    publication: Value,
+}
+
+impl Package {
+    /// Generates version `1.{minor}.0` of `package-{number}`, which depends on other such packages.
+    pub(super) fn new(number: usize, minor: usize, needs: Range<usize>) -> Result<Self> {
+        let (name, version) = (&format!("package-{number}"), &format!("1.{minor}.0"));
+        let needs = Value::from_iter(needs.map(|it| (format!("package-{it}"), "^1.0.0")));
+        let mut manifest = json!({ "name": name, "version": version, "dependencies": needs });
+        let line = |line| {
+            let hash = digest(&SHA512, format!("{name} {version} {line}").as_bytes());
+            format!("exports.value{line} = '{}'\n", hex::encode(hash))
+        };
+        let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
+        for (path, text) in [
+            ("package/package.json", manifest.to_string()),
+            ("package/index.js", (0..SOURCE_LINES).map(line).collect()),
+        ] {
+            let mut header = tar::Header::new_ustar();
+            header.set_entry_type(tar::EntryType::Regular);
+            header.set_mode(0o644);
+            header.set_size(text.len() as u64);
+            archive.append_data(&mut header, path, text.as_bytes())?;
+        }
+        let (tarball, file) = (
+            archive.into_inner()?.finish()?,
+            format!("{name}-{version}.tgz"),
+        );
+        let hash = STANDARD.encode(digest(&SHA512, &tarball));
+        manifest["dist"] = json!({ "integrity": format!("sha512-{hash}") });
+        manifest["_npmVersion"] = json!("11.0.0");
+        Ok(Self {
+            path: format!("{name}/-/{version}/{file}"),
+            publication: json!({
+                "name": name, "access": "public", "dist-tags": { "latest": version },
+                "versions": { version: manifest },
+                "_attachments": { file: { "data": STANDARD.encode(&tarball) } },
+            }),
+            tarball,
+        })
+    }
+}
+
+pub(super) struct Site {
+    pub(super) anonymous: Target,
+    /// Sends the owner's token.
+    pub(super) owner: Target,
+    /// The registry's path.
+    pub(super) path: String,
+}
+
+impl Site {
+    pub(super) fn new(address: &str, user: &str, password: &str) -> Result<Self> {
+        Ok(Self {
+            anonymous: client::anonymous(address),
+            owner: client::with_token(address, user, password)?,
+            path: format!("/api/packages/{user}/npm"),
+        })
+    }
+
+    /// Starts DevFlow with its default settings, except that an upstream may be on this machine.
+    pub(super) fn devflow(name: &str, directory: &Path) -> Result<(Process, Self)> {
+        let data = format!("--data={}", directory.join(name).display());
+        let address = free_address()?.to_string();
+        let arguments = ["serve", &data, "--http", &address, "--ssh=127.0.0.1:0"];
+        let variables = [("DEVFLOW_OUTBOUND__ALLOW", "127.0.0.1/32")];
+        let process = Process::start_with(name, &arguments, &variables, 2, directory)?;
+        Ok((process, Self::new(&address, ADMINISTRATOR, PASSWORD)?))
+    }
+
+    pub(super) fn publish(&self, connection: &mut Connection, package: &Package) -> Result<()> {
+        let (name, _) = package.path.split_once('/').context("no name")?;
+        let request = Request {
+            method: "PUT",
+            path: &format!("{}/{name}", self.path),
+            headers: &[("Content-Type", "application/json")],
+            body: &serde_json::to_vec(&package.publication)?,
+        };
+        connection.send(request, |_| Ok(()))
+    }
+
+    /// Publishes versions of `package-0`, checks that its index has them, and returns the index's path.
+    pub(super) fn publish_versions(&self, count: usize) -> Result<String> {
+        let publish = |connection: &mut Connection, minor| {
+            self.publish(connection, &Package::new(0, minor, 1..4)?)
+        };
+        // The first publish creates the package.
+        publish(&mut Connection::open(&self.owner)?, 0)?;
+        fill(&self.owner, count - 1, |connection, at| {
+            publish(connection, at + 1)
+        })?;
+        let path = format!("{}/package-0", self.path);
+        let read = |body: &mut dyn Read| Ok(std::io::read_to_string(body)?);
+        let index = Connection::open(&self.anonymous)?.send(Request::get(&path), read)?;
+        let index: Value = serde_json::from_str(&index)?;
+        let listed = index["versions"].as_object().map_or(0, |it| it.len());
+        ensure!(listed == count, "the index has only {listed} versions");
+        Ok(path)
+    }
+
+    /// Downloads a tarball and compares it with the published one.
+    pub(super) fn download(&self, connection: &mut Connection, package: &Package) -> Result<()> {
+        let path = format!("{}/{}", self.path, package.path);
+        connection.send(Request::get(&path), |body| {
+            let mut bytes = Vec::with_capacity(package.tarball.len());
+            body.read_to_end(&mut bytes)?;
+            ensure!(bytes == package.tarball, "the content differs");
+            Ok(())
+        })
+    }
+}
+
+/// Fetches a path with these headers and discards the body.
+pub(super) fn get(connection: &mut Connection, path: &str, headers: &[(&str, &str)]) -> Result<()> {
+    let mut request = Request::get(path);
+    request.headers = headers;
+    connection.send(request, |_| Ok(()))
+}
