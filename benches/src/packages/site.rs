@@ -18,6 +18,9 @@ use crate::web::{client, latency::fill};
 /// The lines of a package's source file, which compress to about 4 KiB.
 const SOURCE_LINES: usize = 50;
 
+/// The versions that are published one at a time, since Gitea on SQLite has only one writer.
+const SERIAL_PUBLISHES: usize = 20;
+
 /// The headers with which npm asks for an abbreviated index.
 pub(super) const ABBREVIATED: &[(&str, &str)] = &[
     ("Accept", "application/vnd.npm.install-v1+json"),
@@ -116,10 +119,11 @@ impl Site {
         let publish = |connection: &mut Connection, minor| {
             self.publish(connection, &Package::new(0, minor, 1..4)?)
         };
-        // The first publish creates the package.
-        publish(&mut Connection::open(&self.owner)?, 0)?;
-        fill(&self.owner, count - 1, |connection, at| {
-            publish(connection, at + 1)
+        let (serial, mut connection) =
+            (count.min(SERIAL_PUBLISHES), Connection::open(&self.owner)?);
+        (0..serial).try_for_each(|minor| publish(&mut connection, minor))?;
+        fill(&self.owner, count - serial, |connection, at| {
+            publish(connection, serial + at)
         })?;
         let path = format!("{}/package-0", self.path);
         let read = |body: &mut dyn Read| Ok(std::io::read_to_string(body)?);
