@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use Result;
+use anyhow::Result;
 
 use super::Options;
 use super::site::{ABBREVIATED, Package, Site, get};
