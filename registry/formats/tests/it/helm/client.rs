@@ -73,9 +73,9 @@ async fn helm_searches_and_installs_a_private_chart_with_its_dependency() {
             step("Publish", "app")
         ))
         .await;
-    let output = shell
-        .run(&format!("{} --dry-run=client", step("Install", "app")))
-        .await;
+    // `helm template` takes the same arguments, and contacts no cluster.
+    let install = step("Install", "app").replace("helm install", "helm template");
+    let output = shell.run(&install).await;
     assert_has(&output, &["from-app", "from-base"]);
 
     upload(&h, chart("base", "v2.0.0+build", "")).await;
