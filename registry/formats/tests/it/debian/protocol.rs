@@ -267,32 +267,26 @@ async fn bad_packages_store_nothing() {
             400,
             "no Version field",
         ),
-        (
-            deb(control("Demo", "1", "all")),
-            400,
-            "invalid package name",
-        ),
-        (
-            deb(control("../demo", "1", "all")),
-            400,
-            "invalid package name",
-        ),
-        (deb(control("demo", "v1", "all")), 400, "invalid version"),
-        (deb(control("demo", "1_1", "all")), 400, "invalid version"),
-        (deb(control("demo", "1a:1", "all")), 400, "invalid version"),
-        (
-            deb(control("demo", "1", "a/b")),
-            400,
-            "invalid architecture",
-        ),
-        (
-            deb(control("demo", "1", "source")),
-            400,
-            "invalid architecture",
-        ),
     ] {
         h.assert_refused(upload("stable/main", content), status, cause)
             .await;
+    }
+}
+
+#[tokio::test]
+async fn bad_names_store_nothing() {
+    let (h, good) = (Harness::start().await, control("demo", "1.0", "amd64"));
+    for (name, version, architecture, cause) in [
+        ("Demo", "1", "all", "invalid package name"),
+        ("../demo", "1", "all", "invalid package name"),
+        ("demo", "v1", "all", "invalid version"),
+        ("demo", "1_1", "all", "invalid version"),
+        ("demo", "1a:1", "all", "invalid version"),
+        ("demo", "1", "a/b", "invalid architecture"),
+        ("demo", "1", "source", "invalid architecture"),
+    ] {
+        let request = upload("stable/main", deb(control(name, version, architecture)));
+        h.assert_refused(request, 400, cause).await;
     }
     for place in ["a%0Ab/main", "stable/%2E%2E", "a%2Fb/main", "stable/a%20b"] {
         h.assert_refused(upload(place, deb(&good)), 400, "invalid distribution")
