@@ -17,7 +17,8 @@ use maud::{Markup, html};
 use platform_db::Slice;
 use registry_core::pages::{RecentDownloads, badges, owner_path, state_badge, version_path};
 use registry_core::{
-    Authorized, Dependency, Details, Package, RegistryError, Release, Version, VersionState,
+    Authorized, Dependency, Details, Package, Registry, RegistryError, Release, Version,
+    VersionState,
 };
 use serde::Deserialize;
 
@@ -60,6 +61,33 @@ pub(super) struct Selected<'a> {
     pub(super) dependencies: Vec<Dependency>,
 }
 
+impl<'a> Selected<'a> {
+    async fn read(
+        registry: &Registry,
+        access: &Authorized<Read>,
+        release: &'a Release,
+    ) -> Result<Self, RegistryError> {
+        let version = registry.version(access, &release.version).await?;
+        let details = registry.details(&version).await?;
+        let dependencies = registry.dependencies(&version, VERSION_ITEMS).await?.items;
+        Ok(Self {
+            release,
+            version,
+            details,
+            dependencies,
+        })
+    }
+}
+
+/// Returns the name in `Name <email> (url)`.
+fn author_name(author: &str) -> &str {
+    let end = [" <", " (http"]
+        .into_iter()
+        .filter_map(|start| author.find(start))
+        .min();
+    &author[..end.unwrap_or(author.len())]
+}
+
 /// `GET /{owner}/-/packages/{type}/{name}` and `…/{version}`.
 pub(super) async fn show(
     visitor: Visitor,
@@ -84,18 +112,10 @@ pub(super) async fn show(
             package.path(),
         ),
     };
-    let mut selected = None;
-    if let Some(release) = release {
-        let version = registry.version(&access, &release.version).await?;
-        let details = registry.details(&version).await?;
-        let dependencies = registry.dependencies(&version, VERSION_ITEMS).await?.items;
-        selected = Some(Selected {
-            release,
-            version,
-            details,
-            dependencies,
-        });
-    }
+    let selected = match release {
+        Some(release) => Some(Selected::read(registry, &access, release).await?),
+        None => None,
+    };
     let offered = Tab::offered(selected.is_some(), access.may_write());
     let requested = visitor.query("tab").unwrap_or_default();
     let tab = offered
@@ -195,7 +215,7 @@ impl PackagePage<'_> {
                     @if let Some(repository) = self.repository.as_ref().map(Repository::full_name) {
                         div.package-wide { dt { "Repository" } dd { a href={ "/" (repository) } { (repository) } } }
                     } @else if !details.repository_url.is_empty() {
-                        div.package-wide { dt { "Repository" } dd { (external_link(web_address(&details.repository_url))) } }
+                        div.package-wide { dt { "Repository" } dd { (external_link(&web_address(&details.repository_url))) } }
                     }
                     @if !details.homepage.is_empty() {
                         div.package-wide { dt { "Homepage" } dd { (external_link(&details.homepage)) } }
@@ -206,7 +226,7 @@ impl PackagePage<'_> {
                     }
                     @if !details.license.is_empty() { div.package-wide { dt { "Licence" } dd { (details.license) } } }
                     @if !details.authors.is_empty() {
-                        div.package-wide { dt { "Authors" } @for author in &details.authors { dd { (author) } } }
+                        div.package-wide { dt { "Authors" } @for author in &details.authors { dd { (author_name(author)) } } }
                     }
                     @if !details.keywords.is_empty() {
                         div.package-wide { dt { "Keywords" } dd.topics { @for word in &details.keywords { span.topic { (word) } } } }

@@ -9,12 +9,16 @@ use maud::{Markup, html};
 use registry_core::Details;
 
 /// Returns a repository's address without the decorations that manifests add for git.
-pub(super) fn web_address(url: &str) -> &str {
+pub(super) fn web_address(url: &str) -> String {
     let url = url
         .strip_prefix("git+")
         .unwrap_or(url)
         .trim_end_matches('/');
-    url.strip_suffix(".git").unwrap_or(url)
+    let url = url.strip_suffix(".git").unwrap_or(url);
+    match url.strip_prefix("git://github.com/") {
+        Some(path) => format!("https://github.com/{path}"),
+        None => url.to_owned(),
+    }
 }
 
 /// The repository into which a README's relative links lead.
@@ -59,7 +63,7 @@ pub(super) async fn render(
                 repository: format!("/{}", repository.full_name()),
                 revision: "HEAD".to_owned(),
             }),
-            (None, url) if url.starts_with("https://github.com/") => Source::GitHub(url.to_owned()),
+            (None, url) if url.starts_with("https://github.com/") => Source::GitHub(url),
             (None, _) => Source::Unknown,
         };
         let text = details.readme.clone();

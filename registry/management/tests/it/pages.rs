@@ -25,8 +25,8 @@ async fn the_readme_is_sanitised_and_only_web_addresses_are_links() {
     let readme =
         "**Fast** <script>alert(1)</script> [guide](docs/guide.md) [x](javascript:alert(2))";
     let details = json!({
-        "description": "<i>one", "license": "<i>two", "authors": ["<i>three"], "keywords": ["<i>four"],
-        "homepage": "javascript://alert(3)", "repository_url": "git+https://github.com/alice/lib.git",
+        "description": "<i>one", "license": "<i>two", "authors": ["<i>three <alice@example.org>"], "keywords": ["<i>four"],
+        "homepage": "javascript://alert(3)", "repository_url": "git://github.com/alice/lib.git",
         "readme": readme, "readme_is_markdown": true,
     });
     h.publish("alice @team/lib 2", json!({"details": details}))
@@ -40,6 +40,7 @@ async fn the_readme_is_sanitised_and_only_web_addresses_are_links() {
         "href=\"https://github.com/alice/lib\"",
         "data-copy=\"demo add @team/lib@2\"",
         "&lt;i&gt;one",
+        "&lt;i&gt;three</dd>",
         "&lt;i&gt;four",
         "<figure class=\"chart\"",
     ];
