@@ -205,6 +205,15 @@ fn parse_group(node: Node<'_, '_>) -> Result<Group> {
     })
 }
 
+/// Parses the groups of dependencies. An old manifest has one list for all frameworks instead.
+fn parse_groups(metadata: Node<'_, '_>) -> Result<Vec<Group>> {
+    let mut groups = elements(metadata, "dependencies/group");
+    if groups.is_empty() && !elements(metadata, "dependencies/dependency").is_empty() {
+        groups = elements(metadata, "dependencies");
+    }
+    groups.into_iter().map(parse_group).collect()
+}
+
 pub(super) fn parse_nuspec(bytes: &[u8]) -> Result<Nuspec> {
     let source = parse::decode("the .nuspec", bytes)?;
     let tree = parse::xml("the .nuspec", &source)?;
@@ -225,10 +234,6 @@ pub(super) fn parse_nuspec(bytes: &[u8]) -> Result<Nuspec> {
     names::check_id(&id)?;
     let invalid = || Error::invalid(format!("{written:?} is not a valid NuGet version"));
     let version = Version::parse(&written).ok_or_else(invalid)?.to_string();
-    let mut groups = elements(metadata, "dependencies/group");
-    if groups.is_empty() && !elements(metadata, "dependencies/dependency").is_empty() {
-        groups = elements(metadata, "dependencies");
-    }
     let types = elements(metadata, "packageTypes/packageType").into_iter();
     let manifest = Manifest {
         version: written,
@@ -254,7 +259,7 @@ pub(super) fn parse_nuspec(bytes: &[u8]) -> Result<Nuspec> {
                 name: attribute(it, "name"),
             })
             .collect(),
-        dependency_groups: groups.into_iter().map(parse_group).collect::<Result<_>>()?,
+        dependency_groups: parse_groups(metadata)?,
     };
     let authors = manifest
         .authors

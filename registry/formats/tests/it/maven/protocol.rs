@@ -274,9 +274,7 @@ async fn details(h: &Harness) -> Vec<Value> {
         .collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn details_and_dependencies_come_from_the_pom() {
-    let h = Harness::start().await;
+fn full_pom() -> String {
     let dependency = |name: &str, rest: &str| {
         format!(
             "<dependency><groupId>${{project.groupId}}</groupId><artifactId>{name}</artifactId>{rest}</dependency>"
@@ -293,7 +291,7 @@ async fn details_and_dependencies_come_from_the_pom() {
         ),
         dependency("cycle", "<version>${loop}</version>"),
     ];
-    let pom = format!(
+    format!(
         "<project xmlns='http://maven.apache.org/POM/4.0.0'>
         <parent><groupId>org.example</groupId><artifactId>parent</artifactId><version>1.0</version></parent>
         <artifactId><!-- comment -->lib</artifactId><description>The\n   ${{project.artifactId}}</description>
@@ -303,9 +301,14 @@ async fn details_and_dependencies_come_from_the_pom() {
         <dependencyManagement><dependencies>{managed}</dependencies></dependencyManagement>
         <dependencies>{}</dependencies></project>",
         direct.concat()
-    );
+    )
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn details_and_dependencies_come_from_the_pom() {
+    let h = Harness::start().await;
     deploy(&h, "lib/1.0/lib-1.0.jar", "the jar comes first").await;
-    deploy(&h, "lib/1.0/lib-1.0.pom", pom).await;
+    deploy(&h, "lib/1.0/lib-1.0.pom", full_pom()).await;
     let details = &details(&h).await[0];
     let fields = [
         "description",

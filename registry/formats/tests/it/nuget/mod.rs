@@ -2,6 +2,7 @@
 
 mod client;
 mod protocol;
+mod remote;
 mod v2;
 
 use platform_testkit::{Request, Response};

@@ -107,6 +107,11 @@ async fn feeds_are_filtered_ordered_and_counted() {
             entries.len().to_string()
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unsupported_options_are_refused() {
+    let h = start().await;
     for query in [
         "$filter=Owner eq 'bob'",
         "$filter=DownloadCount gt 5",
