@@ -222,7 +222,10 @@ pub fn read_zip(
         let mut entry = archive.by_index(index).or_invalid(DAMAGED)?;
         let (path, size) = (scan.enter(entry.name_raw(), entry.size())?, entry.size());
         // `is_symlink` also holds for the mode -1, which old Maven plugins wrote into jars.
-        if entry.unix_mode().is_some_and(|mode| mode & 0o170_000 == 0o120_000) {
+        if entry
+            .unix_mode()
+            .is_some_and(|mode| mode & 0o170_000 == 0o120_000)
+        {
             return Err(Error::invalid(format!(
                 "the archive's entry {path} is a link or a special file"
             )));

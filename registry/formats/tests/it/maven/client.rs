@@ -69,7 +69,9 @@ async fn cached_plugins(shell: &Shell) -> Option<PathBuf> {
         r#"cache='{}'; mkdir -p "$cache"; exec 9>"$cache/.lock"; flock 9
         marker="$cache/.fetched-$(cat lib/pom.xml "$(command -v mvn)" | cksum | cut -d' ' -f1)"
         if [ ! -e "$marker" ]; then
-            mvn -B -q -f lib "-Dmaven.repo.local=$cache" -Dmaven.install.skip -Dmaven.deploy.skip deploy
+            # Only the system's Java has the system's certificates.
+            mvn="$(command -v mvn)"; PATH="/usr/bin:$PATH"
+            "$mvn" -B -q -f lib "-Dmaven.repo.local=$cache" -Dmaven.install.skip -Dmaven.deploy.skip deploy
             touch "$marker"
         fi"#,
         cache.display()

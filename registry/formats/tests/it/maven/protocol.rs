@@ -402,6 +402,14 @@ async fn poms_are_read_as_people_save_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_jar_entry_with_every_mode_bit_set_is_not_a_link() {
+    let mut jar = zip(&[("META-INF/maven/", b"")]);
+    let entry = jar.windows(4).position(|it| it == b"PK\x01\x02").unwrap();
+    jar[entry + 40..entry + 42].fill(0xff);
+    deploy(&Harness::start().await, "lib/1/lib-1.jar", jar).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn bad_input_is_refused() {
     let (h, jar, pom_path) = (Harness::start().await, "lib/1/lib-1.jar", "lib/1/lib-1.pom");
     let bomb = "<!DOCTYPE project [<!ENTITY a 'aaaa'><!ENTITY b '&a;&a;&a;'>]>";
