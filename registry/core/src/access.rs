@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use domain::accounts::Owner;
 use domain::permissions::{AccessLevel, Grant};
 use domain::{Access, AccountId, Action, RepositoryKey, Viewer};
-use frontend_core::permission::Permission;
+use frontend_core::permission::{Permission, Write};
 use platform_db::{SqlBuilder, sql};
 
 use crate::package::select_packages;
@@ -71,6 +71,11 @@ impl<P> OwnerAccess<P> {
     /// The owner.
     pub fn owner(&self) -> &Owner {
         &self.owner
+    }
+
+    /// The viewer.
+    pub fn viewer(&self) -> &Viewer {
+        &self.viewer
     }
 }
 
@@ -151,6 +156,33 @@ impl Registry {
         viewer: &Viewer,
         key: PackageKey,
     ) -> Result<Authorized<P>, RegistryError> {
+        let found = self.locate(viewer, key).await?;
+        RegistryError::require(authorize(viewer, P::ACTION, &found.protection))?;
+        Ok(found)
+    }
+
+    /// Opens a package for a job that applies a rule of its owner. No permission is checked, and
+    /// the changes are attributed to no account.
+    pub async fn open_for_job(&self, key: PackageKey) -> Result<Authorized<Write>, RegistryError> {
+        self.locate(&Viewer::Anonymous, key).await
+    }
+
+    /// Reads a package again. Only a job can have the right to write without an account.
+    pub(crate) async fn reopen(
+        &self,
+        target: &Authorized<Write>,
+    ) -> Result<Authorized<Write>, RegistryError> {
+        match &target.viewer {
+            Viewer::Anonymous => self.open_for_job(target.key.clone()).await,
+            viewer => self.open(viewer, target.key.clone()).await,
+        }
+    }
+
+    async fn locate<P>(
+        &self,
+        viewer: &Viewer,
+        key: PackageKey,
+    ) -> Result<Authorized<P>, RegistryError> {
         let query = SqlBuilder::new(select_packages())
             .push(sql!(
                 "WHERE p.owner_id = (SELECT id FROM users WHERE name_key = $1) \
@@ -178,7 +210,6 @@ impl Registry {
         if protection.repository.is_some() {
             self.load_grant(viewer, &mut protection).await?;
         }
-        RegistryError::require(authorize(viewer, P::ACTION, &protection))?;
         Ok(Authorized {
             viewer: viewer.clone(),
             owner: namespace.owner,

@@ -3,6 +3,7 @@
 use frontend_core::permission::Write;
 use platform_db::{Batch, Statement, sql};
 
+use crate::change::stamp;
 use crate::limits::MAX_ALIASES;
 use crate::publish::check_name;
 use crate::registry::search_text;
@@ -23,9 +24,13 @@ impl Registry {
                 self.write_alias(package, alias, &version.name).await?
             }
             None => sql!(
-                "DELETE FROM registry_aliases WHERE package_id = $1 AND name = $2",
+                format!(
+                    "UPDATE registry_aliases SET version = '', {} WHERE package_id = $1 AND name = $2",
+                    stamp("changed", "$3")
+                ),
                 package,
-                search_text(alias)
+                search_text(alias),
+                self.db.now(),
             ),
         });
         let event = target
@@ -45,15 +50,20 @@ impl Registry {
         version: &str,
     ) -> Result<Statement, RegistryError> {
         check_name("tag", alias)?;
-        let others = "SELECT count(*) FROM registry_aliases WHERE package_id = $1 AND name <> $2";
+        let others = "SELECT count(*) FROM registry_aliases \
+             WHERE package_id = $1 AND name <> $2 AND version <> ''";
         let others: u64 = self.db.fetch_one(sql!(others, package, alias)).await?;
         RegistryError::check_count("tags", others as usize + 1, MAX_ALIASES)?;
         Ok(sql!(
-            "INSERT INTO registry_aliases (package_id, name, version) VALUES ($1, $2, $3) \
-             ON CONFLICT (package_id, name) DO UPDATE SET version = excluded.version",
+            format!(
+                "INSERT INTO registry_aliases (package_id, name, version, changed) VALUES ($1, $2, $3, $4) \
+                 ON CONFLICT (package_id, name) DO UPDATE SET version = excluded.version, {}",
+                stamp("registry_aliases.changed", "excluded.changed")
+            ),
             package,
             alias,
             version,
+            self.db.now(),
         ))
     }
 }

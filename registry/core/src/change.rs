@@ -47,6 +47,12 @@ impl Event for PackageChanged {
     const NAME: &'static str = "package.changed";
 }
 
+/// Returns the assignment that moves `changed`, whose old value is `old`, to the time `now`. It
+/// always grows, so a change also wins over one that was imported from a clock that is ahead.
+pub(crate) fn stamp(old: &str, now: &str) -> String {
+    format!("changed = CASE WHEN {old} < {now} THEN {now} ELSE {old} + 1 END")
+}
+
 impl Registry {
     /// Adds the record of a change to the batch that makes it, after the package's row exists.
     pub(crate) fn record_change(

@@ -6,6 +6,7 @@ use frontend_core::permission::{Administer, Write};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::Job;
 
+use crate::change::stamp;
 use crate::limits::{MAX_ATTEMPTS, MAX_VERSIONS_PER_CHANGE};
 use crate::purge::Purge;
 use crate::version::{select_versions, with_ids};
@@ -69,7 +70,7 @@ impl Registry {
             if self.try_execute(batch).await? {
                 return Ok(());
             }
-            target = self.open(&target.viewer, target.key.clone()).await?;
+            target = self.reopen(&target).await?;
         }
         Err(RegistryError::Contended)
     }
@@ -111,11 +112,15 @@ impl Registry {
         // A tag that has moved since it was read belongs to a newer push.
         let unmoved = "OR target_id IN ({ids})) AND id IN ({ids})";
         let mark = SqlBuilder::new(sql!(
-            "UPDATE registry_versions SET deletion = $1, purge_after = $2 \
-             WHERE deletion IS NULL AND (target_id = $3",
+            format!(
+                "UPDATE registry_versions SET deletion = $1, purge_after = $2, {} \
+                 WHERE deletion IS NULL AND (target_id = $3",
+                stamp("changed", "$4")
+            ),
             self.db.new_id(),
             self.db.now().plus(self.config.undelete_window),
             root_target,
+            self.db.now(),
         ))
         .push(with_ids(unmoved, ids.iter().copied()))
         .build();
@@ -135,13 +140,18 @@ impl Registry {
             let mut versions = self.deleted_together(&root).await?;
             self.expand(&mut versions, DELETED_PARTS, |_| true).await?;
             let ids = ids_of(&versions)?;
-            let revive = "UPDATE registry_versions SET deletion = NULL, purge_after = NULL WHERE id IN ({ids})";
+            let set = stamp("changed", "$1");
+            let revive =
+                format!("UPDATE registry_versions SET deletion = NULL, purge_after = NULL, {set}");
+            let revive = SqlBuilder::new(sql!(revive, self.db.now()))
+                .push_in("WHERE id", &ids)
+                .build();
             let event = target
                 .event("package.restore_version")
                 .detail("version", name);
             let mut batch = Batch::from(vec![
                 self.still_restorable(&root),
-                with_ids(revive, ids.iter().copied()).guarded(Guard::Rows(ids.len() as u64)),
+                revive.guarded(Guard::Rows(ids.len() as u64)),
                 no_broken_edges("parent_id", &ids),
                 event.statement(&self.db),
             ]);

@@ -9,6 +9,7 @@ use frontend_core::permission::Write;
 use platform_blobs::{Expected, Reference, StagedBlob, WriteOptions};
 use platform_db::{Batch, Guard, SqlBuilder, ToValue, Value, sql};
 
+use crate::change::stamp;
 use crate::content::REFERENCE_KIND;
 use crate::limits::{
     INSERT_ROWS, MAX_ATTEMPTS, MAX_METADATA_BYTES, MAX_NAME_BYTES, MAX_TAGS_PER_PUBLISH,
@@ -288,10 +289,14 @@ impl<'a> Attempt<'a> {
                 .push(live.guarded(Guard::Rows(parts.len() as u64)));
         }
         if self.find(&self.new.name).is_some() {
-            let revive = "UPDATE registry_versions SET deletion = NULL, purge_after = NULL, \
+            let revive = format!(
+                "UPDATE registry_versions SET deletion = NULL, purge_after = NULL, \
                  state = CASE WHEN deletion IS NULL THEN state ELSE 'active' END, \
-                 reason = CASE WHEN deletion IS NULL THEN reason ELSE '' END WHERE id = $1";
-            self.batch.push(sql!(revive, id).guarded(Guard::Rows(1)));
+                 reason = CASE WHEN deletion IS NULL THEN reason ELSE '' END, {} WHERE id = $1",
+                stamp("changed", "$2")
+            );
+            self.batch
+                .push(sql!(revive, id, self.registry.db.now()).guarded(Guard::Rows(1)));
         } else {
             self.insert_version(staged, &parts);
         }
@@ -370,26 +375,31 @@ impl<'a> Attempt<'a> {
         };
         let db = &self.registry.db;
         self.batch.push(sql!(
-            "UPDATE registry_versions SET deletion = $1, purge_after = $2 \
+            format!(
+                "UPDATE registry_versions SET deletion = $1, purge_after = $2, {} \
              WHERE id = $3 AND deletion IS NULL AND NOT EXISTS (SELECT 1 FROM registry_edges e \
              JOIN registry_versions parent ON parent.id = e.parent_id \
              WHERE e.child_id = $3 AND parent.deletion IS NULL)",
+                stamp("changed", "$4")
+            ),
             db.new_id(),
             db.now().plus(self.registry.config.undelete_window),
             old,
+            db.now(),
         ));
     }
 
     fn write_tag(&mut self, tag: &NewTag) {
         let (package, target, db) = (self.package_id, self.version_id, &self.registry.db);
         let unchanged = "old.deletion IS NULL AND old.target_id = excluded.target_id";
+        let changed = stamp("old.changed", "excluded.changed");
         let upsert = sql!(
             format!(
                 "INSERT INTO registry_versions AS old \
-                 (id, package_id, version, target_id, subject, creator_id, created) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (package_id, version) DO UPDATE SET \
+                 (id, package_id, version, target_id, subject, creator_id, created, changed) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $7) ON CONFLICT (package_id, version) DO UPDATE SET \
                  target_id = excluded.target_id, deletion = NULL, purge_after = NULL, \
-                 creator_id = excluded.creator_id, created = excluded.created, \
+                 creator_id = excluded.creator_id, created = excluded.created, {changed}, \
                  state = CASE WHEN {unchanged} THEN old.state ELSE 'active' END, \
                  reason = CASE WHEN {unchanged} THEN old.reason ELSE '' END \
                  WHERE old.target_id <> old.id \

@@ -375,7 +375,11 @@ pub(crate) fn write_dependencies(batch: &mut Batch, version: VersionId, list: &[
     }
 }
 
-fn write_details(batch: &mut Batch, (package, version): (PackageId, VersionId), details: &Details) {
+pub(crate) fn write_details(
+    batch: &mut Batch,
+    (package, version): (PackageId, VersionId),
+    details: &Details,
+) {
     batch.push(sql!(
         "INSERT INTO registry_details (version_id, details) VALUES ($1, $2) ON CONFLICT DO NOTHING",
         version,

@@ -117,6 +117,9 @@ CREATE INDEX registry_files_blob ON registry_files (blob_id, version_id)
 /// `similar_key` is shared by names that are easily confused, and `version_key` by spellings of one
 /// version. `registry_catalogs.changed` is the time of the last change to an owner's packages of a
 /// type, and never decreases. A `day` counts from the Unix epoch.
+///
+/// `changed` is when a version's state or deletion, or the target of a tag or alias, last changed.
+/// An import keeps the later of two values. A removed alias has an empty `version`.
 const INDEXES: &str = "
 ALTER TABLE registry_packages ADD COLUMN revision BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE registry_packages ADD COLUMN description TEXT NOT NULL DEFAULT '';
@@ -126,6 +129,7 @@ CREATE UNIQUE INDEX registry_packages_similar ON registry_packages (owner_id, ty
 CREATE INDEX registry_packages_updated ON registry_packages (tombstone, updated, id);
 ALTER TABLE registry_versions ADD COLUMN version_key TEXT;
 ALTER TABLE registry_versions ADD COLUMN downloaded BIGINT;
+ALTER TABLE registry_versions ADD COLUMN changed BIGINT NOT NULL DEFAULT 0;
 CREATE UNIQUE INDEX registry_versions_key ON registry_versions (package_id, version_key);
 ALTER TABLE registry_files ADD COLUMN metadata TEXT NOT NULL DEFAULT '';
 ALTER TABLE registry_files ADD COLUMN created BIGINT NOT NULL DEFAULT 0;
@@ -139,6 +143,7 @@ CREATE TABLE registry_aliases (
     package_id BIGINT NOT NULL REFERENCES registry_packages (id),
     name TEXT NOT NULL,
     version TEXT NOT NULL,
+    changed BIGINT NOT NULL DEFAULT 0,
     PRIMARY KEY (package_id, name)
 );
 CREATE TABLE registry_downloads (

@@ -7,6 +7,7 @@ use frontend_core::permission::{Administer, Write};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::Job;
 
+use crate::change::stamp;
 use crate::limits::MAX_REASON_BYTES;
 use crate::package::select_packages;
 use crate::purge::Purge;
@@ -125,12 +126,16 @@ impl Registry {
             return invalid("reason", "use one line of at most 1000 bytes");
         }
         let update = sql!(
-            "UPDATE registry_versions SET state = $1, reason = $2 \
-             WHERE package_id = $3 AND version = $4 AND deletion IS NULL",
+            format!(
+                "UPDATE registry_versions SET state = $1, reason = $2, {} \
+                 WHERE package_id = $3 AND version = $4 AND deletion IS NULL",
+                stamp("changed", "$5")
+            ),
             state,
             reason,
             target.package()?.id,
             search_text(version),
+            self.db.now(),
         );
         let event = target.event("package.set_state").detail("version", version);
         let mut batch = self.update_batch(update, event.detail("state", state.as_str()));
