@@ -11,6 +11,7 @@ use frontend_releases::ReleasesModule;
 use frontend_wiki::WikiModule;
 use integrations_webhooks::WebhooksModule;
 use registry_core::{Registry, RegistryModule};
+use registry_lifecycle::LifecycleModule;
 use registry_management::{ManagementModule, RegistriesModule};
 use registry_oci::OciModule;
 use registry_protocol::{PackageServer, ProtocolModule};
@@ -55,6 +56,7 @@ pub(crate) fn features(
         Box::new(ProtocolModule::new(&packages)),
         Box::new(ManagementModule::new(&packages).with_cluster(cluster)),
         Box::new(RegistriesModule::new(&packages)),
+        Box::new(LifecycleModule::new(&packages, http.clone())),
         Box::new(OciModule::new(state, &upstreams)),
         Box::new(tracker.clone()),
         Box::new(IssueApiModule::new(&tracker)),

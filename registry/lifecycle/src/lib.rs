@@ -1,1 +1,19 @@
-//! Retention, replication, export and import.
+//! Retention, replication, export and import of packages.
+//!
+//! All of it works on the rows that every package type shares, so it knows no type's protocol.
+//! Replication sends the same bundles that an export writes to the route that imports them.
+
+mod api;
+mod bundle;
+mod error;
+mod limits;
+mod module;
+mod outline;
+mod pages;
+mod replication;
+mod retention;
+mod rules;
+mod schema;
+mod selection;
+
+pub use module::LifecycleModule;

@@ -1,0 +1,161 @@
+//! Streaming an owner's packages as a bundle.
+
+use std::collections::{HashSet, VecDeque};
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use chunking::BlobId;
+use frontend_core::admission::{Cost, Tenant};
+use frontend_core::api::ApiError;
+use frontend_core::permission::Read;
+use frontend_core::request::Peer;
+use futures_util::stream;
+use http::header;
+use platform_blobs::BlobReader;
+use registry_core::{OwnerAccess, Package, RegistryError, VersionId};
+use serde::Deserialize;
+
+use super::{PackageRecord, Writer, padding};
+use crate::error::Result;
+use crate::module::Lifecycle;
+use crate::selection::Selection;
+
+/// The packages to export.
+#[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
+#[serde(default)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ExportQuery {
+    /// The package type. By default, all types.
+    #[serde(rename = "type")]
+    pub(crate) package_type: String,
+    /// Patterns of package names, separated by spaces or commas. `*` matches any text.
+    pub(crate) name: String,
+}
+
+/// A part of the bundle that is still to be sent. Each step may expand into further ones.
+enum Step {
+    /// The packages after this id, and the end of the bundle.
+    Packages(i64),
+    Package(Box<Package>),
+    Version(VersionId),
+    Content(Box<BlobReader>),
+    Bytes(Bytes),
+}
+
+struct Export {
+    service: Arc<Lifecycle>,
+    selection: Selection,
+    writer: Writer,
+    steps: VecDeque<Step>,
+    /// The content of the current package that the bundle has.
+    written: HashSet<BlobId>,
+}
+
+impl Lifecycle {
+    /// Responds with a bundle of the chosen packages that the viewer may read.
+    pub(crate) async fn export(
+        self: Arc<Self>,
+        access: &OwnerAccess<Read>,
+        query: &ExportQuery,
+        peer: Peer,
+    ) -> Result<Response, ApiError> {
+        let (viewer, state) = (access.viewer(), Arc::clone(&self.registry.state));
+        viewer.user().ok_or(RegistryError::SignIn)?;
+        let mut selection = self.select(access.owner().id, &query.package_type, &query.name)?;
+        selection.viewer = Some(viewer.clone());
+        if self.packages_after(&selection, 0).await?.is_empty() {
+            return Err(ApiError::invalid("no package has this type and name"));
+        }
+        let permit = state
+            .fetches
+            .enter(Tenant::of(viewer, peer), Cost::ONE)
+            .await?;
+        let mut writer = Writer::default();
+        let export = Export {
+            steps: VecDeque::from([Step::Bytes(writer.start()), Step::Packages(0)]),
+            service: self,
+            written: HashSet::new(),
+            selection,
+            writer,
+        };
+        let body = Body::from_stream(stream::try_unfold(export, Export::next));
+        let file = format!(
+            "attachment; filename=\"{}-packages.tar\"",
+            access.owner().name
+        );
+        let headers = [
+            (header::CONTENT_TYPE, "application/x-tar".to_owned()),
+            (header::CONTENT_DISPOSITION, file),
+        ];
+        Ok((headers, permit.hold_while_streaming(&state.runtime, body)).into_response())
+    }
+}
+
+impl Export {
+    async fn next(mut self) -> Result<Option<(Bytes, Self)>> {
+        while let Some(step) = self.steps.pop_front() {
+            let steps = match step {
+                Step::Bytes(bytes) if bytes.is_empty() => continue,
+                Step::Bytes(bytes) => return Ok(Some((bytes, self))),
+                Step::Content(mut reader) => match Box::pin(reader.next()).await? {
+                    Some(bytes) => vec![Step::Bytes(bytes), Step::Content(reader)],
+                    None => continue,
+                },
+                Step::Version(id) => self.version(id).await?,
+                Step::Package(package) => self.package(&package).await?,
+                Step::Packages(after) => self.packages(after).await?,
+            };
+            for step in steps.into_iter().rev() {
+                self.steps.push_front(step);
+            }
+        }
+        Ok(None)
+    }
+
+    async fn packages(&mut self, after: i64) -> Result<Vec<Step>> {
+        let packages = self.service.packages_after(&self.selection, after).await?;
+        let rest = match packages.last() {
+            Some(last) => Step::Packages(last.id.0),
+            None => Step::Bytes(self.writer.end()),
+        };
+        let steps = packages.into_iter().map(Box::new).map(Step::Package);
+        Ok(steps.chain([rest]).collect())
+    }
+
+    async fn package(&mut self, package: &Package) -> Result<Vec<Step>> {
+        // The aliases are read first, so that the outline has the versions that they name.
+        let aliases = self.service.aliases(package.id).await?;
+        let outline = self.service.outline(package.id).await?;
+        let record = PackageRecord {
+            package_type: package.package_type.clone(),
+            name: package.name.clone(),
+            visibility: package.visibility,
+        };
+        self.written.clear();
+        let mut steps = vec![Step::Bytes(self.writer.package(&record))];
+        let items = outline.with_parts(&outline.live());
+        steps.extend(items.iter().map(|item| Step::Version(item.id)));
+        if !aliases.is_empty() {
+            steps.push(Step::Bytes(self.writer.aliases(&aliases)));
+        }
+        Ok(steps)
+    }
+
+    async fn version(&mut self, id: VersionId) -> Result<Vec<Step>> {
+        let Some((record, blobs)) = self.service.record(id).await? else {
+            return Ok(Vec::new());
+        };
+        let mut steps = Vec::new();
+        for blob in blobs.iter().filter(|blob| self.written.insert(blob.digest)) {
+            steps.extend([
+                Step::Bytes(self.writer.blob(blob)),
+                Step::Content(Box::new(self.service.blobs.read(blob, 0..blob.size))),
+                Step::Bytes(padding(blob.size)),
+            ]);
+        }
+        steps.push(Step::Bytes(self.writer.version(&record)));
+        Ok(steps)
+    }
+}

@@ -1,0 +1,145 @@
+//! Bundles: tar archives of packages, which are written and read as streams.
+//!
+//! docs/packages/lifecycle.md describes the format. The order of the entries matters: each belongs
+//! to the `package.json` before it, and a version follows its content and its parts.
+
+mod export;
+mod import;
+mod names;
+mod reader;
+mod report;
+mod upload;
+
+use bytes::Bytes;
+use platform_blobs::Blob;
+use registry_core::{AliasRecord, VersionRecord, Visibility};
+use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::export::ExportQuery;
+pub(crate) use self::import::ImportQuery;
+pub(crate) use self::report::{Problem, ProblemKind, Report};
+pub(crate) use self::upload::{Received, UploadQuery};
+
+/// The name of the format in `bundle.json`.
+const FORMAT: &str = "devflow-packages";
+
+/// The version of the format. A new field that older servers may ignore does not change it.
+const FORMAT_VERSION: u32 = 1;
+
+/// The unit of a tar archive.
+const BLOCK: usize = 512;
+
+/// The content of `bundle.json`, the first entry.
+#[derive(Serialize, Deserialize)]
+struct Start {
+    format: String,
+    version: u32,
+}
+
+/// The content of `end.json`, the last entry.
+#[derive(Serialize, Deserialize)]
+struct End {
+    /// The number of entries before this one.
+    entries: u64,
+}
+
+/// The content of `package.json`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct PackageRecord {
+    #[serde(rename = "type")]
+    pub(crate) package_type: String,
+    pub(crate) name: String,
+    /// The visibility in effect at the source.
+    pub(crate) visibility: Visibility,
+}
+
+/// An item of `deletions.json`, which only replication writes.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Deletion {
+    /// The version or tag. `None` stands for the whole package.
+    pub(crate) version: Option<String>,
+    /// The time of the deletion; for a package, the time at which its last version was published.
+    /// Nothing that is newer is deleted.
+    pub(crate) time: Timestamp,
+}
+
+/// Encodes the entries of one bundle.
+#[derive(Default)]
+pub(crate) struct Writer {
+    entries: u64,
+    packages: u64,
+}
+
+/// Returns the zeros that follow an entry of this size.
+fn padding(size: u64) -> Bytes {
+    Bytes::from(vec![
+        0;
+        (size.next_multiple_of(BLOCK as u64) - size) as usize
+    ])
+}
+
+impl Writer {
+    pub(crate) fn start(&mut self) -> Bytes {
+        let start = Start {
+            format: FORMAT.to_owned(),
+            version: FORMAT_VERSION,
+        };
+        self.json("bundle.json", &start)
+    }
+
+    pub(crate) fn package(&mut self, package: &PackageRecord) -> Bytes {
+        self.packages += 1;
+        self.json(&format!("{}/package.json", self.packages), package)
+    }
+
+    pub(crate) fn version(&mut self, version: &VersionRecord) -> Bytes {
+        let path = format!("{}/versions/{}.json", self.packages, self.entries);
+        self.json(&path, version)
+    }
+
+    pub(crate) fn aliases(&mut self, aliases: &[AliasRecord]) -> Bytes {
+        self.json(&format!("{}/aliases.json", self.packages), &aliases)
+    }
+
+    pub(crate) fn deletions(&mut self, deletions: &[Deletion]) -> Bytes {
+        self.json(&format!("{}/deletions.json", self.packages), &deletions)
+    }
+
+    pub(crate) fn end(&mut self) -> Bytes {
+        let entries = self.entries;
+        let end = self.json("end.json", &End { entries });
+        [&end[..], &[0; 2 * BLOCK]].concat().into()
+    }
+
+    /// Returns only the header. The content and its [`padding`] must follow.
+    fn blob(&mut self, blob: &Blob) -> Bytes {
+        self.header(
+            &format!("{}/blobs/{}", self.packages, blob.digest),
+            blob.size,
+        )
+    }
+
+    fn json(&mut self, path: &str, value: &impl Serialize) -> Bytes {
+        let text = serde_json::to_vec(value).expect("a record is plain data");
+        let size = text.len() as u64;
+        [self.header(path, size), text.into(), padding(size)]
+            .concat()
+            .into()
+    }
+
+    fn header(&mut self, path: &str, size: u64) -> Bytes {
+        self.entries += 1;
+        let mut header = tar::Header::new_gnu();
+        header
+            .set_path(path)
+            .expect("the path is short and relative");
+        header.set_entry_type(tar::EntryType::Regular);
+        header.set_size(size);
+        header.set_mode(0o644);
+        header.set_uid(0);
+        header.set_gid(0);
+        header.set_cksum();
+        Bytes::copy_from_slice(header.as_bytes())
+    }
+}

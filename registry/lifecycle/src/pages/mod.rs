@@ -1,0 +1,110 @@
+//! The pages at `/{owner}/-/package-rules`: the list of rules, a page per rule, and the export.
+
+mod overview;
+mod replication;
+mod retention;
+mod rule;
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use axum::routing::get;
+use axum::{Extension, Router};
+use frontend_core::AppState;
+use frontend_ui::components::{Tone, badge, relative_time};
+use frontend_ui::error::PageError;
+use frontend_ui::form::Field;
+use frontend_ui::layout::Page;
+use frontend_ui::visitor::Visitor;
+use maud::{Markup, html};
+
+use self::rule::Values;
+use crate::limits::MAX_TEXT_BYTES;
+use crate::module::Lifecycle;
+use crate::replication::Replication;
+use crate::retention::Retention;
+use crate::rules::{Access, Rule, Settings};
+use crate::selection::CONTAINER;
+
+type Service = Extension<Arc<Lifecycle>>;
+
+pub(crate) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/{owner}/-/package-rules", get(overview::show))
+        .route("/{owner}/-/package-rules/export", get(overview::export))
+        .route(
+            "/{owner}/-/package-rules/retention/{id}",
+            get(rule::show::<Retention>).post(rule::submit::<Retention>),
+        )
+        .route(
+            "/{owner}/-/package-rules/replication/{id}",
+            get(rule::show::<Replication>).post(rule::submit::<Replication>),
+        )
+}
+
+fn overview_path(access: &Access) -> String {
+    format!("/{}/-/package-rules", access.owner().name)
+}
+
+/// Renders a page in the owner's frame, under the tab of the packages.
+async fn frame(page: Page<'_>, visitor: &Visitor, access: &Access) -> Result<Response, PageError> {
+    let visitor = visitor.under_tab(format!("/{}/-/packages", access.owner().name));
+    page.in_owner(&visitor, access.owner()).await
+}
+
+/// Returns the fields that choose packages.
+fn selection_fields(service: &Lifecycle, values: &Values) -> [Field; 2] {
+    let formats = service
+        .server
+        .formats
+        .iter()
+        .map(|it| (it.name(), it.title()));
+    let types = [("", "All types"), (CONTAINER, "Container images")];
+    let types = Field::select("type", "Package type", types.into_iter().chain(formats));
+    let hint =
+        "Patterns separated by spaces, in which * matches any text. Empty means all packages.";
+    [
+        types.value(values.get("type")),
+        values.text("name", "Package names").hint(hint),
+    ]
+}
+
+impl Values {
+    fn text(&self, name: &str, label: &str) -> Field {
+        Field::text(name, label)
+            .value(self.get(name))
+            .max_length(MAX_TEXT_BYTES)
+    }
+
+    fn checkbox(&self, name: &str, label: &str) -> Field {
+        Field::checkbox(name, label, self.get(name) == "true")
+    }
+}
+
+/// Describes chosen packages, as in "npm packages named web-*".
+fn describe_selection(package_type: &str, name: &str) -> String {
+    let kind = match package_type {
+        "" => "All packages".to_owned(),
+        package_type => format!("All {package_type} packages"),
+    };
+    match name.trim() {
+        "" => kind,
+        name => format!("{kind} named {name}"),
+    }
+}
+
+fn state_badge<S: Settings>(rule: &Rule<S>) -> Markup {
+    html! {
+        @if rule.settings.is_paused() { (badge(Tone::Neutral, "Paused")) }
+        @else if rule.status.failures > 0 { (badge(Tone::Danger, "Failing")) }
+        @else if rule.status.cursor.is_some() { (badge(Tone::Info, "Running")) }
+    }
+}
+
+fn last_error<S>(visitor: &Visitor, rule: &Rule<S>) -> Markup {
+    html! {
+        @if let Some((time, message)) = &rule.status.last_error {
+            div.small.wrap { strong { "Last error " (relative_time(visitor, *time)) ": " } (message) }
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! Choosing the versions that a rule removes. The preview and the job share this code.
+
+use std::collections::HashSet;
+
+use domain::AccountId;
+use frontend_core::time::rfc3339;
+use platform_db::Slice;
+use registry_core::{Package, VersionId, VersionState};
+use runtime::Timestamp;
+use serde::{Serialize, Serializer};
+
+use super::Retention;
+use crate::error::{Result, invalid};
+use crate::limits::{DAY, MAX_PREVIEW_PACKAGES, PUSH_DURATION};
+use crate::module::Lifecycle;
+use crate::outline::{Item, Outline};
+use crate::rules::Access;
+use crate::selection::{CONTAINER, Patterns, Selection};
+
+/// The tag that clients pull by default. It is protected like an alias.
+const DEFAULT_TAG: &str = "latest";
+
+/// A checked rule.
+pub(super) struct Plan<'a> {
+    pub(super) selection: Selection,
+    rule: &'a Retention,
+    remove: Patterns,
+    keep: Patterns,
+    now: Timestamp,
+}
+
+/// A version or tag that a rule removes.
+#[derive(Debug, Serialize, utoipa::ToSchema)]
+#[schema(as = PackageRetentionItem)]
+pub(crate) struct Removal {
+    /// The package's type.
+    #[serde(rename = "type")]
+    pub(crate) package_type: String,
+    /// The package's name.
+    pub(crate) name: String,
+    /// The version or tag.
+    pub(crate) version: String,
+    /// The bytes of its files and parts, including those that other versions share.
+    pub(crate) size: u64,
+    /// The time of its last upload.
+    #[serde(serialize_with = "write_time")]
+    #[schema(value_type = String, format = DateTime)]
+    pub(crate) published_at: Timestamp,
+    /// The id of its row, and the time of its last change.
+    #[serde(skip)]
+    pub(super) row: (VersionId, Timestamp),
+}
+
+fn write_time<S: Serializer>(time: &Timestamp, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&rfc3339(*time))
+}
+
+/// The versions that a rule would remove now.
+#[derive(Debug, Default, Serialize, utoipa::ToSchema)]
+#[schema(as = PackageRetentionPreview)]
+pub(crate) struct Preview {
+    /// One page of them.
+    pub(crate) versions: Vec<Removal>,
+    /// Their number on all pages.
+    pub(crate) total: u64,
+    /// The sum of their sizes on all pages.
+    pub(crate) total_size: u64,
+    /// False if the rule covers more packages than a preview examines.
+    pub(crate) complete: bool,
+}
+
+impl<'a> Plan<'a> {
+    pub(super) fn new(service: &Lifecycle, owner: AccountId, rule: &'a Retention) -> Result<Self> {
+        let plan = Self {
+            selection: service.select(owner, &rule.package_type, &rule.name)?,
+            remove: Patterns::parse("remove_pattern", &rule.remove_pattern)?,
+            keep: Patterns::parse("keep_pattern", &rule.keep_pattern)?,
+            now: service.db.now(),
+            rule,
+        };
+        let numbers = [
+            ("keep_last", rule.keep_last),
+            ("older_than_days", rule.older_than_days),
+            ("not_downloaded_days", rule.not_downloaded_days),
+        ];
+        if let Some((field, _)) = numbers.iter().find(|(_, number)| *number == Some(0)) {
+            return Err(invalid(field, "use 1 or more, or leave it out"));
+        }
+        let has_number = numbers.iter().any(|(_, number)| number.is_some());
+        if !has_number && plan.remove.is_empty() && plan.keep.is_empty() {
+            let rule = "it has no condition; give a number of versions, a number of days or a version pattern";
+            return Err(invalid("rule", rule));
+        }
+        if rule.prereleases_only && plan.selection.package_type == CONTAINER {
+            return Err(invalid(
+                "prereleases_only",
+                "images have none; use a version pattern",
+            ));
+        }
+        Ok(plan)
+    }
+
+    /// Returns the listed items that meet all conditions, oldest first.
+    fn expired<'b>(
+        &self,
+        outline: &'b Outline,
+        is_prerelease: impl Fn(&str) -> bool,
+    ) -> Vec<&'b Item> {
+        let mut items = outline.live();
+        let needed: HashSet<_> = items.iter().flat_map(|item| item.children()).collect();
+        let names: HashSet<_> = items.iter().map(|item| item.version.clone()).collect();
+        // Parts and signatures stay for as long as the version that they belong to.
+        items.retain(|item| {
+            !needed.contains(&item.id)
+                && !item.subject.as_ref().is_some_and(|it| names.contains(it))
+                && (self.remove.is_empty() || self.remove.matches(&item.version))
+                && !self.keep.matches(&item.version)
+                && (!self.rule.prereleases_only || is_prerelease(&item.version))
+        });
+        items.sort_by_key(|item| item.published());
+        let is_older =
+            |time, days: Option<u32>| days.is_none_or(|days| self.now.since(time) > DAY * days);
+        // Tags count on their own, so that untagged images cannot take their places.
+        let mut to_keep = [self.rule.keep_last.unwrap_or(0); 2];
+        let mut expired = Vec::new();
+        for item in items.into_iter().rev() {
+            let to_keep = &mut to_keep[usize::from(item.is_tag())];
+            if *to_keep > 0 {
+                *to_keep -= u32::from(item.state != VersionState::Yanked);
+                continue;
+            }
+            let content = outline.with_parts(&[item]);
+            let downloads = content.iter().filter_map(|part| part.downloaded);
+            if is_older(item.published(), self.rule.older_than_days)
+                && is_older(
+                    downloads.fold(item.published(), Ord::max),
+                    self.rule.not_downloaded_days,
+                )
+            {
+                expired.push(item);
+            }
+        }
+        expired.reverse();
+        expired
+    }
+}
+
+impl Lifecycle {
+    /// Returns the versions of a package that a rule removes, oldest first.
+    pub(super) async fn removals(
+        &self,
+        plan: &Plan<'_>,
+        package: &Package,
+    ) -> Result<Vec<Removal>> {
+        let outline = self.outline(package.id).await?;
+        let aliases = self.aliases(package.id).await?;
+        let format = self.server.format(&package.package_type);
+        let is_prerelease = |version: &str| format.is_some_and(|it| it.is_prerelease(version));
+        let is_protected = |item: &Item| match (item.is_tag(), package.package_type == CONTAINER) {
+            (true, _) => {
+                item.version == DEFAULT_TAG || package.immutable_tags.matches(&item.version)
+            }
+            (false, true) => plan.now.since(item.created) < PUSH_DURATION,
+            (false, false) => {
+                package.is_immutable(&item.version)
+                    || aliases.iter().any(|alias| alias.version == item.version)
+            }
+        };
+        let expired = plan.expired(&outline, is_prerelease).into_iter();
+        let removals = expired
+            .filter(|item| !is_protected(item))
+            .map(|item| Removal {
+                package_type: package.package_type.clone(),
+                name: package.name.clone(),
+                version: item.version.clone(),
+                size: item.size,
+                published_at: item.published(),
+                row: (item.id, item.changed),
+            });
+        Ok(removals.collect())
+    }
+
+    /// Lists what a rule, saved or not, would remove now, by package.
+    pub(crate) async fn preview(
+        &self,
+        access: &Access,
+        rule: &Retention,
+        slice: Slice,
+    ) -> Result<Preview> {
+        let plan = Plan::new(self, access.owner().id, rule)?;
+        let (mut preview, mut packages) = (Preview::default(), Vec::<Package>::new());
+        while !preview.complete && packages.len() <= MAX_PREVIEW_PACKAGES {
+            let last = packages.last().map_or(0, |package| package.id.0);
+            let batch = self.packages_after(&plan.selection, last).await?;
+            preview.complete = batch.is_empty();
+            packages.extend(batch);
+        }
+        packages.truncate(MAX_PREVIEW_PACKAGES);
+        packages.sort_by(|a, b| (&a.name, &a.package_type).cmp(&(&b.name, &b.package_type)));
+        self.registry.flush_downloads().await;
+        for package in &packages {
+            for removal in self.removals(&plan, package).await? {
+                preview.total += 1;
+                preview.total_size = preview.total_size.saturating_add(removal.size);
+                if preview.total > slice.offset && preview.versions.len() < slice.limit as usize {
+                    preview.versions.push(removal);
+                }
+            }
+        }
+        Ok(preview)
+    }
+}
