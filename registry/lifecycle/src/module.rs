@@ -71,7 +71,9 @@ impl Module for LifecycleModule {
 
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
         // The extractor of `OwnerAccess` needs the registry.
- api::routes().layer(Extension(Arc::clone(&self.0.registry))).layer(Extension(Arc::clone(&self.0)))
+        api::routes()
+            .layer(Extension(Arc::clone(&self.0.registry)))
+            .layer(Extension(Arc::clone(&self.0)))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {

@@ -136,6 +136,7 @@ impl Registry {
             }
         } else if let Some(key) = &record.version_key {
             let new = NewRelease {
+                version: record.version.clone(),
                 version_key: key.clone(),
                 ignores_case: options.ignores_case,
                 ..NewRelease::default()

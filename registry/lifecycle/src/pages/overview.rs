@@ -79,8 +79,7 @@ async fn page(
         (code_block(&import))
     };
     let title = &format!("Package rules of {owner}");
-    let page = frame(Page { title, content }, visitor, access)
-        .await?;
+    let page = frame(Page { title, content }, visitor, access).await?;
     Ok((error.map_or(StatusCode::OK, ApiError::status), page).into_response())
 }
 

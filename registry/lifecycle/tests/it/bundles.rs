@@ -234,11 +234,11 @@ async fn a_truncated_or_damaged_bundle_is_an_error_and_leaves_no_partial_version
     let cut = |offset: usize| bundle[..offset].to_vec();
     for (body, cause) in [
         (Vec::new(), "truncated after 0 bytes"),
+        (flipped(at(b"second file")), "the content has the digest"),
         (cut(at(b"second file") + 3), "truncated"),
         (cut(at(b"1/versions/")), "truncated"),
         (cut(at(b"\"files\"")), "truncated"),
         (pack(&unpack(&bundle)[..3]), "truncated"),
-        (flipped(at(b"second file")), "the content has the digest"),
         (flipped(at(b"1/versions/")), "damaged"),
         (vec![b'x'; 4096], "not a package bundle"),
         (pack(&unpack(&bundle)[1..]), "not a package bundle"),
