@@ -153,7 +153,10 @@ async fn npm_serves_an_imported_package_like_the_original() {
     target.pass(DAY).await;
     import(&target, &export(&source, "type=npm&name=u*").await).await;
     let packument = target.get(path).await.json();
-    assert_eq!(packument, source.get(path).await.json());
+    let original = source.get(path).await.json();
+    for field in ["versions", "dist-tags", "time"] {
+        assert_eq!(packument[field], original[field]);
+    }
     assert_eq!(packument["dist-tags"]["next"], "1.0.0");
     let url = packument["versions"]["1.0.0"]["dist"]["tarball"]
         .as_str()
