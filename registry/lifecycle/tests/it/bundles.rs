@@ -278,100 +278,50 @@ async fn a_truncated_or_damaged_bundle_is_an_error_and_leaves_no_partial_version
     assert!(message.contains("5 entries instead of 9"), "{message}");
 }
 
-#[tokio::test]
-async fn an_invalid_record_is_reported_and_not_imported() {
+/// Asserts that each change to the package of a type is reported with its cause, and stores nothing.
+async fn assert_refused(package_type: &str, changes: &[(&str, Value, &str)]) {
     let (source, target) = (Site::start().await, Site::start().await);
     source.publish("npm/ui", "1.0.0").await;
     source.push_image("", "layer", None).await;
     target.publish("npm/my-ui", "0.1.0").await;
-    let (npm, image) = (
-        export(&source, "type=npm").await,
-        export(&source, "type=container").await,
-    );
-    let zeros = |count| json!("0".repeat(count));
-    for (bundle, path, pointer, value, cause) in [
-        (
-            &npm,
-            "package.json",
-            "/type",
-            json!("cobol"),
-            "no package type",
-        ),
-        (
-            &npm,
-            "package.json",
-            "/name",
-            json!("../ui"),
-            "invalid name",
-        ),
-        (
-            &npm,
-            "package.json",
-            "/name",
-            json!("my_ui"),
-            "existing package my-ui",
-        ),
-        (
-            &npm,
-            "versions/",
-            "/version",
-            json!("1\n"),
-            "control characters",
-        ),
-        (&npm, "versions/", "/metadata", json!("\u{0}"), "NUL"),
-        (
-            &npm,
-            "versions/",
-            "/state",
-            json!("deleted"),
-            "invalid state",
-        ),
-        (
-            &npm,
-            "versions/",
-            "/changed",
-            json!(u64::MAX),
-            "invalid time",
-        ),
-        (&npm, "versions/", "/target", json!("2.0.0"), "only images"),
-        (&npm, "versions/", "/files", json!([]), "at least one"),
-        (
-            &npm,
-            "versions/",
-            "/files/0/name",
-            json!("../x"),
-            "path segment",
-        ),
-        (&npm, "versions/", "/files/0/sha256", zeros(64), "missing"),
-        (&npm, "versions/", "/files/0/sha512", zeros(128), "hashes"),
-        (&npm, "versions/", "/files/0/md5", zeros(32), "hashes"),
-        (&npm, "versions/", "/files/0/size", json!(1), "size"),
-        (
-            &image,
-            "package.json",
-            "/name",
-            json!("App"),
-            "name of an image",
-        ),
-        (
-            &image,
-            "versions/",
-            "/version",
-            json!(digest(b"other")),
-            "digests",
-        ),
-        (
-            &image,
-            "versions/",
-            "/parts",
-            json!([digest(b"other")]),
-            "is not in this package",
-        ),
-    ] {
-        let report = import(&target, &edit(bundle, path, pointer, value)).await;
+    let bundle = export(&source, &format!("type={package_type}")).await;
+    for (pointer, value, cause) in changes {
+        let path = match *pointer {
+            "/type" | "/name" => "package.json",
+            _ => "versions/",
+        };
+        let report = import(&target, &edit(&bundle, path, pointer, value.clone())).await;
         assert!(report.contains(cause), "{pointer}: {report}");
         assert_eq!(target.count("registry_versions").await, 1, "{pointer}");
     }
+}
+
+#[tokio::test]
+async fn an_invalid_record_is_reported_and_not_imported() {
+    let zeros = |count| json!("0".repeat(count));
+    let npm = [
+        ("/type", json!("cobol"), "no package type"),
+        ("/name", json!("../ui"), "invalid name"),
+        ("/name", json!("my_ui"), "existing package my-ui"),
+        ("/version", json!("1\n"), "control characters"),
+        ("/metadata", json!("\u{0}"), "NUL"),
+        ("/state", json!("deleted"), "invalid state"),
+        ("/changed", json!(u64::MAX), "invalid time"),
+        ("/target", json!("2.0.0"), "only images"),
+        ("/files", json!([]), "at least one"),
+        ("/files/0/name", json!("../x"), "path segment"),
+        ("/files/0/sha256", zeros(64), "missing"),
+        ("/files/0/sha512", zeros(128), "hashes"),
+        ("/files/0/md5", zeros(32), "hashes"),
+        ("/files/0/size", json!(1), "size"),
+    ];
+    assert_refused("npm", &npm).await;
+    let image = [
+        ("/name", json!("App"), "name of an image"),
+        ("/version", json!(digest(b"other")), "digests"),
+        ("/parts", json!([digest(b"other")]), "not in this package"),
+    ];
+    assert_refused("container", &image).await;
 }
 
 #[tokio::test]

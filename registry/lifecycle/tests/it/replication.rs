@@ -314,7 +314,7 @@ async fn instances_that_replicate_to_each_other_come_to_rest() {
 }
 
 #[tokio::test]
-async fn the_target_is_checked_and_its_token_stays_secret() {
+async fn a_malformed_or_private_target_is_refused() {
     let (source, target) = (
         Site::start().await,
         Site::start_with(false, Config::default()).await,
@@ -360,6 +360,11 @@ async fn the_target_is_checked_and_its_token_stays_secret() {
             .contains("outbound.allow"),
         "{error}"
     );
+}
+
+#[tokio::test]
+async fn the_token_stays_secret_and_can_be_corrected() {
+    let (source, target) = (Site::start().await, Site::start().await);
     source.publish("npm/ui", "1.0.0").await;
     let weak = target.forge.token(&target.alice, &["write:package"]).await;
     let path = replicate(&source, &target, json!({"target_token": weak})).await;
