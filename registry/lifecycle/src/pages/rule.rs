@@ -222,7 +222,8 @@ impl<'a> Context<'a> {
             (Heading::section(title).description(S::PURPOSE))
             @if let Some(rule) = &rule { (self.status(rule)) }
             (form)
-            div id="results" { (results) }
+            div id="results" {}
+            (results)
         };
         let page = frame(Page { title, content }, self.visitor, &self.access);
         Ok((errors.status(), page.await?).into_response())
