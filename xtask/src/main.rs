@@ -14,6 +14,7 @@ mod features;
 mod fuzz;
 mod licences;
 mod package;
+mod package_clients;
 mod programs;
 mod rocksdb;
 mod s3;
@@ -60,7 +61,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "clients",
-        "real git against one node, and against three nodes and two frontends (`oci`: registry clients; `web`: browser and REST)",
+        "real git against one node, and against three nodes and two frontends (`oci`, `packages` or a type: their clients; `web`: browser and REST)",
         programs::clients,
     ),
     (

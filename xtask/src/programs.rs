@@ -23,10 +23,13 @@ pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), Strin
     cargo::exec("debug/jepsen", &[subcommand], arguments)
 }
 
-/// `./dev clients oci …`, `./dev clients web …`, or `./dev clients` for git.
+/// `./dev clients oci …`, `./dev clients web …`, `./dev clients TYPE…`, or `./dev clients` for git.
 pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if let Some((_, names)) = arguments.split_first().filter(|(first, _)| *first == "web") {
         return web_clients(names);
+    }
+    if arguments.first().is_some_and(|first| crate::package_clients::is_selected(first)) {
+        return crate::package_clients::run(arguments);
     }
     let mut arguments = arguments.to_vec();
     if arguments.first().is_some_and(|first| first == "oci") {

@@ -5,6 +5,9 @@ use std::process::Command;
 
 use crate::setup;
 
+/// The Debian package that [`python`] needs.
+pub(crate) const VENV: (&str, &str) = ("python3-venv", "/usr/share/doc/python3-venv");
+
 const CLIENTS: &[&str] = &["crane=0.21.6", "oras=1.2.3", "cosign=3.0.4"];
 const SCHEMATHESIS: &str = "schemathesis==4.32.5";
 const VERDACCIO: &str = "verdaccio@6.8.0";
@@ -69,23 +72,27 @@ pub(crate) fn gitea() -> Result<Vec<String>, String> {
 
 /// Installs the programs of `./dev clients web` and returns the path of schemathesis.
 pub(crate) fn web_clients() -> Result<PathBuf, String> {
-    let venv_module = "/usr/share/doc/python3-venv";
-    report(setup::packages(&[
-        ("chromium", "/usr/bin/chromium"),
-        ("python3-venv", venv_module),
-    ]));
+    report(setup::packages(&[("chromium", "/usr/bin/chromium"), VENV]));
     setup::shell("npm ci --silent")?;
     let venv = directory("schemathesis")?;
     let program = venv.join("bin/schemathesis");
     if !program.exists() {
-        let pip = ["install", "--quiet", SCHEMATHESIS];
-        let created = install(Command::new("python3").args(["-m", "venv"]).arg(&venv));
-        report(created.and_then(|()| install(Command::new(venv.join("bin/pip")).args(pip))));
+        report(python(&venv, &[SCHEMATHESIS]));
     }
     Ok(program)
 }
 
-fn directory(name: &str) -> Result<PathBuf, String> {
+/// Installs Python packages into a virtual environment, which it creates if needed.
+pub(crate) fn python(venv: &Path, packages: &[&str]) -> Result<(), String> {
+    let pip = venv.join("bin/pip");
+    if !pip.exists() {
+        install(Command::new("python3").args(["-m", "venv"]).arg(venv))?;
+    }
+    install(Command::new(pip).args(["install", "--quiet"]).args(packages))
+}
+
+/// Returns the directory for a set of tools.
+pub(crate) fn directory(name: &str) -> Result<PathBuf, String> {
     let home = || std::env::var_os("HOME").map(|home| Path::new(&home).join(".cache"));
     let cache = std::env::var_os("XDG_CACHE_HOME")
         .map(PathBuf::from)
@@ -97,7 +104,7 @@ fn directory(name: &str) -> Result<PathBuf, String> {
 }
 
 /// Installs conda-forge packages, given as `NAME=VERSION`, unless `prefix` has those versions.
-fn conda(prefix: &Path, packages: &[&str]) -> Result<(), String> {
+pub(crate) fn conda(prefix: &Path, packages: &[&str]) -> Result<(), String> {
     let records = std::fs::read_dir(prefix.join("conda-meta"))
         .into_iter()
         .flatten()
@@ -131,7 +138,8 @@ fn install(command: &mut Command) -> Result<(), String> {
     }
 }
 
-fn report(installed: Result<(), String>) {
+/// Prints a failure to install a tool.
+pub(crate) fn report(installed: Result<(), String>) {
     if let Err(error) = installed {
         eprintln!("dev: a tool could not be installed, so its checks are skipped: {error}");
     }

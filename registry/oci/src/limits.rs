@@ -1,4 +1,4 @@
-//! Limits of the OCI registry. docs/packages.md lists them.
+//! Limits of the OCI registry. docs/packages/container.md lists them.
 
 use std::time::Duration;
 
