@@ -27,7 +27,6 @@ const TYPES: &[Clients] = &[
             ("apt-utils", "/usr/bin/apt-ftparchive"),
             ("dpkg-dev", "/usr/bin/dpkg-source"),
             ("xz-utils", "/usr/bin/xz"),
-            ("zstd", "/usr/bin/zstd"),
             GPG,
         ],
         ..NONE
@@ -47,6 +46,7 @@ const TYPES: &[Clients] = &[
         debian: &[
             ("createrepo-c", "/usr/bin/createrepo_c"),
             ("dnf", "/usr/bin/dnf"),
+            ("fakeroot", "/usr/bin/fakeroot"),
             ("rpm", "/usr/bin/rpmbuild"),
             GPG,
         ],

@@ -53,13 +53,16 @@ impl HttpRequest {
     }
 
     /// Turns this into the request that a response redirects to. Returns false if there is none.
-    fn follow(&mut self, response: &reqwest::Response) -> bool {
-        let location = response.headers().get(header::LOCATION);
+    fn follow(&mut self, status: StatusCode, headers: &HeaderMap) -> Result<bool, HttpError> {
+        let location = headers.get(header::LOCATION);
         let target = location.and_then(|it| self.url.join(it.to_str().ok()?).ok());
-        let (Some(target), status @ (301..=303 | 307 | 308)) = (target, response.status().as_u16())
+        let (Some(target), status @ (301..=303 | 307 | 308)) = (target, status.as_u16())
         else {
-            return false;
+            return Ok(false);
         };
+        if self.url.scheme() == "https" && target.scheme() == "http" {
+            return Err(HttpError::Downgrade);
+        }
         if status <= 303 && self.method != Method::HEAD {
             (self.method, self.body) = (Method::GET, Bytes::new());
             self.headers.remove(header::CONTENT_TYPE);
@@ -69,7 +72,7 @@ impl HttpRequest {
             self.headers.remove(header::COOKIE);
         }
         self.url = target;
-        true
+        Ok(true)
     }
 }
 
@@ -82,6 +85,9 @@ pub enum HttpError {
     /// The URL or a redirect has another scheme.
     #[error("only http and https URLs can be called")]
     Scheme,
+    /// A redirect would leave TLS.
+    #[error("a redirect from https to http was refused")]
+    Downgrade,
     /// The proxy's variable is malformed.
     #[error("HTTP_PROXY or HTTPS_PROXY is invalid: use the form http://proxy.example.org:3128")]
     Proxy,
@@ -169,7 +175,7 @@ impl HttpClient {
         for _ in 0..=request.max_redirects {
             let response = timeout_at(deadline, self.send_once(&request)).await;
             let response = response.map_err(|_| HttpError::Timeout(timeout))??;
-            if request.max_redirects == 0 || !request.follow(&response) {
+            if request.max_redirects == 0 || !request.follow(response.status(), response.headers())? {
                 return Ok(HttpResponse {
                     response,
                     deadline,
@@ -269,5 +275,26 @@ impl HttpResponse {
             body.extend_from_slice(&chunk);
         }
         Ok(body)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use http::{HeaderMap, Method, StatusCode, header};
+
+    use super::{HttpError, HttpRequest};
+
+    #[test]
+    fn a_redirect_cannot_leave_tls() {
+        for (from, to, outcome) in [
+            ("http", "https", Ok(true)),
+            ("https", "https", Ok(true)),
+            ("https", "http", Err(HttpError::Downgrade)),
+        ] {
+            let url = |scheme| format!("{scheme}://example.org/");
+            let mut request = HttpRequest::new(Method::GET, url(from).parse().unwrap());
+            let headers = HeaderMap::from_iter([(header::LOCATION, url(to).parse().unwrap())]);
+            assert_eq!(request.follow(StatusCode::FOUND, &headers), outcome);
+        }
     }
 }

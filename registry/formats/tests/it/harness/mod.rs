@@ -1,7 +1,5 @@
 //! A frontend that serves all package types, with the users alice and bob.
 
-#![allow(dead_code, reason = "TEMPORARY")]
-
 pub(crate) mod archive;
 pub(crate) mod client;
 mod dying;

@@ -1,7 +1,5 @@
 //! The tests that every package type passes. A type implements [`Fixture`] and calls [`shared_suite!`].
 
-#![allow(dead_code, unused_macros, unused_imports, reason = "TEMPORARY")]
-
 pub(crate) mod local;
 pub(crate) mod remote;
 
