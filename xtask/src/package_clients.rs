@@ -15,12 +15,20 @@ struct Clients {
     python: &'static [&'static str],
 }
 
-const NONE: Clients = Clients { names: &[], debian: &[], conda: &[], python: &[] };
+const NONE: Clients = Clients {
+    names: &[],
+    debian: &[],
+    conda: &[],
+    python: &[],
+};
 
 const GPG: (&str, &str) = ("gpg", "/usr/bin/gpg");
 
 const TYPES: &[Clients] = &[
-    Clients { names: &["cargo"], ..NONE },
+    Clients {
+        names: &["cargo"],
+        ..NONE
+    },
     Clients {
         names: &["debian", "apt"],
         debian: &[
@@ -31,10 +39,27 @@ const TYPES: &[Clients] = &[
         ],
         ..NONE
     },
-    Clients { names: &["helm"], debian: &[GPG], conda: &["kubernetes-helm=4.2.0"], ..NONE },
-    Clients { names: &["maven"], conda: &["maven=3.9.16", "gradle=9.3.1"], ..NONE },
-    Clients { names: &["npm"], conda: &["pnpm=10.33.0", "yarn=4.13.0"], ..NONE },
-    Clients { names: &["nuget"], conda: &["dotnet-sdk=10.0.401"], ..NONE },
+    Clients {
+        names: &["helm"],
+        debian: &[GPG],
+        conda: &["kubernetes-helm=4.2.0"],
+        ..NONE
+    },
+    Clients {
+        names: &["maven"],
+        conda: &["maven=3.9.16", "gradle=9.3.1"],
+        ..NONE
+    },
+    Clients {
+        names: &["npm"],
+        conda: &["pnpm=10.33.0", "yarn=4.13.0"],
+        ..NONE
+    },
+    Clients {
+        names: &["nuget"],
+        conda: &["dotnet-sdk=10.0.401"],
+        ..NONE
+    },
     Clients {
         names: &["pypi", "pip"],
         debian: &[tools::VENV],
@@ -52,7 +77,11 @@ const TYPES: &[Clients] = &[
         ],
         ..NONE
     },
-    Clients { names: &["rubygems", "gem"], conda: &["ruby=4.0.6"], ..NONE },
+    Clients {
+        names: &["rubygems", "gem"],
+        conda: &["ruby=4.0.6"],
+        ..NONE
+    },
 ];
 
 /// Whether an argument of `./dev clients` selects package types.
@@ -64,9 +93,15 @@ pub(crate) fn is_selected(name: &str) -> bool {
 pub(crate) fn run(names: &[String]) -> Result<(), String> {
     if let Some(name) = names.iter().find(|name| !is_selected(name)) {
         let known = Vec::from_iter(TYPES.iter().map(|clients| clients.names[0])).join(", ");
-        return Err(format!("there is no package type {name:?}; use packages, {known}"));
+        return Err(format!(
+            "there is no package type {name:?}; use packages, {known}"
+        ));
     }
-    let is_named = |clients: &&Clients| names.iter().any(|it| it == "packages" || clients.names.contains(&it.as_str()));
+    let is_named = |clients: &&Clients| {
+        names
+            .iter()
+            .any(|it| it == "packages" || clients.names.contains(&it.as_str()))
+    };
     let mut tests = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
     tests.args(["test", "--all", "-p", "registry-formats"]);
     let mut path = Vec::new();
@@ -85,7 +120,9 @@ pub(crate) fn run(names: &[String]) -> Result<(), String> {
         path.push(prefix.join("bin"));
         tests.arg(format!("{}::", clients.names[0]));
     }
-    path.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
+    path.extend(std::env::split_paths(
+        &std::env::var_os("PATH").unwrap_or_default(),
+    ));
     let path = std::env::join_paths(path).map_err(|error| error.to_string())?;
     Err(format!("run the tests: {}", tests.env("PATH", path).exec()))
 }

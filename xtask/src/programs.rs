@@ -28,7 +28,10 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if let Some((_, names)) = arguments.split_first().filter(|(first, _)| *first == "web") {
         return web_clients(names);
     }
-    if arguments.first().is_some_and(|first| crate::package_clients::is_selected(first)) {
+    if arguments
+        .first()
+        .is_some_and(|first| crate::package_clients::is_selected(first))
+    {
         return crate::package_clients::run(arguments);
     }
     let mut arguments = arguments.to_vec();

@@ -88,7 +88,11 @@ pub(crate) fn python(venv: &Path, packages: &[&str]) -> Result<(), String> {
     if !pip.exists() {
         install(Command::new("python3").args(["-m", "venv"]).arg(venv))?;
     }
-    install(Command::new(pip).args(["install", "--quiet"]).args(packages))
+    install(
+        Command::new(pip)
+            .args(["install", "--quiet"])
+            .args(packages),
+    )
 }
 
 /// Returns the directory for a set of tools.

@@ -44,7 +44,7 @@ pub struct PackageHead {
     pub description: String,
     /// Downloads of all its versions.
     pub downloads: u64,
-    tombstone: i64,
+    is_live: bool,
     granting_repository: Option<RepositoryKey>,
 }
 
@@ -70,23 +70,35 @@ pub struct CatalogState {
     pub changed: Timestamp,
 }
 
+impl CatalogState {
+    /// Whether these are the packages that were summarised.
+    pub fn describes(&self, heads: &[PackageHead]) -> bool {
+        let restricted = heads
+            .iter()
+            .filter(|it| it.visibility != Visibility::Public);
+        self.packages == heads.len() as u64
+            && self.restricted == restricted.count() as u64
+            && self.revisions == heads.iter().map(|head| head.revision).sum::<u64>()
+    }
+}
+
 impl Owners {
     /// Returns the condition that `column` is the id of one of the accounts.
     fn condition(&self, column: &str) -> Statement {
-        let listed = format!("{column} IN (SELECT u.id FROM users u WHERE {USER_IS_LISTED}");
-        let mut condition = SqlBuilder::new(sql!(listed));
+        let mut condition = SqlBuilder::new(sql!(format!("{column} IN (SELECT u.id FROM users u")));
         match self {
             Self::Named(name) => condition.push(sql!(
-                "AND u.name_key = $1",
+                "WHERE u.name_key = $1",
                 search_text(name).to_ascii_lowercase()
             )),
-            Self::Ids(ids) => condition.push_in("AND u.id", ids),
+            Self::Ids(ids) => condition.push_in("WHERE u.id", ids),
         };
         condition.push(sql!(")")).build()
     }
 }
 
-/// Selects `columns` from the packages `p` of a type, deleted ones included.
+/// Selects `columns` from the packages `p` of a type, with those that are deleted or whose owner is
+/// disabled. These still hold their names against upstreams.
 fn select(columns: &str, owners: &Owners, package_type: &str) -> SqlBuilder {
     let from = format!(
         "SELECT {columns} FROM registry_packages p {JOIN_REPOSITORY} WHERE p.type = $1 AND"
@@ -105,15 +117,24 @@ fn select_visible(
     RegistryError::require(authorize_browsing(viewer, Category::Package))?;
     let mut query = select(columns, owners, package_type);
     query
-        .push(sql!("AND p.tombstone + 0 = 0 AND"))
+        .push(sql!(format!("AND {} AND", is_live())))
         .push(visible_packages(viewer));
     Ok(query)
+}
+
+/// Returns the condition that `p` is not deleted and its owner is not disabled.
+fn is_live() -> String {
+    format!(
+        "p.tombstone + 0 = 0 AND EXISTS (SELECT 1 FROM users u WHERE u.id = p.owner_id AND {USER_IS_LISTED})"
+    )
 }
 
 fn head_columns() -> String {
     format!(
         "p.id, p.owner_id, o.name AS owner, p.name, p.revision, {VISIBILITY} AS visibility, \
-         p.description, p.downloads, p.tombstone, {GRANTING_REPOSITORY} AS granting_repository"
+         p.description, p.downloads, CASE WHEN {} THEN 1 ELSE 0 END AS is_live, \
+         {GRANTING_REPOSITORY} AS granting_repository",
+        is_live()
     )
 }
 
@@ -131,7 +152,7 @@ impl Registry {
             .build();
         let mut found: Vec<PackageHead> = self.db.fetch_all(query).await?;
         let is_taken = !found.is_empty();
-        found.retain(|head| head.tombstone == 0 && head.name.to_lowercase() == name);
+        found.retain(|head| head.is_live && head.name.to_lowercase() == name);
         let guard = |head: PackageHead| {
             let key = PackageKey {
                 owner: head.owner.clone(),
@@ -220,7 +241,7 @@ impl Registry {
         owners: &Owners,
         package_type: &str,
     ) -> Result<bool, RegistryError> {
-        let filter = format!("AND p.tombstone + 0 = 0 AND {VISIBILITY} <> 'public' LIMIT 1");
+        let filter = format!("AND {} AND {VISIBILITY} <> 'public' LIMIT 1", is_live());
         let query = select("p.id", owners, package_type)
             .push(sql!(filter))
             .build();

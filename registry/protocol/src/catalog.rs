@@ -4,11 +4,11 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use axum::response::Response;
-use registry_core::{CatalogState, Owners, similar_key};
+use registry_core::{CatalogState, Owners, PackageHead, similar_key};
 use registry_upstream::CacheScope;
 use runtime::Timestamp;
 
-use crate::limits::RETAINED_FOR;
+use crate::limits::{MAX_CATALOG_ATTEMPTS, RETAINED_FOR};
 use crate::package::{Origin, older_than};
 use crate::server::{Fingerprint, Weighed};
 use crate::upstream::{Listing, Subject};
@@ -28,6 +28,12 @@ struct Inputs {
     state: CatalogState,
     listings: Vec<Arc<Listing>>,
     now: Timestamp,
+    /// The files, if they are cached.
+    rendered: Option<Arc<IndexFiles>>,
+}
+
+fn contended() -> Error {
+    registry_core::RegistryError::Contended.into()
 }
 
 impl Weighed for IndexFiles {
@@ -53,14 +59,70 @@ impl Context {
         path: &str,
         render: impl FnOnce(&Catalog, &Site) -> Result<IndexFiles> + Send + 'static,
     ) -> Result<Response> {
-        let inputs = self.catalog_inputs(section).await?;
-        if inputs.state.packages == 0
-            && inputs.listings.is_empty()
-            && self.is_anonymous()
-            && self.has_private_packages().await?
-        {
-            return Err(Error::sign_in());
+        let (inputs, key, heads) = self.catalog_inputs((section, variant)).await?;
+        let is_restricted = inputs.state.restricted > 0;
+        let compute = async {
+            let _permit = self.admit_expensive().await?;
+            self.count_render();
+            let heads = heads.ok_or_else(contended)?;
+            let catalog = self.build_catalog(&inputs, heads).await?;
+            let site = self.site.clone();
+            let work = move || {
+                let mut files = render(&catalog, &site)?;
+                files.values_mut().for_each(|file| file.prepare());
+                Ok(files)
+            };
+            let files = self.blocking(work).await?;
+            self.retain(&files, (section, is_restricted)).await?;
+            Ok(files)
+        };
+        let files = match &inputs.rendered {
+            Some(files) => Arc::clone(files),
+            None => self.server.cached(key, compute).await?,
+        };
+        match files.get(path) {
+            Some(file) => self.send(file).await,
+            None => Box::pin(self.retained_file(path, (section, is_restricted))).await,
         }
+    }
+
+    /// Returns a catalog's inputs and cache key, and the local packages unless it is cached. Viewers
+    /// share a key, so the packages must be exactly those that the key stands for.
+    async fn catalog_inputs(
+        &self,
+        (section, variant): (&str, &str),
+    ) -> Result<(Inputs, Fingerprint, Option<Vec<PackageHead>>)> {
+        let (registry, owners, format) = (self.registry(), &self.source.owners, self.format.name());
+        let mut inputs = Inputs {
+            state: CatalogState::default(),
+            listings: Vec::new(),
+            now: self.now(),
+            rendered: None,
+        };
+        for remote in &self.source.remotes {
+            let listing = Box::pin(self.listing(remote, Subject::Catalog(section)));
+            inputs.listings.push(listing.await?);
+        }
+        for _ in 0..MAX_CATALOG_ATTEMPTS {
+            inputs.state = registry.catalog_state(&self.viewer, owners, format).await?;
+            let is_empty = inputs.state.packages == 0 && inputs.listings.is_empty();
+            if is_empty && self.is_anonymous() && self.has_private_packages().await? {
+                return Err(Error::sign_in());
+            }
+            let key = self.catalog_key(&inputs, (section, variant));
+            inputs.rendered = self.server.peek(key);
+            if inputs.rendered.is_some() {
+                return Ok((inputs, key, None));
+            }
+            let heads = registry.catalog_heads(&self.viewer, owners, format).await?;
+            if inputs.state.describes(&heads) {
+                return Ok((inputs, key, Some(heads)));
+            }
+        }
+        Err(contended())
+    }
+
+    fn catalog_key(&self, inputs: &Inputs, (section, variant): (&str, &str)) -> Fingerprint {
         let cutoff = self.source.policy.cutoff(inputs.now);
         let listings = inputs
             .listings
@@ -80,48 +142,11 @@ impl Context {
             named,
             period,
         );
-        let key = Fingerprint::of(("catalog", sources, &*self.site, section, variant));
-        let is_restricted = inputs.state.restricted > 0;
-        let compute = async {
-            self.count_render();
-            let (catalog, site) = (self.build_catalog(&inputs).await?, self.site.clone());
-            let work = move || {
-                let mut files = render(&catalog, &site)?;
-                files.values_mut().for_each(|file| file.prepare());
-                Ok(files)
-            };
-            let files = self.blocking(work).await?;
-            self.retain(&files, (section, is_restricted)).await?;
-            Ok(files)
-        };
-        match self.server.cached(key, compute).await?.get(path) {
-            Some(file) => self.send(file).await,
-            None => Box::pin(self.retained_file(path, (section, is_restricted))).await,
-        }
+        Fingerprint::of(("catalog", sources, &*self.site, section, variant))
     }
 
-    async fn catalog_inputs(&self, section: &str) -> Result<Inputs> {
-        let (owners, format) = (&self.source.owners, self.format.name());
-        let state = self
-            .registry()
-            .catalog_state(&self.viewer, owners, format)
-            .await?;
-        let mut listings = Vec::new();
-        for remote in &self.source.remotes {
-            listings.push(Box::pin(self.listing(remote, Subject::Catalog(section))).await?);
-        }
-        Ok(Inputs {
-            state,
-            listings,
-            now: self.now(),
-        })
-    }
-
-    async fn build_catalog(&self, inputs: &Inputs) -> Result<Catalog> {
+    async fn build_catalog(&self, inputs: &Inputs, mut heads: Vec<PackageHead>) -> Result<Catalog> {
         let (registry, source, format) = (self.registry(), &self.source, self.format.name());
-        let mut heads = registry
-            .catalog_heads(&self.viewer, &source.owners, format)
-            .await?;
         let mut taken = HashSet::new();
         if let Owners::Ids(owners) = &source.owners {
             // A name belongs to the first owner that has it, even if the viewer does not see it there.

@@ -198,4 +198,10 @@ impl Context {
             .enter(self.tenant(), Cost::ONE)
             .await?)
     }
+
+    /// Waits for a permit to parse or render a whole catalog. It is admitted like a git fetch.
+    pub(crate) async fn admit_expensive(&self) -> Result<Permit> {
+        let fetches = &self.registry().state.fetches;
+        Ok(fetches.enter(self.tenant(), Cost::of_fetch(None)).await?)
+    }
 }

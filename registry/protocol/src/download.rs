@@ -12,6 +12,7 @@ use registry_upstream::{Cached, Remote};
 use crate::limits::SMALL_DOWNLOAD_BYTES;
 use crate::metrics::ByType;
 use crate::package::{Lookup, Origin};
+use crate::upstream::Subject;
 use crate::{
     Checksums, Context, Error, Fetch, FileSource, Freshness, Package, ReleaseFile, Result,
 };
@@ -142,7 +143,7 @@ impl Context {
             return Err(missing());
         };
         let path = self.upstream_sibling(file_name)?;
-        for remote in &self.source.remotes {
+        for (position, remote) in self.source.remotes.iter().enumerate() {
             let mut fetch = Fetch {
                 freshness,
                 ..Fetch::index(&path)
@@ -151,6 +152,13 @@ impl Context {
                 fetch.expected.sha1 = self.announced_sha1(remote, &fetch).await?;
             }
             let Some(found) = self.fetch(remote, &fetch).await? else {
+                // A name belongs to the first remote that has it, with all its files.
+                if position + 1 < self.source.remotes.len() {
+                    let listing = Box::pin(self.listing(remote, Subject::Package(&name))).await?;
+                    if !listing.packages.is_empty() {
+                        break;
+                    }
+                }
                 continue;
             };
             let cutoff = self.source.policy.cutoff_of(&name, self.now());

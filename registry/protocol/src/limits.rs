@@ -40,3 +40,6 @@ pub(crate) const RETAINED_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The longest error message.
 pub(crate) const MAX_MESSAGE_BYTES: usize = 1000;
+
+/// How often a catalog is read again because a package changed meanwhile.
+pub(crate) const MAX_CATALOG_ATTEMPTS: usize = 16;

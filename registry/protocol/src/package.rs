@@ -198,7 +198,11 @@ impl Context {
 
     /// Finds local packages by words of their name or description. An empty text finds all.
     pub async fn search(&self, text: &str, offset: u64, limit: u32) -> Result<SearchResults> {
-        let _permit = self.admit().await?;
+        // A write already holds a permit.
+        let _permit = match self.parts.method.is_safe() {
+            true => Some(self.admit().await?),
+            false => None,
+        };
         let slice = Slice {
             offset,
             limit: limit.min(MAX_SEARCH_RESULTS),

@@ -173,6 +173,10 @@ impl Context {
         subject: Subject<'_>,
         (key, needs_times): (Fingerprint, bool),
     ) -> Result<Listing> {
+        let _permit = match subject {
+            Subject::Package(_) => None,
+            Subject::Catalog(_) => Some(self.admit_expensive().await?),
+        };
         let (server, format) = (Arc::clone(&self.server), self.format);
         let upstream = Upstream {
             server,

@@ -251,7 +251,7 @@ impl Upstreams {
         Ok(())
     }
 
-    fn remove_entries(&self, ids: &[String]) -> Vec<Statement> {
+    pub(crate) fn remove_entries(&self, ids: &[String]) -> Vec<Statement> {
         let list = Vec::from_iter((1..=ids.len()).map(|number| format!("${number}"))).join(",");
         let params = || ids.iter().map(|id| id.clone().into());
         let mut statements =

@@ -112,6 +112,11 @@ impl Read {
             let location = response.headers().get(header::LOCATION);
             let target = location.and_then(|it| request.url.join(it.to_str().ok()?).ok());
             match (target, response.status().as_u16()) {
+                (Some(target), 301..=303 | 307 | 308)
+                    if request.url.scheme() == "https" && target.scheme() == "http" =>
+                {
+                    return Err(self.remote.failed(platform_outbound::HttpError::Downgrade));
+                }
                 (Some(target), 301..=303 | 307 | 308) => request.url = target,
                 _ => {
                     return Ok(Reply {

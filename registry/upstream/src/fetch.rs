@@ -18,7 +18,9 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use url::Url;
 
-use crate::limits::{DOWNLOAD_TIMEOUT, FAILURE_PAUSE, MAX_FLIGHTS, MAX_TEXT_BYTES, RECENT_PERIOD};
+use crate::limits::{
+    DOWNLOAD_TIMEOUT, FAILURE_PAUSE, MAX_FLIGHTS, MAX_OWNER_FLIGHTS, MAX_TEXT_BYTES, RECENT_PERIOD,
+};
 use crate::store::SECRET_KIND;
 use crate::{Cached, Remote, UpstreamError, Upstreams};
 
@@ -119,17 +121,23 @@ impl Upstreams {
                 .record(entry.as_ref().map_or("missing", |_| "hit"));
             return Ok(entry);
         }
-        let (upstreams, remote, fetch) = (Arc::clone(self), remote.clone(), fetch.clone());
-        let mut flight = self.join_flight(
-            id,
-            Read {
-                upstreams,
-                remote,
-                fetch,
-                url,
-                key,
-            },
-        )?;
+        let read = Read {
+            upstreams: Arc::clone(self),
+            remote: remote.clone(),
+            fetch: fetch.clone(),
+            url,
+            key: key.clone(),
+        };
+        let mut flight = match self.join_flight(id, read) {
+            Ok(flight) => flight,
+            Err(overloaded) => {
+                let cached = self.cached(&remote.scope, &key).await?;
+                return cached
+                    .filter(|it| fetch.accepts(it))
+                    .map(Some)
+                    .ok_or(overloaded);
+            }
+        };
         let outcome = flight
             .wait_for(Option::is_some)
             .await
@@ -154,14 +162,16 @@ impl Upstreams {
     }
 
     fn join_flight(self: &Arc<Self>, id: String, read: Read) -> Result<Flight, UpstreamError> {
-        let name = format!("{id} {:?}", read.fetch.expected);
+        let owner = format!("{}/", read.remote.owner);
+        let name = format!("{owner}{id} {:?}", read.fetch.expected);
         let (sender, flight) = watch::channel(None);
         {
             let mut flights = self.flights();
             if let Some(flight) = flights.get(&name) {
                 return Ok(flight.clone());
             }
-            if flights.len() >= MAX_FLIGHTS {
+            let of_owner = flights.keys().filter(|it| it.starts_with(&owner)).count();
+            if flights.len() >= MAX_FLIGHTS || of_owner >= MAX_OWNER_FLIGHTS {
                 let message = "too many downloads from upstreams are running; try again";
                 return Err(UpstreamError::Other(
                     Failure::Overloaded,
@@ -260,7 +270,15 @@ impl Read {
         match (response.status(), cached) {
             (StatusCode::OK, _) => Ok((Some(self.receive(response, cached).await?), "fetched")),
             (StatusCode::NOT_MODIFIED, Some(entry)) => self.confirm(entry).await,
-            (StatusCode::NOT_FOUND | StatusCode::GONE, _) => Ok((None, "missing")),
+            (StatusCode::NOT_FOUND | StatusCode::GONE, _) => {
+                // Withdrawn content must not come back during an outage.
+                if cached.is_some() {
+                    let id = self.remote.scope.entry_id(&self.key);
+                    let remove = self.upstreams.remove_entries(&[id]);
+                    self.upstreams.registry.db.execute(remove).await?;
+                }
+                Ok((None, "missing"))
+            }
             (status, _) => Err(self.remote.failed(format!("it responded with {status}"))),
         }
     }
@@ -334,6 +352,14 @@ impl Read {
             return Ok(None);
         }
         let password = secrets.load(SECRET_KIND, self.remote.id.0).await?;
+        // After a change, the password may be meant for another address.
+        let unchanged = "SELECT id FROM registry_registries WHERE id = $1 AND updated = $2";
+        let unchanged = sql!(unchanged, self.remote.id, self.remote.updated);
+        let found: Option<i64> = self.upstreams.registry.db.fetch_optional(unchanged).await?;
+        found.ok_or_else(|| {
+            self.remote
+                .failed("its settings changed during the request")
+        })?;
         Ok(password.map(|password| match settings.username.as_str() {
             "" => format!("Bearer {password}"),
             name => format!("Basic {}", STANDARD.encode(format!("{name}:{password}"))),
@@ -371,7 +397,10 @@ impl Read {
                     .map(|chunk| (chunk, response)),
             )
         });
-        let options = scope.write_options(upstreams.registry.config.max_file_bytes);
+        // Without a length, the quota can be checked only at the end.
+        let config = &upstreams.registry.config;
+        let limit = length.map_or(config.max_upload_bytes, |_| config.max_file_bytes);
+        let options = scope.write_options(limit);
         let expected = Expected {
             size: length,
             ..Expected::default()

@@ -18,7 +18,10 @@ pub(crate) const MAX_PATTERNS: usize = 200;
 pub(crate) const MAX_TEXT_BYTES: usize = 4096;
 
 /// The most downloads from upstreams that one frontend runs at once.
-pub(crate) const MAX_FLIGHTS: usize = 512;
+pub(crate) const MAX_FLIGHTS: usize = 4096;
+
+/// The most of those downloads that are for one owner's remotes.
+pub(crate) const MAX_OWNER_FLIGHTS: usize = 512;
 
 /// The longest download from an upstream.
 pub(crate) const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(2 * 60 * 60);

@@ -56,8 +56,7 @@ impl HttpRequest {
     fn follow(&mut self, status: StatusCode, headers: &HeaderMap) -> Result<bool, HttpError> {
         let location = headers.get(header::LOCATION);
         let target = location.and_then(|it| self.url.join(it.to_str().ok()?).ok());
-        let (Some(target), status @ (301..=303 | 307 | 308)) = (target, status.as_u16())
-        else {
+        let (Some(target), status @ (301..=303 | 307 | 308)) = (target, status.as_u16()) else {
             return Ok(false);
         };
         if self.url.scheme() == "https" && target.scheme() == "http" {
@@ -175,7 +174,9 @@ impl HttpClient {
         for _ in 0..=request.max_redirects {
             let response = timeout_at(deadline, self.send_once(&request)).await;
             let response = response.map_err(|_| HttpError::Timeout(timeout))??;
-            if request.max_redirects == 0 || !request.follow(response.status(), response.headers())? {
+            if request.max_redirects == 0
+                || !request.follow(response.status(), response.headers())?
+            {
                 return Ok(HttpResponse {
                     response,
                     deadline,

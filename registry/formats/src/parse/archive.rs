@@ -21,6 +21,12 @@ const MAX_READ_BYTES: u64 = 4 * MAX_MANIFEST_BYTES;
 /// The most bytes of a tar entry's headers, long names included.
 const MAX_HEADER_BYTES: u64 = 1 << 20;
 
+/// The longest path of an entry.
+const MAX_PATH_BYTES: usize = 1024;
+
+/// The most components of such a path.
+const MAX_PATH_DEPTH: usize = 64;
+
 /// The files that were read, by path. A path has no `./` and uses `/`.
 pub type Files = BTreeMap<String, Vec<u8>>;
 
@@ -77,6 +83,12 @@ impl<W: FnMut(&str) -> bool> Scan<W> {
         }
         if self.unpacked > self.limit {
             return Err(Error::too_large("the unpacked archive", self.limit));
+        }
+        let depth = path.iter().filter(|byte| b"/\\".contains(byte)).count();
+        if path.len() > MAX_PATH_BYTES || depth > MAX_PATH_DEPTH {
+            return Err(Error::invalid(format!(
+                "a path in the archive has more than {MAX_PATH_BYTES} bytes or {MAX_PATH_DEPTH} levels"
+            )));
         }
         let path = String::from_utf8_lossy(path);
         let parts = components(&path).filter(|parts| !parts.contains(&".."));

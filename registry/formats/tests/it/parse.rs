@@ -88,6 +88,7 @@ fn damaged_and_ambiguous_archives_and_bombs_are_refused() {
         ),
         "damaged",
     );
+    assert_fails(read_zip(&zip(&[(&"a/".repeat(100), b"")])), "64 levels");
     assert_fails(read_zip(b"not an archive"), "not a valid zip");
 
     let mut long_name = tar::Builder::new(Vec::new());

@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use domain::Viewer;
 use futures_util::future::join_all;
-use registry_core::{Checksums, Visibility};
-use registry_upstream::{Definition, Fetch, Remote, RemoteSettings, Settings, UpstreamError};
+use platform_db::sql;
+use registry_core::{Checksums, NewVersion, Owners, PackageKey, Visibility};
+use registry_upstream::{
+    Definition, Fetch, Remote, RemoteSettings, Settings, UpstreamError, VirtualSettings,
+};
 
-use crate::harness::Harness;
 use crate::harness::upstream::StaticUpstream;
+use crate::harness::{Harness, expect};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -216,4 +219,82 @@ async fn addresses_outside_the_allowed_networks_are_refused() {
         .await
         .unwrap_err();
     assert!(error.to_string().contains("outbound.allow"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn withdrawn_content_does_not_come_back_during_an_outage() {
+    let (h, upstream) = (Harness::start().await, StaticUpstream::start().await);
+    let always_revalidate = RemoteSettings {
+        max_age_seconds: 0,
+        ..settings(&upstream.url)
+    };
+    let (remote, fetch) = (
+        save(&h, always_revalidate, None).await.unwrap(),
+        Fetch::index("index"),
+    );
+    upstream.put("/index", "withdrawn");
+    assert!(read(&h, &remote, &fetch).await.unwrap().is_some());
+    upstream.remove("/index");
+    assert_eq!(read(&h, &remote, &fetch).await.unwrap(), None);
+    upstream.set_down(true);
+    assert!(read(&h, &remote, &fetch).await.is_err());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_packages_of_a_disabled_owner_keep_their_names() {
+    let h = Harness::start().await;
+    let (registry, viewer) = (&h.server.registry, Viewer::with_password(h.alice.clone()));
+    let key = PackageKey {
+        owner: "alice".to_owned(),
+        package_type: "npm".to_owned(),
+        name: "internal".to_owned(),
+    };
+    let version = NewVersion {
+        name: "1.0.0".to_owned(),
+        ..NewVersion::default()
+    };
+    let target = registry.open(&viewer, key).await.unwrap();
+    Box::pin(registry.publish(target, &version)).await.unwrap();
+    let disable = sql!("UPDATE users SET is_active = 0 WHERE id = $1", h.alice.id);
+    registry.db.execute(disable).await.unwrap();
+
+    let owners = Owners::Ids(vec![h.alice.id]);
+    let found = registry
+        .find_by_name(&owners, "npm", "internal")
+        .await
+        .unwrap();
+    assert!(found.is_taken && found.exact.is_empty());
+    assert_eq!(
+        registry.taken_names(&owners, "npm").await.unwrap(),
+        ["internal"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_maven_artifact_comes_from_only_one_remote() {
+    let (h, mut remotes, mut servers) = (Harness::start().await, Vec::new(), Vec::new());
+    for name in ["first", "second"] {
+        let upstream = StaticUpstream::start().await;
+        let remote = h.create_registry(name, "maven", Settings::Remote(settings(&upstream.url)));
+        remotes.push(remote.await.id);
+        servers.push(upstream);
+    }
+    let versions =
+        "<metadata><versioning><versions><version>1</version></versions></versioning></metadata>";
+    servers[0].put("/org/lib/maven-metadata.xml", versions);
+    servers[1].put("/org/lib/2/lib-2.jar", "foreign");
+    servers[1].put("/org/other/2/other-2.jar", "foreign");
+    let members = VirtualSettings {
+        remotes,
+        ..VirtualSettings::default()
+    };
+    h.create_registry("all", "maven", Settings::Virtual(members))
+        .await;
+    for (path, status) in [("lib/2/lib-2.jar", 404), ("other/2/other-2.jar", 200)] {
+        expect(
+            status,
+            h.get(&format!("/api/registries/alice/all/org/{path}"))
+                .await,
+        );
+    }
 }

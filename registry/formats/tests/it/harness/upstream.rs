@@ -74,6 +74,10 @@ impl StaticUpstream {
             .insert(path.to_owned(), (headers.collect(), body.into()));
     }
 
+    pub(crate) fn remove(&self, path: &str) {
+        self.content.lock().unwrap().files.remove(path);
+    }
+
     pub(crate) fn set_down(&self, is_down: bool) {
         self.content.lock().unwrap().is_down = is_down;
     }
