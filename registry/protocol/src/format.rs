@@ -38,6 +38,12 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
+    /// Returns the release that a version is a build of, where each platform's build is a version of
+    /// its own. Retention counts releases.
+    fn release_of<'a>(&self, version: &'a str) -> &'a str {
+        version
+    }
+
     /// A header that carries an access token if there is no `Authorization` header.
     fn token_header(&self) -> Option<&'static str> {
         None

@@ -35,6 +35,14 @@ impl Registry {
             (package, id, pointee),
             target.creator(),
         ));
+        if found.old.is_none() {
+            // Its download history is elsewhere, so retention counts from its arrival.
+            batch.push(sql!(
+                "UPDATE registry_versions SET downloaded = $1 WHERE id = $2",
+                db.now(),
+                id
+            ));
+        }
         if found.old.is_none() || record.target.is_some() {
             batch.push(sql!("DELETE FROM registry_edges WHERE parent_id = $1", id));
             let edges = found

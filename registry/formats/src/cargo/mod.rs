@@ -77,7 +77,11 @@ impl Format for Cargo {
         if !label.starts_with(|c: char| c.is_ascii_alphabetic()) {
             label.insert(0, '_');
         }
-        let wanted = match setup.package {
+        // An imported version can be any text, and must not become part of a command.
+        let is_valid = |(_, release): &(&str, &registry_protocol::Release)| {
+            semver::Version::parse(&release.version).is_ok()
+        };
+        let wanted = match setup.package.filter(is_valid) {
             Some((name, release)) => format!("{name}@{}", version_key(&release.version)),
             None => "NAME".to_owned(),
         };

@@ -44,6 +44,10 @@ impl Format for RubyGems {
         version::compare(a, b)
     }
 
+    fn release_of<'a>(&self, version: &'a str) -> &'a str {
+        version::split(version).0
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version::is_prerelease(version)
     }

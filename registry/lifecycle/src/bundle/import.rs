@@ -234,6 +234,17 @@ impl Import<'_> {
             None => Ok(Imported::Unchanged),
             Some(changed) if changed >= deletion.time => Ok(Imported::Outdated),
             Some(_) => {
+                // The source deletes its own tags first, so a remaining one was made here.
+                let tag = format!(
+                    "SELECT version {live} AND id <> target_id AND target_id IN \
+                     (SELECT t.id FROM registry_versions t WHERE t.package_id = $1 AND t.version = $2) LIMIT 1"
+                );
+                let tag = sql!(tag, id, search_text(version));
+                if let Some(tag) = service.db.fetch_optional::<String>(tag).await? {
+                    return Ok(Imported::Conflict(format!(
+                        "it was not deleted, because it has the tag {tag} here"
+                    )));
+                }
                 registry
                     .delete_version(target, version, Cascade::No)
                     .await?;

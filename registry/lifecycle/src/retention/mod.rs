@@ -161,9 +161,13 @@ impl Lifecycle {
         if self.db.fetch_optional::<i64>(unchanged).await?.is_none() {
             return Ok(false);
         }
+        let cascade = match removal.has_kept_part {
+            true => Cascade::No,
+            false => Cascade::Unused,
+        };
         let deleted = self
             .registry
-            .delete_version(target, &removal.version, Cascade::Unused);
+            .delete_version(target, &removal.version, cascade);
         deleted.await.map(|()| true).map_err(Error::from)
     }
 }

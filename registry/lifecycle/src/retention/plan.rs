@@ -6,6 +6,7 @@ use domain::AccountId;
 use frontend_core::time::rfc3339;
 use platform_db::Slice;
 use registry_core::{Package, VersionId, VersionState};
+use registry_protocol::Format;
 use runtime::Timestamp;
 use serde::{Serialize, Serializer};
 
@@ -49,6 +50,9 @@ pub(crate) struct Removal {
     /// The id of its row, and the time of its last change.
     #[serde(skip)]
     pub(super) row: (VersionId, Timestamp),
+    /// Whether `keep_pattern` matches its target or a part, which must then stay.
+    #[serde(skip)]
+    pub(super) has_kept_part: bool,
 }
 
 fn write_time<S: Serializer>(time: &Timestamp, serializer: S) -> Result<S::Ok, S::Error> {
@@ -78,6 +82,14 @@ impl<'a> Plan<'a> {
             now: service.db.now(),
             rule,
         };
+        // As patterns, `v.+` and `v.*` do not match `v1`, so they would not keep it.
+        let keep = &rule.keep_pattern;
+        let is_regex = |(at, _)| !keep[..at].ends_with(|c: char| c.is_ascii_digit());
+        if keep.contains(".+") || keep.match_indices(".*").any(is_regex) {
+            let rule =
+                "it looks like a regular expression; the only wildcard is *, as in v* or 1.*";
+            return Err(invalid("keep_pattern", rule));
+        }
         let numbers = [
             ("keep_last", rule.keep_last),
             ("older_than_days", rule.older_than_days),
@@ -101,11 +113,8 @@ impl<'a> Plan<'a> {
     }
 
     /// Returns the listed items that meet all conditions, oldest first.
-    fn expired<'b>(
-        &self,
-        outline: &'b Outline,
-        is_prerelease: impl Fn(&str) -> bool,
-    ) -> Vec<&'b Item> {
+    fn expired<'b>(&self, outline: &'b Outline, format: Option<&dyn Format>) -> Vec<&'b Item> {
+        let is_prerelease = |version: &str| format.is_some_and(|it| it.is_prerelease(version));
         let mut items = outline.live();
         let needed: HashSet<_> = items.iter().flat_map(|item| item.children()).collect();
         let names: HashSet<_> = items.iter().map(|item| item.version.clone()).collect();
@@ -122,11 +131,19 @@ impl<'a> Plan<'a> {
             |time, days: Option<u32>| days.is_none_or(|days| self.now.since(time) > DAY * days);
         // Tags count on their own, so that untagged images cannot take their places.
         let mut to_keep = [self.rule.keep_last.unwrap_or(0); 2];
-        let mut expired = Vec::new();
+        let (mut expired, mut kept) = (Vec::new(), HashSet::new());
         for item in items.into_iter().rev() {
+            let version = item.version.as_str();
+            let release = format.map_or(version, |it| it.release_of(version));
+            if kept.contains(release) {
+                continue;
+            }
             let to_keep = &mut to_keep[usize::from(item.is_tag())];
             if *to_keep > 0 {
-                *to_keep -= u32::from(item.state != VersionState::Yanked);
+                if item.state != VersionState::Yanked {
+                    *to_keep -= 1;
+                    kept.insert(release);
+                }
                 continue;
             }
             let content = outline.with_parts(&[item]);
@@ -155,7 +172,6 @@ impl Lifecycle {
         let outline = self.outline(package.id).await?;
         let aliases = self.aliases(package.id).await?;
         let format = self.server.format(&package.package_type);
-        let is_prerelease = |version: &str| format.is_some_and(|it| it.is_prerelease(version));
         let is_protected = |item: &Item| match (item.is_tag(), package.package_type == CONTAINER) {
             (true, _) => {
                 item.version == DEFAULT_TAG || package.immutable_tags.matches(&item.version)
@@ -166,7 +182,7 @@ impl Lifecycle {
                     || aliases.iter().any(|alias| alias.version == item.version)
             }
         };
-        let expired = plan.expired(&outline, is_prerelease).into_iter();
+        let expired = plan.expired(&outline, format).into_iter();
         let removals = expired
             .filter(|item| !is_protected(item))
             .map(|item| Removal {
@@ -176,6 +192,8 @@ impl Lifecycle {
                 size: item.size,
                 published_at: item.published(),
                 row: (item.id, item.changed),
+                has_kept_part: (outline.with_parts(&[item]).iter())
+                    .any(|part| plan.keep.matches(&part.version)),
             });
         Ok(removals.collect())
     }

@@ -93,6 +93,8 @@ async fn an_unsafe_or_malformed_rule_is_refused() {
         (json!({"older_than_days": -1}), "older_than_days"),
         (json!({"older_than_days": 1, "keep_lst": 5}), "keep_lst"),
         (json!({"keep_pattern": "^v.*$"}), "only wildcard"),
+        (json!({"keep_pattern": "v.+"}), "regular expression"),
+        (json!({"keep_pattern": "1.* v.*"}), "regular expression"),
         (json!({"keep_last": 1, "name": "a\u{0}"}), "invalid name"),
         (json!({"keep_last": 1, "type": "cobol"}), "no package type"),
         (
@@ -293,4 +295,40 @@ async fn only_administrators_of_the_owner_reach_its_rules() {
     assert_eq!(actions, ["package_rule.create", "package_rule.delete"]);
     let operations = platform_testkit::openapi::check(&site.forge).await;
     assert!(operations.contains(&"importPackages".to_owned()));
+}
+
+#[tokio::test]
+async fn the_platforms_of_a_gem_count_as_one_version() {
+    let site = Site::start().await;
+    site.publish(
+        "rubygems/native",
+        "1.0.0 1.0.0-java 2.0.0 2.0.0-java 2.0.0-arm64-darwin",
+    )
+    .await;
+    assert_eq!(
+        preview(&site, json!({"keep_last": 1})).await,
+        "1.0.0 1.0.0-java"
+    );
+}
+
+#[tokio::test]
+async fn a_kept_digest_outlives_its_tag() {
+    let site = Site::start().await;
+    let pinned = site.push_image("1", "pinned", None).await;
+    site.push_image("2", "new", None).await;
+    site.pass(DAY).await;
+    let digest = pinned["digest"].as_str().unwrap();
+    run(
+        &site,
+        &save(&site, json!({"keep_last": 1, "keep_pattern": digest})).await,
+    )
+    .await;
+    for (reference, status) in [("1", 404), (digest, 200)] {
+        assert_eq!(
+            site.get(&format!("/v2/alice/app/manifests/{reference}"))
+                .await
+                .status,
+            status
+        );
+    }
 }
