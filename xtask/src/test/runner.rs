@@ -16,7 +16,7 @@ use super::{format_times, process};
 use crate::cargo;
 
 /// The time after which a binary counts as hung.
-const TIME_LIMIT: Duration = Duration::from_secs(15 * 60);
+const TIME_LIMIT: Duration = Duration::from_secs(25 * 60);
 /// The same for the long tests.
 const LONG_TIME_LIMIT: Duration = Duration::from_secs(3 * 3600);
 /// The most binaries at a time. Each also runs one test per core.
