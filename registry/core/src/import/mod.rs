@@ -65,7 +65,7 @@ struct Row {
 }
 
 /// The rows that one attempt has read.
-struct Found<'a> {
+struct CurrentRows<'a> {
     old: Option<&'a Row>,
     /// The target or the parts.
     children: Vec<&'a Row>,
@@ -160,7 +160,7 @@ impl Registry {
             target,
             record,
             options,
-            &Found {
+            &CurrentRows {
                 old,
                 children,
                 files,

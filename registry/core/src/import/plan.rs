@@ -3,7 +3,7 @@
 use frontend_core::permission::Write;
 use platform_db::{Batch, Guard, SqlBuilder, Statement, ToValue, Value, sql};
 
-use super::{Found, ImportOptions, VersionRecord};
+use super::{CurrentRows, ImportOptions, VersionRecord};
 use crate::limits::INSERT_ROWS;
 use crate::release::{write_dependencies, write_details};
 use crate::version::with_ids;
@@ -15,7 +15,7 @@ impl Registry {
         target: &Authorized<Write>,
         record: &VersionRecord,
         options: ImportOptions,
-        found: &Found<'_>,
+        found: &CurrentRows<'_>,
     ) -> Result<Batch, RegistryError> {
         let (db, name) = (&self.db, target.key.name_key());
         let package = (target.package.as_ref()).map_or(PackageId(db.new_id()), |it| it.id);
@@ -81,7 +81,7 @@ impl Registry {
         &self,
         batch: &mut Batch,
         record: &VersionRecord,
-        found: &Found<'_>,
+        found: &CurrentRows<'_>,
         (package, id): (PackageId, VersionId),
     ) {
         let db = &self.db;
@@ -120,7 +120,7 @@ impl Registry {
 /// Returns the statements that insert or update the row of a version or tag.
 fn write_version(
     record: &VersionRecord,
-    found: &Found<'_>,
+    found: &CurrentRows<'_>,
     (package, id, pointee): (PackageId, VersionId, VersionId),
     creator: i64,
 ) -> Vec<Statement> {

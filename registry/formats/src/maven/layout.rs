@@ -45,7 +45,7 @@ impl Algorithm {
     }
 }
 
-/// What a path names, apart from a checksum extension.
+/// The target of a path, apart from a checksum extension.
 pub(super) enum Resource {
     /// A file of a version.
     File(FilePath),

@@ -98,7 +98,7 @@ pub(super) fn offered(package: &Package) -> Vec<&str> {
 }
 
 /// Renders `/versions`: a line for each local gem, and then the upstreams' lines in their order.
-/// What the largest upstream appends to its file is thus appended to this one.
+/// Lines that the largest upstream appends to its file are thus appended to this one.
 pub(super) fn versions(catalog: &Catalog) -> String {
     let (local, remote): (Vec<_>, Vec<_>) =
         catalog.packages.iter().partition(|it| it.head().is_some());

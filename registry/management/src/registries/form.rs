@@ -39,7 +39,7 @@ pub(super) struct RegistryForm {
     minimum_age_exempt: Option<String>,
 }
 
-/// What a form is about.
+/// The subject of a form.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
     pub(super) kind: Kind,
