@@ -207,14 +207,16 @@ async fn downloads_are_written_only_by_a_flush() {
         .await
         .unwrap();
     let download = h.registry.read(&h.alice, found.unwrap()).await.unwrap();
+    // The frontend flushes its own registry in the background, so count in one that is not mounted.
+    let counter = registry_core::Registry::new(&h.registry.state, registry_core::Config::default());
     for flushed in [0, 2] {
-        h.registry.count_download(&download);
-        h.registry.count_download(&download);
+        counter.count_download(&download);
+        counter.count_download(&download);
         assert_eq!(
             h.call("GET generic/lib/1", 200).await.json()["download_count"],
             flushed
         );
-        h.registry.flush_downloads().await;
+        counter.flush_downloads().await;
     }
     assert_eq!(
         h.call("GET generic/lib/-/settings", 200).await.json()["download_count"],
