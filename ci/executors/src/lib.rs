@@ -1,0 +1,145 @@
+//! The places in which a runner runs a job's processes: the host, a bubblewrap sandbox or containers.
+//!
+//! A job has one directory, which has the same path inside and outside its executor.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+/// The executor of a runner's label: `host`, `sandbox` or `docker://IMAGE`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// Processes of the runner's own user, without isolation.
+    Host,
+    /// Bubblewrap with the host's programs, read-only.
+    Sandbox,
+    /// A container of this image, unless the job names another.
+    Docker(String),
+}
+
+/// The operator's settings for all jobs. The default has no limits and no Docker engine.
+#[derive(Clone, Debug, Default)]
+pub struct Settings {
+    /// The address of the Docker API, such as `unix:///var/run/docker.sock`.
+    pub docker_host: Option<String>,
+    /// The CPUs of each container.
+    pub cpus: Option<f64>,
+    /// The memory of each container, in bytes.
+    pub memory: Option<u64>,
+    /// Directories that a sandbox must not see, such as the runner's and the server's data.
+    pub hidden: Vec<PathBuf>,
+    /// The variables of the runner's process that host and sandbox jobs inherit, such as `PATH`.
+    pub inherited_env: Vec<(String, String)>,
+}
+
+/// The evaluated `container` of a job, or one of its `services`.
+#[derive(Clone, Debug, Default)]
+pub struct Container {
+    /// `image`.
+    pub image: String,
+    /// The user name and password of `credentials`.
+    pub credentials: Option<(String, String)>,
+    /// `env`.
+    pub env: Vec<(String, String)>,
+    /// `ports`.
+    pub ports: Vec<String>,
+    /// `volumes`.
+    pub volumes: Vec<String>,
+    /// `options`, as for `docker create`. One that is not supported is an error.
+    pub options: String,
+    /// `entrypoint` of a service.
+    pub entrypoint: Option<String>,
+    /// `command` of a service.
+    pub command: Option<String>,
+}
+
+/// The needs of one job.
+#[derive(Clone, Debug, Default)]
+pub struct JobSpec {
+    /// A name that is unique among all runners of a machine, for containers and networks.
+    pub name: String,
+    /// The job's directory, which exists and holds its workspace, home, actions and temporary files.
+    pub directory: PathBuf,
+    /// `container`.
+    pub container: Option<Container>,
+    /// `services`, by name.
+    pub services: Vec<(String, Container)>,
+}
+
+/// A process to run.
+#[derive(Clone, Debug, Default)]
+pub struct Command {
+    /// The program, looked up in the `PATH` of `env`. In a container action it is the entry point,
+    /// and empty for the image's own.
+    pub program: String,
+    /// Its arguments.
+    pub args: Vec<String>,
+    /// Variables that are added to [`Executor::env`].
+    pub env: Vec<(String, String)>,
+    /// Its working directory.
+    pub directory: PathBuf,
+}
+
+/// The image of a container action.
+#[derive(Clone, Debug)]
+pub enum Image {
+    /// An image that is pulled unless it is present.
+    Named(String),
+    /// The path of a Dockerfile, whose directory is the build context.
+    Dockerfile(PathBuf),
+}
+
+/// The receiver of a process's output: lines without their endings, from both streams. A very long
+/// line arrives in parts.
+pub type Output = mpsc::Sender<String>;
+
+/// A failure to prepare a job or to start a process. The message is for the job's log.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Error(pub String);
+
+/// The environment of one running job.
+#[async_trait]
+pub trait Executor: std::fmt::Debug + Send + Sync {
+    /// Returns the variables that every process starts with, including `PATH`.
+    fn env(&self) -> Vec<(String, String)>;
+
+    /// Returns `container` and `services` of the `job` context, as a JSON object.
+    fn job_context(&self) -> serde_json::Value;
+
+    /// Runs a process to its end and returns its exit code. `stop` interrupts it, and kills it and its
+    /// children after a grace period. Processes that it leaves in the background live until
+    /// [`Self::stop`] and do not delay the return.
+    async fn run(
+        &self,
+        command: Command,
+        output: Output,
+        stop: CancellationToken,
+    ) -> Result<i32, Error>;
+
+    /// Like [`Self::run`], in a new container on the job's network with the job's directory.
+    async fn run_container(
+        &self,
+        image: Image,
+        command: Command,
+        output: Output,
+        stop: CancellationToken,
+    ) -> Result<i32, Error>;
+
+    /// Ends all processes, removes all containers, and makes the job's directory removable.
+    async fn stop(&self, output: Output);
+}
+
+/// Prepares the environment of a job, with its services healthy. A failure leaves nothing behind.
+pub async fn start(
+    _kind: &Kind,
+    _settings: &Settings,
+    _job: JobSpec,
+    _output: Output,
+    _stop: CancellationToken,
+) -> Result<Arc<dyn Executor>, Error> {
+    unimplemented!()
+}

@@ -1,0 +1,3 @@
+//! The runner: it fetches jobs from a server and runs their steps.
+
+pub mod job;

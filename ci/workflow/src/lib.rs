@@ -1,0 +1,37 @@
+//! The language of GitHub Actions: workflow and action files, expressions, matrices and filters.
+//!
+//! The crate does no I/O. [`Workflow::parse`] validates a file and keeps everything that may hold an
+//! expression as a [`Node`]. The engine evaluates the nodes of runs and jobs, and the runner those of
+//! steps, each with its own [`Contexts`].
+
+pub mod action;
+pub mod expression;
+pub mod filter;
+pub mod matrix;
+
+mod error;
+mod model;
+mod node;
+mod parse;
+mod permissions;
+mod value;
+
+pub use error::{Error, Errors, Position};
+pub use expression::{Contexts, Status};
+pub use model::{
+    Call, Condition, Cron, Input, InputType, Job, JobBody, Secrets, Step, StepBody, StepsJob,
+    Trigger, Uses, Workflow,
+};
+pub use node::{Node, NodeKind};
+pub use permissions::{PermissionLevel, Permissions};
+pub use value::{Object, Value};
+
+/// The directories that hold workflows.
+pub const DIRECTORIES: [&str; 3] = [
+    ".devflow/workflows",
+    ".gitea/workflows",
+    ".github/workflows",
+];
+
+/// The largest workflow or action file.
+pub const MAX_FILE_BYTES: usize = 500 << 10;
