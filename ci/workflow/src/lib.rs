@@ -9,6 +9,7 @@ pub mod expression;
 pub mod filter;
 pub mod matrix;
 
+mod condition;
 mod error;
 mod model;
 mod node;
@@ -16,11 +17,12 @@ mod parse;
 mod permissions;
 mod value;
 
+pub use condition::Condition;
 pub use error::{Error, Errors, Position};
 pub use expression::{Contexts, Status};
 pub use model::{
-    Call, Condition, Cron, Input, InputType, Job, JobBody, Secrets, Step, StepBody, StepsJob,
-    Trigger, Uses, Workflow,
+    Call, Cron, Input, InputType, Job, JobBody, Secrets, Step, StepBody, StepsJob, Trigger, Uses,
+    Workflow,
 };
 pub use node::{Node, NodeKind};
 pub use permissions::{PermissionLevel, Permissions};

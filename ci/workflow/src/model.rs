@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use crate::filter::Filter;
-use crate::{Contexts, Error, Node, Permissions, Position, Value};
+use crate::{Condition, Contexts, Node, Permissions, Position, Value};
 
 /// A workflow file.
 #[derive(Clone, Debug, Default)]
@@ -118,18 +118,6 @@ pub enum InputType {
     Choice,
     /// The name of an environment.
     Environment,
-}
-
-/// An `if`. The default is `success()`.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Condition(pub Node);
-
-impl Condition {
-    /// Evaluates it, with or without `${{ }}`. Unless it calls a status function, it also requires
-    /// `success()`.
-    pub fn evaluate(&self, _contexts: &Contexts) -> Result<bool, Error> {
-        unimplemented!()
-    }
 }
 
 /// A job of a workflow.
