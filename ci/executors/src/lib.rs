@@ -2,7 +2,15 @@
 //!
 //! A job has one directory, which has the same path inside and outside its executor.
 
+mod host;
+mod job;
+mod process;
+mod sandbox;
+mod toolchains;
+
+use std::fmt;
 use std::path::PathBuf;
+use std::str::FromStr;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -18,6 +26,45 @@ pub enum Kind {
     Sandbox,
     /// A container of this image, unless the job names another.
     Docker(String),
+}
+
+impl FromStr for Kind {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        match (text, text.strip_prefix("docker://")) {
+            ("host", _) => Ok(Self::Host),
+            ("sandbox", _) => Ok(Self::Sandbox),
+            (_, Some(image)) => check_image(image).map(|()| Self::Docker(image.to_owned())),
+            _ => Err(Error(format!(
+                "{text:?} is not an executor; use host, sandbox or docker://IMAGE"
+            ))),
+        }
+    }
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Host => f.write_str("host"),
+            Self::Sandbox => f.write_str("sandbox"),
+            Self::Docker(image) => write!(f, "docker://{image}"),
+        }
+    }
+}
+
+/// Refuses names that could change the path of a request to the Docker API.
+fn check_image(image: &str) -> Result<(), Error> {
+    let is_part = |part: &str| {
+        part.starts_with(|it: char| it.is_ascii_alphanumeric())
+            && (part.chars()).all(|it| it.is_ascii_alphanumeric() || "._-:@".contains(it))
+    };
+    if image.split('/').all(is_part) {
+        return Ok(());
+    }
+    Err(Error(format!(
+        "{image:?} is not the name of an image, such as node:24 or registry.example.com/team/app:1"
+    )))
 }
 
 /// The operator's settings for all jobs. The default has no limits and no Docker engine.
@@ -101,9 +148,14 @@ pub type Output = mpsc::Sender<String>;
 #[error("{0}")]
 pub struct Error(pub String);
 
+/// Returns a function that turns a cause into the error "cannot ACTION: CAUSE".
+fn cannot<E: fmt::Display>(action: impl fmt::Display) -> impl FnOnce(E) -> Error {
+    move |cause| Error(format!("cannot {action}: {cause}"))
+}
+
 /// The environment of one running job.
 #[async_trait]
-pub trait Executor: std::fmt::Debug + Send + Sync {
+pub trait Executor: fmt::Debug + Send + Sync {
     /// Returns the variables that every process starts with, including `PATH`.
     fn env(&self) -> Vec<(String, String)>;
 
@@ -112,7 +164,8 @@ pub trait Executor: std::fmt::Debug + Send + Sync {
 
     /// Runs a process to its end and returns its exit code. `stop` interrupts it, and kills it and its
     /// children after a grace period. Processes that it leaves in the background live until
-    /// [`Self::stop`] and do not delay the return.
+    /// [`Self::stop`] and do not delay the return. A missing program is an error on the host, and
+    /// may be exit code 126 or 127 elsewhere.
     async fn run(
         &self,
         command: Command,
@@ -135,11 +188,12 @@ pub trait Executor: std::fmt::Debug + Send + Sync {
 
 /// Prepares the environment of a job, with its services healthy. A failure leaves nothing behind.
 pub async fn start(
-    _kind: &Kind,
-    _settings: &Settings,
-    _job: JobSpec,
-    _output: Output,
-    _stop: CancellationToken,
+    kind: &Kind,
+    settings: &Settings,
+    job: JobSpec,
+    output: Output,
+    stop: CancellationToken,
 ) -> Result<Arc<dyn Executor>, Error> {
-    unimplemented!()
+    let job = Box::pin(job::Job::start(kind, settings, job, &output, &stop)).await?;
+    Ok(Arc::new(job))
 }

@@ -1,1 +1,4 @@
 //! Integration tests.
+
+mod local;
+mod support;
