@@ -246,7 +246,8 @@ impl<'a> Matrix<'a> {
             .map_or(0, |v| v.stride.saturating_mul(v.values.len()));
         if product > MAX_PRODUCT && !excludes.is_empty() {
             return Err(ExpressionError(format!(
-                "the matrix has more than {MAX_PRODUCT} combinations before `exclude`; at most {MAX_JOBS} jobs are allowed"
+                "the matrix has more than {MAX_PRODUCT} combinations before `exclude`; \
+                 at most {MAX_JOBS} jobs are allowed"
             )));
         }
         let mut remaining = Vec::new();

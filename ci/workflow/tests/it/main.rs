@@ -1,1 +1,9 @@
 //! Integration tests.
+
+#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+mod conformance;
+mod expression;
+mod filter;
+mod matrix;
+mod node;

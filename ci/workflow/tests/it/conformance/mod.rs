@@ -1,0 +1,3 @@
+//! Runs the test data of actions/languageservices.
+
+mod expressions;
