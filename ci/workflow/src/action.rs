@@ -1,6 +1,6 @@
 //! The `action.yml` of an action.
 
-use crate::{Condition, Errors, Node, Step};
+use crate::{Condition, Node, Step};
 
 /// The metadata of an action.
 #[derive(Clone, Debug)]
@@ -83,11 +83,4 @@ pub enum Runs {
         /// `post-entrypoint`.
         post: Option<Hook>,
     },
-}
-
-impl Action {
-    /// Parses a file, in the encodings that a workflow may have.
-    pub fn parse(_content: &[u8]) -> Result<Self, Errors> {
-        unimplemented!()
-    }
 }

@@ -9,14 +9,19 @@ pub mod expression;
 pub mod filter;
 pub mod matrix;
 
+mod calls;
 mod condition;
+mod cron;
 mod error;
+mod inputs;
 mod model;
 mod node;
 mod parse;
 mod permissions;
+mod uses;
 mod value;
 
+pub use calls::{Lookup, MAX_CALL_DEPTH, MAX_CALLED_WORKFLOWS, check_calls};
 pub use condition::Condition;
 pub use error::{Error, Errors, Position};
 pub use expression::{Contexts, Status};
@@ -34,6 +39,9 @@ pub const DIRECTORIES: [&str; 3] = [
     ".gitea/workflows",
     ".github/workflows",
 ];
+
+/// The most jobs of a workflow and those that it calls, before matrices are expanded.
+pub const MAX_JOBS: usize = 1000;
 
 /// The largest workflow or action file.
 pub const MAX_FILE_BYTES: usize = 500 << 10;

@@ -1,9 +1,7 @@
 //! A validated workflow. A field of type [`Node`] is null where the file lacks the key.
 
-use jiff::Timestamp;
-
 use crate::filter::Filter;
-use crate::{Condition, Contexts, Node, Permissions, Position, Value};
+use crate::{Condition, Node, Permissions, Position};
 
 /// A workflow file.
 #[derive(Clone, Debug, Default)]
@@ -63,14 +61,6 @@ pub struct Trigger {
     pub outputs: Vec<(String, Node)>,
 }
 
-impl Trigger {
-    /// Checks an object of given inputs against the declared ones, and returns the `inputs` context
-    /// with defaults and the declared types. Strings are converted, as forms send them.
-    pub fn resolve_inputs(&self, _given: &Value, _contexts: &Contexts) -> Result<Value, String> {
-        unimplemented!()
-    }
-}
-
 /// A valid entry of `schedule`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cron {
@@ -78,13 +68,6 @@ pub struct Cron {
     pub expression: String,
     /// The name of a time zone; UTC if absent.
     pub timezone: Option<String>,
-}
-
-impl Cron {
-    /// Returns the first time after `time` that matches, if there is one.
-    pub fn next_after(&self, _time: Timestamp) -> Option<Timestamp> {
-        unimplemented!()
-    }
 }
 
 /// An input of a workflow.
@@ -141,7 +124,7 @@ pub struct Job {
     pub concurrency: Node,
     /// What it does.
     pub body: JobBody,
-    /// The whole mapping, as a runner receives it.
+    /// The mapping as a runner receives it: without `needs`, so that it is valid on its own.
     pub source: Node,
 }
 
@@ -223,12 +206,6 @@ pub enum Uses {
     Docker(String),
 }
 
-impl std::fmt::Display for Uses {
-    fn fmt(&self, _f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        unimplemented!()
-    }
-}
-
 /// A step of a job or of a composite action.
 #[derive(Clone, Debug)]
 pub struct Step {
@@ -255,7 +232,17 @@ pub struct Step {
 impl Step {
     /// Returns the name of a step without `name`, such as `Run make test`.
     pub fn default_name(&self) -> String {
-        unimplemented!()
+        match &self.body {
+            StepBody::Run { script, .. } => {
+                let line = script.as_str().trim().lines().next();
+                format!("Run {}", line.unwrap_or("script").trim_end())
+            }
+            StepBody::Action { uses, .. } => format!("Run {uses}"),
+            StepBody::Wait(ids) if ids.is_empty() => "Wait for all background steps".to_owned(),
+            StepBody::Wait(ids) => format!("Wait for {}", ids.join(", ")),
+            StepBody::Cancel(id) => format!("Cancel {id}"),
+            StepBody::Parallel(_) => "Run steps in parallel".to_owned(),
+        }
     }
 }
 
