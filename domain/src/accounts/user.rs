@@ -3,6 +3,7 @@ use storage_node_api::Timestamp;
 
 use crate::AccountId;
 use crate::social::SocialCounts;
+use crate::tokens::JobGrant;
 
 text_enum! {
     /// The audience of an account. Its repositories and packages have no wider one.
@@ -72,6 +73,8 @@ pub struct User {
     pub max_repositories: i64,
     /// Whether it may create organisations.
     pub may_create_organizations: bool,
+    /// The rights of a CI job, if the account stands for one.
+    pub job: Option<JobGrant>,
 }
 
 impl User {
@@ -99,6 +102,7 @@ impl User {
             shows_email: false,
             max_repositories: -1,
             may_create_organizations: true,
+            job: None,
         }
     }
 
@@ -223,5 +227,6 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         shows_email: row.boolean()?,
         max_repositories: row.integer()?,
         may_create_organizations: row.boolean()?,
+        job: None,
     })
 }

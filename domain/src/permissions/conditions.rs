@@ -78,6 +78,12 @@ fn repositories_with(viewer: &Viewer, rights: Rights) -> Statement {
         Viewer::SignedIn(someone) => someone,
     };
     let user = &someone.user;
+    if let Some(job) = &user.job {
+        return match job.rights.0 & rights.0 {
+            0 => sql!(IS_PUBLIC),
+            _ => sql!(format!("(({IS_PUBLIC}) OR r.id = $1)"), job.repository),
+        };
+    }
     let granted = on_repository(rights);
     match (someone.scopes.public_only(), user.is_restricted) {
         (false, _) if user.is_admin => sql!("1 = 1"),

@@ -47,6 +47,7 @@ impl Namespace {
     /// Returns a user's rights throughout the namespace, whatever the scopes of the credentials.
     pub fn rights_of(&self, user: &User) -> Rights {
         match user.is_admin || user.id == self.owner.id {
+            _ if user.job.is_some() => Rights::NONE,
             true => Rights::ALL,
             false => self.grant.rights_of(user.id),
         }

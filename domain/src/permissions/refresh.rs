@@ -127,14 +127,16 @@ impl Forge {
         let db = &self.accounts.db;
         let sql = format!(
             "SELECT {USER_COLUMNS}, t.scopes FROM tokens t JOIN users u ON u.id = t.user_id \
-             WHERE t.id = $1 AND (t.expires IS NULL OR t.expires > $2) AND u.is_active = 1"
+             WHERE t.id = $1 AND (t.expires IS NULL OR t.expires > $2) \
+             AND (u.is_active = 1 OR t.kind = 'job')"
         );
         let params = [id.into(), time(db.now())];
         let rows = db.query_at(point, &sql, params).await?;
         let Some(mut row) = rows.into_iter().next() else {
             return Ok(None);
         };
-        Ok(Some((read_user(&mut row)?, row.parsed(Scopes::from_text)?)))
+        let (user, scopes) = (read_user(&mut row)?, row.parsed(Scopes::from_text)?);
+        Ok(Some((scopes.holder(user), scopes)))
     }
 }
 

@@ -3,6 +3,7 @@ use storage_node_api::Timestamp;
 
 use crate::Failure;
 use crate::accounts::{USER_COLUMNS, User, read_user};
+use crate::tokens::job::JOB;
 use crate::tokens::token::{ACCESS, SESSION, TOKEN_COLUMNS, read_token};
 use crate::tokens::{Token, TokenSecret, Tokens};
 
@@ -69,17 +70,17 @@ impl Tokens {
         let sql = format!(
             "SELECT {USER_COLUMNS}, {TOKEN_COLUMNS} \
              FROM tokens t JOIN users u ON u.id = t.user_id \
-             WHERE t.hash = $1 AND t.kind = $2 AND u.is_active = 1"
+             WHERE t.hash = $1 AND ((t.kind = $2 AND u.is_active = 1) OR t.kind = $3)"
         );
+        let for_jobs = if kind == ACCESS { JOB } else { "" };
         let rows = self
             .db
-            .query(&sql, [secret.hash().into(), kind.into()])
+            .query(&sql, [secret.hash().into(), kind.into(), for_jobs.into()])
             .await?;
         let mut row = rows.into_iter().next().ok_or(AuthenticateError::Unknown)?;
-        let found = Authenticated {
-            user: read_user(&mut row)?,
-            token: read_token(&mut row)?,
-        };
+        let (user, token) = (read_user(&mut row)?, read_token(&mut row)?);
+        let user = token.scopes.holder(user);
+        let found = Authenticated { user, token };
         match found.token.expires {
             Some(at) if at <= self.db.now() => Err(AuthenticateError::Expired {
                 name: found.token.name,

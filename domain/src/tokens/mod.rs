@@ -8,6 +8,7 @@
 
 mod authenticate;
 mod create;
+mod job;
 mod list;
 mod package_scope;
 mod revoke;
@@ -19,6 +20,7 @@ mod token;
 
 pub use authenticate::{AuthenticateError, Authenticated};
 pub use create::{CreateTokenError, NewToken};
+pub use job::{ACTIONS_ACCOUNT, ACTIONS_NAME, JobGrant};
 pub use package_scope::PackageScope;
 pub use revoke::RevokeTokenError;
 pub use scope::{Category, Level, ScopeError, Scopes};

@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use super::PackageScope;
+use super::{JobGrant, PackageScope};
 
 /// The most `package-only:` scopes of one token.
 const MAX_PACKAGE_SCOPES: usize = 32;
@@ -44,6 +44,7 @@ pub struct Scopes {
     levels: BTreeMap<Category, Level>,
     public_only: bool,
     packages: BTreeSet<PackageScope>,
+    pub(super) job: Option<JobGrant>,
 }
 
 /// A text that names no scope.
@@ -119,6 +120,18 @@ impl Scopes {
             levels: levels.collect(),
             public_only: false,
             packages: BTreeSet::new(),
+            job: None,
+        }
+    }
+
+    /// Returns the scopes of a job's token. They are wide, because its grant limits it.
+    pub(super) fn of_job(grant: JobGrant) -> Self {
+        let written = [Category::Repository, Category::Issue, Category::Package];
+        let levels = written.map(|category| (category, Level::Write));
+        Self {
+            levels: levels.into_iter().chain([(Category::Misc, Level::Read)]).collect(),
+            job: Some(grant),
+            ..Self::all()
         }
     }
 
@@ -128,6 +141,7 @@ impl Scopes {
             levels: BTreeMap::new(),
             public_only: false,
             packages: BTreeSet::new(),
+            job: None,
         };
         for name in names {
             scopes.add(name)?;
@@ -208,11 +222,12 @@ impl Scopes {
 
     /// As they are stored.
     pub(crate) fn to_text(&self) -> String {
-        self.names().join(",")
+        self.job.map_or_else(|| self.names().join(","), JobGrant::to_text)
     }
 
     pub(crate) fn from_text(text: &str) -> Option<Self> {
-        Self::parse(text.split(',')).ok()
+        let job = JobGrant::from_text(text).map(Self::of_job);
+        job.or_else(|| Self::parse(text.split(',')).ok())
     }
 }
 

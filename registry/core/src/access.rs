@@ -203,6 +203,7 @@ impl Registry {
         let mut protection =
             Protection::unlinked(namespace.owner.id, Visibility::Private, namespace.grant);
         protection.is_in_scope = is_in_scope(viewer, &key);
+        protection.is_new = package.is_none();
         if let Some(package) = &package {
             protection.visibility = package.visibility;
             protection.repository = package.granting_repository;

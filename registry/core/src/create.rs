@@ -8,7 +8,8 @@ use crate::limits::ONE_PUSH_MILLIS;
 use crate::{Authorized, PackageId, Registry, VisibilitySetting};
 
 impl Registry {
-    /// Creates the package, or checks that it is unchanged since it was opened.
+    /// Creates the package, or checks that it is unchanged since it was opened. A package that a CI job
+    /// creates is linked to the job's repository.
     pub(crate) fn write_package(
         &self,
         target: &Authorized<Write>,
@@ -17,6 +18,7 @@ impl Registry {
         visibility: Option<VisibilitySetting>,
     ) -> Statement {
         let (key, now) = (&target.key, self.db.now());
+        let job = target.viewer.user().and_then(|user| user.job);
         let statement = match &target.package {
             Some(package) => sql!(
                 "UPDATE registry_packages SET updated = $1 \
@@ -27,9 +29,10 @@ impl Registry {
             ),
             None => sql!(
                 "INSERT INTO registry_packages \
-                 (id, owner_id, type, name, name_key, created, updated, similar_key, visibility) \
+                 (id, owner_id, type, name, name_key, created, updated, similar_key, visibility, \
+                 repository_id, auto_link) \
                  VALUES ($1, $2, $3, $4, $5, $6, $6, $7, coalesce($8, \
-                 (SELECT default_visibility FROM registry_owners WHERE owner_id = $2), 'inherit'))",
+                 (SELECT default_visibility FROM registry_owners WHERE owner_id = $2), 'inherit'), $9, $10)",
                 id,
                 target.owner.id.0,
                 key.package_type,
@@ -38,6 +41,8 @@ impl Registry {
                 now,
                 similar_key,
                 visibility,
+                job.map(|job| job.repository),
+                job.is_none(),
             ),
         };
         statement.guarded(Guard::Rows(1))

@@ -135,8 +135,10 @@ impl Registry {
     }
 
     /// Writes the counted downloads to the database. Counts that were certainly not written are
-    /// kept for the next flush.
+    /// kept for the next flush. It first waits for a flush in progress, so that all earlier counts are
+    /// written when it returns.
     pub async fn flush_downloads(&self) {
+        let _flushing = self.flushing.lock().await;
         let counts: Vec<_> = std::mem::take(&mut *self.downloads.lock())
             .into_iter()
             .collect();

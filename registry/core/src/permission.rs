@@ -23,6 +23,8 @@ pub(crate) struct Protection {
     pub(crate) grant: Grant,
     /// False if the viewer's token is only for other packages.
     pub(crate) is_in_scope: bool,
+    /// Whether no package has the name yet.
+    pub(crate) is_new: bool,
 }
 
 impl Protection {
@@ -34,11 +36,18 @@ impl Protection {
             repository: None,
             grant,
             is_in_scope: true,
+            is_new: false,
         }
     }
 
     /// Returns the level that a user was granted, without regard to the visibility.
     pub(crate) fn level_of(&self, user: &User) -> AccessLevel {
+        // A CI job reaches the packages of its repository, and may add to them.
+        if let Some(job) = &user.job {
+            let repository = self.repository.or(self.is_new.then_some(job.repository));
+            let repository = repository.filter(|_| self.owner == job.owner);
+            return repository.map_or(AccessLevel::None, |it| job.level_on(it, Unit::Packages));
+        }
         let rights = self.grant.rights_of(user.id);
         let is_linked = self.repository.is_some();
         let on_repository = |unit, level| is_linked && rights.level_on(unit) >= level;
@@ -138,6 +147,10 @@ fn visible_to_account(viewer: &Viewer) -> Statement {
     };
     if user.is_admin {
         return sql!("1 = 1");
+    }
+    if let Some(job) = user.job.filter(|job| job.rights.level_on(Unit::Packages) >= AccessLevel::Read) {
+        let condition = format!("({VISIBILITY} = 'public' OR {GRANTING_REPOSITORY} = $1)");
+        return sql!(condition, job.repository);
     }
     let is_open = if user.is_restricted {
         "= 'public'"

@@ -20,6 +20,7 @@ pub struct Registry {
     pub db: Db,
     pub(crate) blobs: Blobs,
     pub(crate) downloads: PendingDownloads,
+    pub(crate) flushing: tokio::sync::Mutex<()>,
 }
 
 impl Registry {
@@ -32,6 +33,7 @@ impl Registry {
             db: state.forge.db.clone(),
             blobs: state.forge.blobs.clone(),
             downloads: PendingDownloads::default(),
+            flushing: tokio::sync::Mutex::default(),
         })
     }
 

@@ -1,7 +1,7 @@
 //! Permissions on issues and pull requests.
 
 use domain::accounts::{USER_IS_LISTED, Visibility};
-use domain::permissions::{Reason, Rights, authorize_unit, readable_repositories};
+use domain::permissions::{AccessLevel, Reason, Rights, authorize_unit, readable_repositories};
 use domain::repositories::RepositoryVisibility;
 use domain::tokens::{Category, Level};
 use domain::{Access, AccountId, Action, DbError, Repository, Unit, Viewer};
@@ -99,7 +99,12 @@ pub(crate) fn authorize_account(
         return Err(TrackerError::Forbidden(Reason::Scope { level, category }));
     }
     is_readable?;
-    Ok(viewer.user().ok_or(TrackerError::SignIn)?.id)
+    let user = viewer.user().ok_or(TrackerError::SignIn)?;
+    // People take part wherever they can read, but a job only where it may write.
+    match user.job {
+        Some(job) if job.level_on(repository.key, kind.unit()) < AccessLevel::Write => Err(NOT_PERMITTED),
+        _ => Ok(user.id),
+    }
 }
 
 /// Returns whether the viewer may know the teams of the repository's owner.

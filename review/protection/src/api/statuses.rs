@@ -1,6 +1,7 @@
 //! Routes for commit statuses.
 
 use std::collections::{BTreeSet, HashMap};
+use std::marker::PhantomData;
 use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, Path};
@@ -110,11 +111,13 @@ pub(super) struct HistoryQuery {
 }
 
 /// The commit that a path names, in a repository on whose code the viewer has the permission `P`.
+/// A CI job with `statuses: write` only needs to read the code.
 pub(super) struct Target<P> {
     state: Arc<AppState>,
-    repo: Repo<P>,
+    repo: Repository,
     commit: ObjectId,
     base: BaseUrl,
+    permission: PhantomData<P>,
 }
 
 impl<P: Permission> FromRequestParts<Arc<AppState>> for Target<P> {
@@ -124,7 +127,16 @@ impl<P: Permission> FromRequestParts<Arc<AppState>> for Target<P> {
         parts: &mut Parts,
         state: &Arc<AppState>,
     ) -> Result<Self, ApiError> {
-        let repo = Repo::<P>::from_request_parts(parts, state).await?;
+        let job = parts.extensions.get::<Viewer>().and_then(|viewer| viewer.user()?.job);
+        let readable = match job.filter(|job| job.may_set_statuses) {
+            Some(job) => Some(Repo::<Read>::from_request_parts(parts, state).await?)
+                .filter(|repo| repo.key == job.repository && repo.archived.is_none()),
+            None => None,
+        };
+        let repo = match readable {
+            Some(repo) => repo.into_inner(),
+            None => Repo::<P>::from_request_parts(parts, state).await?.into_inner(),
+        };
         let path = Path::<(String, String, String)>::from_request_parts(parts, state).await;
         let Path((_, _, revision)) = path.map_err(|_| ApiError::not_found())?;
         let view = View::open(&state.git, &repo).await?;
@@ -133,6 +145,7 @@ impl<P: Permission> FromRequestParts<Arc<AppState>> for Target<P> {
             commit: resolve_commit(&view, &revision).await?,
             base: BaseUrl::from_parts(parts),
             repo,
+            permission: PhantomData,
         })
     }
 }
