@@ -24,6 +24,7 @@ pub use event::Event;
 pub use feed_events::{RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};
 pub use job::{Job, JobError, JobId, Progress};
 pub use registry::Registry;
+pub use relay::RelayHint;
 pub use schedule::{Schedule, ScheduleError};
 pub use schema::SCHEMA;
 pub use status::{CronStatus, Queue, QueueDepth};

@@ -38,6 +38,12 @@ pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often the relay reads the bounds of the push feed.
 pub const RELAY_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The time between polls of the push feed after a [`RelayHint`](crate::RelayHint).
+pub const HINTED_INTERVAL: Duration = Duration::from_millis(15);
+
+/// The number of those polls.
+pub const HINTED_POLLS: u32 = 30;
+
 /// How long other relays stand by after one has written.
 pub const RELAY_LEASE: Duration = Duration::from_secs(10);
 

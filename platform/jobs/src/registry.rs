@@ -9,7 +9,7 @@ use runtime::BoxFuture;
 use serde::de::DeserializeOwned;
 
 use crate::limits::{DEFAULT_MAX_ATTEMPTS, DEFAULT_TIMEOUT};
-use crate::{Event, Job, JobError, Progress, Schedule, TOPIC};
+use crate::{Event, Job, JobError, Progress, RelayHint, Schedule, TOPIC};
 
 /// The deduplication key of a cron job's row.
 const CRON_KEY: &str = "@cron";
@@ -38,12 +38,18 @@ pub(crate) struct CronJob {
 #[derive(Default)]
 pub struct Registry {
     pub(crate) handlers: BTreeMap<String, Handler>,
+    relay_hint: RelayHint,
 }
 
 impl Registry {
     /// Creates an empty registry.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// Returns the handle that hurries the relay of the worker that runs this registry.
+    pub fn relay_hint(&self) -> RelayHint {
+        self.relay_hint.clone()
     }
 
     /// Registers the handler of jobs of type `J`.

@@ -6,7 +6,7 @@
 //! saves duplicate work; it is renewed by those batches, so an idle relay writes nothing.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::{StreamExt, stream};
 use platform_db::{Batch, CommitError, Commits, Db, DbError, Guard, ReadPoint, SqlBuilder, sql};
@@ -14,11 +14,12 @@ use storage_node_api::Slot;
 use storage_node_api::backup::{FeedBounds, SlotSpan};
 use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::order::{Answer, Command, Query, ReadError};
+use tokio::sync::Notify;
 
 use crate::event::deliveries;
 use crate::feed_events::{FEED_EVENTS, convert};
 use crate::limits::{
-    ERROR_PAUSE, MAX_PAYLOAD_BYTES, RELAY_INTERVAL, RELAY_LEASE, RELAY_PAGE, TRUNCATE_INTERVAL,
+    ERROR_PAUSE, HINTED_INTERVAL, HINTED_POLLS, MAX_PAYLOAD_BYTES, RELAY_INTERVAL, RELAY_LEASE, RELAY_PAGE, TRUNCATE_INTERVAL,
 };
 use crate::metrics::Metrics;
 use crate::{TOPIC, error_chain};
@@ -41,8 +42,20 @@ enum FeedError {
     UnexpectedResponse,
 }
 
+/// A handle by which a module announces a push whose event is urgent.
+#[derive(Clone, Debug, Default)]
+pub struct RelayHint(Arc<Notify>);
+
+impl RelayHint {
+    /// Makes this process poll the feed often for a short time, even if another one holds the lease.
+    pub fn expect_push(&self) {
+        self.0.notify_one();
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Relay {
+    hint: RelayHint,
     db: Db,
     holder: i64,
     metrics: Metrics,
@@ -68,8 +81,9 @@ impl Step {
 }
 
 impl Relay {
-    pub(crate) fn new(db: Db, metrics: Metrics) -> Self {
+    pub(crate) fn new(db: Db, metrics: Metrics, hint: RelayHint) -> Self {
         Self {
+            hint,
             holder: db.new_id(),
             db,
             metrics,
@@ -80,10 +94,19 @@ impl Relay {
     pub(crate) async fn run(&self) {
         let clock = &self.db.runtime().clock;
         let relay = async {
+            let mut hinted_polls = 0;
             loop {
-                match self.pass().await {
+                match self.pass(hinted_polls > 0).await {
                     Ok(true) => {}
-                    Ok(false) => clock.sleep(RELAY_INTERVAL).await,
+                    Ok(false) if hinted_polls > 0 => {
+                        hinted_polls -= 1;
+                        clock.sleep(HINTED_INTERVAL).await;
+                    }
+                    Ok(false) => tokio::select! {
+                        biased;
+                        () = self.hint.0.notified() => hinted_polls = HINTED_POLLS,
+                        () = clock.sleep(RELAY_INTERVAL) => {}
+                    },
                     Err(error) => {
                         tracing::warn!(%error, "push feed relay failed, retrying");
                         clock.sleep(ERROR_PAUSE).await;
@@ -103,14 +126,14 @@ impl Relay {
     }
 
     /// Relays one batch. Returns whether a backlog remains that can be relayed at once.
-    pub(crate) async fn pass(&self) -> Result<bool, DbError> {
+    pub(crate) async fn pass(&self, ignores_lease: bool) -> Result<bool, DbError> {
         let mut feeds = self.feeds().await.concat();
         let behind = |cursors: &Cursors, feed: &FeedBounds| feed.last > cursor(cursors, feed);
         {
             let cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
             feeds.retain(|feed| behind(&cached, feed));
         }
-        if feeds.is_empty() || self.is_leased_elsewhere().await? {
+        if feeds.is_empty() || (!ignores_lease && self.is_leased_elsewhere().await?) {
             return Ok(false);
         }
         let cursors = self.load_cursors().await?;

@@ -76,7 +76,7 @@ impl Worker {
     pub fn new(db: Db, registry: Registry, config: Config) -> Self {
         let metrics = Metrics::new();
         Self {
-            relay: Relay::new(db.clone(), metrics.clone()),
+            relay: Relay::new(db.clone(), metrics.clone(), registry.relay_hint()),
             db,
             registry,
             concurrency: config.concurrency.max(1),
@@ -124,7 +124,7 @@ impl Worker {
         let never = CancellationToken::new();
         let mut attempts = 0;
         loop {
-            while self.relay.pass().await? {}
+            while self.relay.pass(false).await? {}
             let next = self.candidates(1).await?.pop();
             let Some(job) = next.filter(|job| job.run_at <= self.db.now()) else {
                 self.metrics.refresh_depth(&self.db).await?;
