@@ -2,11 +2,14 @@
 
 use std::sync::Arc;
 
-use axum::middleware::{from_fn, from_fn_with_state};
+use axum::extract::{Request, State};
+use axum::response::Response;
+use tower::ServiceExt;
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::{Extension, Router};
 use frontend_core::permission::redirect_former_name;
 use frontend_core::setup::RepositorySetups;
-use frontend_core::{AppState, Module};
+use frontend_core::{AppState, Module, Overlay};
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::schema::{Migrator, require_tables};
@@ -51,6 +54,11 @@ pub(crate) fn build(
     let (api, description) = api.split_for_parts();
     let description = openapi::describe(description);
     let pages = pages.layer(Extension(description.clone()));
+    let overlays = modules.iter().filter_map(|module| module.overlay());
+    let overlays = overlays.map(|overlay| {
+        let routes = overlay.routes().with_state(Arc::clone(state));
+        (overlay, routes)
+    });
     frontend_ui::with_middleware(pages, state, navigation.collect(), assets.collect())
         .merge(protocols)
         .nest(
@@ -60,5 +68,20 @@ pub(crate) fn build(
         .merge(openapi::routes(description))
         .merge(health::routes(metrics))
         .layer(from_fn(frontend_code::go_import))
+        .layer(from_fn_with_state(overlays.collect(), serve_overlays))
         .with_state(Arc::clone(state))
+}
+
+/// Each overlay with its routes.
+type Overlays = Arc<[(Arc<dyn Overlay>, Router)]>;
+
+async fn serve_overlays(State(overlays): State<Overlays>, request: Request, next: Next) -> Response {
+    let uri = request.uri().clone();
+    for (overlay, routes) in overlays.iter() {
+        if overlay.claims(uri.path()).await {
+            let Ok(response) = routes.clone().oneshot(request).await;
+            return response;
+        }
+    }
+    next.run(request).await
 }

@@ -25,6 +25,6 @@ pub mod time;
 
 pub use commit_writer::Committer;
 pub use endpoints::Endpoints;
-pub use module::{Asset, Module};
+pub use module::{Asset, Module, Overlay};
 pub use navigation::{NavigationArea, NavigationContext, NavigationEntry};
 pub use state::{AppState, StaleReads};

@@ -43,6 +43,11 @@ pub trait Module: Debug + Send + Sync {
         Router::new()
     }
 
+    /// Returns protocol routes whose paths may also be those of a repository.
+    fn overlay(&self) -> Option<Arc<dyn Overlay>> {
+        None
+    }
+
     /// Returns checks that every push and every server-side commit must pass.
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
         Vec::new()
@@ -83,6 +88,16 @@ pub trait Module: Debug + Send + Sync {
     /// Writes values gathered in memory, such as download counts. Every frontend calls it at
     /// start, once a minute and at shutdown.
     async fn flush(&self) {}
+}
+
+/// Routes that take precedence over all others, but only for the paths that they claim.
+#[async_trait]
+pub trait Overlay: Send + Sync {
+    /// Returns the routes. No middleware is added.
+    fn routes(&self) -> Router<Arc<AppState>>;
+
+    /// Returns whether the routes serve a path. It is called for every request.
+    async fn claims(&self, path: &str) -> bool;
 }
 
 /// A file that a module adds to every page.

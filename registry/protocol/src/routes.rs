@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex, OnceLock};
 
+use async_trait::async_trait;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{from_fn, from_fn_with_state, map_request};
@@ -9,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use domain::Viewer;
 use domain::audit::Actor;
-use frontend_core::AppState;
+use frontend_core::{AppState, Overlay};
 use frontend_core::admission::Cost;
 use frontend_core::auth::{authenticate, authenticate_token};
 use frontend_core::error::set_retry_after;
@@ -29,16 +30,34 @@ use crate::{Context, Error, Format, PackageServer, Result, Site, encode_segment}
 /// The longest reason phrase.
 const MAX_REASON_CHARS: usize = 300;
 
+/// Returns the routes of owners' packages and of named registries.
 pub(crate) fn routes(server: &Arc<PackageServer>) -> Router<Arc<AppState>> {
-    let mut roots = vec![
-        "/api/packages/{owner}/{type}".to_owned(),
-        "/api/registries/{owner}/{name}".to_owned(),
-    ];
-    // `registry` is also a valid account name, so only the types' own paths are taken.
-    for format in server.formats {
-        let names = format.aliases().iter().copied().chain([format.name()]);
-        roots.extend(names.map(|name| format!("/registry/{name}")));
+    let roots = ["/api/packages/{owner}/{type}", "/api/registries/{owner}/{name}"];
+    routes_below(server, &roots)
+}
+
+/// The default registries at `/registry/{type}`. `registry` is also a valid account name, so a
+/// repository at such a path keeps it until an administrator sets a default registry for the type.
+pub(crate) struct DefaultRegistries(pub(crate) Arc<PackageServer>);
+
+#[async_trait]
+impl Overlay for DefaultRegistries {
+    fn routes(&self) -> Router<Arc<AppState>> {
+        routes_below(&self.0, &["/registry/{type}"])
     }
+
+    async fn claims(&self, path: &str) -> bool {
+        let name = path.strip_prefix("/registry/").and_then(|rest| rest.split('/').next());
+        let Some((name, format)) = name.and_then(|name| Some((name, self.0.format(name)?))) else {
+            return false;
+        };
+        let repositories = &self.0.registry.state.stale_forge.repositories;
+        let is_taken = matches!(repositories.find("registry", name).await, Ok(Some(_)));
+        !is_taken || matches!(self.0.upstreams.find_default(format.name()).await, Ok(Some(_)))
+    }
+}
+
+fn routes_below(server: &Arc<PackageServer>, roots: &[&str]) -> Router<Arc<AppState>> {
     let paths = roots
         .iter()
         .flat_map(|root| ["", "/", "/{*path}"].map(|rest| format!("{root}{rest}")));

@@ -173,6 +173,10 @@ impl Module for ProtocolModule {
         crate::routes::routes(&self.0)
     }
 
+    fn overlay(&self) -> Option<Arc<dyn frontend_core::Overlay>> {
+        Some(Arc::new(crate::routes::DefaultRegistries(Arc::clone(&self.0))))
+    }
+
     fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {
         self.0.metrics.register(registry);
     }

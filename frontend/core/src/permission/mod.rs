@@ -71,6 +71,8 @@ markers! {
     Code = Some(Unit::Code);
     /// The releases.
     Releases = Some(Unit::Releases);
+    /// Workflows and their runs.
+    Actions = Some(Unit::Actions);
     /// The wiki.
     Wiki = Some(Unit::Wiki);
 }

@@ -95,13 +95,14 @@ pub(crate) async fn a_virtual_registry_never_merges_a_local_name_with_an_upstrea
 
     let default = format!("/registry/{}", F::TYPE);
     expect(404, h.get(&F::index(&default, WORD)).await);
-    let named = h
-        .server
-        .upstreams
-        .find("alice", "all")
-        .await
-        .unwrap()
-        .unwrap();
+    // A repository at that address keeps it until the type has a default.
+    let owner = h.forge.user("registry").await;
+    let new = domain::repositories::NewRepository::named(F::TYPE);
+    h.forge.forge.repositories.create((&owner).into(), new).await.unwrap();
+    expect(200, h.get(&default).await);
+    expect(200, h.get(&format!("{default}/info/refs?service=git-upload-pack")).await);
+    let named = h.server.upstreams.find("alice", "all").await;
+    let named = named.unwrap().unwrap();
     h.server.upstreams.set_default(&named, true).await.unwrap();
     assert_eq!(offered::<F>(&h, &default, WORD).await, ["1.0.0"]);
     assert_eq!(offered::<F>(&h, &default, "foreign").await, ["1.0.0"]);
