@@ -1,1 +1,60 @@
-//! Stub.
+//! Runs of workflows: their tables, the scheduling of their jobs, and the tasks that runners get.
+//!
+//! [`Engine::start_run`] stores a run. Every later change, such as a runner's result or a cancellation,
+//! enqueues a background job that advances the run: it reads the run's rows, computes their next
+//! states, and commits them guarded by the rows' versions. That job also sets its own next time, so no
+//! state waits on a process that may die.
+//!
+//! Methods check no permissions unless they take a viewer.
+
+/// Converts fields to the parameters of a statement.
+macro_rules! values {
+    ($($value:expr),* $(,)?) => { vec![$(platform_db::ToValue::to_value(&$value)),*] };
+}
+
+pub mod limits;
+
+mod advance;
+mod assign;
+mod cleanup;
+mod concurrency;
+mod config;
+mod contexts;
+mod control;
+mod definition;
+mod environments;
+mod error;
+mod job;
+mod json;
+mod module;
+mod policy;
+mod progress;
+mod query;
+mod rerun;
+mod run;
+mod runtime_token;
+mod schema;
+mod start;
+mod statuses;
+mod task;
+mod variables;
+
+pub use assign::Assignee;
+pub use config::Config;
+pub use definition::{UpstreamFiles, read_file};
+pub use environments::{Environment, EnvironmentId, EnvironmentRules};
+pub use error::{Error, Result};
+pub use job::{Job, JobId, Review, Step};
+pub use json::Json;
+pub use module::Engine;
+pub use policy::{ForkApproval, Policy};
+pub use progress::Progress;
+pub use query::{select_jobs, select_runs, select_workflows};
+pub use rerun::Rerun;
+pub use run::{Conclusion, Run, RunChanged, RunDeleted, RunId, Status, WorkflowId, WorkflowRow};
+pub use runtime_token::RunningJob;
+pub use start::NewRun;
+pub use variables::{SECRET_KIND, Scope, VariableKind};
+
+/// The topic that is notified when a job is queued, or a running one must stop.
+pub const QUEUE_TOPIC: &str = "ci.queue";

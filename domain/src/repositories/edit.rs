@@ -310,7 +310,7 @@ impl Repositories {
 }
 
 /// Returns whether text is empty or safe to link to.
-pub(crate) fn is_website(text: &str) -> bool {
+pub fn is_website(text: &str) -> bool {
     let is_address = text.split_once("://").is_some_and(|(scheme, rest)| {
         matches!(scheme.to_ascii_lowercase().as_str(), "http" | "https") && !rest.is_empty()
     });

@@ -55,7 +55,7 @@ pub use collaborators::Collaborator;
 pub use content::ContentError;
 pub use create::{CreateRepositoryError, NewRepository};
 pub use delete::DeleteRepositoryError;
-pub(crate) use edit::is_website;
+pub use edit::is_website;
 pub use edit::{Edit, EditRepositoryError};
 pub(crate) use erase::PurgeRepository;
 pub use erase::PurgeStep;

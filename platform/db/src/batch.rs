@@ -30,6 +30,12 @@ impl Batch {
         }
     }
 
+    /// Adds the statements and topics of another batch.
+    pub fn append(&mut self, other: Self) {
+        self.statements.extend(other.statements);
+        other.topics.iter().for_each(|topic| self.notify(topic));
+    }
+
     /// Returns the number of statements.
     pub fn len(&self) -> usize {
         self.statements.len()

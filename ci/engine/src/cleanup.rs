@@ -1,0 +1,91 @@
+//! Removes old runs, and the rows of deleted repositories and accounts.
+
+use async_trait::async_trait;
+use domain::Repository;
+use domain::accounts::OwnedData;
+use domain::repositories::PurgeStep;
+use platform_db::{Batch, Db, DbError, Statement, sql};
+use platform_jobs::{Job, JobError, Progress};
+use serde::{Deserialize, Serialize};
+use storage_node_api::metadata::QueryError;
+
+use crate::limits::RERUN_WINDOW;
+use crate::{Engine, RunId, SECRET_KIND, select_runs};
+
+/// The runs that one run of a background job deletes.
+const RUNS_PER_STEP: usize = 40;
+
+/// An account's settings never prevent its deletion.
+pub(crate) const OWNED_DATA: OwnedData = OwnedData {
+    name: "CI settings",
+    exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete: &[
+        "DELETE FROM module_secrets WHERE kind = 'ci.secret' \
+         AND holder IN (SELECT id FROM ci_variables WHERE holder_id = $1)",
+        "DELETE FROM ci_variables WHERE holder_id = $1",
+        "DELETE FROM ci_policies WHERE holder_id = $1",
+        "DELETE FROM ci_usage WHERE owner_id = $1",
+    ],
+};
+
+pub(crate) fn delete_run(run: RunId) -> [Statement; 5] {
+    [
+        "DELETE FROM tokens WHERE kind = 'job' AND id IN (SELECT id FROM ci_jobs WHERE run_id = $1)",
+        "DELETE FROM ci_group_members WHERE run_id = $1",
+        "DELETE FROM ci_jobs WHERE run_id = $1",
+        "DELETE FROM ci_definitions WHERE run_id = $1",
+        "DELETE FROM ci_runs WHERE id = $1",
+    ]
+    .map(|delete| sql!(delete, run))
+}
+
+/// Deletes expired runs, and the definitions of those that cannot be run again.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Sweep;
+
+impl Job for Sweep {
+    const NAME: &'static str = "ci.sweep";
+}
+
+pub(crate) async fn sweep(engine: Engine, _: Sweep) -> Result<Progress, JobError> {
+    let before = |age: std::time::Duration| engine.db.now().millis().saturating_sub(age.as_secs() * 1000);
+    let expired = "WHERE created < $1 AND status = 'completed' ORDER BY created LIMIT $2";
+    let expired = select_runs(sql!(expired, before(engine.config.run_retention), RUNS_PER_STEP));
+    let expired = engine.db.fetch_all(expired).await?;
+    for run in &expired {
+        engine.delete_run(run).await?;
+    }
+    let definitions = "DELETE FROM ci_definitions WHERE run_id IN (SELECT d.run_id FROM ci_definitions d \
+        JOIN ci_runs r ON r.id = d.run_id WHERE d.created < $1 AND r.status = 'completed' LIMIT $2)";
+    let deleted = engine.db.execute(sql!(definitions, before(RERUN_WINDOW), RUNS_PER_STEP)).await?;
+    Ok(Progress::more_if(expired.len() == RUNS_PER_STEP || deleted.changed(0) == RUNS_PER_STEP as u64))
+}
+
+#[derive(Debug)]
+pub(crate) struct PurgeRuns(pub(crate) Db);
+
+#[async_trait]
+impl PurgeStep for PurgeRuns {
+    async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
+        let query = sql!("SELECT id FROM ci_runs WHERE repository_id = $1 LIMIT $2", repository.key, RUNS_PER_STEP);
+        let runs: Vec<RunId> = match self.0.fetch_all(query).await {
+            // A cluster upgrade delays the tables.
+            Err(DbError::Query(QueryError::BadStatement { .. })) => return Ok(Progress::Done),
+            runs => runs?,
+        };
+        let mut batch = Batch::from(Vec::from_iter(runs.iter().copied().flat_map(delete_run)));
+        if runs.len() < RUNS_PER_STEP {
+            let held = "holder_id = $1 OR holder_id IN (SELECT id FROM ci_environments WHERE repository_id = $1)";
+            let deletes = [
+                format!("module_secrets WHERE kind = '{SECRET_KIND}' AND holder IN (SELECT id FROM ci_variables WHERE {held})"),
+                format!("ci_variables WHERE {held}"),
+                "ci_environments WHERE repository_id = $1".to_owned(),
+                "ci_policies WHERE holder_id = $1".to_owned(),
+                "ci_workflows WHERE repository_id = $1".to_owned(),
+            ];
+            batch.extend(deletes.map(|rows| sql!(format!("DELETE FROM {rows}"), repository.key)));
+        }
+        self.0.execute(batch).await?;
+        Ok(Progress::more_if(runs.len() == RUNS_PER_STEP))
+    }
+}

@@ -1,0 +1,52 @@
+//! The `[ci]` settings.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::limits::DAY;
+
+/// Settings of continuous integration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Config {
+    /// Whether events start workflows.
+    pub enabled: bool,
+    /// The server for actions and workflows that this forge lacks; empty for none.
+    pub actions_upstream: String,
+    /// The days for which logs and artifacts are kept. A policy can shorten it.
+    pub retention_days: u32,
+    /// How long runs are kept.
+    #[serde(with = "humantime_serde")]
+    pub run_retention: Duration,
+    /// The longest that a job may run, whatever its `timeout-minutes`.
+    #[serde(with = "humantime_serde")]
+    pub max_job_time: Duration,
+    /// The minutes per month of an owner without a quota of its own; 0 for no limit.
+    pub monthly_minutes: u64,
+    /// The largest log of a job.
+    pub max_log_bytes: u64,
+    /// The largest artifact.
+    pub max_artifact_bytes: u64,
+    /// The total of a repository's caches, above which the least recently used are removed.
+    pub max_cache_bytes: u64,
+    /// The address of a Loki server that also gets the logs; empty for none.
+    pub loki_url: String,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            enabled: true,
+            actions_upstream: "https://github.com".to_owned(),
+            retention_days: 90,
+            run_retention: 400 * DAY,
+            max_job_time: 5 * DAY,
+            monthly_minutes: 0,
+            max_log_bytes: 64 << 20,
+            max_artifact_bytes: 5 << 30,
+            max_cache_bytes: 10 << 30,
+            loki_url: String::new(),
+        }
+    }
+}

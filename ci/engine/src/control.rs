@@ -1,0 +1,48 @@
+//! Cancels, approves and deletes runs.
+
+use platform_db::{Batch, Guard, Statement, sql};
+use platform_jobs::Event;
+
+use crate::cleanup::delete_run;
+use crate::limits::message;
+use crate::{Engine, Error, Result, Run, RunDeleted};
+
+impl Engine {
+    async fn change(&self, run: &Run, update: Statement, conflict: &str) -> Result<()> {
+        let mut batch = Batch::from(update.guarded(Guard::Rows(1)));
+        self.wake(run.id, &mut batch)?;
+        match self.try_execute(batch).await? {
+            true => Ok(()),
+            false => Err(Error::Conflict(conflict.to_owned())),
+        }
+    }
+
+    /// Cancels a run for a reason that its page shows. Jobs whose `if` stays true continue, and runners
+    /// get time to run their last steps, unless `force` is set.
+    pub async fn cancel_run(&self, run: &Run, reason: &str, force: bool) -> Result<()> {
+        let update = "UPDATE ci_runs SET version = version + 1, message = $2, \
+            cancellations = CASE WHEN cancellations > $3 THEN cancellations ELSE $3 END \
+            WHERE id = $1 AND status <> 'completed'";
+        let update = sql!(update, run.id, message(reason), 1 + u32::from(force));
+        self.change(run, update, "the run is already completed").await
+    }
+
+    /// Lets a run from a fork start.
+    pub async fn approve_run(&self, run: &Run) -> Result<()> {
+        let update = "UPDATE ci_runs SET version = version + 1, needs_approval = 0 \
+                      WHERE id = $1 AND needs_approval = 1 AND cancellations = 0";
+        self.change(run, sql!(update, run.id), "the run does not wait for approval").await
+    }
+
+    /// Deletes a completed run with its jobs, logs and artifacts.
+    pub async fn delete_run(&self, run: &Run) -> Result<()> {
+        let is_completed = sql!("SELECT id FROM ci_runs WHERE id = $1 AND status = 'completed'", run.id);
+        let mut batch = Batch::from(is_completed.guarded(Guard::Rows(1)));
+        batch.extend(delete_run(run.id));
+        RunDeleted { repository: run.repository_id, run: run.id }.publish(&self.db, &mut batch)?;
+        match self.try_execute(batch).await? {
+            true => Ok(()),
+            false => Err(Error::Conflict("only a completed run can be deleted".to_owned())),
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! The engine as a module of a frontend.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use domain::accounts::OwnedData;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Module};
+use platform_db::{Batch, Db, DbError, Schema};
+use platform_jobs::{Registry, Schedule};
+
+use crate::statuses::Metrics;
+use crate::{Config, UpstreamFiles, advance, cleanup, concurrency};
+
+/// The runs of all repositories. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Engine {
+    /// The frontend's services.
+    pub state: Arc<AppState>,
+    /// The metadata database.
+    pub db: Db,
+    /// The `[ci]` settings.
+    pub config: Arc<Config>,
+    pub(crate) upstream: Arc<OnceLock<Box<dyn UpstreamFiles>>>,
+    pub(crate) metrics: Metrics,
+}
+
+impl Engine {
+    /// Creates the engine.
+    pub fn new(state: &Arc<AppState>, config: Config) -> Self {
+        Self {
+            state: Arc::clone(state),
+            db: state.forge.db.clone(),
+            config: Arc::new(config),
+            upstream: Arc::default(),
+            metrics: Metrics::new(),
+        }
+    }
+
+    /// Commits a batch. Returns `false` if a guard failed, which means that its rows have changed.
+    pub(crate) async fn try_execute(&self, batch: Batch) -> Result<bool, DbError> {
+        match self.db.execute(batch).await {
+            Ok(_) => Ok(true),
+            Err(error) if error.failed_guard().is_some() => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl Module for Engine {
+    fn schema(&self) -> Option<Schema> {
+        Some(crate::schema::SCHEMA)
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.register(self.clone(), advance::advance);
+        registry.register(self.clone(), concurrency::arbitrate);
+        let sweeps = Schedule::every(Duration::from_secs(6 * 60 * 60));
+        registry.schedule(sweeps, self.clone(), cleanup::sweep);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(cleanup::PurgeRuns(self.db.clone()))]
+    }
+
+    fn owned_data(&self) -> Vec<OwnedData> {
+        vec![cleanup::OWNED_DATA]
+    }
+
+    fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {
+        self.metrics.register(registry);
+    }
+}

@@ -1,0 +1,218 @@
+//! Builds the task of a job: its workflow, contexts, secrets and tokens.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ci_protocol::extension::{DETAILS_KEY, TaskDetails};
+use ci_protocol::runner::{Kind, ListValue, Struct, Task, TaskNeed, TaskResult};
+use ci_workflow::{Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, Value};
+use domain::permissions::{AccessLevel, Rights};
+use domain::tokens::JobGrant;
+use domain::{Repository, Unit};
+use platform_db::Statement;
+
+use crate::contexts::{Graph, with_server};
+use crate::limits::{STOP_TIMEOUT, one_line};
+use crate::runtime_token::Claims;
+use crate::{Assignee, Engine, Error, Job, Json, Result, Run, Scope, Status, Step};
+
+/// A task, and what the batch that assigns it must store.
+pub(crate) struct Prepared {
+    pub(crate) task: Task,
+    pub(crate) steps: Vec<Step>,
+    pub(crate) token: [Statement; 2],
+    pub(crate) starts_run: bool,
+}
+
+impl Engine {
+    pub(crate) async fn prepare_task(&self, job: &Job, runner: Assignee<'_>) -> Result<Prepared> {
+        let (run, repository, definition, jobs, environment) = tokio::try_join!(
+            self.find_run(job.run_id),
+            self.state.forge.repositories.by_key(job.repository_id),
+            self.definition(job.run_id),
+            self.jobs(job.run_id, job.attempt),
+            self.environment(job.repository_id, &job.environment)
+        )?;
+        let ((run, repository), definition) = run.zip(repository).zip(definition).ok_or(Error::NotFound("run"))?;
+        let workflows = definition.files.iter().map(|file| file.parse());
+        let workflows: Vec<_> = workflows.collect::<Result<_, _>>().map_err(invalid)?;
+        let mut scopes = vec![Scope::Owner(repository.owner.id), Scope::Repository(repository.key)];
+        scopes.extend(environment.map(|environment| Scope::Environment(environment.id)));
+        let (vars, policy, triggering_actor) =
+            tokio::try_join!(self.variables(&scopes), self.policy(&repository), self.account_name(run.triggering_actor_id))?;
+        let base = self.run_contexts(&repository, &run, &definition, &vars);
+        let base = with_server(&base, runner.server_url, &repository, &run);
+        let graph = Graph { base: &base, workflows: &workflows, jobs: &jobs };
+        let (contexts, file) = (graph.contexts(job), &definition.files[graph.file(&job.scope)]);
+
+        let permissions = permissions(&graph, job, &run, &policy.default_permissions());
+        let expires = self.db.now().plus(Duration::from_secs(job.plan.timeout_seconds) + 2 * STOP_TIMEOUT);
+        let tokens = &self.state.forge.tokens;
+        let (secret, token) = tokens.create_for_job(job.id.0, grant(&repository, &permissions), expires);
+        let secrets = self.job_secrets(&graph, job, if run.is_fork { &[] } else { &scopes }, secret.reveal()).await?;
+        let has_id_token = permissions.level("id-token") == PermissionLevel::Write;
+        let claims = Claims::new(&run, job, runner.id, expires, has_id_token, file);
+
+        let names = ["devflow", "inputs", "matrix", "strategy", "needs"];
+        let extra = Value::object(names.map(|name| (name, contexts.values.get(name).clone())));
+        let mut github = contexts.values.get("github").clone();
+        for (name, value) in [
+            ("job", job.job_key.clone()),
+            ("job_workflow_sha", file.sha.clone()),
+            ("retention_days", policy.retention_days.unwrap_or_default().to_string()),
+            ("token", secret.reveal().to_owned()),
+            ("triggering_actor", triggering_actor),
+            ("gitea_default_actions_url", self.config.actions_upstream.clone()),
+            ("gitea_runtime_token", self.sign(&claims).await?),
+            (DETAILS_KEY, Json(TaskDetails { contexts: extra, has_id_token }).text()),
+        ] {
+            github.set(name, value);
+        }
+        let (payload, steps) = payload(&graph, job, &run).ok_or(Error::NotFound("job"))?;
+        let task = Task {
+            id: job.id.0,
+            workflow_payload: Json(payload).text().into_bytes(),
+            context: Some(to_struct(&github)),
+            secrets,
+            needs: needs(&contexts),
+            vars,
+        };
+        Ok(Prepared { task, steps, token, starts_run: run.status != Status::InProgress })
+    }
+
+    /// Returns the secrets of the owner and the repository as the job's calls pass them on, and then
+    /// those of its environment.
+    async fn job_secrets(&self, graph: &Graph<'_>, job: &Job, scopes: &[Scope], token: &str) -> Result<BTreeMap<String, String>> {
+        let (outer, environment) = scopes.split_at(scopes.len().min(2));
+        let (mut secrets, environment) = tokio::try_join!(self.secrets(outer), self.secrets(environment))?;
+        let tokens = ["GITHUB_TOKEN", "GITEA_TOKEN"].map(|name| (name.to_owned(), token.to_owned()));
+        let calls = std::iter::successors(graph.caller(&job.scope), |call| graph.caller(&call.scope));
+        for call in Vec::from_iter(calls).into_iter().rev() {
+            let Some(JobBody::Call(source)) = graph.source(call).map(|source| &source.body) else { continue };
+            if let Secrets::Listed(listed) = &source.secrets {
+                let contexts = graph.contexts(call);
+                let mut github = contexts.values.get("github").clone();
+                github.set("token", token);
+                let known = Value::object(secrets.into_iter().chain(tokens.clone()));
+                let passed = listed.strings(&contexts.with("github", github).with("secrets", known)).map_err(invalid)?;
+                secrets = passed.into_iter().map(|(name, value)| (name.to_ascii_uppercase(), value)).collect();
+            }
+        }
+        secrets.extend(environment.into_iter().chain(tokens));
+        Ok(secrets)
+    }
+}
+
+fn invalid(error: impl ToString) -> Error {
+    Error::Invalid(error.to_string())
+}
+
+fn permissions(graph: &Graph<'_>, job: &Job, run: &Run, default: &Permissions) -> Permissions {
+    let mut permissions = graph.permissions(job).unwrap_or_else(|| default.clone());
+    // A called workflow never has more than its caller, and a fork's code never writes.
+    let ceiling = graph.caller(&job.scope).map(|call| self::permissions(graph, call, run, default));
+    for (scope, level) in &mut permissions.0 {
+        let most = if run.is_fork { PermissionLevel::Read } else { PermissionLevel::Write };
+        *level = (*level).min(ceiling.as_ref().map_or(most, |ceiling| ceiling.level(scope)));
+    }
+    permissions
+}
+
+fn grant(repository: &Repository, permissions: &Permissions) -> JobGrant {
+    let units = [
+        ("contents", Unit::Code),
+        ("contents", Unit::Releases),
+        ("contents", Unit::Wiki),
+        ("issues", Unit::Issues),
+        ("pull-requests", Unit::Pulls),
+        ("packages", Unit::Packages),
+        ("actions", Unit::Actions),
+        ("repository-projects", Unit::Projects),
+    ];
+    let rights = units.map(|(scope, unit)| match permissions.level(scope) {
+        PermissionLevel::None => Rights::NONE,
+        PermissionLevel::Read => Rights::of_unit(unit, AccessLevel::Read),
+        PermissionLevel::Write => Rights::of_unit(unit, AccessLevel::Write),
+    });
+    JobGrant {
+        repository: repository.key,
+        owner: repository.owner.id,
+        rights: rights.into_iter().collect(),
+        may_set_statuses: permissions.level("statuses") == PermissionLevel::Write,
+    }
+}
+
+/// Returns the workflow of one job, without what the server has decided, and the job's steps.
+fn payload(graph: &Graph<'_>, job: &Job, run: &Run) -> Option<(Value, Vec<Step>)> {
+    const DECIDED: [&str; 6] = ["name", "if", "needs", "strategy", "concurrency", "runs-on"];
+    let (workflow, source) = (graph.workflows.get(graph.file(&job.scope))?, graph.source(job)?);
+    let JobBody::Steps(body) = &source.body else {
+        return None;
+    };
+    let written = source.source.to_value();
+    let kept = written.entries().filter(|(key, _)| !DECIDED.contains(&key.as_str()));
+    let mut mapping = Value::object(kept.map(|(key, value)| (key, value.clone())));
+    mapping.set("if", "always()");
+    let labels = if job.labels.is_empty() { vec!["self-hosted".to_owned()] } else { job.labels.to_vec() };
+    mapping.set("runs-on", Value::array(labels));
+    if !job.plan.matrix.is_null() {
+        let values = job.plan.matrix.entries().map(|(key, value)| (key, Value::array([defuse(value)])));
+        mapping.set("strategy", Value::object([("matrix", Value::object(values))]));
+    }
+    let mut payload = Value::object([("name", defuse(&run.name.as_str().into())), ("on", "push".into())]);
+    for (key, node) in [("env", &workflow.env), ("defaults", &workflow.defaults)] {
+        if !node.is_null() {
+            payload.set(key, node.to_value());
+        }
+    }
+    payload.set("jobs", Value::object([(&source.id, mapping)]));
+    let steps = body.steps.iter().map(|step| Step {
+        name: one_line(&match &step.name.kind {
+            NodeKind::Null => step.default_name(),
+            _ => step.name.to_value().to_text(),
+        }),
+        ..Step::default()
+    });
+    Some((payload, steps.collect()))
+}
+
+/// Makes evaluated text evaluate to itself, so that a runner does not execute expressions in it.
+fn defuse(value: &Value) -> Value {
+    match value {
+        Value::String(text) => text.replace("${{", "${{ '${{' }}").into(),
+        Value::Array(items) => Value::array(items.iter().map(defuse)),
+        Value::Object(_) => Value::object(value.entries().map(|(key, value)| (key, defuse(value)))),
+        other => other.clone(),
+    }
+}
+
+fn needs(contexts: &Contexts) -> BTreeMap<String, TaskNeed> {
+    let need = |value: &Value| TaskNeed {
+        outputs: value.get("outputs").entries().map(|(name, it)| (name.clone(), it.to_text())).collect(),
+        result: i32::from(match value.get("result").to_text().as_str() {
+            "success" => TaskResult::Success,
+            "failure" => TaskResult::Failure,
+            "cancelled" => TaskResult::Cancelled,
+            _ => TaskResult::Skipped,
+        }),
+    };
+    let needs = contexts.values.get("needs").entries();
+    needs.map(|(key, value)| (key.clone(), need(value))).collect()
+}
+
+fn to_struct(value: &Value) -> Struct {
+    let fields = value.entries().map(|(key, value)| (key.clone(), to_field(value)));
+    Struct { fields: fields.collect() }
+}
+
+fn to_field(value: &Value) -> ci_protocol::runner::Value {
+    let kind = match value {
+        Value::Null => Kind::NullValue(0),
+        Value::Bool(value) => Kind::BoolValue(*value),
+        Value::Number(number) => Kind::NumberValue(*number),
+        Value::String(text) => Kind::StringValue(text.to_string()),
+        Value::Array(items) => Kind::ListValue(ListValue { values: items.iter().map(to_field).collect() }),
+        Value::Object(_) => Kind::StructValue(to_struct(value)),
+    };
+    ci_protocol::runner::Value { kind: Some(kind) }
+}
