@@ -244,7 +244,7 @@ impl Job {
     }
 
     /// Returns its result for later jobs and for the run, after `continue-on-error`.
-    pub(crate) fn result(&self) -> Option<Conclusion> {
+    pub fn result(&self) -> Option<Conclusion> {
         match self.conclusion.filter(|_| self.is_completed())? {
             Conclusion::Failure if self.plan.continue_on_error => Some(Conclusion::Success),
             conclusion => Some(conclusion),
