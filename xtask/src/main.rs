@@ -8,6 +8,7 @@
 mod advisories;
 mod backport;
 mod cargo;
+mod conformance;
 mod earlier;
 mod edges;
 mod features;
@@ -63,6 +64,11 @@ const CHORES: &[(&str, &str, Chore)] = &[
         "clients",
         "real git against one node, and against three nodes and two frontends (`oci`, `packages` or a type: their clients; `web`: browser and REST)",
         programs::clients,
+    ),
+    (
+        "conformance",
+        "GitHub's test data against the workflow language (`actions PATH [WORKFLOWS]`)",
+        conformance::run,
     ),
     (
         "chaos",

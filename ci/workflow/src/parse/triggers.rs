@@ -6,6 +6,8 @@ use crate::{Cron, Input, InputType, Node, NodeKind, Trigger};
 
 /// The most inputs of `workflow_dispatch`.
 const MAX_DISPATCH_INPUTS: usize = 25;
+/// The most inputs, secrets and outputs of `workflow_call`, each.
+const MAX_CALL_PARAMETERS: usize = 250;
 /// The most entries of `schedule`.
 const MAX_SCHEDULES: usize = 100;
 
@@ -35,16 +37,21 @@ fn trigger(event: &str, settings: &Node, faults: &mut Faults) -> Trigger {
         ..Trigger::default()
     };
     let entries = |key| settings.get(key).entries().iter();
+    let mut limit = |key, most| {
+        if let Some((name, _)) = entries(key).nth(most) {
+            faults.add(name.position, format!("`{event}` may have at most {most} {key}"));
+        }
+    };
     match event {
         "schedule" => trigger.schedules = schedules(settings, faults),
         "workflow_dispatch" => {
             trigger.inputs = entries("inputs").map(input).collect();
-            if let Some((name, _)) = entries("inputs").nth(MAX_DISPATCH_INPUTS) {
-                let message = format!("`{event}` may have at most {MAX_DISPATCH_INPUTS} inputs");
-                faults.add(name.position, message);
-            }
+            limit("inputs", MAX_DISPATCH_INPUTS);
         }
         "workflow_call" => {
+            for key in ["inputs", "secrets", "outputs"] {
+                limit(key, MAX_CALL_PARAMETERS);
+            }
             trigger.inputs = entries("inputs").map(input).collect();
             trigger.secrets = entries("secrets")
                 .map(|(name, secret)| (name.as_str().to_owned(), secret.get("required").is_true()))

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use granit_parser::{ErrorKind, Event, Marker, Parser, ScanError, Span, StrInput, Tag};
+use serde::de::IgnoredAny;
 
 use super::quote;
 use crate::{Error, MAX_FILE_BYTES, Node, NodeKind, Position};
@@ -39,12 +40,22 @@ pub(super) fn read(content: &[u8]) -> Result<Node, Error> {
                 text.insert(offset, ' ');
                 repairs += 1;
             }
-            _ => {
-                let message = format!("invalid YAML: {}", error.info());
-                return Err(Error::new(position(error.marker()), message));
-            }
+            _ => return Err(syntax_error(&text, &error)),
         }
     }
+}
+
+fn syntax_error(text: &str, error: &ScanError) -> Error {
+    let position = position(error.marker());
+    // The parser blames the value before a line that is indented with a tab.
+    if *error.kind() == ErrorKind::TabInPlainScalar {
+        let mut later = (1..).zip(text.lines()).skip(error.marker().line());
+        if let Some((line, _)) = later.find(|(_, text)| text.trim_start_matches(' ').starts_with('\t')) {
+            let message = "invalid YAML: indent with spaces, not tabs";
+            return Error::new(Position { line, column: 1 }, message);
+        }
+    }
+    Error::new(position, format!("invalid YAML: {}", error.info()))
 }
 
 fn decode(content: &[u8]) -> String {
@@ -56,7 +67,21 @@ fn decode(content: &[u8]) -> String {
     };
     // A byte order mark overrides the guess.
     let (text, _, _) = encoding.decode(content);
-    text.replace("\r\n", "\n").replace('\r', "\n")
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
+    if serde_json::from_str::<IgnoredAny>(&text).is_err() {
+        return text;
+    }
+    // Runners receive JSON, whose strings may hold characters that YAML must escape.
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '\x7f'..='\u{9f}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}' => {
+                escaped.push_str(&format!("\\u{:04x}", u32::from(c)));
+            }
+            _ => escaped.push(c),
+        }
+    }
+    escaped
 }
 
 fn position(marker: &Marker) -> Position {
