@@ -39,7 +39,10 @@ fn trigger(event: &str, settings: &Node, faults: &mut Faults) -> Trigger {
     let entries = |key| settings.get(key).entries().iter();
     let mut limit = |key, most| {
         if let Some((name, _)) = entries(key).nth(most) {
-            faults.add(name.position, format!("`{event}` may have at most {most} {key}"));
+            faults.add(
+                name.position,
+                format!("`{event}` may have at most {most} {key}"),
+            );
         }
     };
     match event {

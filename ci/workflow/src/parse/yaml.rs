@@ -50,7 +50,9 @@ fn syntax_error(text: &str, error: &ScanError) -> Error {
     // The parser blames the value before a line that is indented with a tab.
     if *error.kind() == ErrorKind::TabInPlainScalar {
         let mut later = (1..).zip(text.lines()).skip(error.marker().line());
-        if let Some((line, _)) = later.find(|(_, text)| text.trim_start_matches(' ').starts_with('\t')) {
+        if let Some((line, _)) =
+            later.find(|(_, text)| text.trim_start_matches(' ').starts_with('\t'))
+        {
             let message = "invalid YAML: indent with spaces, not tabs";
             return Error::new(Position { line, column: 1 }, message);
         }

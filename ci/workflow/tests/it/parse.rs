@@ -154,107 +154,118 @@ fn any_text_reaches_the_runner() {
     assert_reaches_runner(&workflow.jobs[0]);
 }
 
+/// Faulty lines of a job, each with a part of its error.
+const IN_JOB: &[(&str, &str)] = &[
+    (
+        "step: []",
+        "line 5, column 5: unknown key `step`; use `name`, ",
+    ),
+    (
+        "RUNS-ON: y",
+        "column 5: the key `RUNS-ON` is already defined",
+    ),
+    (
+        "timeout-minutes: soon",
+        "column 22: expected a number, but found the text `soon`",
+    ),
+    ("env: {A: [b]}", "expected text, but found a list"),
+    ("env: {<<: {A: b}}", "merge keys"),
+    ("env: &a {A: *a}", "inside its own anchor"),
+    ("name: \"\\0\"", "NUL"),
+    ("name: {{ github.ref }}", "an expression starts with `${{`"),
+    (
+        "if: !cancelled()",
+        "put a value that starts with `!` in quotes",
+    ),
+    (
+        "if: secrets.A",
+        "the context `secrets` is not available here; use `github`, ",
+    ),
+    ("if: hashFiles('a')", "available only in steps"),
+    ("name: ${{ always() }}", "available only in `if`"),
+    ("needs: b", "column 12: there is no job `b`"),
+    ("needs: a", "`needs` has a cycle"),
+    (
+        "permissions: {id-token: read}",
+        "expected `write` or `none`",
+    ),
+    ("permissions: {all: read}", "unknown permission `all`"),
+    ("container: {options: x}", "the key `image` is missing"),
+    ("strategy: {matrix: {os: []}}", "`os` has no values"),
+    ("steps: [{name: a}]", "a step needs `run` or `uses`"),
+    ("steps: [{run: a, uses: b}]", "unknown key `uses`"),
+    ("steps: [{run: a, if: success('b')}]", "takes no arguments"),
+    (
+        "steps: [{uses: '${{ env.A }}'}]",
+        "an expression is not allowed here",
+    ),
+    ("steps: [{uses: a/b}]", "names no action"),
+    ("steps: [{id: 1a, run: a}]", "must start with a letter"),
+    (
+        "steps: [{id: a, run: a}, {parallel: [{id: A, run: a}]}]",
+        "already has the id",
+    ),
+    (
+        "steps: [{id: a, wait: a}]",
+        "no earlier step has the id `a`",
+    ),
+    ("steps: [{wait: []}]", "needs at least one step"),
+    ("steps: [{wait-all: false}]", "must be `true` or empty"),
+    (
+        "steps: [{parallel: [{wait-all: }]}]",
+        "a step in `parallel` needs",
+    ),
+    (
+        "steps:\n    - run: |\n        a\n        ${{ b }}",
+        "line 6, column 7: the context `b`",
+    ),
+];
+
+/// Faulty values of `on`, each with a part of its error.
+const IN_ON: &[(&str, &str)] = &[
+    (
+        "[push, pushed]",
+        "line 1, column 12: unknown event `pushed`",
+    ),
+    ("[]", "at least one event"),
+    ("{push: {branch: main}}", "unknown key `branch`"),
+    ("{push: {tags: ['[']}}", "line 1, column 19: "),
+    ("{schedule: [{cron: '@daily'}]}", "write five fields"),
+    (
+        "{schedule: [{cron: '61 * * * *'}]}",
+        "invalid cron `61 * * * *`",
+    ),
+    (
+        "{schedule: [{cron: '1 * * * *', timezone: Mars}]}",
+        "time zone `Mars`",
+    ),
+    (
+        "{workflow_call: {inputs: {a: {}}}}",
+        "the key `type` is missing",
+    ),
+];
+
 #[test]
 fn errors_name_the_place_and_the_cause() {
-    let in_job = [
-        (
-            "step: []",
-            "line 5, column 5: unknown key `step`; use `name`, ",
-        ),
-        (
-            "RUNS-ON: y",
-            "column 5: the key `RUNS-ON` is already defined",
-        ),
-        (
-            "timeout-minutes: soon",
-            "column 22: expected a number, but found the text `soon`",
-        ),
-        ("env: {A: [b]}", "expected text, but found a list"),
-        ("env: {<<: {A: b}}", "merge keys"),
-        ("env: &a {A: *a}", "inside its own anchor"),
-        ("name: \"\\0\"", "NUL"),
-        ("name: {{ github.ref }}", "an expression starts with `${{`"),
-        (
-            "if: !cancelled()",
-            "put a value that starts with `!` in quotes",
-        ),
-        (
-            "if: secrets.A",
-            "the context `secrets` is not available here; use `github`, ",
-        ),
-        ("if: hashFiles('a')", "available only in steps"),
-        ("name: ${{ always() }}", "available only in `if`"),
-        ("needs: b", "column 12: there is no job `b`"),
-        ("needs: a", "`needs` has a cycle"),
-        (
-            "permissions: {id-token: read}",
-            "expected `write` or `none`",
-        ),
-        ("permissions: {all: read}", "unknown permission `all`"),
-        ("container: {options: x}", "the key `image` is missing"),
-        ("strategy: {matrix: {os: []}}", "`os` has no values"),
-        ("steps: [{name: a}]", "a step needs `run` or `uses`"),
-        ("steps: [{run: a, uses: b}]", "unknown key `uses`"),
-        ("steps: [{run: a, if: success('b')}]", "takes no arguments"),
-        (
-            "steps: [{uses: '${{ env.A }}'}]",
-            "an expression is not allowed here",
-        ),
-        ("steps: [{uses: a/b}]", "names no action"),
-        ("steps: [{id: 1a, run: a}]", "must start with a letter"),
-        (
-            "steps: [{id: a, run: a}, {parallel: [{id: A, run: a}]}]",
-            "already has the id",
-        ),
-        (
-            "steps: [{id: a, wait: a}]",
-            "no earlier step has the id `a`",
-        ),
-        ("steps: [{wait: []}]", "needs at least one step"),
-        ("steps: [{wait-all: false}]", "must be `true` or empty"),
-        (
-            "steps: [{parallel: [{wait-all: }]}]",
-            "a step in `parallel` needs",
-        ),
-        (
-            "steps:\n    - run: |\n        a\n        ${{ b }}",
-            "line 6, column 7: the context `b`",
-        ),
-    ];
-    let in_on = [
-        (
-            "[push, pushed]",
-            "line 1, column 12: unknown event `pushed`",
-        ),
-        ("[]", "at least one event"),
-        ("{push: {branch: main}}", "unknown key `branch`"),
-        ("{push: {tags: ['[']}}", "line 1, column 19: "),
-        ("{schedule: [{cron: '@daily'}]}", "write five fields"),
-        (
-            "{schedule: [{cron: '61 * * * *'}]}",
-            "invalid cron `61 * * * *`",
-        ),
-        (
-            "{schedule: [{cron: '1 * * * *', timezone: Mars}]}",
-            "time zone `Mars`",
-        ),
-        (
-            "{workflow_call: {inputs: {a: {}}}}",
-            "the key `type` is missing",
-        ),
-    ];
-    let in_job = in_job.map(|(line, message)| (format!("{JOB}    {line}"), message));
-    let in_on = in_on.map(|(on, message)| (JOB.replace("push", on), message));
+    let in_job = IN_JOB
+        .iter()
+        .map(|&(line, message)| (format!("{JOB}    {line}"), message));
+    let in_on = IN_ON
+        .iter()
+        .map(|&(on, message)| (JOB.replace("push", on), message));
     let others = [
         ("# nothing".to_owned(), "the file is empty"),
-        (format!("{JOB}\tname: a"), "line 5, column 1: invalid YAML: indent with spaces"),
+        (
+            format!("{JOB}\tname: a"),
+            "line 5, column 1: invalid YAML: indent with spaces",
+        ),
         (format!("{JOB}---\n{JOB}"), "only one YAML document"),
         (
             JOB.replace("runs-on: x", "uses: ./ci.yml"),
             "names no workflow",
         ),
     ];
-    for (text, message) in in_job.into_iter().chain(in_on).chain(others) {
+    for (text, message) in in_job.chain(in_on).chain(others) {
         let error = error(&text);
         assert!(error.contains(message), "{text}\n{error}");
     }
