@@ -3,6 +3,9 @@
 //! They run in the runner's process, outside the job's executor. So they start programs only through
 //! [`Step::run`], and touch files only in the job's directory, wherever the job's symbolic links point.
 
+pub mod confined;
+pub mod glob;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -75,7 +78,7 @@ pub struct Invocation<'a> {
     pub job_directory: PathBuf,
     /// The workspace, inside the job's directory.
     pub workspace: PathBuf,
-    /// The directory of `~`, inside the job's directory.
+    /// The directory of `~`: inside the job's directory, unless [`Self::is_on_host`].
     pub home: PathBuf,
     /// Whether the job is not isolated, so that caches may use paths outside its directory.
     pub is_on_host: bool,
