@@ -126,7 +126,8 @@ pub struct Run {
     pub triggering_actor_id: Option<AccountId>,
     /// Whether it runs a fork's code, and so gets no secrets and a token that only reads.
     pub is_fork: bool,
-    /// Whether it waits for [`Engine::approve_run`](crate::Engine::approve_run).
+    /// Whether its jobs need [`Engine::approve_run`](crate::Engine::approve_run). A run that was
+    /// cancelled without approval keeps this for its next attempt.
     pub needs_approval: bool,
     /// The number of runs in the chain that led to it.
     pub depth: u32,

@@ -231,7 +231,7 @@ impl<'a> Step<'a> {
             let results = self.jobs.iter().filter(|job| job.scope.is_empty()).filter_map(Job::result);
             let cancelled = (self.run.cancellations > 0).then_some(Conclusion::Cancelled);
             self.run.conclusion = cancelled.or(results.max());
-            (self.run.completed, self.run.needs_approval) = (Some(self.now), false);
+            self.run.completed = Some(self.now);
             self.leave(self.run.id.0)?;
         }
         let status = self.run.status;
@@ -249,10 +249,10 @@ impl<'a> Step<'a> {
         // The guard comes first, so that a lost race is not reported as a violated constraint.
         if self.run != self.stored_run || !changed.is_empty() || !new.is_empty() || !self.batch.is_empty() {
             let update = "UPDATE ci_runs SET version = version + 1, status = $3, conclusion = $4, \
-                cancellations = $5, message = $6, completed = $7, needs_approval = $8 \
+                cancellations = $5, message = $6, completed = $7 \
                 WHERE id = $1 AND version = $2";
             let r = &self.run;
-            let update = sql!(update, r.id, r.version, r.status, r.conclusion, r.cancellations, r.message, r.completed, r.needs_approval);
+            let update = sql!(update, r.id, r.version, r.status, r.conclusion, r.cancellations, r.message, r.completed);
             batch.push(update.guarded(Guard::Rows(1)));
         }
         batch.extend(changed.iter().map(|job| job.update()));
