@@ -164,7 +164,7 @@ impl Relay {
                 }
             }
         }
-        Ok(self.commit(step).await? && has_backlog)
+        Ok(self.commit(step, ignores_lease).await? && has_backlog)
     }
 
     /// Adds a slot's entries after `from` to the step, as many as fit. Returns the new cursor.
@@ -221,7 +221,7 @@ impl Relay {
     }
 
     /// Commits a step and takes the lease. Returns false if it is empty or another relay was first.
-    async fn commit(&self, mut step: Step) -> Result<bool, DbError> {
+    async fn commit(&self, mut step: Step, ignores_lease: bool) -> Result<bool, DbError> {
         if step.batch.is_empty() {
             return Ok(false);
         }
@@ -229,10 +229,11 @@ impl Relay {
         let lease = sql!(
             "INSERT INTO feed_lease (id, holder, until) VALUES (1, $1, $2) ON CONFLICT (id) \
              DO UPDATE SET holder = $1, until = $2 \
-             WHERE feed_lease.holder = $1 OR feed_lease.until <= $3",
+             WHERE feed_lease.holder = $1 OR feed_lease.until <= $3 OR $4 = 1",
             self.holder,
             now.plus(RELAY_LEASE),
-            now
+            now,
+            ignores_lease
         );
         step.batch.push(lease.guarded(Guard::Rows(1)));
         match self.db.execute(step.batch).await {
