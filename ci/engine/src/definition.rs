@@ -140,9 +140,9 @@ impl Engine {
         let Some(id) = reference.parse().ok().or(named.map(|it| it.id)) else {
             return Ok(None);
         };
-        view.read(move |objects| match objects.peel(&id)? {
-            Some(id) => Ok(objects.commit(&id)?.map(|_| id)),
-            None => Ok(None),
+        view.read(move |objects| {
+            let id = objects.peel(&id)?.unwrap_or(id);
+            Ok(objects.commit(&id)?.map(|_| id))
         })
         .await
     }

@@ -28,14 +28,19 @@ impl Step<'_> {
             return false;
         }
         let jobs = workflow.jobs.iter().zip(0..);
-        let jobs = jobs.map(|(source, ordinal)| Job::blocked(&self.engine.db, &self.run, call, source, ordinal));
+        let jobs = jobs.map(|(source, ordinal)| {
+            Job::blocked(&self.engine.db, &self.run, call, source, ordinal)
+        });
         let jobs = Vec::from_iter(jobs);
         self.push_jobs(jobs);
         true
     }
 
     fn push_jobs(&mut self, jobs: Vec<Job>) {
-        self.bytes += jobs.iter().map(|job| 512 + job.plan.text().len()).sum::<usize>();
+        self.bytes += jobs
+            .iter()
+            .map(|job| 512 + job.plan.text().len())
+            .sum::<usize>();
         self.jobs.extend(jobs);
     }
 
@@ -49,7 +54,11 @@ impl Step<'_> {
     pub(super) fn condition(&self, job: &Job) -> Result<bool, Error> {
         let graph = self.graph();
         let ancestors = graph.ancestors(job);
-        let results = Vec::from_iter(ancestors.iter().filter_map(|key| graph.result(&job.scope, key)));
+        let results = Vec::from_iter(
+            ancestors
+                .iter()
+                .filter_map(|key| graph.result(&job.scope, key)),
+        );
         let mut contexts = graph.contexts(job);
         let cancelled = self.is_cancelled(job);
         contexts.status = ci_workflow::Status {
@@ -57,21 +66,33 @@ impl Step<'_> {
             failure: results.contains(&Conclusion::Failure),
             cancelled,
         };
-        graph.source(job).map_or(Ok(false), |source| source.condition.evaluate(&contexts))
+        graph
+            .source(job)
+            .map_or(Ok(false), |source| source.condition.evaluate(&contexts))
     }
 
     /// Skips or expands a blocked job, unless it still waits for another.
     pub(super) fn unblock(&mut self, index: usize) -> bool {
         let job = self.jobs[index].clone();
-        if job.needs.iter().any(|key| self.graph().result(&job.scope, key).is_none()) {
+        if job
+            .needs
+            .iter()
+            .any(|key| self.graph().result(&job.scope, key).is_none())
+        {
             return false;
         }
-        let expanded = self.condition(&job).and_then(|runs| runs.then(|| self.expand(&job)).transpose());
+        let expanded = self
+            .condition(&job)
+            .and_then(|runs| runs.then(|| self.expand(&job)).transpose());
         match expanded {
             Err(error) => self.fail(index, &self.describe(&job.scope, &error)),
-            Ok(None) if self.is_cancelled(&job) => self.complete(index, Conclusion::Cancelled, &self.run.message.clone()),
+            Ok(None) if self.is_cancelled(&job) => {
+                self.complete(index, Conclusion::Cancelled, &self.run.message.clone())
+            }
             Ok(None) => self.complete(index, Conclusion::Skipped, ""),
-            Ok(Some(jobs)) if self.jobs.len() + jobs.len() > RUN_JOBS + 1 => self.fail(index, &too_many_jobs()),
+            Ok(Some(jobs)) if self.jobs.len() + jobs.len() > RUN_JOBS + 1 => {
+                self.fail(index, &too_many_jobs())
+            }
             Ok(Some(mut jobs)) => {
                 self.jobs[index] = jobs.remove(0);
                 self.bytes += self.jobs[index].plan.text().len();
@@ -84,12 +105,18 @@ impl Step<'_> {
     /// Returns one job per combination. The first replaces the blocked job.
     fn expand(&self, blocked: &Job) -> Result<Vec<Job>, Error> {
         let graph = self.graph();
-        let source = graph.source(blocked).ok_or_else(|| Error::new(Default::default(), "the job is missing"))?;
+        let source = graph
+            .source(blocked)
+            .ok_or_else(|| Error::new(Default::default(), "the job is missing"))?;
         let strategy = Strategy::evaluate(&source.strategy, &graph.contexts(blocked))?;
         let (total, mut jobs, mut bytes) = (strategy.combinations.len(), Vec::new(), 0);
         for (matrix, combination) in strategy.combinations.into_iter().zip(0..) {
             let mut job = Job {
-                id: if combination == 0 { blocked.id } else { JobId(self.engine.db.new_id()) },
+                id: if combination == 0 {
+                    blocked.id
+                } else {
+                    JobId(self.engine.db.new_id())
+                },
                 combination,
                 status: Status::Waiting,
                 since: self.now,
@@ -103,10 +130,18 @@ impl Step<'_> {
                 ..blocked.clone()
             };
             let contexts = graph.contexts(&job);
-            self.plan(&mut job, source, &contexts, &strategy.descriptions[combination as usize])?;
+            self.plan(
+                &mut job,
+                source,
+                &contexts,
+                &strategy.descriptions[combination as usize],
+            )?;
             bytes += Json((&job.plan.matrix, &job.plan.inputs)).text().len();
             if bytes > PLAN_BYTES {
-                let message = format!("a job's matrix values and inputs have at most {} KiB in all", PLAN_BYTES >> 10);
+                let message = format!(
+                    "a job's matrix values and inputs have at most {} KiB in all",
+                    PLAN_BYTES >> 10
+                );
                 return Err(Error::new(source.position, message));
             }
             jobs.push(job);
@@ -114,14 +149,22 @@ impl Step<'_> {
         Ok(jobs)
     }
 
-    fn plan(&self, job: &mut Job, source: &ci_workflow::Job, contexts: &Contexts, values: &str) -> Result<(), Error> {
+    fn plan(
+        &self,
+        job: &mut Job,
+        source: &ci_workflow::Job,
+        contexts: &Contexts,
+        values: &str,
+    ) -> Result<(), Error> {
         let graph = self.graph();
         let (caller, file) = (graph.caller(&job.scope), graph.file(&job.scope));
         let mut name = source.name.text(contexts)?;
         if name.trim().is_empty() {
             name.clone_from(&source.id);
         }
-        if !values.is_empty() && !matches!(&source.name.kind, NodeKind::Text(text) if text.contains("${{")) {
+        if !values.is_empty()
+            && !matches!(&source.name.kind, NodeKind::Text(text) if text.contains("${{"))
+        {
             name = format!("{name} ({values})");
         }
         job.name = Job::full_name(caller, &name);
@@ -131,11 +174,19 @@ impl Step<'_> {
             JobBody::Call(call) => call,
         };
         let invalid = |message: String| Error::new(call.position, message);
-        let callee = self.definition.files[file].calls.get(&source.id).copied().unwrap_or_default();
+        let callee = self.definition.files[file]
+            .calls
+            .get(&source.id)
+            .copied()
+            .unwrap_or_default();
         let workflow = &self.workflows[callee];
-        let trigger = workflow.trigger("workflow_call").ok_or_else(|| invalid("the workflow lacks workflow_call".to_owned()))?;
+        let trigger = workflow
+            .trigger("workflow_call")
+            .ok_or_else(|| invalid("the workflow lacks workflow_call".to_owned()))?;
         job.plan.callee = callee;
-        job.plan.inputs = trigger.resolve_inputs(&call.with.evaluate(contexts)?, contexts).map_err(invalid)?;
+        job.plan.inputs = trigger
+            .resolve_inputs(&call.with.evaluate(contexts)?, contexts)
+            .map_err(invalid)?;
         job.plan.permissions = graph.permissions(job);
         if job.plan.group.is_none() {
             let inner = contexts.with("inputs", job.plan.inputs.clone());
@@ -144,13 +195,21 @@ impl Step<'_> {
         Ok(())
     }
 
-    fn plan_steps(&self, job: &mut Job, steps: &StepsJob, contexts: &Contexts) -> Result<(), Error> {
+    fn plan_steps(
+        &self,
+        job: &mut Job,
+        steps: &StepsJob,
+        contexts: &Contexts,
+    ) -> Result<(), Error> {
         let runs_on = steps.runs_on.evaluate(contexts)?;
         let labels = match runs_on {
             Value::Object(_) => runs_on.get("labels"),
             _ => &runs_on,
         };
-        let labels = labels.items().iter().map(|label| one_line(&label.to_text()).to_lowercase());
+        let labels = labels
+            .items()
+            .iter()
+            .map(|label| one_line(&label.to_text()).to_lowercase());
         job.labels = Json(labels.filter(|label| !label.is_empty()).collect());
         job.runner_group = one_line(&runs_on.get("group").to_text());
         if job.labels.len() > LABELS || (job.labels.is_empty() && job.runner_group.is_empty()) {
@@ -165,7 +224,10 @@ impl Step<'_> {
             },
         });
         job.plan.continue_on_error = steps.continue_on_error.boolean(contexts)?.unwrap_or(false);
-        let minutes = steps.timeout_minutes.number(contexts)?.filter(|minutes| *minutes > 0.0);
+        let minutes = steps
+            .timeout_minutes
+            .number(contexts)?
+            .filter(|minutes| *minutes > 0.0);
         let seconds = (minutes.unwrap_or(DEFAULT_TIMEOUT_MINUTES) * 60.0).ceil() as u64;
         job.plan.timeout_seconds = seconds.min(self.engine.config.max_job_time.as_secs());
         Ok(())
@@ -179,7 +241,12 @@ impl Step<'_> {
         };
         let results = graph.results(&scope, workflow.jobs.iter().map(|job| &job.id));
         let contexts = graph.scope_contexts(&scope).with("jobs", results);
-        let outputs = workflow.trigger("workflow_call").into_iter().flat_map(|it| &it.outputs);
-        outputs.map(|(name, value)| Ok((name.clone(), value.text(&contexts)?))).collect()
+        let outputs = workflow
+            .trigger("workflow_call")
+            .into_iter()
+            .flat_map(|it| &it.outputs);
+        outputs
+            .map(|(name, value)| Ok((name.clone(), value.text(&contexts)?)))
+            .collect()
     }
 }

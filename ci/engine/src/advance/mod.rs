@@ -17,7 +17,10 @@ use crate::concurrency::Member;
 use crate::contexts::Graph;
 use crate::definition::Definition;
 use crate::limits::APPROVAL_TIMEOUT;
-use crate::{Conclusion, Engine, EnvironmentRules, Job, Json, Policy, QUEUE_TOPIC, Result, Run, RunChanged, RunId, Scope, Status};
+use crate::{
+    Conclusion, Engine, EnvironmentRules, Job, Json, Policy, QUEUE_TOPIC, Result, Run, RunChanged,
+    RunId, Scope, Status,
+};
 
 /// The number of statements at which a step is committed. One more transition adds at most 70.
 const STATEMENTS_PER_STEP: usize = 150;
@@ -42,16 +45,24 @@ impl platform_jobs::Job for Advance {
 
 impl Engine {
     /// Adds the statement that makes a run advance.
-    pub(crate) fn wake(&self, run: RunId, batch: &mut Batch) -> Result<(), DbError> {
+    pub fn wake(&self, run: RunId, batch: &mut Batch) -> Result<(), DbError> {
         Advance { run }.enqueue(&self.db, batch)
     }
 }
 
-pub(crate) async fn advance(engine: Engine, Advance { run }: Advance) -> Result<Progress, JobError> {
+pub(crate) async fn advance(
+    engine: Engine,
+    Advance { run }: Advance,
+) -> Result<Progress, JobError> {
     let Some(run) = engine.find_run(run).await? else {
         return Ok(Progress::Done);
     };
-    let repository = engine.state.forge.repositories.by_key(run.repository_id).await?;
+    let repository = engine
+        .state
+        .forge
+        .repositories
+        .by_key(run.repository_id)
+        .await?;
     if run.status != Status::Completed {
         let step = Box::pin(Step::load(&engine, run.clone(), repository.as_ref())).await?;
         if Box::pin(step.run()).await? == Progress::More {
@@ -95,7 +106,8 @@ impl<'a> Step<'a> {
             Member::of_run(&engine.db, run.id)
         )?;
         let definition = definition.unwrap_or_default();
-        let workflows: Result<Vec<_>, _> = definition.files.iter().map(|file| file.parse()).collect();
+        let workflows: Result<Vec<_>, _> =
+            definition.files.iter().map(|file| file.parse()).collect();
         let mut step = Self {
             engine,
             now: engine.db.now(),
@@ -116,25 +128,40 @@ impl<'a> Step<'a> {
             wake: None,
         };
         let Some(repository) = repository.filter(|_| !step.workflows.is_empty()) else {
-            step.cancel(2, "The repository was deleted, or the workflow cannot be read any more.");
+            step.cancel(
+                2,
+                "The repository was deleted, or the workflow cannot be read any more.",
+            );
             return Ok(step);
         };
-        let scopes = [Scope::Owner(repository.owner.id), Scope::Repository(repository.key)];
+        let scopes = [
+            Scope::Owner(repository.owner.id),
+            Scope::Repository(repository.key),
+        ];
         let environments = "SELECT name_key, rules FROM ci_environments WHERE repository_id = $1";
         let (variables, environments, policy, used_minutes) = tokio::try_join!(
             engine.variables(&scopes),
-            engine.db.fetch_all::<(String, Json<_>)>(sql!(environments, repository.key)),
+            engine
+                .db
+                .fetch_all::<(String, Json<_>)>(sql!(environments, repository.key)),
             engine.policy(repository),
             engine.used_minutes(repository.owner.id)
         )?;
         step.contexts = engine.run_contexts(repository, &step.run, &step.definition, &variables);
-        step.environments = environments.into_iter().map(|(name, rules)| (name, rules.0)).collect();
+        step.environments = environments
+            .into_iter()
+            .map(|(name, rules)| (name, rules.0))
+            .collect();
         (step.policy, step.used_minutes) = (policy, used_minutes);
         Ok(step)
     }
 
     fn graph(&self) -> Graph<'_> {
-        Graph { base: &self.contexts, workflows: &self.workflows, jobs: &self.jobs }
+        Graph {
+            base: &self.contexts,
+            workflows: &self.workflows,
+            jobs: &self.jobs,
+        }
     }
 
     fn member(&self, id: i64) -> Option<&Member> {
@@ -143,7 +170,11 @@ impl<'a> Step<'a> {
 
     fn leave(&mut self, id: i64) -> Result<(), DbError> {
         match self.members.iter().position(|member| member.id == id) {
-            Some(index) => (self.members.remove(index)).leave(&self.engine.db, self.run.repository_id, &mut self.batch),
+            Some(index) => (self.members.remove(index)).leave(
+                &self.engine.db,
+                self.run.repository_id,
+                &mut self.batch,
+            ),
             None => Ok(()),
         }
     }
@@ -203,39 +234,67 @@ impl<'a> Step<'a> {
         };
         let Some(member) = self.member(self.run.id.0).cloned() else {
             if self.run.cancellations == 0 {
-                let time = if self.run.attempt == 1 { self.run.created } else { self.run.started };
-                let member = group.join(&self.engine.db, &self.run, self.run.id.0, time, &mut self.batch)?;
+                let time = if self.run.attempt == 1 {
+                    self.run.created
+                } else {
+                    self.run.started
+                };
+                let member = group.join(
+                    &self.engine.db,
+                    &self.run,
+                    self.run.id.0,
+                    time,
+                    &mut self.batch,
+                )?;
                 self.members.push(member);
             }
             return Ok(false);
         };
         if member.is_displaced {
-            self.cancel(1, &format!("A newer run in the concurrency group “{}” replaced this one.", group.name));
+            self.cancel(
+                1,
+                &format!(
+                    "A newer run in the concurrency group “{}” replaced this one.",
+                    group.name
+                ),
+            );
         }
         Ok(member.is_active)
     }
 
     fn update_run(&mut self, is_admitted: bool) -> Result<(), DbError> {
-        let has = |status| self.jobs.iter().any(|job| job.status == status && !job.is_call);
+        let has = |status| {
+            self.jobs
+                .iter()
+                .any(|job| job.status == status && !job.is_call)
+        };
         let has_started = self.stored_run.status == Status::InProgress || has(Status::InProgress);
         self.run.status = match () {
             () if self.jobs.iter().all(Job::is_completed) => Status::Completed,
             () if self.run.needs_approval => Status::Waiting,
             () if !is_admitted => Status::Pending,
-            () if has_started && (has(Status::InProgress) || has(Status::Queued)) => Status::InProgress,
+            () if has_started && (has(Status::InProgress) || has(Status::Queued)) => {
+                Status::InProgress
+            }
             () if has(Status::Queued) => Status::Queued,
             () if has(Status::Waiting) => Status::Waiting,
             () => Status::Pending,
         };
         if self.run.status == Status::Completed {
-            let results = self.jobs.iter().filter(|job| job.scope.is_empty()).filter_map(Job::result);
+            let results = self
+                .jobs
+                .iter()
+                .filter(|job| job.scope.is_empty())
+                .filter_map(Job::result);
             let cancelled = (self.run.cancellations > 0).then_some(Conclusion::Cancelled);
             self.run.conclusion = cancelled.or(results.max());
             self.run.completed = Some(self.now);
             self.leave(self.run.id.0)?;
         }
         let status = self.run.status;
-        if status != self.stored_run.status && matches!(status, Status::InProgress | Status::Completed) {
+        if status != self.stored_run.status
+            && matches!(status, Status::InProgress | Status::Completed)
+        {
             RunChanged::new(&self.run, status).publish(&self.engine.db, &mut self.batch)?;
         }
         Ok(())
@@ -245,14 +304,32 @@ impl<'a> Step<'a> {
     async fn commit(mut self) -> Result<bool, DbError> {
         let (old, new) = self.jobs.split_at(self.stored_jobs.len());
         let mut batch = Batch::new();
-        let changed = Vec::from_iter(old.iter().zip(&self.stored_jobs).filter(|(job, stored)| job != stored).map(|it| it.0));
+        let changed = Vec::from_iter(
+            old.iter()
+                .zip(&self.stored_jobs)
+                .filter(|(job, stored)| job != stored)
+                .map(|it| it.0),
+        );
         // The guard comes first, so that a lost race is not reported as a violated constraint.
-        if self.run != self.stored_run || !changed.is_empty() || !new.is_empty() || !self.batch.is_empty() {
+        if self.run != self.stored_run
+            || !changed.is_empty()
+            || !new.is_empty()
+            || !self.batch.is_empty()
+        {
             let update = "UPDATE ci_runs SET version = version + 1, status = $3, conclusion = $4, \
                 cancellations = $5, message = $6, completed = $7 \
                 WHERE id = $1 AND version = $2";
             let r = &self.run;
-            let update = sql!(update, r.id, r.version, r.status, r.conclusion, r.cancellations, r.message, r.completed);
+            let update = sql!(
+                update,
+                r.id,
+                r.version,
+                r.status,
+                r.conclusion,
+                r.cancellations,
+                r.message,
+                r.completed
+            );
             batch.push(update.guarded(Guard::Rows(1)));
         }
         batch.extend(changed.iter().map(|job| job.update()));
@@ -262,7 +339,11 @@ impl<'a> Step<'a> {
             batch.notify(QUEUE_TOPIC);
         }
         if let Some(wake) = self.wake.filter(|_| self.run.status != Status::Completed) {
-            Advance { run: self.run.id }.enqueue_after(&self.engine.db, &mut self.batch, wake.since(self.now))?;
+            Advance { run: self.run.id }.enqueue_after(
+                &self.engine.db,
+                &mut self.batch,
+                wake.since(self.now),
+            )?;
         }
         batch.append(self.batch);
         Ok(batch.is_empty() || self.engine.try_execute(batch).await?)

@@ -7,8 +7,8 @@ use platform_db::{DbError, sql};
 
 use super::Step;
 use crate::limits::{
-    APPROVAL_TIMEOUT, FIRST_REPORT_TIMEOUT, OUTPUT_BYTES, QUEUE_TIMEOUT, SILENCE_TIMEOUT, STOP_TIMEOUT,
-    SUSPICION_TIMEOUT, message,
+    APPROVAL_TIMEOUT, FIRST_REPORT_TIMEOUT, OUTPUT_BYTES, QUEUE_TIMEOUT, SILENCE_TIMEOUT,
+    STOP_TIMEOUT, SUSPICION_TIMEOUT, message,
 };
 use crate::{Conclusion, Job, Json, Status};
 
@@ -21,7 +21,9 @@ impl Step<'_> {
             self.leave(id)?;
             return Ok(is_member);
         }
-        if job.stopped.is_none() && let Some(reason) = self.reason_to_stop(job) {
+        if job.stopped.is_none()
+            && let Some(reason) = self.reason_to_stop(job)
+        {
             return Ok(self.stop(index, Conclusion::Cancelled, &reason));
         }
         let caller = self.graph().caller(&job.scope);
@@ -34,7 +36,8 @@ impl Step<'_> {
             (Status::Pending, _) => self.start(index)?,
             (Status::Queued, since) => {
                 let labels = job.labels.join(", ");
-                let reason = format!("No runner with the labels {labels} took the job in 24 hours.");
+                let reason =
+                    format!("No runner with the labels {labels} took the job in 24 hours.");
                 self.has_passed(since, QUEUE_TIMEOUT) && self.fail(index, &reason)
             }
             _ if job.is_call => self.finish_call(index),
@@ -49,7 +52,8 @@ impl Step<'_> {
 
     pub(super) fn complete(&mut self, index: usize, conclusion: Conclusion, reason: &str) -> bool {
         let job = &mut self.jobs[index];
-        (job.conclusion, job.completed, job.message) = (Some(conclusion), Some(self.now), message(reason));
+        (job.conclusion, job.completed, job.message) =
+            (Some(conclusion), Some(self.now), message(reason));
         self.batch.extend(job.end_task(self.now));
         self.set_status(index, Status::Completed)
     }
@@ -64,7 +68,8 @@ impl Step<'_> {
         if job.status != Status::InProgress {
             return self.complete(index, conclusion, reason);
         }
-        (job.stopped, job.conclusion, job.message) = (Some(self.now), Some(conclusion), message(reason));
+        (job.stopped, job.conclusion, job.message) =
+            (Some(self.now), Some(conclusion), message(reason));
         true
     }
 
@@ -78,7 +83,8 @@ impl Step<'_> {
         if self.is_cancelled(job) {
             // A run that never got to start does not run its `always()` jobs either.
             let is_admitted = !self.run.needs_approval
-                && (self.definition.group.is_none() || self.member(self.run.id.0).is_some_and(|it| it.is_active));
+                && (self.definition.group.is_none()
+                    || self.member(self.run.id.0).is_some_and(|it| it.is_active));
             let continues = is_admitted
                 && self.run.cancellations < 2
                 && (job.status == Status::Blocked || self.condition(job) == Ok(true));
@@ -87,13 +93,25 @@ impl Step<'_> {
             }
         }
         if let Some(member) = self.member(job.id.0).filter(|member| member.is_displaced) {
-            return Some(format!("A newer job in the concurrency group “{}” replaced this one.", member.name));
+            return Some(format!(
+                "A newer job in the concurrency group “{}” replaced this one.",
+                member.name
+            ));
         }
         let has_failed = |other: &&Job| {
-            other.result() == Some(Conclusion::Failure) && other.attempt == job.attempt && other.is_beside(job)
+            other.result() == Some(Conclusion::Failure)
+                && other.attempt == job.attempt
+                && other.is_beside(job)
         };
-        let failed = self.jobs.iter().filter(|_| job.plan.fail_fast).find(has_failed)?;
-        Some(format!("“{}” failed, and the matrix has fail-fast.", failed.name))
+        let failed = self
+            .jobs
+            .iter()
+            .filter(|_| job.plan.fail_fast)
+            .find(has_failed)?;
+        Some(format!(
+            "“{}” failed, and the matrix has fail-fast.",
+            failed.name
+        ))
     }
 
     /// Applies the rules of a job's environment.
@@ -101,15 +119,25 @@ impl Step<'_> {
         let job = &self.jobs[index];
         let (name, since) = (job.environment.clone(), job.since);
         let is_approved = job.review.as_ref().map(|review| review.is_approved);
-        let rules = self.environments.get(&name.to_lowercase()).cloned().unwrap_or_default();
+        let rules = self
+            .environments
+            .get(&name.to_lowercase())
+            .cloned()
+            .unwrap_or_default();
         if !rules.allows(&self.run.git_ref) {
-            return self.fail(index, &format!("{} may not deploy to {name}.", self.run.git_ref));
+            return self.fail(
+                index,
+                &format!("{} may not deploy to {name}.", self.run.git_ref),
+            );
         }
         match is_approved {
             Some(false) => self.fail(index, &format!("The deployment to {name} was rejected.")),
             None if rules.has_reviewers() => {
                 self.has_passed(since, APPROVAL_TIMEOUT)
-                    && self.fail(index, &format!("The deployment to {name} was not approved in 30 days."))
+                    && self.fail(
+                        index,
+                        &format!("The deployment to {name} was not approved in 30 days."),
+                    )
             }
             _ => {
                 let wait = Duration::from_secs(u64::from(rules.wait_minutes) * 60);
@@ -129,16 +157,35 @@ impl Step<'_> {
         match (self.member(job.id.0), &job.plan.group) {
             (Some(member), _) if !member.is_active => return Ok(false),
             (Some(_), _) => {}
-            _ if job.plan.max_parallel.is_some_and(|most| self.jobs.iter().filter(is_active).count() >= most) => return Ok(false),
+            _ if job
+                .plan
+                .max_parallel
+                .is_some_and(|most| self.jobs.iter().filter(is_active).count() >= most) =>
+            {
+                return Ok(false);
+            }
             (None, None) => {}
             (None, Some(group)) => {
-                let callers = std::iter::successors(Some(job), |job| self.graph().caller(&job.scope));
-                let mut outer = callers.skip(1).filter_map(|call| call.plan.group.as_ref()).chain(&self.definition.group);
+                let callers =
+                    std::iter::successors(Some(job), |job| self.graph().caller(&job.scope));
+                let mut outer = callers
+                    .skip(1)
+                    .filter_map(|call| call.plan.group.as_ref())
+                    .chain(&self.definition.group);
                 if outer.any(|outer| outer.name == group.name) {
-                    let reason = format!("The job would wait for its own run in the concurrency group “{}”.", group.name);
+                    let reason = format!(
+                        "The job would wait for its own run in the concurrency group “{}”.",
+                        group.name
+                    );
                     return Ok(self.fail(index, &reason));
                 }
-                let member = group.join(&self.engine.db, &self.run, job.id.0, self.now, &mut self.batch)?;
+                let member = group.join(
+                    &self.engine.db,
+                    &self.run,
+                    job.id.0,
+                    self.now,
+                    &mut self.batch,
+                )?;
                 self.members.push(member);
                 return Ok(true);
             }
@@ -152,7 +199,10 @@ impl Step<'_> {
                 false => self.fail(index, &super::expand::too_many_jobs()),
             }
         } else if quota > 0 && self.used_minutes >= quota {
-            self.fail(index, &format!("The owner has used all {quota} minutes of this month."))
+            self.fail(
+                index,
+                &format!("The owner has used all {quota} minutes of this month."),
+            )
         } else {
             self.jobs[index].priority = self.policy.priority.unwrap_or(0);
             self.set_status(index, Status::Queued)
@@ -163,21 +213,35 @@ impl Step<'_> {
     fn finish_call(&mut self, index: usize) -> bool {
         let call = self.jobs[index].clone();
         let scope = call.inner_scope();
-        let results = self.jobs.iter().filter(|job| job.scope == scope).map(Job::result);
+        let results = self
+            .jobs
+            .iter()
+            .filter(|job| job.scope == scope)
+            .map(Job::result);
         let Some(results) = results.collect::<Option<Vec<_>>>() else {
             return false;
         };
-        let conclusion = call.conclusion.or(results.into_iter().max()).unwrap_or(Conclusion::Skipped);
+        let conclusion = call
+            .conclusion
+            .or(results.into_iter().max())
+            .unwrap_or(Conclusion::Skipped);
         let outputs = match self.call_outputs(&call) {
             Ok(outputs) => Json(outputs),
             Err(error) => return self.fail(index, &self.describe(&scope, &error)),
         };
         let bytes = outputs.text().len();
         if bytes > OUTPUT_BYTES {
-            return self.fail(index, &format!("A job's outputs have at most {} KiB.", OUTPUT_BYTES >> 10));
+            return self.fail(
+                index,
+                &format!("A job's outputs have at most {} KiB.", OUTPUT_BYTES >> 10),
+            );
         }
         self.bytes += bytes;
-        self.batch.push(sql!("UPDATE ci_jobs SET outputs = $2 WHERE id = $1", call.id, outputs));
+        self.batch.push(sql!(
+            "UPDATE ci_jobs SET outputs = $2 WHERE id = $1",
+            call.id,
+            outputs
+        ));
         self.jobs[index].outputs = outputs;
         self.complete(index, conclusion, &call.message)
     }
@@ -187,7 +251,12 @@ impl Step<'_> {
         let job = self.jobs[index].clone();
         if let Some(stopped) = job.stopped {
             let is_over = self.run.cancellations > 1 || self.has_passed(stopped, STOP_TIMEOUT);
-            return is_over && self.complete(index, job.conclusion.unwrap_or(Conclusion::Cancelled), &job.message);
+            return is_over
+                && self.complete(
+                    index,
+                    job.conclusion.unwrap_or(Conclusion::Cancelled),
+                    &job.message,
+                );
         }
         let Some(heartbeat) = job.heartbeat else {
             // The response with the task may never have reached the runner.
@@ -202,7 +271,11 @@ impl Step<'_> {
         let timeout = Duration::from_secs(job.plan.timeout_seconds);
         if self.has_passed(job.since, timeout) {
             let minutes = timeout.as_secs_f64() / 60.0;
-            return self.stop(index, Conclusion::Failure, &format!("The job exceeded its time limit of {minutes} minutes."));
+            return self.stop(
+                index,
+                Conclusion::Failure,
+                &format!("The job exceeded its time limit of {minutes} minutes."),
+            );
         }
         match job.suspected {
             Some(time) => {

@@ -19,24 +19,52 @@ jobs:
 #[tokio::test]
 async fn a_called_workflow_gets_inputs_and_listed_secrets_and_returns_outputs() {
     let h = start().await;
-    let sha = h.push("alice/app", "main", &[(".github/workflows/build.yml", BUILD)]).await;
+    let sha = h
+        .push(
+            "alice/app",
+            "main",
+            &[(".github/workflows/build.yml", BUILD)],
+        )
+        .await;
     for name in ["A", "B"] {
-        set(&h, Scope::Repository(h.repository.key), VariableKind::Secret, name, &name.repeat(2)).await;
+        set(
+            &h,
+            Scope::Repository(h.repository.key),
+            VariableKind::Secret,
+            name,
+            &name.repeat(2),
+        )
+        .await;
     }
     let jobs = [
         "build: {uses: ./.github/workflows/build.yml, with: {target: arm}, secrets: {key: '${{ secrets.A }}'}}",
         "ship: {needs: build, name: 'ship ${{ needs.build.outputs.file }}', RUNS}",
     ];
-    let run = h.start_run(NewRun { sha, ..h.new_run(&workflow("", &jobs)) }).await;
+    let run = h
+        .start_run(NewRun {
+            sha,
+            ..h.new_run(&workflow("", &jobs))
+        })
+        .await;
     let task = h.take(&run, "build / make arm").await;
     assert_eq!((&*task.secrets["KEY"], task.secrets.len()), ("AA", 3));
     h.finish(&task, Success).await;
     h.complete(&run, "build / pack", Failure).await;
-    assert_eq!(states(&h, &run).await, "build=failure ship=skipped build / make arm=success build / pack=failure run=failure");
+    assert_eq!(
+        states(&h, &run).await,
+        "build=failure ship=skipped build / make arm=success build / pack=failure run=failure"
+    );
 
-    h.engine.rerun(&h.reload(&run).await, Rerun::Failed, None).await.unwrap();
+    h.engine
+        .rerun(&h.reload(&run).await, Rerun::Failed, None)
+        .await
+        .unwrap();
     succeed_with(&h, &h.take(&run, "build / pack").await, "file", "app.tar").await;
-    assert!(states(&h, &run).await.starts_with("build=success ship app.tar=queued build / make arm=success"));
+    assert!(
+        states(&h, &run)
+            .await
+            .starts_with("build=success ship app.tar=queued build / make arm=success")
+    );
 }
 
 #[tokio::test]
@@ -44,7 +72,10 @@ async fn recursive_missing_and_unshared_calls_fail_the_run() {
     let h = start().await;
     let tools = create_repository(&h.forge, &h.alice, "tools", true).await;
     let endless = "on: workflow_call\njobs: {again: {uses: ./.github/workflows/loop.yml}}";
-    let files = [(".github/workflows/build.yml", BUILD), (".github/workflows/loop.yml", endless)];
+    let files = [
+        (".github/workflows/build.yml", BUILD),
+        (".github/workflows/loop.yml", endless),
+    ];
     h.push("alice/tools", "main", &files).await;
     let call = async |target: &str| {
         let job = format!("a: {{uses: 'alice/tools/.github/workflows/{target}}}");
@@ -52,8 +83,15 @@ async fn recursive_missing_and_unshared_calls_fail_the_run() {
     };
     let good = "build.yml@main', with: {target: arm}, secrets: inherit";
     assert!(call(good).await.message.contains("not shared"));
-    let shared = Policy { is_shared: Some(true), ..Policy::default() };
-    h.engine.db.execute(shared.save(Scope::Repository(tools.key))).await.unwrap();
+    let shared = Policy {
+        is_shared: Some(true),
+        ..Policy::default()
+    };
+    h.engine
+        .db
+        .execute(shared.save(Scope::Repository(tools.key)))
+        .await
+        .unwrap();
     assert_eq!(call(good).await.conclusion, None);
     for (target, cause) in [
         ("loop.yml@main'", "itself"),
@@ -62,6 +100,9 @@ async fn recursive_missing_and_unshared_calls_fail_the_run() {
         ("build.yml@v9'", "no such tag"),
     ] {
         let run = call(target).await;
-        assert!(run.conclusion == Some(Failure) && run.message.contains(cause), "{target}: {run:?}");
+        assert!(
+            run.conclusion == Some(Failure) && run.message.contains(cause),
+            "{target}: {run:?}"
+        );
     }
 }

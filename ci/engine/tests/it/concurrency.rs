@@ -8,10 +8,20 @@ async fn a_group_keeps_one_active_run_and_the_newest_waiting_one() {
     let h = start().await;
     let file = workflow("concurrency: Deploy-${{ github.ref }}", &["a: {RUNS}"]);
     let (first, second, third) = (h.run(&file).await, h.run(&file).await, h.run(&file).await);
-    let elsewhere = h.start_run(NewRun { git_ref: "refs/heads/other".to_owned(), ..h.new_run(&file) }).await;
+    let elsewhere = h
+        .start_run(NewRun {
+            git_ref: "refs/heads/other".to_owned(),
+            ..h.new_run(&file)
+        })
+        .await;
     assert_eq!(states(&h, &elsewhere).await, "a=queued run=queued");
     assert_eq!(states(&h, &second).await, "a=cancelled run=cancelled");
-    assert!(h.reload(&second).await.message.contains("deploy-refs/heads/main"));
+    assert!(
+        h.reload(&second)
+            .await
+            .message
+            .contains("deploy-refs/heads/main")
+    );
     assert_eq!(states(&h, &third).await, "a=blocked run=pending");
     h.complete(&first, "a", Success).await;
     assert_eq!(states(&h, &third).await, "a=queued run=queued");
@@ -20,14 +30,20 @@ async fn a_group_keeps_one_active_run_and_the_newest_waiting_one() {
 #[tokio::test]
 async fn cancel_in_progress_stops_older_runs_even_if_their_event_arrives_late() {
     let h = start().await;
-    let file = workflow("concurrency: {group: g, cancel-in-progress: true}", &["a: {RUNS}"]);
+    let file = workflow(
+        "concurrency: {group: g, cancel-in-progress: true}",
+        &["a: {RUNS}"],
+    );
     let first = h.run(&file).await;
     let task = h.take(&first, "a").await;
     let (late, newest) = (h.new_run(&file), h.run(&file).await);
     assert_eq!(states(&h, &first).await, "a=in_progress! run=in_progress");
     assert_eq!(states(&h, &newest).await, "a=blocked run=pending");
     h.finish(&task, Cancelled).await;
-    assert_eq!(states(&h, &h.start_run(late).await).await, "a=cancelled run=cancelled");
+    assert_eq!(
+        states(&h, &h.start_run(late).await).await,
+        "a=cancelled run=cancelled"
+    );
     assert_eq!(states(&h, &newest).await, "a=queued run=queued");
 }
 
@@ -40,6 +56,11 @@ async fn jobs_queue_in_a_group_and_never_wait_for_their_own_run() {
     assert_eq!(states(&h, &runs[1]).await, "a=queued run=queued");
     assert_eq!(states(&h, &runs[2]).await, "a=pending run=pending");
 
-    let run = h.run(&workflow("concurrency: own", &["a: {concurrency: own, RUNS}"])).await;
+    let run = h
+        .run(&workflow(
+            "concurrency: own",
+            &["a: {concurrency: own, RUNS}"],
+        ))
+        .await;
     assert_eq!(states(&h, &run).await, "a=failure run=failure");
 }

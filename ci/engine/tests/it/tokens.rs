@@ -9,8 +9,52 @@ use crate::{start, workflow};
 
 async fn git_succeeds(h: &Harness, token: &str, command: &str, repository: &str) -> bool {
     let url = format!("http://x:{token}@{}/{repository}", h.forge.address);
-    let arguments = [command, &url, if command == "push" { "HEAD:refs/heads/by-job" } else { "HEAD" }];
-    git::run(&h.forge.path("alice/app"), &arguments).await.status.success()
+    let arguments = [
+        command,
+        &url,
+        if command == "push" {
+            "HEAD:refs/heads/by-job"
+        } else {
+            "HEAD"
+        },
+    ];
+    git::run(&h.forge.path("alice/app"), &arguments)
+        .await
+        .status
+        .success()
+}
+
+/// Checks that a token which may push cannot change settings, nor reach beyond its repository.
+async fn assert_confined(h: &Harness, token: &str) {
+        for other in ["alice/private", "alice/public", "alice/new"] {
+            assert!(!git_succeeds(h, token, "push", other).await, "{other}");
+        }
+        for (method, path, status) in [
+            ("GET", "/repos/alice/public", 200),
+            ("GET", "/repos/alice/private", 404),
+            ("PATCH", "/repos/alice/app", 403),
+            ("POST", "/user/repos", 403),
+            ("POST", "/repos/alice/app/forks", 403),
+            ("GET", "/user/keys", 403),
+        ] {
+            let request = Request::new(method, &format!("/api/v1{path}")).token(token);
+            let request = if method == "GET" {
+                request
+            } else {
+                request.json(&json!({"name": "new"}))
+            };
+            assert_eq!(
+                h.forge.send(request).await.status,
+                status,
+                "{method} {path}"
+            );
+        }
+        let found = h
+            .forge
+            .send(Request::get("/api/v1/repos/search").token(token))
+            .await;
+        assert_eq!(found.json()["data"].as_array().unwrap().len(), 2);
+
 }
 
 #[tokio::test]
@@ -25,36 +69,50 @@ async fn a_jobs_token_has_its_permissions_in_its_repository_while_it_runs() {
         ("permissions: write-all", true, true, false),
         ("permissions: {contents: write}", false, true, true),
     ] {
-        let run = h.start_run(NewRun { is_fork, ..h.new_run(&workflow(permissions, &["a: {RUNS}"])) }).await;
+        let run = h
+            .start_run(NewRun {
+                is_fork,
+                ..h.new_run(&workflow(permissions, &["a: {RUNS}"]))
+            })
+            .await;
         let task = h.take(&run, "a").await;
         let token = context(&task, "token");
-        assert_eq!(git_succeeds(&h, token, "ls-remote", "alice/app").await, reads, "{permissions}");
-        assert_eq!(git_succeeds(&h, token, "push", "alice/app").await, writes, "{permissions}");
+        assert_eq!(
+            git_succeeds(&h, token, "ls-remote", "alice/app").await,
+            reads,
+            "{permissions}"
+        );
+        assert_eq!(
+            git_succeeds(&h, token, "push", "alice/app").await,
+            writes,
+            "{permissions}"
+        );
         if !writes {
             continue;
         }
-        for other in ["alice/private", "alice/public", "alice/new"] {
-            assert!(!git_succeeds(&h, token, "push", other).await, "{other}");
-        }
-        for (method, path, status) in [
-            ("GET", "/repos/alice/public", 200),
-            ("GET", "/repos/alice/private", 404),
-            ("PATCH", "/repos/alice/app", 403),
-            ("POST", "/user/repos", 403),
-            ("POST", "/repos/alice/app/forks", 403),
-            ("GET", "/user/keys", 403),
-        ] {
-            let request = Request::new(method, &format!("/api/v1{path}")).token(token);
-            let request = if method == "GET" { request } else { request.json(&json!({"name": "new"})) };
-            assert_eq!(h.forge.send(request).await.status, status, "{method} {path}");
-        }
-        let found = h.forge.send(Request::get("/api/v1/repos/search").token(token)).await;
-        assert_eq!(found.json()["data"].as_array().unwrap().len(), 2);
-
-        let bearer = |token: &str| HeaderMap::from_iter([(http::header::AUTHORIZATION, format!("Bearer {token}").parse().unwrap())]);
+        assert_confined(&h, token).await;
+        let bearer = |token: &str| {
+            HeaderMap::from_iter([(
+                http::header::AUTHORIZATION,
+                format!("Bearer {token}").parse().unwrap(),
+            )])
+        };
         let runtime_token = context(&task, "gitea_runtime_token");
-        assert_eq!(h.engine.running_job(&bearer(runtime_token)).await.unwrap().run.id, run.id);
-        assert!(h.engine.running_job(&bearer(&format!("a{runtime_token}"))).await.is_err());
+        assert_eq!(
+            h.engine
+                .running_job(&bearer(runtime_token))
+                .await
+                .unwrap()
+                .run
+                .id,
+            run.id
+        );
+        assert!(
+            h.engine
+                .running_job(&bearer(&format!("a{runtime_token}")))
+                .await
+                .is_err()
+        );
         h.finish(&task, Success).await;
         assert!(h.engine.running_job(&bearer(runtime_token)).await.is_err());
         assert!(!git_succeeds(&h, token, "ls-remote", "alice/app").await);
