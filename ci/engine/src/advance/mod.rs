@@ -212,8 +212,9 @@ impl<'a> Step<'a> {
                 if self.transition(index)? {
                     is_changing = true;
                     self.transitions += usize::from(index < self.stored_jobs.len());
+                } else {
+                    index += 1;
                 }
-                index += 1;
             }
         }
         let is_full = self.is_full();
