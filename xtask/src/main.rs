@@ -8,6 +8,7 @@
 mod advisories;
 mod backport;
 mod cargo;
+mod ci_clients;
 mod conformance;
 mod earlier;
 mod edges;
@@ -62,7 +63,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "clients",
-        "real git against one node, and against three nodes and two frontends (`oci`, `packages` or a type: their clients; `web`: browser and REST)",
+        "real git against one node, and against three nodes and two frontends (`oci`, `ci`, `packages` or a type: their clients; `web`: browser and REST)",
         programs::clients,
     ),
     (

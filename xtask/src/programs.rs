@@ -23,10 +23,13 @@ pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), Strin
     cargo::exec("debug/jepsen", &[subcommand], arguments)
 }
 
-/// `./dev clients oci …`, `./dev clients web …`, `./dev clients TYPE…`, or `./dev clients` for git.
+/// `./dev clients oci …`, `./dev clients web …`, `./dev clients ci`, `./dev clients TYPE…`, or `./dev clients` for git.
 pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if let Some((_, names)) = arguments.split_first().filter(|(first, _)| *first == "web") {
         return web_clients(names);
+    }
+    if let Some((_, rest)) = arguments.split_first().filter(|(first, _)| *first == "ci") {
+        return crate::ci_clients::run(rest);
     }
     if arguments
         .first()

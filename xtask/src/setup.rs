@@ -47,6 +47,8 @@ pub(crate) fn crates() -> Result<(), String> {
 pub(crate) fn for_testing() -> Result<(), String> {
     let mut wanted = PACKAGES.to_vec();
     wanted.push(("shellcheck", "/usr/bin/shellcheck"));
+    // For the tests of the runner's sandbox.
+    wanted.push(("bubblewrap", "/usr/bin/bwrap"));
     wanted.push(("postgresql", "/usr/bin/pg_ctlcluster"));
     // The SMTP server of the mail tests.
     wanted.push((

@@ -2,16 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
+use crate::docker::Containers;
 use crate::host::Host;
 use crate::sandbox::Sandbox;
-use crate::{Command, Error, Executor, Image, JobSpec, Kind, Output, Settings, cannot, toolchains};
+use crate::{
+    Command, Container, Error, Executor, Image, JobSpec, Kind, Output, Settings, cannot, toolchains,
+};
 
 /// Variables that name directories of the runner which a sandbox cannot write.
 const HOST_ONLY: [&str; 4] = ["CARGO_HOME", "GOPATH", "TMPDIR", "XDG_RUNTIME_DIR"];
@@ -19,45 +22,58 @@ const HOST_ONLY: [&str; 4] = ["CARGO_HOME", "GOPATH", "TMPDIR", "XDG_RUNTIME_DIR
 enum Steps {
     Host(Arc<Host>),
     Sandbox(Sandbox),
+    /// The id of the job's container.
+    Container(String),
 }
 
 pub(crate) struct Job {
     directory: PathBuf,
     env: Vec<(String, String)>,
     steps: Steps,
+    containers: Containers,
 }
 
 impl Job {
     pub(crate) async fn start(
         kind: &Kind,
         settings: &Settings,
-        spec: JobSpec,
-        _output: &Output,
-        _stop: &CancellationToken,
+        mut spec: JobSpec,
+        output: &Output,
+        stop: &CancellationToken,
     ) -> Result<Self, Error> {
-        if spec.container.is_some() || !spec.services.is_empty() {
-            return Err(no_engine());
+        if let Kind::Docker(image) = kind {
+            spec.container.get_or_insert_with(|| Container {
+                image: image.clone(),
+                ..Container::default()
+            });
         }
+        let mut containers = Containers::new(settings, &spec);
         let mut env = toolchains::environment(&settings.inherited_env);
-        let steps = match kind {
-            Kind::Host => Steps::Host(Arc::new(Host::new(&spec.name))),
-            Kind::Sandbox => {
+        let steps = match Box::pin(containers.start(&spec, output, stop)).await {
+            Ok(Some(container)) => {
+                env = container.env;
+                Ok(Steps::Container(container.id))
+            }
+            Ok(None) if *kind == Kind::Sandbox => {
                 env.retain(|(name, _)| !HOST_ONLY.contains(&name.as_str()));
                 let sandbox = Sandbox::start(&spec.directory, &settings.hidden, &env).await;
-                Steps::Sandbox(sandbox.map_err(cannot("start the sandbox"))?)
+                sandbox
+                    .map(Steps::Sandbox)
+                    .map_err(cannot("start the sandbox"))
             }
-            Kind::Docker(_) => return Err(no_engine()),
+            Ok(None) => Ok(Steps::Host(Arc::new(Host::new(&spec.name)))),
+            Err(error) => Err(error),
         };
+        if steps.is_err() {
+            containers.remove(output).await;
+        }
         Ok(Self {
             directory: spec.directory,
             env,
-            steps,
+            steps: steps?,
+            containers,
         })
     }
-}
-
-fn no_engine() -> Error {
-    Error("this job needs containers, but the runner has no Docker engine (docker_host)".into())
 }
 
 /// Puts `base` below the variables of `command`, and refuses what no process can be given.
@@ -77,15 +93,28 @@ fn complete(mut command: Command, base: &[(String, String)]) -> Result<Command, 
     Ok(command)
 }
 
-/// Makes all directories of a tree writable. Go's module cache, for one, is read-only.
-fn make_removable(root: PathBuf) {
-    let mut directories = vec![root];
-    while let Some(directory) = directories.pop() {
-        std::fs::set_permissions(&directory, std::fs::Permissions::from_mode(0o700)).ok();
-        let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-        let below = entries.filter(|entry| entry.file_type().is_ok_and(|it| it.is_dir()));
-        directories.extend(below.map(|entry| entry.path()));
-    }
+/// Makes the directories of a tree writable; Go's module cache, for one, is read-only. Returns those
+/// of other users that are not open to all.
+pub(crate) async fn make_removable(root: PathBuf) -> Vec<PathBuf> {
+    let walk = || {
+        let user = rustix::process::geteuid().as_raw();
+        let (mut paths, mut closed) = (vec![root], Vec::new());
+        while let Some(path) = paths.pop() {
+            let Some(metadata) = path.symlink_metadata().ok().filter(|it| it.is_dir()) else {
+                continue;
+            };
+            if metadata.uid() == user {
+                std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o700)).ok();
+            } else if metadata.mode() & 0o1777 != 0o777 {
+                closed.push(path.clone());
+            }
+            let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
+            let below = entries.filter(|entry| entry.file_type().is_ok_and(|it| it.is_dir()));
+            paths.extend(below.map(|entry| entry.path()));
+        }
+        closed
+    };
+    tokio::task::spawn_blocking(walk).await.unwrap_or_default()
 }
 
 impl fmt::Debug for Job {
@@ -101,7 +130,7 @@ impl Executor for Job {
     }
 
     fn job_context(&self) -> serde_json::Value {
-        serde_json::json!({})
+        self.containers.context.clone()
     }
 
     async fn run(
@@ -114,30 +143,33 @@ impl Executor for Job {
         match &self.steps {
             Steps::Host(host) => host.run(command, &output, &stop).await,
             Steps::Sandbox(sandbox) => sandbox.run(command, &output, &stop).await,
+            Steps::Container(id) => self.containers.run_step(id, command, &output, &stop).await,
         }
     }
 
     async fn run_container(
         &self,
-        _image: Image,
-        _command: Command,
-        _output: Output,
-        _stop: CancellationToken,
+        image: Image,
+        command: Command,
+        output: Output,
+        stop: CancellationToken,
     ) -> Result<i32, Error> {
-        Err(no_engine())
+        let command = complete(command, &[])?;
+        self.containers
+            .run_action(image, command, &output, &stop)
+            .await
     }
 
-    async fn stop(&self, _output: Output) {
+    async fn stop(&self, output: Output) {
         match &self.steps {
             Steps::Host(host) => {
                 let host = host.clone();
                 tokio::task::spawn_blocking(move || host.kill()).await.ok();
             }
             Steps::Sandbox(sandbox) => sandbox.stop().await,
+            Steps::Container(_) => {}
         }
-        let directory = self.directory.clone();
-        tokio::task::spawn_blocking(|| make_removable(directory))
-            .await
-            .ok();
+        self.containers.remove(&output).await;
+        make_removable(self.directory.clone()).await;
     }
 }

@@ -2,8 +2,10 @@
 //!
 //! A job has one directory, which has the same path inside and outside its executor.
 
+mod docker;
 mod host;
 mod job;
+pub mod kubernetes;
 mod process;
 mod sandbox;
 mod toolchains;
@@ -16,6 +18,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
+
+pub use crate::docker::remove_leftovers;
+pub use crate::process::MAX_LINE_BYTES;
 
 /// The executor of a runner's label: `host`, `sandbox` or `docker://IMAGE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -173,7 +178,8 @@ pub trait Executor: fmt::Debug + Send + Sync {
         stop: CancellationToken,
     ) -> Result<i32, Error>;
 
-    /// Like [`Self::run`], in a new container on the job's network with the job's directory.
+    /// Like [`Self::run`], in a new container on the job's network with the job's directory. The
+    /// image's variables take the place of [`Self::env`].
     async fn run_container(
         &self,
         image: Image,

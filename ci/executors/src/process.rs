@@ -10,11 +10,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{Error, Output};
 
-/// The length in bytes at which a line is split.
-const MAX_LINE: usize = 256 * 1024;
+/// The length at which a line is split. A part is up to three bytes shorter, to keep characters whole.
+pub const MAX_LINE_BYTES: usize = 256 * 1024;
 
 /// How long output is still collected after a process has ended, for filters such as `tee`.
-pub(crate) const LINGER: Duration = Duration::from_millis(250);
+const LINGER: Duration = Duration::from_millis(250);
 
 /// The signals that stop a process, each with the time that it is given.
 const STAGES: [(Signal, Duration); 3] = [
@@ -40,7 +40,7 @@ impl Lines {
                 _ => {
                     // Splits between characters, which have at most three continuation bytes.
                     let is_continuation = byte & 0xc0 == 0x80;
-                    if self.line.len() >= MAX_LINE - if is_continuation { 0 } else { 3 } {
+                    if self.line.len() >= MAX_LINE_BYTES - if is_continuation { 0 } else { 3 } {
                         self.send(output).await;
                     }
                     self.line.push(byte);

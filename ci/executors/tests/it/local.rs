@@ -1,6 +1,7 @@
 //! The host and sandbox executors.
 
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 
 use ci_executors::{Container, Image, Kind, Settings};
@@ -31,6 +32,10 @@ async fn check(kind: Kind) {
     );
     job.check_steps().await;
     job.check_interruption().await;
+    // A background process fills the pipe of its finished step, then answers the next step.
+    job.sh("mkfifo go done; (cat go; seq 200000 && echo alive >done) &")
+        .await;
+    assert_eq!(job.sh("echo >go; cat done").await, (0, "alive".into()));
     let script = "echo $KEPT$HOME; echo 2 >&2; echo 3; echo 4 >>/dev/stderr; kill -9 $$";
     assert_eq!(job.sh(script).await, (137, "yes|2|3|4".into()));
 
@@ -138,7 +143,13 @@ async fn containers_need_an_engine() {
     let root = tempfile::tempdir().unwrap();
     let settings = Settings::default();
     let mut with_service = spec(root.path(), "1");
-    with_service.services = vec![("db".into(), Container::default())];
+    with_service.services = vec![(
+        "db".into(),
+        Container {
+            image: "postgres".into(),
+            ..Container::default()
+        },
+    )];
     let docker = Job::start(
         &Kind::Docker("node".into()),
         &settings,
@@ -181,4 +192,54 @@ fn kinds_parse_and_print() {
             "{text}"
         );
     }
+}
+
+/// Returns a command that runs one test of this program.
+fn rerun(test: &str) -> std::process::Command {
+    let mut command = std::process::Command::new("/proc/self/exe");
+    command
+        .args(["--exact", test])
+        .current_dir("/")
+        .env("PATH", "/usr/bin:/bin");
+    command
+}
+
+#[test]
+fn sandbox_works_without_root() {
+    // For other users, the test itself has shown it.
+    if rustix::process::geteuid().is_root() {
+        let mut test = rerun("local::sandbox_shows_only_programs_and_the_job");
+        let output = test
+            .uid(65534)
+            .gid(65534)
+            .env_remove("TMPDIR")
+            .output()
+            .unwrap();
+        assert!(
+            String::from_utf8_lossy(&output.stdout).contains(" 1 passed"),
+            "{output:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn sandbox_dies_with_the_runner() {
+    let Some(_) = program("bwrap") else { return };
+    if let Some(root) = std::env::var_os("TEST_JOB_DIRECTORIES") {
+        let job = Job::start(
+            &Kind::Sandbox,
+            &Settings::default(),
+            spec(root.as_ref(), "1"),
+        )
+        .await
+        .unwrap();
+        job.sh(DAEMONS).await;
+        std::process::exit(9);
+    }
+    let root = tempfile::tempdir().unwrap();
+    let runner = rerun("local::sandbox_dies_with_the_runner")
+        .env("TEST_JOB_DIRECTORIES", root.path())
+        .output();
+    assert_eq!(runner.unwrap().status.code(), Some(9));
+    daemons_end(&root.path().join("1")).await;
 }

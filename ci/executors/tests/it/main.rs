@@ -1,4 +1,6 @@
 //! Integration tests.
 
+mod docker;
+mod kubernetes;
 mod local;
 mod support;

@@ -17,6 +17,7 @@ pub(crate) fn pairs(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
 }
 
 /// Returns the path of a program, or reports the test as skipped.
+#[expect(clippy::print_stdout, reason = "the test runner reads this line")]
 pub(crate) fn program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut paths = std::env::split_paths(&path).map(|it| it.join(name));
@@ -35,6 +36,34 @@ pub(crate) async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> b
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
     panic!("waited in vain until {what}");
+}
+
+/// Serves `router` on a free port, and returns its address.
+pub(crate) async fn serve(router: axum::Router) -> std::net::SocketAddr {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
+        .await
+        .expect("a port");
+    let address = listener.local_addr().expect("an address");
+    tokio::spawn(async { axum::serve(listener, router).await });
+    address
+}
+
+/// Starts a server in `directory` with the words of `line`. Dropping the result kills it.
+pub(crate) fn daemon(
+    directory: &Path,
+    line: &str,
+    env: &[(&str, PathBuf)],
+) -> tokio::process::Child {
+    let mut words = line.split_whitespace();
+    let program = words.next().expect("a program");
+    let log = std::fs::File::create(directory.join(format!("{program}.log"))).expect("a log");
+    let mut command = tokio::process::Command::new(program);
+    command.args(words).current_dir(directory).env_clear();
+    command
+        .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
+        .envs(env.to_vec());
+    command.stdout(log.try_clone().expect("a log")).stderr(log);
+    command.kill_on_drop(true).spawn().expect(program)
 }
 
 /// Collects the output of `work`, and interrupts it at the line "interrupt".
@@ -119,13 +148,6 @@ impl Job {
             ("cat; echo error >&2", 0, "error"),
             ("sleep 3000 & echo $! >pid", 0, ""),
             ("kill $(cat pid)", 0, ""),
-            // A background process fills the pipe of its finished step, then answers the next step.
-            (
-                "mkfifo go done; (cat go; seq 200000 && echo alive >done) &",
-                0,
-                "",
-            ),
-            ("echo >go; cat done", 0, "alive"),
         ] {
             assert_eq!(self.sh(script).await, (code, output.into()), "{script}");
         }

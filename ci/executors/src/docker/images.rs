@@ -1,0 +1,181 @@
+//! Pulls and builds images.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::fd::AsRawFd;
+use std::path::{Path, PathBuf};
+use std::pin::pin;
+
+use bollard::auth::DockerCredentials;
+use bollard::query_parameters::{BuildImageOptions, CreateImageOptions};
+use futures_util::StreamExt;
+use rustix::fs::{Mode, OFlags};
+use tokio_util::sync::CancellationToken;
+
+use super::{Containers, until};
+use crate::process::Lines;
+use crate::{Container, Error, Output, cannot};
+
+/// The limits of a build context, which is held in memory.
+const MAX_CONTEXT_BYTES: u64 = 256 << 20;
+const MAX_CONTEXT_DEPTH: usize = 64;
+
+/// The microseconds in which a build's CPU quota is measured.
+const CPU_PERIOD: i32 = 100_000;
+
+impl Containers {
+    /// Pulls a container's image if it is absent, or if there are credentials to check.
+    pub(super) async fn pull(
+        &self,
+        container: &Container,
+        output: &Output,
+        stop: &CancellationToken,
+    ) -> Result<(), Error> {
+        let (docker, image) = (self.docker().await?, &container.image);
+        if container.credentials.is_none() && docker.inspect_image(image).await.is_ok() {
+            return Ok(());
+        }
+        output.send(format!("Pulling {image}")).await.ok();
+        // Without a tag, Docker pulls all tags.
+        let has_tag = image.rsplit('/').next().is_some_and(|it| it.contains(':'));
+        let options = CreateImageOptions {
+            from_image: Some(image.clone()),
+            tag: (!has_tag).then(|| "latest".into()),
+            ..CreateImageOptions::default()
+        };
+        let credentials = container
+            .credentials
+            .clone()
+            .map(|(user, password)| DockerCredentials {
+                username: Some(user),
+                password: Some(password),
+                ..DockerCredentials::default()
+            });
+        until(stop, async {
+            let mut progress = pin!(docker.create_image(Some(options), None, credentials));
+            while let Some(message) = progress.next().await {
+                message
+                    .map_err(explain)
+                    .map_err(cannot(format!("pull {image}")))?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Builds an image that lasts as long as the job, and returns its name.
+    pub(super) async fn build(
+        &self,
+        dockerfile: PathBuf,
+        output: &Output,
+    ) -> Result<String, Error> {
+        let action = format!("build {}", dockerfile.display());
+        let name = format!(
+            "localhost/{}:{}",
+            self.name.to_lowercase(),
+            self.next_number()
+        );
+        // The client library cannot express more than 2 GiB.
+        let memory = self
+            .settings
+            .memory
+            .map(|it| i32::try_from(it).unwrap_or(i32::MAX));
+        let options = BuildImageOptions {
+            dockerfile: dockerfile
+                .file_name()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into(),
+            t: Some(name.clone()),
+            labels: self.labels(),
+            networkmode: Some(self.name.clone()),
+            rm: true,
+            forcerm: true,
+            memory,
+            memswap: memory,
+            cpuperiod: self.settings.cpus.map(|_| CPU_PERIOD),
+            cpuquota: self
+                .settings
+                .cpus
+                .map(|it| (it * f64::from(CPU_PERIOD)) as i32),
+            ..BuildImageOptions::default()
+        };
+        let job = self.directory.clone();
+        let context = tokio::task::spawn_blocking(move || pack(&dockerfile, &job)).await;
+        let context = context.map_err(cannot(&action))?.map_err(cannot(&action))?;
+        let body = bollard::body_full(context.into());
+        let mut progress = pin!(self.docker().await?.build_image(options, None, Some(body)));
+        let mut lines = Lines::default();
+        while let Some(message) = progress.next().await {
+            let text = message.map_err(explain).map_err(cannot(&action))?.stream;
+            lines
+                .write(text.unwrap_or_default().as_bytes(), output)
+                .await;
+        }
+        lines.finish(output).await;
+        Ok(name)
+    }
+}
+
+fn explain(error: bollard::errors::Error) -> String {
+    match error {
+        bollard::errors::Error::DockerStreamError { error } => error,
+        error => error.to_string(),
+    }
+}
+
+/// Returns a path that stays with an open file, whatever a job's processes rename meanwhile.
+fn pinned(file: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
+}
+
+fn open(path: &Path, flags: OFlags) -> io::Result<File> {
+    let flags = flags | OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    Ok(rustix::fs::open(path, flags, Mode::empty())?.into())
+}
+
+/// Archives the directory of `dockerfile`, which must be in the directory of the job.
+fn pack(dockerfile: &Path, job: &Path) -> io::Result<Vec<u8>> {
+    let directory = open(dockerfile.parent().unwrap_or(dockerfile), OFlags::DIRECTORY)?;
+    if !pinned(&directory)
+        .read_link()?
+        .starts_with(job.canonicalize()?)
+    {
+        return Err(io::Error::other("it is outside the job's directory"));
+    }
+    let mut archive = tar::Builder::new(Vec::new());
+    append(&mut archive, &directory, Path::new(""))?;
+    archive.into_inner()
+}
+
+/// Adds the entries of `directory` below `prefix`, without following symbolic links.
+fn append(archive: &mut tar::Builder<Vec<u8>>, directory: &File, prefix: &Path) -> io::Result<()> {
+    for entry in std::fs::read_dir(pinned(directory))? {
+        let entry = entry?;
+        let (path, metadata) = (prefix.join(entry.file_name()), entry.metadata()?);
+        if archive.get_ref().len() as u64 + metadata.len() > MAX_CONTEXT_BYTES
+            || path.components().count() > MAX_CONTEXT_DEPTH
+        {
+            return Err(io::Error::other(format!(
+                "its directory exceeds {} MiB or {MAX_CONTEXT_DEPTH} levels",
+                MAX_CONTEXT_BYTES >> 20
+            )));
+        }
+        let mut header = tar::Header::new_gnu();
+        header.set_metadata_in_mode(&metadata, tar::HeaderMode::Deterministic);
+        if metadata.is_symlink() {
+            archive.append_link(&mut header, &path, entry.path().read_link()?)?;
+        } else if metadata.is_dir() {
+            archive.append_data(&mut header, &path, io::empty())?;
+            append(
+                archive,
+                &open(&entry.path(), OFlags::NOFOLLOW | OFlags::DIRECTORY)?,
+                &path,
+            )?;
+        } else if metadata.is_file() {
+            let content = open(&entry.path(), OFlags::NOFOLLOW)?.chain(io::repeat(0));
+            archive.append_data(&mut header, &path, content.take(metadata.len()))?;
+        }
+    }
+    Ok(())
+}

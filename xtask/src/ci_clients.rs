@@ -1,0 +1,51 @@
+//! `./dev clients ci`: installs podman and Kubernetes, and runs all tests of the crates in `ci/`.
+
+use std::process::Command;
+
+use crate::{setup, tidy, tools};
+
+const DEBIAN: &[(&str, &str)] = &[
+    ("aardvark-dns", "/usr/lib/podman/aardvark-dns"),
+    ("busybox-static", "/bin/busybox"),
+    ("iptables", "/usr/sbin/iptables"),
+];
+
+const CONDA: &[&str] = &[
+    "podman=5.8.2",
+    "runc=1.4.1",
+    "etcd=3.4.16",
+    "kubernetes-server=1.34.3",
+    "kubernetes-client=1.34.3",
+];
+
+/// Runs the tests of every crate, even after one has failed.
+pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
+    if !arguments.is_empty() {
+        return Err("./dev clients ci takes no arguments".to_owned());
+    }
+    let prefix = tools::directory("ci-clients")?;
+    tools::report(setup::packages(DEBIAN));
+    tools::report(tools::conda(&prefix, CONDA));
+    let inherited = std::env::var_os("PATH").unwrap_or_default();
+    let path = std::iter::once(prefix.join("bin")).chain(std::env::split_paths(&inherited));
+    let path = std::env::join_paths(path).map_err(|error| error.to_string())?;
+    let dev = std::env::current_exe().map_err(|error| error.to_string())?;
+    let mut failed = Vec::new();
+    for member in tidy::members()? {
+        if member.name.starts_with("ci-") && member.path.join("tests").exists() {
+            let mut tests = Command::new(&dev);
+            tests.args(["test", "--all", "-p", &member.name]);
+            if !tests
+                .env("PATH", &path)
+                .status()
+                .is_ok_and(|it| it.success())
+            {
+                failed.push(member.name);
+            }
+        }
+    }
+    match failed.is_empty() {
+        true => Ok(()),
+        false => Err(format!("tests failed in {}", failed.join(", "))),
+    }
+}
