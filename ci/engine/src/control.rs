@@ -5,7 +5,7 @@ use platform_jobs::Event;
 
 use crate::cleanup::delete_run;
 use crate::limits::message;
-use crate::{Engine, Error, Result, Run, RunDeleted};
+use crate::{Engine, Error, Job, Result, Run, RunDeleted};
 
 impl Engine {
     async fn change(&self, run: &Run, update: Statement, conflict: &str) -> Result<()> {
@@ -24,25 +24,52 @@ impl Engine {
             cancellations = CASE WHEN cancellations > $3 THEN cancellations ELSE $3 END \
             WHERE id = $1 AND status <> 'completed'";
         let update = sql!(update, run.id, message(reason), 1 + u32::from(force));
-        self.change(run, update, "the run is already completed").await
+        self.change(run, update, "the run is already completed")
+            .await
+    }
+
+    /// Requires a job's runner to stop it, and makes it fail for a reason that its page shows. Does
+    /// nothing to a job that has ended or is being stopped.
+    pub async fn fail_job(&self, job: &Job, reason: &str) -> Result<()> {
+        let update = "UPDATE ci_jobs SET version = version + 1, stopped = $2, conclusion = 'failure', \
+                      message = $3 WHERE id = $1 AND status = 'in_progress' AND stopped IS NULL";
+        let update = sql!(update, job.id, self.db.now(), message(reason));
+        let mut batch = Batch::from(update.guarded(Guard::Rows(1)));
+        self.wake(job.run_id, &mut batch)?;
+        self.try_execute(batch).await?;
+        Ok(())
     }
 
     /// Lets a run from a fork start.
     pub async fn approve_run(&self, run: &Run) -> Result<()> {
         let update = "UPDATE ci_runs SET version = version + 1, needs_approval = 0 \
                       WHERE id = $1 AND needs_approval = 1 AND cancellations = 0";
-        self.change(run, sql!(update, run.id), "the run does not wait for approval").await
+        self.change(
+            run,
+            sql!(update, run.id),
+            "the run does not wait for approval",
+        )
+        .await
     }
 
     /// Deletes a completed run with its jobs, logs and artifacts.
     pub async fn delete_run(&self, run: &Run) -> Result<()> {
-        let is_completed = sql!("SELECT id FROM ci_runs WHERE id = $1 AND status = 'completed'", run.id);
+        let is_completed = sql!(
+            "SELECT id FROM ci_runs WHERE id = $1 AND status = 'completed'",
+            run.id
+        );
         let mut batch = Batch::from(is_completed.guarded(Guard::Rows(1)));
         batch.extend(delete_run(run.id));
-        RunDeleted { repository: run.repository_id, run: run.id }.publish(&self.db, &mut batch)?;
+        RunDeleted {
+            repository: run.repository_id,
+            run: run.id,
+        }
+        .publish(&self.db, &mut batch)?;
         match self.try_execute(batch).await? {
             true => Ok(()),
-            false => Err(Error::Conflict("only a completed run can be deleted".to_owned())),
+            false => Err(Error::Conflict(
+                "only a completed run can be deleted".to_owned(),
+            )),
         }
     }
 }

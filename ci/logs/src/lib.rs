@@ -1,101 +1,108 @@
 //! The output of jobs: logs, annotations and step summaries.
 //!
+//! A log is a sequence of parts. Its newest parts are small and in SQL, so that appending is one batch.
+//! They are merged into a blob once they are large enough, or when the run is completed.
+//!
 //! Methods check no permissions.
 
-use std::time::Duration;
+pub mod limits;
 
-use bytes::Bytes;
-use ci_engine::{Engine, Job, JobId, RunId};
-use ci_protocol::extension::Annotation;
+mod append;
+mod cleanup;
+mod loki;
+mod read;
+mod reports;
+mod rows;
+mod schema;
+
+use std::sync::Arc;
+
+use ci_engine::Engine;
+use domain::repositories::PurgeStep;
+use domain::{DbError, Failure};
 use frontend_core::Module;
 use frontend_core::error::ToFailure;
-use futures_util::stream::BoxStream;
+use platform_blobs::{BlobError, Blobs};
+use platform_db::{Db, Schema};
 use platform_outbound::HttpClient;
-use runtime::Timestamp;
+
+use crate::loki::Loki;
+pub use crate::read::Excerpt;
+pub use crate::rows::Row;
 
 /// The logs module. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Logs {}
+pub struct Logs {
+    engine: Engine,
+    db: Db,
+    blobs: Blobs,
+    loki: Option<Loki>,
+}
 
 /// An error from reading or writing a job's output.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
+    /// The log has reached `ci.max_log_bytes`, and takes no more rows.
+    #[error("The job's log exceeded its limit of {0} bytes.")]
+    TooLarge(u64),
+    /// The log has had its last row.
+    #[error("the log is already complete")]
+    Complete,
+    /// The input exceeds a limit.
+    #[error("{0}")]
+    Invalid(String),
+    /// The output has expired, or its repository was deleted.
+    #[error("the job's output was removed")]
+    Removed,
+    /// A blob could not be read or written.
+    #[error(transparent)]
+    Blob(#[from] BlobError),
     /// The database failed.
     #[error(transparent)]
-    Db(#[from] domain::DbError),
+    Db(#[from] DbError),
 }
 
 impl ToFailure for LogError {
-    fn failure(&self) -> domain::Failure {
-        unimplemented!()
+    fn failure(&self) -> Failure {
+        match self {
+            Self::TooLarge(_) | Self::Invalid(_) => Failure::Invalid,
+            Self::Complete => Failure::Conflict,
+            Self::Removed => Failure::NotFound,
+            Self::Blob(error) => error.failure(),
+            Self::Db(error) => error.failure(),
+        }
     }
-}
-
-/// A line of a log.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
-    /// When the runner read it.
-    pub time: Timestamp,
-    /// Its text, without a line ending.
-    pub text: String,
-}
-
-/// Consecutive rows of a log.
-#[derive(Clone, Debug, Default)]
-pub struct Excerpt {
-    /// The rows.
-    pub rows: Vec<Row>,
-    /// The number of rows that the log has so far.
-    pub total: u64,
-    /// Whether the log was removed because of its age.
-    pub is_expired: bool,
 }
 
 impl Logs {
     /// Creates the module. The client sends to Loki, if that is configured.
-    pub fn new(_engine: &Engine, _http: HttpClient) -> Self {
-        unimplemented!()
-    }
-
-    /// Stores the rows from `index` on, skipping those that it has, and returns the number of stored rows.
-    pub async fn append(&self, _job: &Job, _index: u64, _rows: &[Row], _is_last: bool) -> Result<u64, LogError> {
-        unimplemented!()
-    }
-
-    /// Returns up to `limit` rows from the row `from` on, and fewer if they exceed about a megabyte.
-    pub async fn read(&self, _job: &Job, _from: u64, _limit: usize) -> Result<Excerpt, LogError> {
-        unimplemented!()
-    }
-
-    /// Waits until the log has more than `total` rows or is complete, at most for `timeout`.
-    pub async fn wait(&self, _job: &Job, _total: u64, _timeout: Duration) -> Result<(), LogError> {
-        unimplemented!()
-    }
-
-    /// Returns the whole log as text, with the time before each line.
-    pub fn download(&self, _job: &Job) -> BoxStream<'static, Result<Bytes, LogError>> {
-        unimplemented!()
-    }
-
-    /// Replaces a job's annotations.
-    pub async fn set_annotations(&self, _job: &Job, _annotations: &[Annotation]) -> Result<(), LogError> {
-        unimplemented!()
-    }
-
-    /// Returns the annotations of a run's jobs in all attempts, up to a limit.
-    pub async fn annotations(&self, _run: RunId) -> Result<Vec<(JobId, Annotation)>, LogError> {
-        unimplemented!()
-    }
-
-    /// Stores the summary of a step under the number that orders the job's summaries.
-    pub async fn add_summary(&self, _job: &Job, _number: u32, _markdown: &str) -> Result<(), LogError> {
-        unimplemented!()
-    }
-
-    /// Returns the Markdown summaries of these jobs in order, up to a total size.
-    pub async fn summaries(&self, _jobs: &[JobId]) -> Result<Vec<(JobId, String)>, LogError> {
-        unimplemented!()
+    pub fn new(engine: &Engine, http: HttpClient) -> Self {
+        Self {
+            engine: engine.clone(),
+            db: engine.db.clone(),
+            blobs: engine.state.forge.blobs.clone(),
+            loki: Loki::start(engine, http),
+        }
     }
 }
 
-impl Module for Logs {}
+impl Module for Logs {
+    fn schema(&self) -> Option<Schema> {
+        Some(schema::SCHEMA)
+    }
+
+    fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
+        cleanup::register(self, registry);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(cleanup::Remover::new(self))]
+    }
+
+    fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {
+        if let Some(loki) = &self.loki {
+            let help = "Lines of CI logs that did not reach Loki";
+            registry.register("ci_loki_dropped_lines", help, loki.dropped.clone());
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Registration tokens. Each scope and each group has at most one, which registers any number of runners.
+
+use ci_engine::{Error, Json, Result};
+use domain::RepositoryKey;
+use platform_db::{Batch, DbError, Statement, sql};
+use serde::Deserialize;
+use sha2::{Digest, Sha256};
+
+use super::{Checked, GroupId, RunnerScope, Runners};
+
+/// The `kind` in `module_secrets` of a token. The holder is the id of its row.
+const SECRET_KIND: &str = "ci.runner_token";
+
+/// Selects the token of a scope and a group, which is 0 for the default one.
+const TOKEN: &str = "FROM ci_runner_tokens WHERE holder_id = $1 AND group_id = $2";
+
+/// A registration token, with what decides the jobs that its runners may take.
+#[derive(Debug, Deserialize)]
+pub(crate) struct RegistrationToken {
+    pub(super) id: i64,
+    pub(crate) holder_id: i64,
+    pub(crate) group_name: Option<String>,
+    pub(crate) repositories: Json<Option<Vec<RepositoryKey>>>,
+}
+
+/// Returns the stored form of a random secret.
+pub(super) fn hash(secret: &str) -> String {
+    hex::encode(Sha256::digest(secret))
+}
+
+fn group_key(group: Option<GroupId>) -> i64 {
+    group.map_or(0, |id| id.0)
+}
+
+pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Statement; 2] {
+    let secret = format!(
+        "DELETE FROM module_secrets WHERE kind = '{SECRET_KIND}' AND holder IN (SELECT id {TOKEN})"
+    );
+    [secret, format!("DELETE {TOKEN}")].map(|delete| sql!(delete, scope.holder(), group_key(group)))
+}
+
+impl Runners {
+    /// Returns 160 random bits in hexadecimal.
+    pub(super) fn new_secret(&self) -> String {
+        let mut bytes = [0; 20];
+        self.db.runtime().random.fill(&mut bytes);
+        hex::encode(bytes)
+    }
+
+    /// Returns the token that registers runners in a scope and a group. The first call creates it.
+    pub async fn registration_token(
+        &self,
+        scope: RunnerScope,
+        group: Option<GroupId>,
+    ) -> Result<String> {
+        loop {
+            let id = self.db.fetch_optional(sql!(
+                format!("SELECT id {TOKEN}"),
+                scope.holder(),
+                group_key(group)
+            ));
+            let Some(id) = id.await? else {
+                match self.create_token(scope, group, Batch::new()).await {
+                    // Another request has created it meanwhile.
+                    Err(Error::Db(error)) if error.failed_constraint().is_some() => continue,
+                    result => return result,
+                }
+            };
+            let reset = || {
+                Error::Conflict("the registration token was reset meanwhile; try again".to_owned())
+            };
+            return self.secrets.load(SECRET_KIND, id).await?.ok_or_else(reset);
+        }
+    }
+
+    /// Replaces a registration token, and returns the new one. Registered runners keep working.
+    pub async fn reset_registration_token(
+        &self,
+        scope: RunnerScope,
+        group: Option<GroupId>,
+        mut batch: Batch,
+    ) -> Result<String> {
+        batch.extend(delete_tokens(scope, group));
+        self.create_token(scope, group, batch).await
+    }
+
+    async fn create_token(
+        &self,
+        scope: RunnerScope,
+        group: Option<GroupId>,
+        batch: Batch,
+    ) -> Result<String> {
+        let (id, token) = (self.db.new_id(), format!("dfr_{}", self.new_secret()));
+        let insert = "INSERT INTO ci_runner_tokens (id, kind, holder_id, group_id, token_hash) VALUES ($1, $2, $3, $4, $5)";
+        let mut checked = Checked::new(batch);
+        checked.require_group(scope, group);
+        checked.batch.push(sql!(
+            insert,
+            id,
+            scope.kind(),
+            scope.holder(),
+            group_key(group),
+            hash(&token)
+        ));
+        checked
+            .batch
+            .push(self.secrets.store(SECRET_KIND, id, &token).await?);
+        checked.execute(&self.db).await?;
+        Ok(token)
+    }
+
+    pub(crate) async fn find_token(
+        &self,
+        token: &str,
+    ) -> Result<Option<RegistrationToken>, DbError> {
+        let query = "SELECT t.id, t.holder_id, g.name AS group_name, coalesce(g.repositories, 'null') AS repositories \
+            FROM ci_runner_tokens t LEFT JOIN ci_runner_groups g ON g.id = t.group_id WHERE t.token_hash = $1";
+        self.db
+            .fetch_optional(sql!(query, hash(token.trim())))
+            .await
+    }
+}
