@@ -6,6 +6,10 @@
 pub mod confined;
 pub mod glob;
 
+mod checkout;
+mod programs;
+mod publish;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -111,6 +115,10 @@ pub trait Builtin: Sync {
 }
 
 /// Finds a built-in action by its lower-case name without the version, such as `actions/cache/save`.
-pub fn find(_name: &str) -> Option<&'static dyn Builtin> {
-    None
+pub fn find(name: &str) -> Option<&'static dyn Builtin> {
+    match name {
+        "actions/checkout" => Some(&checkout::Checkout),
+        "devflow/registry-publish" => Some(&publish::Publish),
+        _ => None,
+    }
 }

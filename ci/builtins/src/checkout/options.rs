@@ -1,0 +1,116 @@
+//! The inputs of `actions/checkout`.
+
+use crate::programs::{input, variable};
+use crate::{Error, Invocation};
+
+/// The inputs that are implemented. Those for SSH have no effect without `ssh-key`.
+pub(super) const INPUTS: [&str; 19] = [
+    "allow-unsafe-pr-checkout",
+    "clean",
+    "fetch-depth",
+    "fetch-tags",
+    "filter",
+    "lfs",
+    "path",
+    "persist-credentials",
+    "ref",
+    "repository",
+    "set-safe-directory",
+    "show-progress",
+    "sparse-checkout",
+    "sparse-checkout-cone-mode",
+    "ssh-known-hosts",
+    "ssh-strict",
+    "ssh-user",
+    "submodules",
+    "token",
+];
+
+pub(super) struct Options<'a> {
+    pub(super) repository: &'a str,
+    /// Whether that is the run's repository.
+    pub(super) is_own: bool,
+    pub(super) reference: &'a str,
+    pub(super) token: &'a str,
+    /// The number of commits; 0 for all.
+    pub(super) depth: u32,
+    pub(super) filter: &'a str,
+    pub(super) sparse: Vec<&'a str>,
+    pub(super) is_cone: bool,
+    pub(super) tags: bool,
+    pub(super) lfs: bool,
+    pub(super) clean: bool,
+    pub(super) progress: bool,
+    pub(super) persists_credentials: bool,
+    pub(super) is_safe_directory: bool,
+    pub(super) allows_forks: bool,
+    pub(super) submodules: bool,
+    pub(super) is_recursive: bool,
+}
+
+impl<'a> Options<'a> {
+    pub(super) fn read(call: &'a Invocation<'_>) -> Result<Self, Error> {
+        let or = |name, default: &'a str| {
+            Some(input(call, name))
+                .filter(|it| !it.is_empty())
+                .unwrap_or(default)
+        };
+        let invalid = |name, expected| {
+            Error(format!(
+                "the input '{name}' must be {expected}, not {:?}",
+                input(call, name)
+            ))
+        };
+        let flag = |name, default| {
+            or(name, default)
+                .to_lowercase()
+                .parse::<bool>()
+                .map_err(|_| invalid(name, "true or false"))
+        };
+        let own = variable(call, "GITHUB_REPOSITORY");
+        let repository = or("repository", own);
+        let is_name = |name: &str| {
+            !matches!(name, "" | "." | "..")
+                && name
+                    .chars()
+                    .all(|it| it.is_ascii_alphanumeric() || "._-".contains(it))
+        };
+        if !repository
+            .split_once('/')
+            .is_some_and(|(owner, name)| is_name(owner) && is_name(name))
+        {
+            return Err(invalid("repository", "OWNER/NAME"));
+        }
+        if call.inputs.contains_key("token") && input(call, "token").is_empty() {
+            return Err(Error(
+                "the input 'token' is empty; is its secret defined for this run?".into(),
+            ));
+        }
+        let sparse = input(call, "sparse-checkout").lines().map(str::trim);
+        let sparse = Vec::from_iter(sparse.filter(|line| !line.is_empty()));
+        let is_recursive = input(call, "submodules").eq_ignore_ascii_case("recursive");
+        Ok(Self {
+            repository,
+            is_own: repository.eq_ignore_ascii_case(own),
+            reference: input(call, "ref"),
+            token: or("token", &call.token),
+            depth: or("fetch-depth", "1")
+                .parse()
+                .map_err(|_| invalid("fetch-depth", "a number of commits, or 0 for all"))?,
+            filter: or("filter", if sparse.is_empty() { "" } else { "blob:none" }),
+            sparse,
+            is_cone: flag("sparse-checkout-cone-mode", "true")?,
+            tags: flag("fetch-tags", "false")?,
+            lfs: flag("lfs", "false")?,
+            clean: flag("clean", "true")?,
+            progress: flag("show-progress", "false")?,
+            persists_credentials: flag("persist-credentials", "true")?,
+            is_safe_directory: flag("set-safe-directory", "true")?,
+            allows_forks: flag("allow-unsafe-pr-checkout", "false")?,
+            submodules: is_recursive
+                || flag("submodules", "false")
+                    .map_err(|_| invalid("submodules", "true, false or recursive"))?,
+            is_recursive,
+        })
+    }
+}

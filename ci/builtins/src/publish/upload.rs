@@ -1,0 +1,283 @@
+//! The types whose built files are uploaded as they are.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use futures_util::TryStreamExt;
+use reqwest::header::{CONTENT_LENGTH, CONTENT_TYPE};
+use reqwest::{Body, Method};
+use tokio::io::AsyncReadExt;
+use tokio_util::io::ReaderStream;
+
+use super::{Publication, RIGHTS, encode};
+use crate::Error;
+use crate::confined::{Dir, Kind};
+use crate::programs::{file_error, workspace};
+
+/// The most directory entries that a step examines for one path.
+const MAX_ENTRIES: usize = 10_000;
+
+/// The part of an error response that is shown.
+const MAX_CAUSE_BYTES: usize = 1024;
+
+/// The files of a Maven repository that the registry computes itself.
+const COMPUTED: [&str; 4] = [".md5", ".sha1", ".sha256", ".sha512"];
+
+/// The request that publishes a file.
+struct Upload {
+    package: String,
+    method: Method,
+    /// The path below the registry's URL.
+    route: String,
+    /// The fields of a form whose `content` is the file; without any, the file is the body.
+    form: Vec<(&'static str, String)>,
+}
+
+/// Returns the start of a file's name before a separator and a version such as `1.0`.
+fn before_version(file: &str, separator: char) -> Option<&str> {
+    let is_version = |text: &str| {
+        let major = text
+            .trim_start_matches('v')
+            .split('.')
+            .next()
+            .unwrap_or_default();
+        major.parse::<u64>().is_ok()
+    };
+    let mut places = file.match_indices(separator).map(|(index, _)| index);
+    places
+        .find(|index| is_version(&file[index + 1..]))
+        .map(|index| &file[..index])
+}
+
+impl Publication<'_> {
+    /// Returns the request for a file at a path in the chosen directory; `None` if it is no package.
+    fn describe(&self, path: &str) -> Option<Upload> {
+        let encode_path = |path: &str| Vec::from_iter(path.split('/').map(encode)).join("/");
+        let upload = |package: Option<&str>, method, route: &str| {
+            let package = package.unwrap_or(path).to_owned();
+            Some(Upload {
+                package,
+                method,
+                route: encode_path(route),
+                form: Vec::new(),
+            })
+        };
+        let (stem, extension) = path
+            .strip_suffix(".tar.gz")
+            .map(|stem| (stem, "tar.gz"))
+            .or(path.rsplit_once('.'))?;
+        match (self.package_type, extension) {
+            ("rubygems", "gem") => upload(before_version(stem, '-'), Method::POST, "api/v1/gems"),
+            ("helm", "tgz") => upload(before_version(stem, '-'), Method::POST, "api/charts"),
+            ("nuget", "nupkg") if !stem.ends_with(".symbols") => {
+                upload(before_version(stem, '.'), Method::PUT, "")
+            }
+            ("nuget", "snupkg") => upload(before_version(stem, '.'), Method::PUT, "symbolpackage"),
+            ("debian", "deb") => {
+                let (suite, component) = (
+                    self.input_or("suite", "stable"),
+                    self.input_or("component", "main"),
+                );
+                upload(
+                    stem.split('_').next(),
+                    Method::PUT,
+                    &format!("pool/{suite}/{component}/upload"),
+                )
+            }
+            ("rpm", "rpm") => {
+                let route = format!("{}/upload", self.input_or("group", ""));
+                upload(
+                    stem.rsplitn(3, '-').nth(2),
+                    Method::PUT,
+                    route.trim_start_matches('/'),
+                )
+            }
+            ("pypi", "whl" | "tar.gz") => {
+                let (name, rest) = if extension == "whl" {
+                    stem.split_once('-')?
+                } else {
+                    stem.rsplit_once('-')?
+                };
+                let form = [
+                    (":action", "file_upload"),
+                    ("name", name),
+                    ("version", rest.split('-').next()?),
+                ];
+                let normal =
+                    Vec::from_iter(name.split(['-', '_', '.']).filter(|part| !part.is_empty()))
+                        .join("-");
+                let form = form.map(|(field, value)| (field, value.to_owned())).into();
+                Some(Upload {
+                    form,
+                    ..upload(Some(&normal.to_lowercase()), Method::POST, "")?
+                })
+            }
+            ("maven", _) if !COMPUTED.iter().any(|end| path.ends_with(end)) => {
+                let [file, version, artifact, group] = Vec::from_iter(path.rsplitn(4, '/'))[..]
+                else {
+                    return None;
+                };
+                let is_artifact = file.starts_with(&format!(
+                    "{artifact}-{}",
+                    version.trim_end_matches("SNAPSHOT")
+                ));
+                upload(
+                    Some(&format!("{}:{artifact}", group.replace('/', "."))),
+                    Method::PUT,
+                    path,
+                )
+                .filter(|_| is_artifact)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the packages that a line of `path` selects: a directory, or files by name or pattern.
+    fn select(&self, workspace: &Dir, line: &str) -> io::Result<Vec<(PathBuf, Upload)>> {
+        let path = Path::new(".").join(line);
+        let is_directory = workspace
+            .metadata(&path, true)
+            .is_ok_and(|it| it.kind == Kind::Directory);
+        let (root, pattern) = match path
+            .parent()
+            .zip(path.file_name())
+            .filter(|_| !is_directory)
+        {
+            Some((parent, name)) => (parent, name.to_string_lossy()),
+            None => (path.as_path(), "*".into()),
+        };
+        let pattern = globset::Glob::new(&pattern)
+            .map_err(io::Error::other)?
+            .compile_matcher();
+        let (mut selected, mut entries) = (Vec::new(), 0);
+        workspace.walk(root, true, |file, entry| {
+            entries += 1;
+            if entries > MAX_ENTRIES {
+                return Err(io::Error::other(format!(
+                    "a path has at most {MAX_ENTRIES} entries"
+                )));
+            }
+            let name = file.strip_prefix(root).unwrap_or(file);
+            if entry.kind == Kind::File && pattern.is_match(name) {
+                selected.extend(
+                    self.describe(&name.to_string_lossy())
+                        .map(|upload| (file.to_owned(), upload)),
+                );
+            }
+            Ok(file == root || self.package_type == "maven")
+        })?;
+        Ok(selected)
+    }
+
+    /// Uploads the files that `path` selects, and returns the names of their packages.
+    pub(super) async fn upload_files(&self) -> Result<Vec<String>, Error> {
+        for name in ["suite", "component", "group"] {
+            if self
+                .input_or(name, "")
+                .split('/')
+                .any(|part| matches!(part, "." | ".."))
+            {
+                return Err(Error(format!("the input '{name}' is not a valid name")));
+            }
+        }
+        let workspace = workspace(self.call).map_err(file_error(&self.call.workspace))?;
+        let default = if matches!(self.package_type, "pypi" | "maven") {
+            "dist"
+        } else {
+            "."
+        };
+        let mut uploads = Vec::new();
+        for line in self
+            .input_or("path", default)
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+        {
+            let selected = self.select(&workspace, line).map_err(file_error(line))?;
+            if selected.is_empty() {
+                let kind = self.package_type;
+                return Err(Error(format!(
+                    "there is no {kind} package at {line:?}; build it first, or set 'path'"
+                )));
+            }
+            uploads.extend(selected);
+        }
+        let packages =
+            BTreeSet::from_iter(uploads.iter().map(|(_, upload)| upload.package.clone()));
+        for package in &packages {
+            self.check_ahead(package).await?;
+        }
+        for (path, upload) in &uploads {
+            let result = self.send(&workspace, path, upload).await;
+            result.map_err(|cause| Error(format!("cannot publish {}: {cause}", path.display())))?;
+            self.call
+                .step
+                .log(&format!("Published {} to {}", path.display(), self.url));
+        }
+        Ok(packages.into_iter().collect())
+    }
+
+    async fn send(
+        &self,
+        workspace: &Dir,
+        path: &Path,
+        upload: &Upload,
+    ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+        const BOUNDARY: &str = "devflow-6c1f0b7e52a94d38b1e7c9a04f3d25e8";
+        let file = workspace.open(path)?;
+        let size = file.metadata()?.len();
+        let (mut head, mut tail, mut media_type) = (
+            String::new(),
+            String::new(),
+            "application/octet-stream".to_owned(),
+        );
+        if !upload.form.is_empty() {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            if name.contains(|it: char| it.is_control() || "\"\\".contains(it)) {
+                return Err("its name is not valid".into());
+            }
+            let part = format!("--{BOUNDARY}\r\nContent-Disposition: form-data; name=");
+            head.extend(
+                upload
+                    .form
+                    .iter()
+                    .map(|(field, value)| format!("{part}\"{field}\"\r\n\r\n{value}\r\n")),
+            );
+            head.push_str(&format!("{part}\"content\"; filename=\"{name}\"\r\n\r\n"));
+            tail = format!("\r\n--{BOUNDARY}--\r\n");
+            media_type = format!("multipart/form-data; boundary={BOUNDARY}");
+        }
+        let length = size + (head.len() + tail.len()) as u64;
+        let content = io::Cursor::new(head)
+            .chain(tokio::fs::File::from_std(file).take(size))
+            .chain(io::Cursor::new(tail));
+        let frames = ReaderStream::with_capacity(content, 256 << 10).map_ok(http_body::Frame::data);
+        let request = self.call.http.request(
+            upload.method.clone(),
+            format!("{}/{}", self.url, upload.route),
+        );
+        let request = request
+            .bearer_auth(&self.call.token)
+            .header(CONTENT_TYPE, media_type)
+            .header(CONTENT_LENGTH, length);
+        let mut response = request
+            .body(Body::wrap(http_body_util::StreamBody::new(frames)))
+            .send()
+            .await?;
+        let status = response.status();
+        if status.is_success() {
+            return Ok(());
+        }
+        let cause = response.chunk().await?.unwrap_or_default();
+        let cause = String::from_utf8_lossy(&cause[..cause.len().min(MAX_CAUSE_BYTES)]);
+        let advice = if matches!(status.as_u16(), 401 | 403 | 404) {
+            RIGHTS
+        } else {
+            ""
+        };
+        Err(format!("{} ({status}). {advice}", cause.trim())
+            .trim_end()
+            .into())
+    }
+}
