@@ -1,1 +1,119 @@
-//! Stub.
+//! The actions that jobs use: their archives from this forge or an upstream, and the marketplace. Also
+//! the OIDC provider for jobs.
+
+mod archives;
+mod error;
+mod limits;
+mod marketplace;
+mod oidc;
+mod upstream;
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use axum::routing::get;
+use axum::{Extension, Router};
+use ci_engine::Engine;
+use ci_protocol::extension::ACTION_ROUTE;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
+use frontend_ui::icons;
+use platform_db::Schema;
+use platform_jobs::{Registry, Schedule};
+use platform_outbound::HttpClient;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::marketplace::{PendingUses, index};
+use crate::upstream::Upstream;
+
+/// The module of actions and ID tokens. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct ActionsModule {
+    engine: Engine,
+    upstream: Upstream,
+    uses: Arc<PendingUses>,
+    /// Held while the key of ID tokens is generated.
+    key_generation: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl ActionsModule {
+    /// Creates the module, and lets the engine call workflows on the upstream.
+    pub fn new(engine: &Engine, http: HttpClient) -> Self {
+        let upstream = Upstream::new(engine, http);
+        engine.set_upstream(upstream.clone());
+        Self {
+            engine: engine.clone(),
+            upstream,
+            uses: Arc::default(),
+            key_generation: Arc::default(),
+        }
+    }
+}
+
+#[async_trait]
+impl Module for ActionsModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(Schema {
+            module: "ci_actions",
+            migrations: &[("cache and marketplace", include_str!("schema.sql"))],
+        })
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        marketplace::api::routes().layer(Extension(self.clone()))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        marketplace::pages::routes().layer(Extension(self.clone()))
+    }
+
+    fn protocol_routes(&self) -> Router<Arc<AppState>> {
+        oidc::routes()
+            .route(ACTION_ROUTE, get(archives::download))
+            .layer(Extension(self.clone()))
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.subscribe(
+            "ci.marketplace",
+            Arc::clone(&self.engine.state),
+            index::on_push,
+        );
+        registry.subscribe(
+            "ci.marketplace",
+            Arc::clone(&self.engine.state),
+            index::on_change,
+        );
+        registry.schedule(
+            Schedule::every(limits::SWEEP_INTERVAL),
+            self.upstream.clone(),
+            upstream::sweep,
+        );
+        registry.schedule(
+            Schedule::every(limits::DAY),
+            self.engine.db.clone(),
+            marketplace::expire_uses,
+        );
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(index::Purge(
+            self.engine.state.forge.blobs.clone(),
+            self.engine.db.clone(),
+        ))]
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        let entry = |area| NavigationEntry::new(area, "Marketplace", marketplace::pages::EXPLORE);
+        vec![
+            entry(NavigationArea::Account)
+                .icon(icons::LuStore)
+                .order(72),
+            entry(NavigationArea::Footer),
+        ]
+    }
+
+    async fn flush(&self) {
+        self.uses.flush(&self.engine.db).await;
+    }
+}

@@ -1,0 +1,137 @@
+//! Serves the repository of an action to a running job.
+
+use axum::Extension;
+use axum::extract::{Path, Query};
+use axum::response::{IntoResponse, Response};
+use ci_protocol::extension::ACTION_COMMIT_HEADER;
+use domain::{Repository, Viewer};
+use frontend_core::admission::{Cost, Tenant};
+use frontend_core::error::error_chain;
+use frontend_core::limits::{ARCHIVE_LEVEL, ARCHIVE_PIECES};
+use frontend_core::request::{BaseUrl, NEVER, Peer, Pipe, streaming_body};
+use git_services::{ArchiveOptions, Format};
+use git_store::{CacheError, View, ViewError};
+use http::request::Parts;
+use http::{StatusCode, header};
+use serde::Deserialize;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::ActionsModule;
+use crate::error::{Error, Result};
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Source {
+    #[serde(rename = "ref")]
+    reference: String,
+    /// The scheme and host of a full URL in `uses`.
+    server: Option<String>,
+}
+
+/// `GET ACTION_ROUTE`.
+pub(crate) async fn download(
+    Extension(module): Extension<ActionsModule>,
+    Path((owner, name)): Path<(String, String)>,
+    Query(source): Query<Source>,
+    request: Parts,
+) -> Result<Response> {
+    let (engine, upstream) = (&module.engine, &module.upstream);
+    let job = engine.running_job(&request.headers).await?;
+    let is_named = |url: &str| {
+        source
+            .server
+            .as_ref()
+            .is_none_or(|server| server.eq_ignore_ascii_case(url))
+    };
+    let is_here = is_named(BaseUrl::from_parts(&request).origin())
+        || is_named(engine.state.base_url().origin());
+    if !is_here && !is_named(&upstream.url) {
+        let message = "actions come only from this server and from its upstream, the setting ci.actions_upstream";
+        return Err(Error::new(StatusCode::FORBIDDEN, message));
+    }
+    let provider = engine.state.forge.repositories.find(&owner, &name).await?;
+    let (commit, response) = match provider.filter(|_| is_here) {
+        Some(provider) if engine.may_use(&job.repository, &provider).await? => {
+            let peer = Peer::of(&request.extensions);
+            let served = Box::pin(module.serve_local(&provider, &source.reference, peer)).await?;
+            module.uses.add(provider.key, 1);
+            served
+        }
+        None if is_named(&upstream.url) => {
+            let archive =
+                Box::pin(upstream.archive(&format!("{owner}/{name}"), &source.reference)).await?;
+            let response = engine
+                .state
+                .forge
+                .blobs
+                .serve(&archive.blob, &request.method, &request.headers)
+                .await?;
+            (archive.commit, response.into_response())
+        }
+        _ => return Err(Error::no_repository()),
+    };
+    let headers = [
+        (ACTION_COMMIT_HEADER, commit.as_str()),
+        (header::CONTENT_TYPE.as_str(), Format::TarGz.media_type()),
+        (header::CACHE_CONTROL.as_str(), "no-store"),
+    ];
+    Ok((headers, response).into_response())
+}
+
+impl ActionsModule {
+    /// Returns the commit of a reference, and streams its archive while that is built.
+    async fn serve_local(
+        &self,
+        repository: &Repository,
+        reference: &str,
+        peer: Peer,
+    ) -> Result<(String, Response)> {
+        let state = &self.engine.state;
+        let cost = Cost::of_fetch(state.git.cache.stored_bytes(repository.storage));
+        let permit = state
+            .fetches
+            .enter(Tenant::of(&Viewer::Anonymous, peer), cost)
+            .await?;
+        let view = View::open(&state.git, repository).await?;
+        let commit = self
+            .engine
+            .resolve_reference(&view, reference)
+            .await?
+            .ok_or_else(Error::no_reference)?;
+        let objects = view.objects().await?;
+        let prefix = format!("{}/", repository.name).into_bytes();
+        let options = ArchiveOptions {
+            prefix,
+            level: ARCHIVE_LEVEL,
+            ..ArchiveOptions::new(Format::TarGz)
+        };
+        let (sender, mut chunks) = mpsc::channel(ARCHIVE_PIECES);
+        let (done, outcome) = oneshot::channel();
+        let build = move || {
+            let result =
+                git_services::archive(&objects, &commit, &options, &mut Pipe(sender), &NEVER);
+            if let Err(error) = &result {
+                tracing::info!(error = %error_chain(error), "the download of an action failed");
+            }
+            drop(done.send(result));
+        };
+        state.runtime.tasks.blocking("archive", Box::new(build));
+        let Some(first) = chunks.recv().await else {
+            return Err(match outcome.await {
+                Ok(Err(error)) => ViewError::Archive(error).into(),
+                _ => CacheError::ShuttingDown.into(),
+            });
+        };
+        let body = streaming_body(
+            first,
+            chunks,
+            async move { matches!(outcome.await, Ok(Ok(()))) },
+        );
+        Ok((
+            commit.to_string(),
+            permit
+                .hold_while_streaming(&state.runtime, body)
+                .into_response(),
+        ))
+    }
+}

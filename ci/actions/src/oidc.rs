@@ -1,0 +1,279 @@
+//! The OpenID Connect provider that gives jobs ID tokens with GitHub's claims.
+
+use std::sync::Arc;
+
+use axum::extract::Query;
+use axum::response::IntoResponse;
+use axum::routing::get;
+use axum::{Extension, Json, Router};
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
+use ci_engine::RunningJob;
+use frontend_core::AppState;
+use http::{HeaderMap, StatusCode, header};
+use platform_db::{Guard, sql};
+use ring::rand::SystemRandom;
+use ring::rsa::{KeyPair, PublicKeyComponents};
+use rsa::pkcs8::EncodePrivateKey;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::ActionsModule;
+use crate::error::{Error, Result};
+use crate::limits::{AUDIENCE_BYTES, ID_TOKEN_LIFETIME};
+
+const ISSUER_PATH: &str = "/api/actions/oidc";
+
+/// The kind of the secret that holds the key, as PKCS #8 in base64.
+const KEY_KIND: &str = "ci.oidc_key";
+const KEY_BITS: usize = 2048;
+
+/// The seconds by which a verifier's clock may be behind.
+const CLOCK_SKEW: u64 = 60;
+
+const CLAIMS: &str = "actor actor_id aud base_ref check_run_id environment event_name exp head_ref iat iss \
+    job_workflow_ref job_workflow_sha jti nbf ref ref_type repository repository_id repository_owner \
+    repository_owner_id repository_visibility run_attempt run_id run_number runner_environment sha sub \
+    workflow workflow_ref workflow_sha";
+
+pub(crate) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route(
+            &format!("{ISSUER_PATH}/.well-known/openid-configuration"),
+            get(discovery),
+        )
+        .route(&format!("{ISSUER_PATH}/.well-known/jwks"), get(keys))
+        .route(&format!("{ISSUER_PATH}/token"), get(token))
+}
+
+async fn discovery(Extension(module): Extension<ActionsModule>) -> Json<Value> {
+    let issuer = module.issuer();
+    Json(json!({
+        "issuer": issuer,
+        "jwks_uri": format!("{issuer}/.well-known/jwks"),
+        "subject_types_supported": ["public"],
+        "response_types_supported": ["id_token"],
+        "id_token_signing_alg_values_supported": ["RS256"],
+        "scopes_supported": ["openid"],
+        "claims_supported": Vec::from_iter(CLAIMS.split(' ')),
+    }))
+}
+
+async fn keys(Extension(module): Extension<ActionsModule>) -> Result<Json<Value>> {
+    Ok(Json(json!({"keys": [public_key(&module.key().await?)]})))
+}
+
+/// Returns a JSON Web Key whose id is its thumbprint (RFC 7638).
+fn public_key(key: &KeyPair) -> Value {
+    let PublicKeyComponents::<Vec<u8>> { n, e } = key.public().into();
+    let (n, e) = (BASE64.encode(n), BASE64.encode(e));
+    let canonical = format!(r#"{{"e":"{e}","kty":"RSA","n":"{n}"}}"#);
+    let id = BASE64.encode(ring::digest::digest(
+        &ring::digest::SHA256,
+        canonical.as_bytes(),
+    ));
+    json!({"kty": "RSA", "alg": "RS256", "use": "sig", "kid": id, "n": n, "e": e})
+}
+
+#[derive(Deserialize)]
+struct TokenQuery {
+    #[serde(default)]
+    audience: String,
+}
+
+async fn token(
+    Extension(module): Extension<ActionsModule>,
+    Query(TokenQuery { audience }): Query<TokenQuery>,
+    headers: HeaderMap,
+) -> Result<impl IntoResponse> {
+    let job = module.engine.running_job(&headers).await?;
+    if !job.has_id_token {
+        let message =
+            "the job needs `permissions: id-token: write`, which the run of a fork never gets";
+        return Err(Error::new(StatusCode::FORBIDDEN, message));
+    }
+    if audience.len() > AUDIENCE_BYTES {
+        return Err(Error::new(
+            StatusCode::BAD_REQUEST,
+            format!("an audience has at most {AUDIENCE_BYTES} bytes"),
+        ));
+    }
+    let key = module.key().await?;
+    let head = json!({"alg": "RS256", "typ": "JWT", "kid": public_key(&key)["kid"]});
+    let signed = [head, module.claims(&job, audience).await?]
+        .map(|part| BASE64.encode(part.to_string()))
+        .join(".");
+    let mut signature = vec![0; key.public().modulus_len()];
+    let padding = &ring::signature::RSA_PKCS1_SHA256;
+    key.sign(
+        padding,
+        &SystemRandom::new(),
+        signed.as_bytes(),
+        &mut signature,
+    )
+    .map_err(Error::internal)?;
+    let value = format!("{signed}.{}", BASE64.encode(signature));
+    Ok((
+        [(header::CACHE_CONTROL, "no-store")],
+        Json(json!({"value": value})),
+    ))
+}
+
+fn subject(
+    RunningJob {
+        job,
+        run,
+        repository,
+        ..
+    }: &RunningJob,
+) -> String {
+    let escape = |text: &str| text.replace('%', "%25").replace(':', "%3A");
+    let context = if !job.environment.is_empty() {
+        format!("environment:{}", escape(&job.environment))
+    } else if run.event.starts_with("pull_request") {
+        "pull_request".to_owned()
+    } else {
+        format!("ref:{}", run.git_ref)
+    };
+    format!("repo:{}:{context}", repository.full_name())
+}
+
+impl ActionsModule {
+    /// Returns the issuer. It never depends on a request's `Host`, which the job chooses.
+    fn issuer(&self) -> String {
+        format!("{}{ISSUER_PATH}", self.engine.state.base_url().as_str())
+    }
+
+    async fn claims(&self, running: &RunningJob, audience: String) -> Result<Value> {
+        let (
+            RunningJob {
+                job,
+                run,
+                repository,
+                ..
+            },
+            db,
+        ) = (running, &self.engine.db);
+        let actor = sql!(
+            "SELECT name FROM users WHERE id = $1 AND is_deleted = 0",
+            run.actor_id.map_or(0, |id| id.0)
+        );
+        let (actor, now) = (
+            db.fetch_optional::<String>(actor).await?,
+            db.now().seconds(),
+        );
+        let of_pull = |name: &str| {
+            if run.event.starts_with("pull_request") {
+                name.to_owned()
+            } else {
+                String::new()
+            }
+        };
+        let owner_url = format!(
+            "{}/{}",
+            self.engine.state.base_url().as_str(),
+            repository.owner.name
+        );
+        let mut claims = json!({
+            "iss": self.issuer(),
+            "sub": subject(running),
+            "aud": if audience.is_empty() { owner_url } else { audience },
+            "iat": now,
+            "nbf": now.saturating_sub(CLOCK_SKEW),
+            "exp": now + ID_TOKEN_LIFETIME.as_secs(),
+            "jti": format!("{}-{}", job.id, db.new_id()),
+        });
+        for (name, value) in [
+            ("actor", actor.unwrap_or_default()),
+            (
+                "actor_id",
+                run.actor_id.map(|id| id.to_string()).unwrap_or_default(),
+            ),
+            ("base_ref", of_pull(&run.base_branch)),
+            ("check_run_id", job.id.to_string()),
+            ("event_name", run.event.clone()),
+            ("head_ref", of_pull(&run.head_branch)),
+            ("job_workflow_ref", running.workflow_ref.clone()),
+            ("job_workflow_sha", running.workflow_sha.clone()),
+            ("ref", run.git_ref.clone()),
+            (
+                "ref_type",
+                if run.git_ref.starts_with("refs/tags/") {
+                    "tag"
+                } else {
+                    "branch"
+                }
+                .to_owned(),
+            ),
+            ("repository", repository.full_name()),
+            ("repository_id", repository.key.to_string()),
+            ("repository_owner", repository.owner.name.clone()),
+            ("repository_owner_id", repository.owner.id.to_string()),
+            (
+                "repository_visibility",
+                repository.audience().as_str().to_owned(),
+            ),
+            ("run_attempt", run.attempt.to_string()),
+            ("run_id", run.id.to_string()),
+            ("run_number", run.number.to_string()),
+            ("runner_environment", "self-hosted".to_owned()),
+            ("sha", run.sha.clone()),
+            ("workflow", run.name.clone()),
+            (
+                "workflow_ref",
+                format!("{}/{}@{}", repository.full_name(), run.path, run.git_ref),
+            ),
+            ("workflow_sha", run.sha.clone()),
+        ] {
+            claims[name] = value.into();
+        }
+        if !job.environment.is_empty() {
+            claims["environment"] = job.environment.as_str().into();
+        }
+        Ok(claims)
+    }
+
+    /// Returns the signing key, which the first frontend that needs it generates for all.
+    async fn key(&self) -> Result<KeyPair> {
+        let (secrets, db) = (&self.engine.state.forge.secrets, &self.engine.db);
+        let mut generation = None;
+        loop {
+            if let Some(stored) = secrets
+                .load(KEY_KIND, 0)
+                .await
+                .map_err(ci_engine::Error::from)?
+            {
+                return KeyPair::from_pkcs8(&BASE64.decode(stored).map_err(Error::internal)?)
+                    .map_err(Error::internal);
+            }
+            if generation.is_none() {
+                generation = Some(self.key_generation.lock().await);
+                continue;
+            }
+            secrets.check().await.map_err(ci_engine::Error::from)?;
+            let generate = || {
+                let key = rsa::RsaPrivateKey::new(&mut pgp_rand::rngs::OsRng, KEY_BITS)
+                    .map_err(Error::internal)?;
+                key.to_pkcs8_der()
+                    .map(|der| BASE64.encode(der.as_bytes()))
+                    .map_err(Error::internal)
+            };
+            let key = runtime::run_blocking(&*db.runtime().tasks, "generate a key", generate).await;
+            let store = secrets
+                .store(KEY_KIND, 0, &key.map_err(Error::internal)??)
+                .await;
+            let is_first = sql!(
+                "SELECT holder FROM module_secrets WHERE kind = $1",
+                KEY_KIND
+            )
+            .guarded(Guard::Rows(0));
+            if let Err(error) = db
+                .execute(vec![is_first, store.map_err(ci_engine::Error::from)?])
+                .await
+                && error.failed_guard().is_none()
+            {
+                return Err(error.into());
+            }
+        }
+    }
+}
