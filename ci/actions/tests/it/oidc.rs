@@ -1,0 +1,121 @@
+//! ID tokens, verified as a relying party does.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
+use ci_engine::NewRun;
+use ci_protocol::extension::ID_TOKEN_PATH;
+use ci_testkit::{Harness, SHA};
+use rsa::{BigUint, Pkcs1v15Sign, RsaPublicKey};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+use crate::support::{Job, assert_contains, start, workflow};
+
+const PERMISSION: &str = "permissions: {id-token: write}";
+
+/// Returns the claims of a new token, after checking it with another library than the one that signs.
+async fn claims(h: &Harness, job: &Job, query: &str) -> Value {
+    let token = job.get(&format!("{ID_TOKEN_PATH}{query}")).await.json()["value"]
+        .as_str()
+        .unwrap()
+        .to_owned();
+    let (signed, signature) = token.rsplit_once('.').unwrap();
+    let part = |index| {
+        serde_json::from_slice::<Value>(
+            &BASE64
+                .decode(signed.split('.').nth(index).unwrap())
+                .unwrap(),
+        )
+        .unwrap()
+    };
+    let (head, claims) = (part(0), part(1));
+    let get = async |url: &str| {
+        h.forge
+            .get(
+                url.strip_prefix(&format!("http://{}", h.forge.address))
+                    .unwrap(),
+            )
+            .await
+            .json()
+    };
+    let discovery = get(&format!(
+        "{}/.well-known/openid-configuration",
+        claims["iss"].as_str().unwrap()
+    ))
+    .await;
+    let key = &get(discovery["jwks_uri"].as_str().unwrap()).await["keys"][0];
+    assert_eq!(
+        [&discovery["issuer"], &key["kid"], &key["alg"]],
+        [&claims["iss"], &head["kid"], &head["alg"]]
+    );
+    let number =
+        |name: &str| BigUint::from_bytes_be(&BASE64.decode(key[name].as_str().unwrap()).unwrap());
+    let key = RsaPublicKey::new(number("n"), number("e")).unwrap();
+    key.verify(
+        Pkcs1v15Sign::new::<Sha256>(),
+        &Sha256::digest(signed),
+        &BASE64.decode(signature).unwrap(),
+    )
+    .unwrap();
+    for name in claims.as_object().unwrap().keys() {
+        assert!(
+            discovery["claims_supported"]
+                .as_array()
+                .unwrap()
+                .contains(&json!(name)),
+            "{name}"
+        );
+    }
+    claims
+}
+
+#[tokio::test]
+async fn a_job_with_the_permission_gets_a_token_that_the_published_key_verifies() {
+    let h = start("").await;
+    let job = Job::start(&h, PERMISSION).await;
+    let token = claims(&h, &job, "").await;
+    let expected = json!({
+        "sub": "repo:alice/app:ref:refs/heads/main",
+        "aud": format!("http://{}/alice", h.forge.address),
+        "exp": h.engine.db.now().seconds() + 300,
+        "actor": "alice",
+        "sha": SHA,
+        "repository_id": h.repository.key.to_string(),
+        "repository_visibility": "private",
+        "job_workflow_ref": "alice/app/.github/workflows/ci.yml@refs/heads/main",
+        "workflow_ref": "alice/app/.github/workflows/ci.yml@refs/heads/main",
+        "environment": null,
+    });
+    for (name, value) in expected.as_object().unwrap() {
+        assert_eq!(&token[name], value, "{name}");
+    }
+    let other = claims(&h, &job, "&audience=api%3A%2F%2Fvault").await;
+    assert_eq!(other["aud"], "api://vault");
+    assert_ne!(other["jti"], token["jti"]);
+
+    let pull = |is_fork| NewRun {
+        event: "pull_request_target".into(),
+        is_fork,
+        ..h.new_run(&workflow(PERMISSION))
+    };
+    let deployment = Job::start(&h, &format!("{PERMISSION}, environment: 'live:eu'")).await;
+    assert_eq!(
+        claims(&h, &deployment, "").await["sub"],
+        "repo:alice/app:environment:live%3Aeu"
+    );
+    assert_eq!(
+        claims(&h, &Job::of(&h, pull(false)).await, "").await["sub"],
+        "repo:alice/app:pull_request"
+    );
+
+    for refused in [Job::start(&h, "").await, Job::of(&h, pull(true)).await] {
+        assert_contains(&refused.get(ID_TOKEN_PATH).await.text(), "id-token: write");
+    }
+    assert_eq!(
+        job.get(&format!("{ID_TOKEN_PATH}&audience={}", "a".repeat(2000)))
+            .await
+            .status,
+        400
+    );
+    assert_eq!(h.forge.get(ID_TOKEN_PATH).await.status, 401);
+}
