@@ -1,1 +1,95 @@
-//! Stub.
+//! Starts the workflows that events, schedules and users ask for.
+//!
+//! Each event names a commit whose workflow files are read and matched against it. Deliveries repeat,
+//! so every run gets an occurrence that depends only on its event. An index of the default branch
+//! keeps the schedules, and spares most events the reading of a repository's packs.
+
+mod api;
+mod diff;
+mod dispatch;
+mod error;
+mod events;
+mod hint;
+mod index;
+mod limits;
+mod pages;
+mod schedule;
+mod source;
+mod start;
+mod workflows;
+
+use std::sync::Arc;
+
+use axum::{Extension, Router};
+use ci_engine::Engine;
+use domain::Repository;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Module};
+use git_store::PushCheck;
+use platform_db::{Db, Schema};
+use platform_jobs::Registry;
+use review_reviews::Reviews;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::hint::PushHint;
+
+/// The module that starts runs. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Triggers {
+    engine: Engine,
+    state: Arc<AppState>,
+    db: Db,
+    reviews: Reviews,
+    hint: Arc<PushHint>,
+}
+
+impl Triggers {
+    /// Creates the module.
+    pub fn new(engine: &Engine, reviews: &Reviews) -> Self {
+        Self {
+            engine: engine.clone(),
+            state: Arc::clone(&engine.state),
+            db: engine.db.clone(),
+            reviews: reviews.clone(),
+            hint: Arc::default(),
+        }
+    }
+
+    /// Updates `ci_workflows` from the default branch before a page lists it. An error is only logged,
+    /// because the stored rows can still be shown.
+    pub async fn refresh_workflows(self, repository: Repository) {
+        if let Err(error) = self.refresh(&repository, None).await {
+            tracing::warn!(%error, repo = %repository.key, "cannot update the list of workflows");
+        }
+    }
+}
+
+impl Module for Triggers {
+    fn schema(&self) -> Option<Schema> {
+        Some(index::SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(self.clone()))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(self.clone()))
+    }
+
+    fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
+        vec![self.hint.clone()]
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        if self.engine.config.enabled {
+            self.hint.relay.get_or_init(|| registry.relay_hint());
+        }
+        events::register(self, registry);
+        registry.register(self.clone(), schedule::run);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(index::Purge(self.db.clone()))]
+    }
+}

@@ -1,0 +1,28 @@
+//! The subscribers that turn the forge's events into GitHub's.
+
+mod issue;
+mod merge_group;
+mod publication;
+mod pull;
+mod push;
+mod workflow_run;
+
+use platform_jobs::{JobError, Progress, Registry};
+
+use crate::Triggers;
+
+type JobResult = Result<Progress, JobError>;
+
+const DONE: JobResult = Ok(Progress::Done);
+
+pub(crate) fn register(triggers: &Triggers, registry: &mut Registry) {
+    const NAME: &str = "ci_triggers";
+    registry.subscribe(NAME, triggers.clone(), push::on_push);
+    registry.subscribe(NAME, triggers.clone(), push::on_repository_change);
+    registry.subscribe(NAME, triggers.clone(), issue::on_change);
+    registry.subscribe(NAME, triggers.clone(), merge_group::on_change);
+    registry.subscribe(NAME, triggers.clone(), publication::on_release);
+    registry.subscribe(NAME, triggers.clone(), publication::on_package);
+    registry.subscribe(NAME, triggers.clone(), workflow_run::on_change);
+    registry.register(triggers.clone(), pull::on_retry);
+}

@@ -1,0 +1,122 @@
+//! The events `release` and `registry_package`.
+
+use ci_engine::NewRun;
+use frontend_releases::{ReleaseAction, ReleaseChanged};
+use git_id::RefName;
+use integrations_webhooks::payload::PackageEvent;
+use registry_core::{Change, PackageChanged};
+use serde_json::json;
+
+use super::{DONE, JobResult};
+use crate::Triggers;
+use crate::source::{Query, Source};
+
+pub(super) async fn on_release(triggers: Triggers, event: ReleaseChanged) -> JobResult {
+    let Some(repository) = triggers.repository(event.repository, event.actor).await? else {
+        return DONE;
+    };
+    let context = triggers.context(&repository, event.actor).await?;
+    let mut payload = Box::pin(context.release(&event)).await?.body;
+    let text = |field: &str| {
+        payload["release"][field]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned()
+    };
+    let (tag, title) = (text("tag_name"), text("name"));
+    let actions: &[&str] = match event.action {
+        ReleaseAction::Published if payload["release"]["prerelease"] == true => {
+            &["published", "created", "prereleased"]
+        }
+        ReleaseAction::Published => &["published", "created", "released"],
+        ReleaseAction::Updated => &["edited"],
+        ReleaseAction::Deleted => &["deleted"],
+    };
+    let (view, tag) = (triggers.view(&repository).await?, RefName::tag(&tag).ok());
+    let source = match Source::at(&view, tag.as_ref()).await? {
+        None if event.action == ReleaseAction::Deleted => {
+            triggers.default_source(&repository, "release").await?
+        }
+        source => source,
+    };
+    let Some(source) = source else {
+        return DONE;
+    };
+    for (index, &action) in actions.iter().enumerate() {
+        // A workflow without `types` runs once for a publication, not three times.
+        let query = Query {
+            event: "release",
+            action,
+            needs_listing: index > 0,
+            ..Query::default()
+        };
+        let files = source.select(&query).await?;
+        let occurrence = format!("{} {action}", event.occurrence());
+        let run = NewRun {
+            title: title.clone(),
+            ..triggers.new_run("release", occurrence, event.actor)
+        };
+        payload["action"] = json!(action);
+        triggers
+            .start(&repository, &source, &files, payload.clone(), run)
+            .await?;
+    }
+    DONE
+}
+
+pub(super) async fn on_package(triggers: Triggers, change: PackageChanged) -> JobResult {
+    const EVENT: &str = "registry_package";
+    if change.change == Change::Published
+        && let Some(event) = PackageEvent::load(&triggers.db, &change).await?
+        && let Some(key) = event.package.granting_repository
+        && let Some(repository) = triggers.repository(key, change.actor).await?
+        && let Some(source) = triggers.default_source(&repository, EVENT).await?
+    {
+        let files = source
+            .select(&Query {
+                event: EVENT,
+                action: "published",
+                ..Query::default()
+            })
+            .await?;
+        let (versions, base) = (
+            event.versions(&triggers.db).await?,
+            triggers.state.base_url(),
+        );
+        for (version, payload) in
+            Box::pin(event.payloads(&triggers.state, &versions, &base)).await?
+        {
+            let mut payload = payload.body;
+            let package = payload["package"].take();
+            let name = package["version"].as_str().unwrap_or_default();
+            let tag = change.tags.iter().find(|tag| *tag == name);
+            payload["action"] = json!("published");
+            payload[EVENT] = json!({
+                "id": change.package,
+                "name": package["name"],
+                "namespace": package["owner"]["login"],
+                "owner": package["owner"],
+                "package_type": package["type"],
+                "ecosystem": package["type"],
+                "package_version": {
+                    "id": version,
+                    "name": name,
+                    "version": name,
+                    "author": package["creator"],
+                    "html_url": package["html_url"],
+                    "created_at": package["created_at"],
+                    "container_metadata": { "tag": { "name": tag.map_or("", String::as_str) } },
+                },
+            });
+            let run = NewRun {
+                title: format!("{} {name}", event.package.name),
+                ..triggers.new_run(EVENT, format!("{} {version}", change.id), change.actor)
+            };
+            payload["package"] = package;
+            triggers
+                .start(&repository, &source, &files, payload, run)
+                .await?;
+        }
+    }
+    DONE
+}

@@ -1,0 +1,231 @@
+//! The events `pull_request`, `pull_request_target` and `pull_request_review`.
+
+use std::sync::Arc;
+
+use ci_engine::{ForkApproval, NewRun};
+use domain::{Repository, Slice};
+use git_id::{ObjectId, RefName};
+use git_store::View;
+use platform_db::Batch;
+use platform_jobs::{Job, JobError};
+use review_pulls::{Mergeability, Pull};
+use serde::{Deserialize, Serialize};
+use tracker_core::{Change, IssueChanged};
+
+use super::issue::Association;
+use super::{DONE, JobResult};
+use crate::Triggers;
+use crate::diff::{Diff, Start};
+use crate::error::Result;
+use crate::limits::{MERGE_REF_PAUSE, MERGE_REF_WAITS};
+use crate::source::{Query, Source, peel, skips_ci};
+
+/// Handles a change again, because the test merge of its pull request had not been written yet.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Retry {
+    event: IssueChanged,
+    waits: u32,
+}
+
+impl Job for Retry {
+    const NAME: &'static str = "ci.await_test_merge";
+}
+
+pub(super) async fn on_change(
+    triggers: &Triggers,
+    repository: &Repository,
+    event: &IssueChanged,
+) -> JobResult {
+    let Some(pull) = load(triggers, repository, event).await? else {
+        return DONE;
+    };
+    Box::pin(start_own_code(triggers, repository, event, &pull, 0)).await?;
+    const TARGET: &str = "pull_request_target";
+    if !matches!(event.change, Change::ReviewSubmitted { .. })
+        && let Some(source) = triggers.default_source(repository, TARGET).await?
+    {
+        let (query, run) = describe(TARGET, event, &pull);
+        Box::pin(triggers.start_activities(repository, event, &source, query, run)).await?;
+    }
+    DONE
+}
+
+pub(super) async fn on_retry(triggers: Triggers, Retry { event, waits }: Retry) -> JobResult {
+    if let Some(repository) = triggers
+        .repository(event.repository, Some(event.actor))
+        .await?
+        && let Some(pull) = load(&triggers, &repository, &event).await?
+    {
+        Box::pin(start_own_code(&triggers, &repository, &event, &pull, waits)).await?;
+    }
+    DONE
+}
+
+/// Loads a pull request as it is now, unless the change is a push that a later one has replaced.
+async fn load(
+    triggers: &Triggers,
+    repository: &Repository,
+    event: &IssueChanged,
+) -> Result<Option<Pull>, JobError> {
+    let pulls = &triggers.reviews.pulls;
+    let Some(pull) = pulls.by_id(event.issue).await? else {
+        return Ok(None);
+    };
+    let pull = Box::pin(pulls.refresh(repository, pull)).await?;
+    let is_replaced =
+        matches!(&event.change, Change::HeadPushed { new, .. } if *new != pull.head().to_string());
+    Ok((!is_replaced).then_some(pull))
+}
+
+/// Returns whether a change has one of the types that a workflow gets by default.
+fn is_default_type(event: &IssueChanged) -> bool {
+    matches!(
+        event.change,
+        Change::Opened | Change::Reopened | Change::HeadPushed { .. }
+    )
+}
+
+fn describe<'a>(name: &'a str, event: &IssueChanged, pull: &'a Pull) -> (Query<'a>, NewRun) {
+    let query = Query {
+        event: name,
+        needs_listing: !is_default_type(event) && name != "pull_request_review",
+        branch: Some(&pull.base_branch),
+        diff: Some(Diff {
+            start: Start::MergeBase(pull.analysis.merge_base),
+            tip: pull.head(),
+        }),
+        ..Query::default()
+    };
+    let run = NewRun {
+        head_sha: pull.head().to_string(),
+        head_branch: pull.head_branch.clone(),
+        base_branch: pull.base_branch.clone(),
+        pull_number: Some(pull.number()),
+        ..NewRun::default()
+    };
+    (query, run)
+}
+
+/// Starts the workflows that the pull request itself contains.
+async fn start_own_code(
+    triggers: &Triggers,
+    repository: &Repository,
+    event: &IssueChanged,
+    pull: &Pull,
+    waits: u32,
+) -> Result<()> {
+    let mergeability = pull.analysis.mergeability;
+    let is_skipped = match pull.is_open() {
+        true => mergeability == Mergeability::Conflicts || pull.refusal.is_some(),
+        false => is_default_type(event),
+    };
+    if is_skipped {
+        return Ok(());
+    }
+    let (view, head) = (triggers.view(repository).await?, pull.head());
+    let mut target = (format!("refs/pull/{}/head", pull.number()), head);
+    if let Some(merge) = pull.merge {
+        target = (format!("refs/heads/{}", pull.base_branch), merge.commit);
+    } else if pull.is_open() && pull.has_base_branch && mergeability == Mergeability::Clean {
+        match test_merge(&view, event, pull).await? {
+            Some(merge) => target = merge,
+            None if waits < MERGE_REF_WAITS => {
+                let (retry, mut batch) = (
+                    Retry {
+                        event: event.clone(),
+                        waits: waits + 1,
+                    },
+                    Batch::new(),
+                );
+                retry.enqueue_after(&triggers.db, &mut batch, MERGE_REF_PAUSE)?;
+                triggers.db.execute(batch).await?;
+                return Ok(());
+            }
+            None => {}
+        }
+    }
+    let source = Source::read(&view, &target.0, target.1).await?;
+    let Some(source) = source.filter(|source| !source.files.is_empty()) else {
+        return Ok(());
+    };
+    let is_review = matches!(event.change, Change::ReviewSubmitted { .. });
+    let head = view.read(move |objects| peel(objects, head)).await?;
+    if !is_review && head.is_some_and(|(_, head)| skips_ci(&String::from_utf8_lossy(&head.message)))
+    {
+        return Ok(());
+    }
+    let name = if is_review {
+        "pull_request_review"
+    } else {
+        "pull_request"
+    };
+    let (mut query, mut run) = describe(name, event, pull);
+    query.reports_faults = is_default_type(event);
+    run.is_fork = pull.is_from_fork();
+    run.needs_approval =
+        run.is_fork && pull.merge.is_none() && needs_approval(triggers, repository, pull).await?;
+    Box::pin(triggers.start_activities(repository, event, &source, query, run)).await
+}
+
+/// Returns the merge ref and its commit, if that merges the head. Its base may lag, unless the change
+/// is that of the base branch.
+async fn test_merge(
+    view: &Arc<View>,
+    event: &IssueChanged,
+    pull: &Pull,
+) -> Result<Option<(String, ObjectId)>> {
+    let name = format!("refs/pull/{}/merge", pull.number());
+    let Some(id) = RefName::new(&name)
+        .ok()
+        .and_then(|name| Some(view.refs().get(&name)?.id))
+    else {
+        return Ok(None);
+    };
+    let parents = view
+        .read(move |objects| peel(objects, id))
+        .await?
+        .map(|(_, commit)| commit.parents);
+    let has_parent = |parent| parents.iter().flatten().any(|it| *it == parent);
+    let needs_base = matches!(event.change, Change::BaseChanged { .. });
+    let is_current = has_parent(pull.head()) && (!needs_base || has_parent(pull.analysis.base));
+    Ok(is_current.then_some((name, id)))
+}
+
+/// Judges a fork's head by the author of the pull request and by its pusher, who may be unknown.
+async fn needs_approval(triggers: &Triggers, repository: &Repository, pull: &Pull) -> Result<bool> {
+    let trusted = match triggers
+        .engine
+        .policy(repository)
+        .await?
+        .fork_approval
+        .unwrap_or_default()
+    {
+        ForkApproval::Never => return Ok(false),
+        ForkApproval::FirstTime => Association::Contributor,
+        ForkApproval::Outsiders => Association::Collaborator,
+    };
+    let latest = triggers
+        .reviews
+        .pulls
+        .revisions(
+            pull,
+            Slice {
+                limit: 1,
+                offset: 0,
+            },
+        )
+        .await?
+        .items
+        .pop();
+    let Some(pusher) = latest
+        .filter(|it| it.head == pull.head())
+        .and_then(|it| it.actor)
+    else {
+        return Ok(true);
+    };
+    Ok(triggers
+        .association(repository, pull.issue.author_id)
+        .await?
+        < trusted
+        || triggers.association(repository, pusher).await? < trusted)
+}

@@ -1,0 +1,127 @@
+//! The event `workflow_run`.
+
+use ci_engine::{NewRun, Run, RunChanged, Status};
+use domain::Repository;
+use frontend_core::time::rfc3339;
+use serde_json::{Value, json};
+
+use super::{DONE, JobResult};
+use crate::Triggers;
+use crate::error::Result;
+use crate::limits::WORKFLOW_RUN_DEPTH;
+use crate::source::{Query, Source, peel};
+
+const EVENT: &str = "workflow_run";
+
+pub(super) async fn on_change(triggers: Triggers, event: RunChanged) -> JobResult {
+    let action = match event.status {
+        Status::Completed => "completed",
+        Status::InProgress => "in_progress",
+        _ if event.attempt == 1 => "requested",
+        _ => return DONE,
+    };
+    if let Some(repository) = triggers.repository(event.repository, None).await?
+        && let Some(source) = triggers.default_source(&repository, EVENT).await?
+        && let Some(run) = triggers.engine.find_run(event.run).await?
+        && run.depth < WORKFLOW_RUN_DEPTH
+    {
+        let (branch, workflow) = (Some(run.head_branch.as_str()), Some(run.name.as_str()));
+        let files = source
+            .select(&Query {
+                event: EVENT,
+                action,
+                branch,
+                workflow,
+                ..Query::default()
+            })
+            .await?;
+        if !files.is_empty() {
+            let mut payload =
+                Box::pin(describe(&triggers, &repository, &source, &run, &event)).await?;
+            payload["action"] = json!(action);
+            let occurrence = format!("{} {} {action}", run.id, event.attempt);
+            let new = NewRun {
+                depth: run.depth + 1,
+                ..triggers.new_run(EVENT, occurrence, run.actor_id)
+            };
+            triggers
+                .start(&repository, &source, &files, payload, new)
+                .await?;
+        }
+    }
+    DONE
+}
+
+async fn describe(
+    triggers: &Triggers,
+    repository: &Repository,
+    source: &Source,
+    run: &Run,
+    event: &RunChanged,
+) -> Result<Value> {
+    let workflow = json!({ "id": run.workflow_id, "name": run.name, "path": run.path });
+    let mut payload = triggers
+        .payload(repository, run.actor_id, json!({ "workflow": workflow }))
+        .await?;
+    let pull = match run
+        .pull_number
+        .filter(|_| run.event.starts_with("pull_request"))
+    {
+        Some(number) => triggers.reviews.pulls.find(repository, number).await?,
+        None => None,
+    };
+    // Workflows compare this with their own repository before they trust the run's artifacts.
+    let mut head_repository = payload["repository"].clone();
+    if run.is_fork || pull.as_ref().is_some_and(|pull| pull.is_from_fork()) {
+        let fork = match &pull {
+            Some(pull) => {
+                triggers
+                    .state
+                    .forge
+                    .repositories
+                    .by_key(pull.head_repository)
+                    .await?
+            }
+            None => None,
+        };
+        head_repository = match fork.filter(Repository::is_public) {
+            Some(fork) => triggers.payload(&fork, None, json!({})).await?["repository"].take(),
+            None => json!({ "fork": true }),
+        };
+    }
+    let commit = match run.head_sha.parse() {
+        Ok(id) => source.view.read(move |objects| peel(objects, id)).await?,
+        Err(_) => None,
+    };
+    let message = commit.map(|(_, commit)| String::from_utf8_lossy(&commit.message).into_owned());
+    let pulls = pull.iter().map(|pull| {
+        let head = json!({ "ref": run.head_branch, "sha": run.head_sha });
+        json!({ "id": pull.issue.id, "number": pull.number(), "head": head, "base": { "ref": run.base_branch } })
+    });
+    let (base, name) = (triggers.state.base_url(), repository.full_name());
+    let url = format!("{}/api/v1/repos/{name}/{}", base.as_str(), run.page_path());
+    payload[EVENT] = json!({
+        "id": run.id,
+        "name": run.name,
+        "path": run.path,
+        "display_title": run.title,
+        "workflow_id": run.workflow_id,
+        "run_number": run.number,
+        "run_attempt": event.attempt,
+        "event": run.event,
+        "status": event.status,
+        "conclusion": event.conclusion,
+        "head_branch": run.head_branch,
+        "head_sha": run.head_sha,
+        "head_commit": { "id": run.head_sha, "message": message },
+        "head_repository": head_repository,
+        "repository": payload["repository"],
+        "pull_requests": Vec::from_iter(pulls),
+        "actor": payload["sender"],
+        "created_at": rfc3339(run.created),
+        "html_url": format!("{}/{name}/{}", base.as_str(), run.page_path()),
+        "artifacts_url": format!("{url}/artifacts"),
+        "url": url,
+    });
+    Ok(payload)
+}

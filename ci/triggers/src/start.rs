@@ -1,0 +1,139 @@
+//! The steps that all events share: finding their repository, describing them and starting runs.
+
+use std::sync::Arc;
+
+use ci_engine::limits::PAYLOAD_BYTES;
+use ci_engine::{NewRun, Run};
+use domain::tokens::ACTIONS_ACCOUNT;
+use domain::{AccountId, Repository, RepositoryKey, Unit, Viewer};
+use git_store::View;
+use integrations_webhooks::payload::{Context, EventType, Payload};
+use serde_json::Value;
+
+use crate::Triggers;
+use crate::error::Result;
+use crate::source::{File, Source};
+
+impl Triggers {
+    /// Returns whether anything can start a run in a repository.
+    pub(crate) fn is_active(&self, repository: &Repository) -> bool {
+        self.engine.config.enabled
+            && repository.has_unit(Unit::Actions)
+            && repository.archived.is_none()
+    }
+
+    /// Loads the repository of an event, unless the event can start no run in it.
+    pub(crate) async fn repository(
+        &self,
+        key: RepositoryKey,
+        actor: Option<AccountId>,
+    ) -> Result<Option<Repository>> {
+        if !self.engine.config.enabled || actor == Some(ACTIONS_ACCOUNT) {
+            return Ok(None);
+        }
+        let repository = self.state.forge.repositories.by_key(key).await?;
+        Ok(repository.filter(|repository| self.is_active(repository)))
+    }
+
+    pub(crate) async fn view(&self, repository: &Repository) -> Result<Arc<View>> {
+        Ok(Arc::new(View::open(&self.state.git, repository).await?))
+    }
+
+    /// Reads the workflows of the default branch, if one of them has an event.
+    pub(crate) async fn default_source(
+        &self,
+        repository: &Repository,
+        event: &str,
+    ) -> Result<Option<Source>> {
+        let (index, view) = self.refresh(repository, None).await?;
+        let head = view
+            .refs()
+            .head_target()
+            .filter(|_| index.events.contains(event));
+        Ok(Source::at(&view, head).await?)
+    }
+
+    /// Returns the builder of an event's payload.
+    pub(crate) async fn context(
+        &self,
+        repository: &Repository,
+        actor: Option<AccountId>,
+    ) -> Result<Context> {
+        let base = self.state.base_url();
+        Ok(Box::pin(Context::new(&self.state, repository.clone(), actor, &base)).await?)
+    }
+
+    /// Adds `repository`, `organization` and `sender` to the fields of an event.
+    pub(crate) async fn payload(
+        &self,
+        repository: &Repository,
+        actor: Option<AccountId>,
+        fields: Value,
+    ) -> Result<Value> {
+        let context = self.context(repository, actor).await?;
+        Ok(context.envelope.wrap(EventType::Ping, fields).body)
+    }
+
+    /// Starts a run of each file that is not disabled. The ref and the commit are the source's, and so
+    /// are the head and its branch unless `run` names them. The default title is the workflow's name.
+    pub(crate) async fn start(
+        &self,
+        repository: &Repository,
+        source: &Source,
+        files: &[&File],
+        payload: Value,
+        mut run: NewRun,
+    ) -> Result<Vec<Run>> {
+        let payload = Payload {
+            event: EventType::Ping,
+            body: payload,
+        }
+        .to_json(PAYLOAD_BYTES);
+        run.payload = serde_json::from_str::<Value>(&payload)
+            .unwrap_or_default()
+            .into();
+        (run.git_ref, run.sha) = (source.git_ref.clone(), source.commit.to_string());
+        if run.head_sha.is_empty() {
+            (run.head_sha, run.head_branch) = (run.sha.clone(), source.short_ref().to_owned());
+        }
+        if let Some(branch) = source.git_ref.strip_prefix("refs/heads/") {
+            let protection = &self.state.forge.protected_branches;
+            let rules = protection
+                .describe(&Viewer::Anonymous, repository, &[branch])
+                .await?;
+            run.is_ref_protected = rules.iter().any(Option::is_some);
+        }
+        let mut runs = Vec::new();
+        for file in files {
+            let title = if run.title.is_empty() {
+                &file.name
+            } else {
+                &run.title
+            };
+            let new = NewRun {
+                path: file.path.clone(),
+                content: file.content.clone(),
+                title: title.clone(),
+                ..run.clone()
+            };
+            runs.extend(Box::pin(self.engine.start_run(repository, new)).await?);
+        }
+        Ok(runs)
+    }
+
+    /// Describes an event that happens now, or that has no time of its own.
+    pub(crate) fn new_run(
+        &self,
+        event: &str,
+        occurrence: String,
+        actor_id: Option<AccountId>,
+    ) -> NewRun {
+        NewRun {
+            event: event.to_owned(),
+            occurrence,
+            actor_id,
+            time: self.db.now(),
+            ..NewRun::default()
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Schedules.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use crate::World;
+
+const MINUTE: Duration = Duration::from_secs(60);
+const OFTEN: &str = "often schedule heads/main";
+
+#[tokio::test]
+async fn schedules_tick_once_and_at_least_five_minutes_apart() {
+    let world = World::start().await;
+    let midnight = 86_400_000 - world.engine.db.now().millis() % 86_400_000;
+    world.clock.advance(Duration::from_millis(midnight));
+    let workflows = [
+        ("often", "{schedule: [cron: '* * * * *']}"),
+        // This is 00:30 in UTC.
+        (
+            "zoned",
+            "{schedule: [{cron: '0 6 * * *', timezone: Asia/Kolkata}]}",
+        ),
+    ];
+    world.add("main", &workflows).await;
+    world
+        .add("topic", &[("topic", "{schedule: [cron: '* * * * *']}")])
+        .await;
+    world.fork("bob").await;
+    world.commit("bob:main", &[("a", "a")]).await;
+    world.expect(&[]).await;
+    assert_eq!(world.count("jobs WHERE name = 'ci.schedules'").await, 1);
+    let _second = world.forge.add_frontend("second").await;
+
+    let tick = async |minutes: u32, expected: &[&str]| {
+        world.clock.advance(minutes * MINUTE);
+        world.expect(expected).await
+    };
+    let runs = tick(1, &[OFTEN]).await;
+    world
+        .assert_event(
+            &runs[0],
+            json!({ "/schedule": "* * * * *", "/sender/login": "alice" }),
+        )
+        .await;
+    let due = world.engine.db.now().plus(5 * MINUTE).millis();
+    let waiting = format!("jobs WHERE name = 'ci.schedules' AND run_at = {due}");
+    assert_eq!(world.count(&waiting).await, 1);
+    tick(4, &[]).await;
+    tick(1, &[OFTEN]).await;
+    tick(23, &[OFTEN]).await;
+    tick(1, &["zoned schedule heads/main"]).await;
+
+    for (has_actions, expected) in [(false, &[][..]), (true, &[OFTEN])] {
+        world
+            .send(
+                "alice",
+                "PATCH ",
+                json!({ "has_actions": has_actions }),
+                200,
+            )
+            .await;
+        tick(10, expected).await;
+    }
+    world
+        .add("main", &[("often", "issues"), ("zoned", "issues")])
+        .await;
+    tick(24 * 60, &[]).await;
+    assert_eq!(world.count("jobs WHERE name = 'ci.schedules'").await, 0);
+
+    world.call("alice", "DELETE ", 204).await;
+    let repositories = &world.engine.state.forge.repositories;
+    let removed = repositories
+        .removed(runs[0].repository_id)
+        .await
+        .unwrap()
+        .unwrap();
+    repositories.purge(&removed).await.unwrap();
+    world.expect(&[]).await;
+    assert_eq!(
+        world
+            .count(&format!(
+                "ci_workflow_indexes WHERE repository_id = {}",
+                runs[0].repository_id
+            ))
+            .await,
+        0
+    );
+}
