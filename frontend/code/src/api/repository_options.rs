@@ -53,6 +53,7 @@ pub(super) struct CreateRepoOption {
     has_wiki: Option<bool>,
     has_releases: Option<bool>,
     has_packages: Option<bool>,
+    has_actions: Option<bool>,
 }
 
 impl CreateRepoOption {
@@ -69,6 +70,7 @@ impl CreateRepoOption {
             self.has_wiki,
             self.has_releases,
             self.has_packages,
+            self.has_actions,
         ];
         Ok(NewRepository {
             name: &self.name,
@@ -204,15 +206,16 @@ fn visibility(
     )))
 }
 
-/// Returns the units whose flag, for issues, pull requests, the wiki, releases and packages in that
-/// order, equals `value`.
-fn units(flags: [Option<bool>; 5], value: bool) -> Units {
+/// Returns the units whose flag, for issues, pull requests, the wiki, releases, packages and actions
+/// in that order, equals `value`.
+fn units(flags: [Option<bool>; 6], value: bool) -> Units {
     let units = [
         Unit::Issues,
         Unit::Pulls,
         Unit::Wiki,
         Unit::Releases,
         Unit::Packages,
+        Unit::Actions,
     ]
     .into_iter()
     .zip(flags);
@@ -248,7 +251,7 @@ pub(super) struct EditRepoOption {
     projects_mode: Unsupported,
     has_releases: Option<bool>,
     has_packages: Option<bool>,
-    has_actions: Unsupported,
+    has_actions: Option<bool>,
     ignore_whitespace_conflicts: Unsupported,
     allow_merge_commits: Option<bool>,
     allow_rebase: Option<bool>,
@@ -274,6 +277,7 @@ impl EditRepoOption {
             self.has_wiki,
             self.has_releases,
             self.has_packages,
+            self.has_actions,
         ];
         let mut visibility = visibility(self.private, self.visibility.as_deref())?;
         let is_named = self

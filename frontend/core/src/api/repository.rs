@@ -202,7 +202,7 @@ impl Repository {
             has_projects: false,
             has_releases: repository.has_unit(Unit::Releases),
             has_packages: repository.has_unit(Unit::Packages),
-            has_actions: false,
+            has_actions: repository.has_unit(Unit::Actions),
             pull_settings: repository.merge_settings.into(),
             internal: repository.audience().is_internal(),
             visibility: repository.visibility.as_str(),
