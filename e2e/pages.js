@@ -40,7 +40,7 @@ async function screenshot(page, name) {
 }
 
 /** Returns the problems of the current page. */
-async function inspect(page, name) {
+export async function inspect(page, name) {
   await page.evaluate(axe.source);
   const problems = await violations(page, {});
   await screenshot(page, name);

@@ -17,7 +17,8 @@ const CHANGES_BY_READERS: [&str; 4] = ["/forks", "/generate", "/subscription", "
 
 /// The operations below a repository by which its readers take part. They may not change what others
 /// wrote, so no operation on the fixture's own texts is listed.
-const PARTICIPATION: [(&str, &str); 12] = [
+const PARTICIPATION: [(&str, &str); 13] = [
+    ("post", "/actions/runs/{run}/pending_deployments"),
     ("post", "/issues"),
     ("post", "/issues/{index}/comments"),
     ("post", "/issues/{index}/reactions"),

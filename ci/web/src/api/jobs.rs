@@ -1,0 +1,175 @@
+//! Routes that read jobs, their logs, and tasks.
+
+use axum::Json;
+use ci_engine::{Job, select_jobs};
+use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, Query, SiteAdmin};
+use frontend_core::permission::{Members, Org};
+use http::Uri;
+use platform_db::{SqlBuilder, sql};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use super::model::{ActionTask, ActionWorkflowJob};
+use super::{Reply, list_error};
+use crate::context::{Caller, Context};
+use crate::query::{Within, status_condition};
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct JobFilter {
+    /// A status or a conclusion. Repeat it for several.
+    status: Option<Vec<String>>,
+    /// Only `id`, which stands for the order of creation.
+    sort: Option<String>,
+    /// `asc`, the default, or `desc`.
+    order: Option<String>,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct AttemptFilter {
+    /// `latest`, the default, or `all` for the jobs of earlier attempts too.
+    filter: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+struct ActionWorkflowJobsResponse {
+    jobs: Vec<ActionWorkflowJob>,
+    total_count: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+struct ActionTaskResponse {
+    workflow_runs: Vec<ActionTask>,
+    total_count: u64,
+}
+
+async fn list(caller: &Caller, mut query: SqlBuilder, uri: &Uri, paging: Paging) -> Reply {
+    let Query(filter) = Query::<JobFilter>::parse(uri)?;
+    let direction = match (filter.sort.as_deref(), filter.order.as_deref()) {
+        (None | Some("id"), None | Some("asc")) => "ASC",
+        (None | Some("id"), Some("desc")) => "DESC",
+        _ => return Err(ApiError::invalid("sort must be id, and order asc or desc")),
+    };
+    let order = ["created", "run_id", "scope", "ordinal", "combination", "id"];
+    let order = order
+        .map(|column| format!("{column} {direction}"))
+        .join(", ");
+    // The jobs of a called workflow stand for their call, unless it was skipped or the server ended it.
+    query.push(sql!(
+        "AND (is_call = 0 OR conclusion = 'skipped' OR message <> '')"
+    ));
+    query.push(status_condition(filter.status.as_deref()).map_err(list_error)?);
+    let query = select_jobs(query.push(sql!(format!("ORDER BY {order}"))).build());
+    let page = caller
+        .engine
+        .db
+        .fetch_page::<Job>(query, paging.slice())
+        .await?;
+    let body = ActionWorkflowJobsResponse {
+        jobs: caller.job_models(&page.items, Caller::job_model).await?,
+        total_count: page.total,
+    };
+    Ok(paging.respond(&body, page.total))
+}
+
+pub(super) async fn model(caller: &Caller, job: Job) -> Reply<Json<ActionWorkflowJob>> {
+    let model = caller.job_models(&[job], Caller::job_model).await?.pop();
+    model.map(Json).ok_or_else(ApiError::not_found)
+}
+
+/// Lists a repository's jobs.
+#[utoipa::path(get, path = "/repos/{owner}/{repo}/actions/jobs", tag = "repository", operation_id = "listWorkflowJobs",
+    params(JobFilter, PageQuery), responses((status = 200, body = ActionWorkflowJobsResponse)))]
+pub(super) async fn of_repository(context: Context, uri: Uri, paging: Paging) -> Reply {
+    let query = context.within(Within::Repository(context.repo.key));
+    list(&context, query, &uri, paging).await
+}
+
+/// Lists a run's jobs.
+#[utoipa::path(get, path = "/repos/{owner}/{repo}/actions/runs/{run}/jobs", tag = "repository",
+    operation_id = "listWorkflowRunJobs", params(("run" = i64, Path), AttemptFilter, JobFilter, PageQuery),
+    responses((status = 200, body = ActionWorkflowJobsResponse)))]
+pub(super) async fn of_run(context: Context, uri: Uri, paging: Paging) -> Reply {
+    let run = context.run().await?;
+    let query = match Query::<AttemptFilter>::parse(&uri)?.0.filter.as_deref() {
+        None | Some("latest") => "WHERE run_id = $1 AND superseded IS NULL",
+        Some("all") => "WHERE run_id = $1",
+        _ => return Err(ApiError::invalid("filter must be latest or all")),
+    };
+    list(&context, SqlBuilder::new(sql!(query, run.id)), &uri, paging).await
+}
+
+/// Lists the jobs of an attempt, with those that it kept from earlier attempts.
+#[utoipa::path(get, path = "/repos/{owner}/{repo}/actions/runs/{run}/attempts/{attempt}/jobs", tag = "repository",
+    operation_id = "listWorkflowRunAttemptJobs",
+    params(("run" = i64, Path), ("attempt" = u32, Path), JobFilter, PageQuery),
+    responses((status = 200, body = ActionWorkflowJobsResponse)))]
+pub(super) async fn of_attempt(context: Context, uri: Uri, paging: Paging) -> Reply {
+    let run = context.attempt().await?.run;
+    let query = "WHERE run_id = $1 AND attempt <= $2 AND (superseded IS NULL OR superseded > $2)";
+    let query = SqlBuilder::new(sql!(query, run.id, run.attempt));
+    list(&context, query, &uri, paging).await
+}
+
+/// Lists the jobs in those repositories of an organisation that a member may read.
+#[utoipa::path(get, path = "/orgs/{org}/actions/jobs", tag = "organization", operation_id = "getOrgWorkflowJobs",
+    params(JobFilter, PageQuery), responses((status = 200, body = ActionWorkflowJobsResponse)))]
+pub(super) async fn of_organization(
+    org: Org<Members>,
+    caller: Caller,
+    uri: Uri,
+    paging: Paging,
+) -> Reply {
+    let query = caller.within(caller.in_organization(&org)?);
+    list(&caller, query, &uri, paging).await
+}
+
+/// Lists the jobs in the signed-in user's own repositories.
+#[utoipa::path(get, path = "/user/actions/jobs", tag = "user", operation_id = "getUserWorkflowJobs",
+    params(JobFilter, PageQuery), responses((status = 200, body = ActionWorkflowJobsResponse)))]
+pub(super) async fn of_user(caller: Caller, uri: Uri, paging: Paging) -> Reply {
+    let query = caller.within(caller.in_own_repositories()?);
+    list(&caller, query, &uri, paging).await
+}
+
+/// Lists the jobs of all repositories.
+#[utoipa::path(get, path = "/admin/actions/jobs", tag = "admin", operation_id = "listAdminWorkflowJobs",
+    params(JobFilter, PageQuery), responses((status = 200, body = ActionWorkflowJobsResponse)))]
+pub(super) async fn of_site(_: SiteAdmin, caller: Caller, uri: Uri, paging: Paging) -> Reply {
+    list(&caller, caller.within(Within::Site), &uri, paging).await
+}
+
+/// Returns a job.
+#[utoipa::path(get, path = "/repos/{owner}/{repo}/actions/jobs/{job_id}", tag = "repository",
+    operation_id = "getWorkflowJob", params(("job_id" = i64, Path)), responses((status = 200, body = ActionWorkflowJob)))]
+pub(super) async fn get(context: Context) -> Reply<Json<ActionWorkflowJob>> {
+    model(&context, context.job().await?).await
+}
+
+/// Downloads a job's log as far as it is written, with the time before each line.
+#[utoipa::path(get, path = "/repos/{owner}/{repo}/actions/jobs/{job_id}/logs", tag = "repository",
+    operation_id = "downloadActionsRunJobLogs", params(("job_id" = i64, Path)),
+    responses((status = 200, body = String, content_type = "text/plain"), (status = 410, description = "It has expired")))]
+pub(super) async fn log(context: Context) -> Reply {
+    Box::pin(context.download_log()).await
+}
+
+/// Lists the jobs that runners have taken, newest first.
+#[utoipa::path(get, path = "/repos/{owner}/{repo}/actions/tasks", tag = "repository", operation_id = "ListActionTasks",
+    params(PageQuery), responses((status = 200, body = ActionTaskResponse)))]
+pub(super) async fn tasks(context: Context, paging: Paging) -> Reply {
+    let query = "WHERE repository_id = $1 AND runner_id IS NOT NULL ORDER BY created DESC, id DESC";
+    let query = select_jobs(sql!(query, context.repo.key));
+    let page = context
+        .engine
+        .db
+        .fetch_page::<Job>(query, paging.slice())
+        .await?;
+    let body = ActionTaskResponse {
+        workflow_runs: context.job_models(&page.items, Caller::task_model).await?,
+        total_count: page.total,
+    };
+    Ok(paging.respond(&body, page.total))
+}
