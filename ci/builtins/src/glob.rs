@@ -36,7 +36,9 @@ struct Pattern {
     only_directories: bool,
     /// The absolute path before the first wildcard.
     root: PathBuf,
-    /// The names after it. `None` is `**`.
+    /// The text after it.
+    rest: String,
+    /// The names in that text. `None` is `**`.
     names: Vec<Option<GlobMatcher>>,
 }
 
@@ -68,6 +70,15 @@ impl Patterns {
         roots
     }
 
+    /// Returns one line for each pattern, with its root as `rename` writes it.
+    pub(crate) fn describe(&self, rename: impl Fn(&Path) -> PathBuf) -> String {
+        let line = |it: &Pattern| {
+            let sign = if it.excludes { '-' } else { '+' };
+            format!("{sign}{}\n", rename(&it.root).join(&it.rest).display())
+        };
+        self.0.iter().map(line).collect()
+    }
+
     /// Visits every match by its absolute path, directories included: root by root, and in the order
     /// of [`Dir::walk`]. A root outside `dir` is an error. It blocks.
     pub fn search(
@@ -76,8 +87,20 @@ impl Patterns {
         options: &Search,
         mut visit: impl FnMut(&Path, &Metadata) -> io::Result<()>,
     ) -> io::Result<()> {
+        let mut starts = Vec::new();
         for root in self.roots() {
-            dir.walk(root, options.follow_links, |path, entry| {
+            // A link before the first wildcard is followed in any case.
+            let is_link = dir
+                .metadata(root, false)
+                .is_ok_and(|it| it.kind == Kind::Link);
+            let is_named = self.0.iter().any(|it| it.test(root, Kind::Link).0);
+            match (is_link && !is_named).then(|| dir.read_dir(root)) {
+                Some(Ok(names)) => starts.extend(names.iter().map(|name| root.join(name))),
+                _ => starts.push(root.to_owned()),
+            }
+        }
+        for start in starts {
+            dir.walk(start, options.follow_links, |path, entry| {
                 if options.stop.is_cancelled() {
                     return Err(io::Error::other("the step was cancelled"));
                 }
@@ -126,6 +149,7 @@ impl Pattern {
             excludes,
             only_directories: text.ends_with('/'),
             root: absolute(root, base, home),
+            rest: rest.to_owned(),
             names: names.collect::<Result<_, _>>()?,
         })
     }

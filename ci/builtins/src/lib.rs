@@ -6,6 +6,7 @@
 pub mod confined;
 pub mod glob;
 
+mod archives;
 mod checkout;
 mod programs;
 mod publish;
@@ -119,6 +120,11 @@ pub fn find(name: &str) -> Option<&'static dyn Builtin> {
     match name {
         "actions/checkout" => Some(&checkout::Checkout),
         "devflow/registry-publish" => Some(&publish::Publish),
+        "actions/upload-artifact" => Some(&archives::UploadArtifact),
+        "actions/download-artifact" => Some(&archives::DownloadArtifact),
+        "actions/cache" => Some(&archives::Cache::RestoreAndSave),
+        "actions/cache/restore" => Some(&archives::Cache::Restore),
+        "actions/cache/save" => Some(&archives::Cache::Save),
         _ => None,
     }
 }
