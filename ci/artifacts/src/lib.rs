@@ -1,13 +1,39 @@
 //! Artifacts and caches: the services that jobs use, and their REST routes and pages.
+//!
+//! Both are archives, which share one table and one way to upload: a job reserves a name, sends blocks
+//! to any frontend, has them joined, and finishes with the size that it expects.
 
+mod api;
+mod archive;
+mod caches;
+mod cleanup;
+mod limits;
+mod pages;
+mod service;
+mod upload;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::{Extension, Router};
 use ci_engine::{Engine, Run};
-use frontend_core::Module;
-use platform_db::DbError;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Module};
+use platform_blobs::Blobs;
+use platform_db::{Db, DbError, Schema, sql};
+use platform_jobs::{Registry, Schedule};
 use runtime::Timestamp;
+use utoipa_axum::router::OpenApiRouter;
+
+use crate::archive::Archive;
 
 /// The module of artifacts and caches. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Artifacts {}
+pub struct Artifacts {
+    engine: Engine,
+    db: Db,
+    blobs: Blobs,
+}
 
 /// A finished artifact of a run.
 #[derive(Clone, Debug)]
@@ -34,14 +60,60 @@ impl Artifact {
 
 impl Artifacts {
     /// Creates the module.
-    pub fn new(_engine: &Engine) -> Self {
-        Self {}
+    pub fn new(engine: &Engine) -> Self {
+        Self {
+            engine: engine.clone(),
+            db: engine.db.clone(),
+            blobs: engine.state.forge.blobs.clone(),
+        }
     }
 
     /// Returns all artifacts of a run by name.
-    pub async fn of_run(&self, _run: &Run) -> Result<Vec<Artifact>, DbError> {
-        Ok(Vec::new())
+    pub async fn of_run(&self, run: &Run) -> Result<Vec<Artifact>, DbError> {
+        let rest = "WHERE run_id = $1 AND kind = 'artifact' AND state <> 'uploading' ORDER BY name";
+        let archives: Vec<Archive> = self
+            .db
+            .fetch_all(archive::select(sql!(rest, run.id)))
+            .await?;
+        let artifacts = archives.into_iter().map(|it| Artifact {
+            is_expired: !it.is_available(self.db.now()),
+            id: it.id,
+            name: it.name,
+            size: it.size,
+            expires: it.expires,
+        });
+        Ok(artifacts.collect())
     }
 }
 
-impl Module for Artifacts {}
+impl Module for Artifacts {
+    fn schema(&self) -> Option<Schema> {
+        Some(Schema {
+            module: "ci_artifacts",
+            migrations: &[("artifacts and caches", include_str!("schema.sql"))],
+        })
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(self.clone()))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        pages::routes().layer(Extension(self.clone()))
+    }
+
+    fn protocol_routes(&self) -> Router<Arc<AppState>> {
+        service::routes().with_state(self.clone())
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        let sweeps = Schedule::every(Duration::from_secs(60 * 60));
+        registry.schedule(sweeps, self.clone(), cleanup::sweep);
+        registry.register(self.clone(), cleanup::evict);
+        registry.subscribe("artifacts", self.clone(), cleanup::remove_of_run);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(self.clone())]
+    }
+}

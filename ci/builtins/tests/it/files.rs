@@ -1,0 +1,144 @@
+//! Confined directories and path patterns.
+
+use std::io::{ErrorKind, Write, read_to_string};
+use std::path::Path;
+
+use ci_builtins::confined::{Dir, Kind};
+use ci_builtins::glob::{Patterns, Search};
+
+#[test]
+fn a_confined_directory_follows_links_only_inside() {
+    let scratch = tempfile::tempdir().unwrap();
+    let top = Dir::new(scratch.path().canonicalize().unwrap()).unwrap();
+    for (path, text) in [("secret", "secret"), ("job/a/b/file", "inside")] {
+        top.create(path, 0o644)
+            .unwrap()
+            .write_all(text.as_bytes())
+            .unwrap();
+    }
+    let dir = top.subdirectory("job").unwrap();
+    for (link, target) in [
+        ("a/relative", Path::new("../a/b")),
+        ("absolute", &dir.path().join("a/relative/file")),
+        ("directory", &dir.path().join("a")),
+        ("up", Path::new("..")),
+        ("out", &top.path().join("secret")),
+        ("loop", Path::new("loop")),
+    ] {
+        dir.symlink(target, link).unwrap();
+    }
+    for path in [
+        "a/relative/file",
+        "absolute",
+        "directory/relative/../b/file",
+    ] {
+        assert_eq!(
+            read_to_string(dir.open(path).unwrap()).unwrap(),
+            "inside",
+            "{path}"
+        );
+    }
+    let absolute = top.path().join("secret").display().to_string();
+    for path in [
+        "../secret",
+        "a/../../secret",
+        "up/secret",
+        "up/job/absolute",
+        "directory/../..",
+        "out",
+        &absolute,
+    ] {
+        assert_eq!(
+            dir.open(path).unwrap_err().kind(),
+            ErrorKind::PermissionDenied,
+            "{path}"
+        );
+    }
+    assert_eq!(
+        dir.open("a/none/file").unwrap_err().kind(),
+        ErrorKind::NotFound
+    );
+    assert!(
+        std::process::Command::new("mkfifo")
+            .arg(dir.path().join("fifo"))
+            .status()
+            .unwrap()
+            .success()
+    );
+    for path in ["fifo", "fifo/a", "loop", "a"] {
+        assert!(dir.open(path).is_err(), "{path}");
+    }
+    assert!(dir.create("up/new", 0o644).is_err() && dir.create_dir_all("up/new/a").is_err());
+    for path in ["out", "fifo", "directory/new/file"] {
+        dir.create(path, 0o4755).unwrap();
+        let metadata = dir.metadata(path, false).unwrap();
+        assert_eq!(
+            (metadata.kind, metadata.mode),
+            (Kind::File, 0o755),
+            "{path}"
+        );
+    }
+    assert_eq!(top.read_dir("").unwrap(), ["job", "secret"]);
+    assert_eq!(
+        read_to_string(top.open("secret").unwrap()).unwrap(),
+        "secret"
+    );
+}
+
+#[test]
+fn patterns_select_files() {
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = Dir::new(scratch.path().canonicalize().unwrap()).unwrap();
+    for path in "a.js b.txt {c}.txt home/.rc src/a.js src/.b.js src/deep/c.js".split(' ') {
+        dir.create(path, 0o644).unwrap();
+    }
+    dir.symlink("src/deep", "link").unwrap();
+    dir.symlink("..", "src/cycle").unwrap();
+    let search = |text: &str, options: &Search| {
+        let patterns = Patterns::parse(text, dir.path(), &dir.path().join("home")).unwrap();
+        let mut paths = Vec::new();
+        let result = patterns.search(&dir, options, |path, entry| {
+            let path = path.strip_prefix(dir.path()).unwrap().display().to_string();
+            paths.extend((entry.kind == Kind::File).then_some(path));
+            Ok(())
+        });
+        result.map(|()| paths.join(" "))
+    };
+    for (text, expected) in [
+        ("*.js", "a.js"),
+        ("**/*.js", "a.js src/.b.js src/a.js src/deep/c.js"),
+        ("# note\r\n\r\n  src \r\n!src/deep\r\n!**/.*", "src/a.js"),
+        ("src\n!src\nsrc/*/c.js", "src/deep/c.js"),
+        ("s?c/*/", "src/deep/c.js"),
+        ("b.txt\n[a-b].js\nnone\nb.txt/x", "a.js b.txt"),
+        ("{c}.*", "{c}.txt"),
+        ("~\nsrc/../b.txt", "home/.rc b.txt"),
+        ("link/*", "link/c.js"),
+        ("link", ""),
+    ] {
+        assert_eq!(
+            search(text, &Search::default()).unwrap(),
+            expected,
+            "{text}"
+        );
+    }
+    let options = Search {
+        follow_links: true,
+        ..Search::default()
+    };
+    assert_eq!(
+        search("**/c.js", &options).unwrap(),
+        "link/c.js src/deep/c.js"
+    );
+    assert_eq!(
+        search("../*", &options).unwrap_err().kind(),
+        ErrorKind::PermissionDenied
+    );
+    options.stop.cancel();
+    assert!(
+        search("*", &options)
+            .unwrap_err()
+            .to_string()
+            .contains("cancelled")
+    );
+}
