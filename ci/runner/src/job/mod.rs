@@ -1,12 +1,32 @@
 //! Runs one job. Nothing here talks `runner.v1`: progress goes to a channel.
 
+mod action;
+mod builtin;
+mod commands;
+mod contexts;
+mod directory;
+mod download;
+mod hash;
+mod lifecycle;
+mod log;
+mod masks;
+mod matchers;
+mod process;
+mod script;
+mod sequence;
+mod step;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ci_protocol::extension::Annotation;
 use ci_protocol::runner::{Task, TaskResult};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
+
+/// The stack of a job's thread, which holds nested actions and expressions.
+const STACK_BYTES: usize = 8 << 20;
 
 /// The runner's part of a job's inputs.
 #[derive(Clone, Debug)]
@@ -18,7 +38,8 @@ pub struct Setup {
     pub server_url: String,
     /// The client for requests to the server.
     pub http: reqwest::Client,
-    /// The job's directory, which is created and removed again.
+    /// The job's directory, which is created and removed again. Its name is the job's name in
+    /// the executor, so it must be unique on the machine.
     pub directory: PathBuf,
     /// The executor of the job's label.
     pub executor: ci_executors::Kind,
@@ -35,7 +56,8 @@ pub enum Event {
     /// The step of the job with this index started, under this name. Lines before the first step belong
     /// to the job's set-up, and lines after the last to its completion.
     StepStarted(usize, String),
-    /// A step that was started has ended, or was skipped.
+    /// A step that was started has ended, or was skipped. A background step ends after later steps
+    /// have started.
     StepFinished(usize, TaskResult),
     /// An annotation.
     Annotation(Annotation),
@@ -54,12 +76,61 @@ pub struct Outcome {
     pub environment_url: Option<String>,
 }
 
-/// Runs a task. `cancel` stops the current step, after which only steps whose `if` allows it run.
+impl Outcome {
+    fn new(result: TaskResult) -> Self {
+        Self {
+            result,
+            outputs: BTreeMap::new(),
+            environment_url: None,
+        }
+    }
+}
+
+/// Runs a task. After `cancel`, only steps whose `if` allows it continue or start, for at most five
+/// minutes. Dropping the future stops the job.
 pub async fn run(
-    _task: Task,
-    _setup: Setup,
-    _events: mpsc::Sender<Event>,
-    _cancel: CancellationToken,
+    task: Task,
+    setup: Setup,
+    events: mpsc::Sender<Event>,
+    cancel: CancellationToken,
 ) -> Outcome {
-    unimplemented!()
+    let log = log::Log::default();
+    let abort = CancellationToken::new();
+    let _abort_on_drop = abort.clone().drop_guard();
+    let (sender, receiver) = oneshot::channel();
+    let runtime = tokio::runtime::Handle::current();
+    let job_log = log.clone();
+    // A job has its own thread, because it reads files and `hashFiles` blocks inside expressions.
+    let thread = std::thread::Builder::new().name("ci-job".into());
+    let spawned = thread.stack_size(STACK_BYTES).spawn(move || {
+        let job = lifecycle::run(task, setup, job_log, cancel, abort);
+        drop(sender.send(runtime.block_on(Box::pin(job))));
+    });
+    let outcome = async {
+        receiver.await.unwrap_or_else(|_| {
+            let cause = spawned.err().map_or("a panic".into(), |e| e.to_string());
+            log.error(&format!("The runner failed to run the job: {cause}"));
+            Outcome::new(TaskResult::Failure)
+        })
+    };
+    log.forward(&events, outcome).await
+}
+
+/// The failure of a step or of the set-up, with a message for the log.
+#[derive(Debug)]
+struct Error(String);
+
+impl<E: std::error::Error> From<E> for Error {
+    fn from(error: E) -> Self {
+        Self(error.to_string())
+    }
+}
+
+type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Names with their values.
+type Strings = BTreeMap<String, String>;
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

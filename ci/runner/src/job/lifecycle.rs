@@ -1,0 +1,382 @@
+//! A job from its set-up to its outputs, and the state that its steps share.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use ci_executors::{Executor, JobSpec, Kind};
+use ci_protocol::runner::{Task, TaskResult};
+use ci_workflow::{Condition, Contexts, JobBody, Node, NodeKind, StepsJob, Value, Workflow};
+use tokio_util::sync::CancellationToken;
+
+use super::action::{self, PostStep};
+use super::contexts::{self, TaskContext};
+use super::directory::JobDirectory;
+use super::download::{self, Downloads};
+use super::log::Log;
+use super::matchers::Matchers;
+use super::step::Scope;
+use super::{Error, Outcome, Result, Setup, Strings, hash, sequence};
+
+/// The time that steps with `always()` or `cancelled()` have after a cancellation.
+const CANCEL_GRACE: Duration = Duration::from_secs(300);
+
+/// The most steps of a job, including those of composite actions.
+pub(super) const MAX_STEPS: usize = 10_000;
+
+/// The most bytes of outputs, variables and state that a job's steps set.
+const MAX_VALUE_BYTES: usize = 64 << 20;
+
+/// The most bytes that a job's steps mask.
+const MAX_MASK_BYTES: usize = 512 << 10;
+
+/// The bytes that each value and mask counts in addition to its length.
+const ENTRY_BYTES: usize = 64;
+
+/// The longest output of a job.
+const MAX_OUTPUT_BYTES: usize = 1 << 20;
+
+/// A running job.
+pub(super) struct Job {
+    pub(super) setup: Setup,
+    pub(super) executor: Arc<dyn Executor>,
+    pub(super) directory: JobDirectory,
+    pub(super) workspace: PathBuf,
+    pub(super) home: PathBuf,
+    pub(super) token: String,
+    pub(super) runtime_token: String,
+    pub(super) default_env: Strings,
+    /// The executor's `PATH`.
+    pub(super) path: Option<String>,
+    /// `defaults.run` of the workflow and the job.
+    pub(super) defaults: Value,
+    pub(super) cancel: CancellationToken,
+    pub(super) matchers: Mutex<Matchers>,
+    pub(super) downloads: Mutex<Downloads>,
+    /// The steps that have a pre step, by key, with its condition. A composite action has none.
+    pub(super) pre_steps: Mutex<BTreeMap<String, Option<Condition>>>,
+    pub(super) post_steps: Mutex<Vec<PostStep>>,
+    /// The state that actions saved, by the keys of their steps.
+    pub(super) states: Mutex<BTreeMap<String, Strings>>,
+    log: Log,
+    counts: Counts,
+}
+
+#[derive(Default)]
+struct Counts {
+    paths: AtomicUsize,
+    steps: AtomicUsize,
+    value_bytes: AtomicUsize,
+    mask_bytes: AtomicUsize,
+}
+
+fn count(counter: &AtomicUsize, amount: usize, limit: usize, unit: &str) -> Result<()> {
+    if counter.fetch_add(amount, Ordering::Relaxed) + amount > limit {
+        return Err(Error(format!(
+            "the job exceeds the limit of {limit} {unit}"
+        )));
+    }
+    Ok(())
+}
+
+impl Job {
+    /// Returns an unused path in a subdirectory of the job's directory.
+    pub(super) fn new_path(&self, parent: &str) -> PathBuf {
+        let number = self.counts.paths.fetch_add(1, Ordering::Relaxed);
+        self.directory.path().join(parent).join(number.to_string())
+    }
+
+    /// Counts a step that starts.
+    pub(super) fn count_step(&self) -> Result<()> {
+        count(&self.counts.steps, 1, MAX_STEPS, "steps")
+    }
+
+    /// Counts a value that a step sets.
+    pub(super) fn count_value(&self, bytes: usize) -> Result<()> {
+        let unit = "bytes of outputs and variables";
+        count(
+            &self.counts.value_bytes,
+            bytes + ENTRY_BYTES,
+            MAX_VALUE_BYTES,
+            unit,
+        )
+    }
+
+    /// Masks a value for a step. Beyond the limit all text is hidden, so that the value is too.
+    pub(super) fn add_mask(&self, secret: &str) -> Result<()> {
+        let bytes = secret.len() + ENTRY_BYTES;
+        let result = count(
+            &self.counts.mask_bytes,
+            bytes,
+            MAX_MASK_BYTES,
+            "masked bytes",
+        );
+        match &result {
+            Ok(()) => self.log.mask(secret),
+            Err(Error(cause)) => self.log.mask_everything(cause),
+        }
+        result
+    }
+}
+
+/// Runs a job and removes its directory. `abort` stops it whatever the conditions of its steps.
+pub(super) async fn run(
+    task: Task,
+    setup: Setup,
+    log: Log,
+    cancel: CancellationToken,
+    abort: CancellationToken,
+) -> Outcome {
+    let path = setup.directory.confined.clone();
+    let root = Scope {
+        log: log.clone(),
+        abort: abort.clone(),
+        ..Scope::default()
+    };
+    let mut job = Box::pin(execute(task, setup, root, &cancel));
+    let grace = async {
+        cancel.cancelled().await;
+        tokio::time::sleep(CANCEL_GRACE).await;
+        log.error(
+            "The steps were stopped, because they did not end in time after the cancellation.",
+        );
+        abort.cancel();
+    };
+    let outcome = tokio::select! {
+        outcome = &mut job => outcome,
+        () = grace => job.await,
+    };
+    let mut outcome = outcome.unwrap_or_else(|Error(cause)| {
+        if !cancel.is_cancelled() {
+            log.error(&format!("Cannot set up the job: {cause}"));
+        }
+        Outcome::new(TaskResult::Failure)
+    });
+    if cancel.is_cancelled() {
+        log.line("The job was cancelled.");
+        outcome.result = TaskResult::Cancelled;
+    }
+    if let Err(error) = JobDirectory::remove(&path) {
+        tracing::warn!(path = %path.display(), %error, "cannot remove a job's directory");
+    }
+    outcome
+}
+
+/// Sets a job up and runs its steps. An error is a failure of the set-up.
+async fn execute(
+    task: Task,
+    setup: Setup,
+    mut scope: Scope,
+    cancel: &CancellationToken,
+) -> Result<Outcome> {
+    let log = scope.log.clone();
+    let context = TaskContext::new(&task);
+    let secrets = task.secrets.iter().filter(|(name, _)| {
+        ![contexts::DEBUG_NAME, "ACTIONS_RUNNER_DEBUG"].contains(&name.as_str())
+    });
+    secrets.for_each(|(_, secret)| log.mask(secret));
+    log.mask(&context.github.get("token").to_text());
+    log.mask(&context.runtime_token);
+    log.line(&format!(
+        "Runner: {} (version {})",
+        setup.runner_name,
+        env!("CARGO_PKG_VERSION")
+    ));
+
+    let workflow = Workflow::parse(&task.workflow_payload)?;
+    let [
+        ci_workflow::Job {
+            body: JobBody::Steps(definition),
+            ..
+        },
+    ] = workflow.jobs.as_slice()
+    else {
+        return Err(Error(
+            "the task must have exactly one job, with steps".into(),
+        ));
+    };
+    let job = Box::pin(start(
+        &task,
+        setup,
+        context,
+        (&workflow, definition),
+        &mut scope,
+        cancel,
+    ))
+    .await?;
+    let prepared = cancel
+        .run_until_cancelled(download::prepare(&job, &definition.steps, &log))
+        .await;
+    let outcome = match prepared.unwrap_or(Ok(())) {
+        Ok(()) => {
+            Box::pin(sequence::run_pre(&job, &definition.steps, &mut scope)).await;
+            Box::pin(sequence::run_main(&job, &definition.steps, &mut scope)).await;
+            Box::pin(action::run_post_steps(&job, &mut scope)).await;
+            scope.refresh(cancel.is_cancelled());
+            Ok(conclude(definition, &scope))
+        }
+        Err(error) => Err(error),
+    };
+    log.read(|output| job.executor.stop(output), |line| log.line(line))
+        .await;
+    outcome
+}
+
+/// Creates a job's directory, fills its scope and starts its executor.
+async fn start(
+    task: &Task,
+    setup: Setup,
+    context: TaskContext,
+    (workflow, definition): (&Workflow, &StepsJob),
+    scope: &mut Scope,
+    cancel: &CancellationToken,
+) -> Result<Job> {
+    let log = scope.log.clone();
+    let details = context.details()?;
+    let TaskContext {
+        mut github,
+        runtime_token,
+        ..
+    } = context;
+    if github.get("job").is_null() {
+        github.set("job", workflow.jobs[0].id.as_str());
+    }
+    let (directory, workspace) = JobDirectory::create(&setup.directory, &github)?;
+    let token = github.get("token").to_text();
+    scope.contexts = Contexts {
+        values: contexts::build(
+            task,
+            &setup,
+            github,
+            &details,
+            (directory.path(), &workspace),
+        ),
+        hash_files: Some(hash::function(directory.clone(), workspace.clone())),
+        ..Contexts::default()
+    };
+    if scope.contexts.values.get("runner").get("debug").is_truthy() {
+        log.enable_debug();
+    }
+    let mut defaults = Value::Null;
+    for (env, run) in [
+        (&workflow.env, &workflow.defaults),
+        (&definition.env, &definition.defaults),
+    ] {
+        scope.exports.env.extend(env.strings(&scope.contexts)?);
+        scope.refresh(false);
+        for (name, value) in run.evaluate(&scope.contexts)?.get("run").entries() {
+            defaults.set(name, value.clone());
+        }
+    }
+    let spec = specify(definition, &directory, scope)?;
+    let begin = |output| {
+        ci_executors::start(
+            &setup.executor,
+            &setup.settings,
+            spec,
+            output,
+            cancel.clone(),
+        )
+    };
+    let executor = log.read(begin, |line| log.line(line)).await?;
+    for (name, value) in Value::from(executor.job_context()).entries() {
+        scope.set("job", name, value.clone());
+    }
+    let mut executor_env = Strings::from_iter(executor.env());
+    let host_home = executor_env
+        .remove("HOME")
+        .filter(|_| setup.executor == Kind::Host);
+    let home = host_home.map_or_else(|| directory.path().join("home"), PathBuf::from);
+    let mut default_env = contexts::default_env(&setup.server_url, &runtime_token, &details);
+    default_env.insert("HOME".into(), home.display().to_string());
+    Ok(Job {
+        path: executor_env.remove("PATH"),
+        setup,
+        executor,
+        directory,
+        workspace,
+        home,
+        token,
+        runtime_token,
+        default_env,
+        defaults,
+        cancel: cancel.clone(),
+        matchers: Mutex::default(),
+        downloads: Mutex::default(),
+        pre_steps: Mutex::default(),
+        post_steps: Mutex::default(),
+        states: Mutex::default(),
+        log,
+        counts: Counts::default(),
+    })
+}
+
+/// Evaluates `container` and `services`.
+fn specify(
+    definition: &StepsJob,
+    directory: &JobDirectory,
+    scope: &Scope,
+) -> Result<JobSpec> {
+    let read = |value: &Value| {
+        let container = contexts::container(value)?;
+        if let Some((_, password)) = &container.credentials {
+            scope.log.mask(password);
+        }
+        Some(container)
+    };
+    let services = definition.services.evaluate(&scope.contexts)?;
+    let services = services
+        .entries()
+        .filter_map(|(name, value)| Some((name.clone(), read(value)?)));
+    let name = directory.path().file_name().unwrap_or_default();
+    Ok(JobSpec {
+        name: name.to_string_lossy().into_owned(),
+        directory: directory.path().to_owned(),
+        container: read(&definition.container.evaluate(&scope.contexts)?),
+        services: services.collect(),
+    })
+}
+
+/// Evaluates the outputs and the environment's URL. A fault in one of them fails the job.
+fn conclude(definition: &StepsJob, scope: &Scope) -> Outcome {
+    let mut has_failed = scope.has_failed;
+    let mut evaluate = |what: &str, node: &Node| {
+        let cause = match node.text(&scope.contexts) {
+            Ok(text) if text.len() > MAX_OUTPUT_BYTES => {
+                format!("it has more than {MAX_OUTPUT_BYTES} bytes")
+            }
+            Ok(text) if scope.log.has_secret(&text) => {
+                scope
+                    .log
+                    .warn(&format!("Skipping {what}, because it contains a secret."));
+                return None;
+            }
+            Ok(text) => return Some(text).filter(|text| !text.is_empty()),
+            Err(error) => error.to_string(),
+        };
+        scope.log.error(&format!("Cannot set {what}: {cause}"));
+        has_failed = true;
+        None
+    };
+    let mut outputs = Strings::new();
+    if let NodeKind::Mapping(entries) = &definition.outputs.kind {
+        for (name, node) in entries {
+            let name = name.to_value().to_text();
+            let value = evaluate(&format!("the output '{name}'"), node);
+            outputs.extend(value.map(|value| (name, value)));
+        }
+    }
+    let environment_url = evaluate("the environment's URL", definition.environment.get("url"));
+    let result = if has_failed {
+        TaskResult::Failure
+    } else {
+        TaskResult::Success
+    };
+    Outcome {
+        result,
+        outputs,
+        environment_url,
+    }
+}
