@@ -1,12 +1,13 @@
 //! `uses` steps: JavaScript, composite and container actions, and their post steps.
 
 use std::collections::btree_map::Entry;
+use std::path::Path;
 use std::sync::Arc;
 
 use ci_builtins::Builtin;
 use ci_executors::{Command, Image};
 use ci_workflow::action::{Action, Hook, Runs};
-use ci_workflow::{Condition, Contexts, Node, Step, Uses, Value};
+use ci_workflow::{Condition, Contexts, MAX_FILE_BYTES, Node, Step, Uses, Value};
 
 use super::directory::normalize;
 use super::download::{self, LoadedAction};
@@ -69,6 +70,14 @@ pub(super) async fn run_post_steps(job: &Job, root: &mut Scope) {
         let mut run = StepRun::new(job, &step, scope, Stage::Post, condition.as_ref());
         run.target = Some(target);
         root.record(run.finish().await);
+    }
+}
+
+/// Returns `github.action_repository` and `github.action_ref`.
+fn repository(uses: &Uses) -> (String, &str) {
+    match uses {
+        Uses::Repository { owner, name, reference, .. } => (format!("{owner}/{name}"), reference),
+        _ => (String::new(), ""),
     }
 }
 
@@ -135,7 +144,7 @@ impl StepRun<'_> {
             return;
         }
         let scope = Scope {
-            contexts: self.scope.contexts.clone(),
+            contexts: self.scope.contexts.with("env", Value::Null),
             overrides: self.outer_overrides.clone(),
             key: self.scope.key.clone(),
             depth: self.scope.depth,
@@ -159,28 +168,15 @@ impl StepRun<'_> {
 
     async fn run_loaded(&self, uses: &Uses, loaded: &LoadedAction, inputs: Strings) -> Result<()> {
         let mut scope = self.scope.clone();
-        let (repository, reference) = match uses {
-            Uses::Repository {
-                owner,
-                name,
-                reference,
-                ..
-            } => (format!("{owner}/{name}"), reference.as_str()),
-            _ => (String::new(), ""),
-        };
-        scope.set("github", "action_repository", repository.as_str());
+        let (repository, reference) = repository(uses);
+        scope.set("github", "action_repository", repository);
         scope.set("github", "action_ref", reference);
         let inputs = self.complete_inputs(uses, &loaded.action, inputs, &scope.contexts)?;
-        scope
-            .contexts
-            .values
-            .set("inputs", Value::object(inputs.clone()));
+        scope.contexts = scope.contexts.with("inputs", Value::object(inputs.clone()));
         let mut env = contexts::variables(&scope.contexts);
         for (name, value) in &inputs {
-            env.insert(
-                format!("INPUT_{}", name.replace(' ', "_").to_uppercase()),
-                value.clone(),
-            );
+            let name = name.replace(' ', "_").to_uppercase();
+env.insert(format!("INPUT_{name}"), value.clone());
         }
         let (pre, post) = download::hooks(&loaded.action);
         let has_missed_pre = pre.is_some() && !lock(&self.job.pre_steps).contains_key(&scope.key);
@@ -205,39 +201,32 @@ impl StepRun<'_> {
                 scope.set("github", "action_path", contexts::path(&loaded.directory));
                 self.run_composite(&loaded.action, steps, scope).await
             }
-            Runs::Docker {
-                image,
-                entrypoint,
-                args,
-                env: action_env,
-                ..
-            } => {
-                let image = match image.strip_prefix("docker://") {
-                    Some(name) => Image::Named(name.into()),
-                    None => {
-                        let file = normalize(&loaded.directory.join(image));
-                        self.job
-                            .directory
-                            .read(&file, ci_workflow::MAX_FILE_BYTES)?;
-                        Image::Dockerfile(file)
-                    }
-                };
-                let args = match args.evaluate(&scope.contexts)? {
-                    Value::Null => split_words(inputs.get("args").map_or("", String::as_str))?,
-                    args => args.items().iter().map(Value::to_text).collect(),
-                };
+            Runs::Docker { image, entrypoint, args, env: own_env, .. } => {
                 let step_env = scope.env();
-                for (name, value) in action_env.strings(&scope.contexts)? {
+                for (name, value) in own_env.strings(&scope.contexts)? {
                     if !step_env.contains_key(&name) {
                         env.entry(name).or_insert(value);
                     }
                 }
+                let args = match args.evaluate(&scope.contexts)? {
+                    Value::Null => split_words(inputs.get("args").map_or("", String::as_str))?,
+                    args => args.items().iter().map(Value::to_text).collect(),
+                };
                 let program = hook.or(entrypoint.as_ref()).or(inputs.get("entrypoint"));
                 let command = (program.cloned().unwrap_or_default(), args);
-                self.run_process(Some(image), command, env, self.job.workspace.clone())
-                    .await
+                let image = Some(self.image(image, &loaded.directory)?);
+                self.run_process(image, command, env, &self.job.workspace).await
             }
         }
+    }
+
+    fn image(&self, image: &str, directory: &Path) -> Result<Image> {
+        if let Some(name) = image.strip_prefix("docker://") {
+            return Ok(Image::Named(name.into()));
+        }
+        let file = normalize(&directory.join(image));
+        self.job.directory.read(&file, MAX_FILE_BYTES)?;
+        Ok(Image::Dockerfile(file))
     }
 
     /// Adds the defaults to the given inputs, and warns of deprecated and unknown ones.
@@ -281,7 +270,7 @@ impl StepRun<'_> {
     async fn run_node(&self, script: String, version: u32, env: Strings) -> Result<()> {
         let workspace = &self.job.workspace;
         let result = self
-            .run_process(None, ("node".into(), vec![script]), env, workspace.clone())
+            .run_process(None, ("node".into(), vec![script]), env, workspace)
             .await;
         if result.is_ok() || self.stop.is_cancelled() {
             return result;

@@ -17,7 +17,7 @@ use super::directory::JobDirectory;
 use super::download::{self, Downloads};
 use super::log::Log;
 use super::matchers::Matchers;
-use super::step::Scope;
+use super::step::{Scope, Setting};
 use super::{Error, Outcome, Result, Setup, Strings, hash, sequence};
 
 /// The time that steps with `always()` or `cancelled()` have after a cancellation.
@@ -26,7 +26,10 @@ const CANCEL_GRACE: Duration = Duration::from_secs(300);
 /// The most steps of a job, including those of composite actions.
 pub(super) const MAX_STEPS: usize = 10_000;
 
-/// The most bytes of outputs, variables and state that a job's steps set.
+/// The most bytes of variables that a job's steps set. Every step holds a copy.
+const MAX_EXPORTED_BYTES: usize = 4 << 20;
+
+/// The most bytes of outputs and state that a job's steps set.
 const MAX_VALUE_BYTES: usize = 64 << 20;
 
 /// The most bytes that a job's steps mask.
@@ -68,6 +71,7 @@ pub(super) struct Job {
 struct Counts {
     paths: AtomicUsize,
     steps: AtomicUsize,
+    exported_bytes: AtomicUsize,
     value_bytes: AtomicUsize,
     mask_bytes: AtomicUsize,
 }
@@ -94,14 +98,12 @@ impl Job {
     }
 
     /// Counts a value that a step sets.
-    pub(super) fn count_value(&self, bytes: usize) -> Result<()> {
-        let unit = "bytes of outputs and variables";
-        count(
-            &self.counts.value_bytes,
-            bytes + ENTRY_BYTES,
-            MAX_VALUE_BYTES,
-            unit,
-        )
+    pub(super) fn count_value(&self, setting: Setting, bytes: usize) -> Result<()> {
+        let (counter, limit) = match setting {
+            Setting::Env | Setting::Path => (&self.counts.exported_bytes, MAX_EXPORTED_BYTES),
+            Setting::Output | Setting::State => (&self.counts.value_bytes, MAX_VALUE_BYTES),
+        };
+        count(counter, bytes + ENTRY_BYTES, limit, "bytes of such values")
     }
 
     /// Masks a value for a step. Beyond the limit all text is hidden, so that the value is too.
@@ -253,33 +255,16 @@ async fn start(
             &details,
             (directory.path(), &workspace),
         ),
-        hash_files: Some(hash::function(directory.clone(), workspace.clone())),
+        hash_files: Some(hash::function(directory.confined.clone(), workspace.clone())),
         ..Contexts::default()
     };
     if scope.contexts.values.get("runner").get("debug").is_truthy() {
         log.enable_debug();
     }
-    let mut defaults = Value::Null;
-    for (env, run) in [
-        (&workflow.env, &workflow.defaults),
-        (&definition.env, &definition.defaults),
-    ] {
-        scope.exports.env.extend(env.strings(&scope.contexts)?);
-        scope.refresh(false);
-        for (name, value) in run.evaluate(&scope.contexts)?.get("run").entries() {
-            defaults.set(name, value.clone());
-        }
-    }
+    let defaults = apply_env(workflow, definition, scope)?;
     let spec = specify(definition, &directory, scope)?;
-    let begin = |output| {
-        ci_executors::start(
-            &setup.executor,
-            &setup.settings,
-            spec,
-            output,
-            cancel.clone(),
-        )
-    };
+    let (kind, stop) = (&setup.executor, cancel.clone());
+let begin = |output| ci_executors::start(kind, &setup.settings, spec, output, stop);
     let executor = log.read(begin, |line| log.line(line)).await?;
     for (name, value) in Value::from(executor.job_context()).entries() {
         scope.set("job", name, value.clone());
@@ -311,6 +296,19 @@ async fn start(
         log,
         counts: Counts::default(),
     })
+}
+
+/// Adds the `env` of the workflow and the job to the scope, and returns their `defaults.run`.
+fn apply_env(workflow: &Workflow, job: &StepsJob, scope: &mut Scope) -> Result<Value> {
+    let mut defaults = Value::Null;
+    for (env, run) in [(&workflow.env, &workflow.defaults), (&job.env, &job.defaults)] {
+        scope.exports.env.extend(env.strings(&scope.contexts)?);
+        scope.refresh(false);
+        for (name, value) in run.evaluate(&scope.contexts)?.get("run").entries() {
+            defaults.set(name, value.clone());
+        }
+    }
+    Ok(defaults)
 }
 
 /// Evaluates `container` and `services`.

@@ -1,6 +1,6 @@
 //! The processes of steps: their variables and their environment files.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use ci_executors::{Command, Image};
 use ci_protocol::extension::MAX_SUMMARY_BYTES;
@@ -68,7 +68,7 @@ impl StepRun<'_> {
         image: Option<Image>,
         (program, args): (String, Vec<String>),
         env: Strings,
-        directory: PathBuf,
+        directory: &Path,
     ) -> Result<()> {
         let (executor, log) = (&self.job.executor, &self.scope.log);
         for (name, _) in FILES {
@@ -82,7 +82,7 @@ impl StepRun<'_> {
             program,
             args,
             env: variables.into_iter().collect(),
-            directory,
+directory: directory.to_owned(),
         };
         let mut interpreter = Interpreter::new(self);
         let start = |output| match image {

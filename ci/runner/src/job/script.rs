@@ -73,7 +73,7 @@ impl StepRun<'_> {
         job.directory.write(&file, script.as_bytes())?;
         let fill = |word: &String| word.replace("{0}", &file.to_string_lossy());
         let command = (fill(program), args.iter().map(fill).collect());
-        self.run_process(None, command, Strings::new(), directory)
+        self.run_process(None, command, Strings::new(), &directory)
             .await
     }
 }

@@ -18,6 +18,9 @@ use super::step::{self, Finished, Scope, Stage, StepRun, result_name};
 /// The most background steps that run at once. Others wait for their turn.
 const MAX_RUNNING: usize = 10;
 
+/// The most background steps that run or wait. A further one holds up the steps after it.
+const MAX_STARTED: usize = 32;
+
 /// Returns steps with those of `parallel` in place of their groups. Their indexes number them.
 pub(super) fn flatten(steps: &[Step]) -> Vec<&Step> {
     let parts = steps.iter().flat_map(|step| match &step.body {
@@ -67,7 +70,7 @@ pub(super) async fn run_main(job: &Job, steps: &[Step], scope: &mut Scope) {
             announce(&step::name(step, &scope.contexts));
             let first = background.steps.len();
             for _ in flatten(steps) {
-                background.start(next(scope), None);
+                background.start(next(scope), None).await;
             }
             background.join(scope, |index, _| index >= first).await
         } else {
@@ -89,7 +92,7 @@ pub(super) async fn run_main(job: &Job, steps: &[Step], scope: &mut Scope) {
                     TaskResult::Success
                 }
                 _ if step.is_background => {
-                    background.start(run, reported);
+                    background.start(run, reported).await;
                     continue;
                 }
                 _ => {
@@ -186,7 +189,10 @@ impl<'a> Background<'a> {
     }
 
     /// Starts a step, whose end is reported if it has an index in the job.
-    fn start(&mut self, mut run: StepRun<'a>, reported: Option<usize>) {
+    async fn start(&mut self, mut run: StepRun<'a>, reported: Option<usize>) {
+        while self.running.len() >= MAX_STARTED && let Some(ended) = self.running.next().await {
+            self.keep(ended);
+        }
         let (index, slots) = (self.steps.len(), self.slots.clone());
         if reported.is_some() && !run.is_skipped() {
             run.scope

@@ -327,7 +327,7 @@ impl<'a> StepRun<'a> {
         if name.contains('\0') || value.contains('\0') {
             return Err(Error("a value contains a NUL byte".into()));
         }
-        self.job.count_value(name.len() + value.len())?;
+        self.job.count_value(setting, name.len() + value.len())?;
         let (name, value) = (name.to_owned(), value.to_owned());
         let mut effects = lock(&self.effects);
         match setting {

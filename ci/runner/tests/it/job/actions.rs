@@ -166,7 +166,7 @@ async fn faulty_actions_fail_with_their_cause() {
         .map(|(path, text)| (path.as_str(), text.as_str()))
         .collect();
     #[rustfmt::skip]
-    let cases: [(&str, &[(&str, &str)], &str); 10] = [
+    let cases: [(_, &[(&str, &str)], _); 10] = [
         ("alice/b@v1", &[], "Cannot set up the job: cannot use the action alice/b@v1: no such action: alice/b@v1 (404 Not Found)"),
         ("alice/a@v1", &[("README", "")], "Cannot set up the job: …it has no action.yml…"),
         ("alice/a@v1", &[("action.yml", "name: a\nruns: 1")], "Cannot set up the job: …action.yml: line 2…"),

@@ -9,6 +9,7 @@ use super::support::{Case, Job, check, has_program};
 #[rustfmt::skip]
 const FILES: &[Case] = &[
     ("- run: truncate -s 100G $GITHUB_ENV", Failure, &["##[error]Cannot use $GITHUB_ENV: …more than 8388608 bytes"]),
+    ("- run: printf 'a=%05000000d' 0 > $GITHUB_ENV", Failure, &["##[error]Cannot use $GITHUB_ENV: the job exceeds the limit…"]),
     ("- run: printf 'a=\\0' > $GITHUB_OUTPUT", Failure, &["##[error]Cannot use $GITHUB_OUTPUT: …NUL…"]),
     ("- run: truncate -s 2M $GITHUB_STEP_SUMMARY", Success, &["##[error]Cannot use $GITHUB_STEP_SUMMARY: …more than…"]),
     ("- run: rm $GITHUB_PATH; mkfifo $GITHUB_PATH", Failure, &["##[error]Cannot use $GITHUB_PATH: …"]),

@@ -1,5 +1,7 @@
 //! Tests of `job::run` with hand-made tasks.
 
+#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "helpers of tests")]
+
 mod actions;
 mod commands;
 mod limits;
