@@ -76,7 +76,12 @@ pub(super) async fn run_post_steps(job: &Job, root: &mut Scope) {
 /// Returns `github.action_repository` and `github.action_ref`.
 fn repository(uses: &Uses) -> (String, &str) {
     match uses {
-        Uses::Repository { owner, name, reference, .. } => (format!("{owner}/{name}"), reference),
+        Uses::Repository {
+            owner,
+            name,
+            reference,
+            ..
+        } => (format!("{owner}/{name}"), reference),
         _ => (String::new(), ""),
     }
 }
@@ -176,7 +181,7 @@ impl StepRun<'_> {
         let mut env = contexts::variables(&scope.contexts);
         for (name, value) in &inputs {
             let name = name.replace(' ', "_").to_uppercase();
-env.insert(format!("INPUT_{name}"), value.clone());
+            env.insert(format!("INPUT_{name}"), value.clone());
         }
         let (pre, post) = download::hooks(&loaded.action);
         let has_missed_pre = pre.is_some() && !lock(&self.job.pre_steps).contains_key(&scope.key);
@@ -201,7 +206,13 @@ env.insert(format!("INPUT_{name}"), value.clone());
                 scope.set("github", "action_path", contexts::path(&loaded.directory));
                 self.run_composite(&loaded.action, steps, scope).await
             }
-            Runs::Docker { image, entrypoint, args, env: own_env, .. } => {
+            Runs::Docker {
+                image,
+                entrypoint,
+                args,
+                env: own_env,
+                ..
+            } => {
                 let step_env = scope.env();
                 for (name, value) in own_env.strings(&scope.contexts)? {
                     if !step_env.contains_key(&name) {
@@ -215,7 +226,8 @@ env.insert(format!("INPUT_{name}"), value.clone());
                 let program = hook.or(entrypoint.as_ref()).or(inputs.get("entrypoint"));
                 let command = (program.cloned().unwrap_or_default(), args);
                 let image = Some(self.image(image, &loaded.directory)?);
-                self.run_process(image, command, env, &self.job.workspace).await
+                self.run_process(image, command, env, &self.job.workspace)
+                    .await
             }
         }
     }

@@ -23,14 +23,19 @@ impl JobDirectory {
             DirBuilder::new().recursive(true).mode(0o700).create(path)?;
             Dir::new(path.canonicalize()?)
         };
-        let directory = Self { confined: create().map_err(at(path))? };
+        let directory = Self {
+            confined: create().map_err(at(path))?,
+        };
         let repository = github.get("repository").to_text();
         let name = file_name(repository.rsplit('/').next().unwrap_or_default());
         let workspace = format!("work/{name}/{name}");
         for name in [&workspace, "home", "temp", "tools"] {
             directory.confined.create_dir_all(name)?;
         }
-        directory.write(Path::new("runner/event.json"), &serde_json::to_vec(github.get("event"))?)?;
+        directory.write(
+            Path::new("runner/event.json"),
+            &serde_json::to_vec(github.get("event"))?,
+        )?;
         let workspace = directory.path().join(workspace);
         Ok((directory, workspace))
     }
@@ -58,9 +63,14 @@ impl JobDirectory {
     pub(super) fn read(&self, path: &Path, limit: usize) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
         let file = self.confined.open(path).map_err(at(path))?;
-        file.take(limit as u64 + 1).read_to_end(&mut bytes).map_err(at(path))?;
+        file.take(limit as u64 + 1)
+            .read_to_end(&mut bytes)
+            .map_err(at(path))?;
         if bytes.len() > limit {
-            return Err(Error(format!("{} has more than {limit} bytes", path.display())));
+            return Err(Error(format!(
+                "{} has more than {limit} bytes",
+                path.display()
+            )));
         }
         Ok(bytes)
     }
@@ -68,12 +78,17 @@ impl JobDirectory {
     /// Like [`Self::read`], as text without a byte order mark.
     pub(super) fn read_text(&self, path: &Path, limit: usize) -> Result<String> {
         let bytes = self.read(path, limit)?;
-        Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned())
+        Ok(String::from_utf8_lossy(&bytes)
+            .trim_start_matches('\u{feff}')
+            .to_owned())
     }
 
     /// Writes a file, and creates the directories above it.
     pub(super) fn write(&self, path: &Path, content: &[u8]) -> Result<()> {
-        let written = self.confined.create(path, 0o644).and_then(|mut file| file.write_all(content));
+        let written = self
+            .confined
+            .create(path, 0o644)
+            .and_then(|mut file| file.write_all(content));
         Ok(written.map_err(at(path))?)
     }
 }
@@ -82,7 +97,10 @@ impl JobDirectory {
 pub(super) fn file_name(name: &str) -> String {
     match name {
         "" | "." | ".." => "_".into(),
-        _ => name.replace(|c: char| !c.is_ascii_alphanumeric() && !"-_.".contains(c), "_"),
+        _ => name.replace(
+            |c: char| !c.is_ascii_alphanumeric() && !"-_.".contains(c),
+            "_",
+        ),
     }
 }
 

@@ -24,19 +24,30 @@ pub(super) fn function(directory: Dir, workspace: PathBuf) -> HashFiles {
             stop.run_until_cancelled(tokio::time::sleep(TIMEOUT)).await;
             stop.cancel();
         });
-        hash(&directory, &workspace, patterns, &search).map_err(|Error(cause)| match search.stop.is_cancelled() {
-            true => format!("hashFiles took more than {} seconds", TIMEOUT.as_secs()),
-            false => cause,
+        hash(&directory, &workspace, patterns, &search).map_err(|Error(cause)| {
+            match search.stop.is_cancelled() {
+                true => format!("hashFiles took more than {} seconds", TIMEOUT.as_secs()),
+                false => cause,
+            }
         })
     })
 }
 
 /// Returns the SHA-256 of the SHA-256 of each matching file, or nothing if none matches.
-fn hash(directory: &Dir, workspace: &Path, arguments: &[String], search: &Search) -> Result<String> {
+fn hash(
+    directory: &Dir,
+    workspace: &Path,
+    arguments: &[String],
+    search: &Search,
+) -> Result<String> {
     let parse = |text: &str| Patterns::parse(text, workspace, &directory.path().join("home"));
     let mut inside = Vec::new();
     for line in arguments.iter().flat_map(|argument| argument.lines()) {
-        if parse(line)?.roots().iter().all(|root| root.starts_with(workspace)) {
+        if parse(line)?
+            .roots()
+            .iter()
+            .all(|root| root.starts_with(workspace))
+        {
             inside.push(line);
         }
     }
@@ -57,5 +68,7 @@ fn hash(directory: &Dir, workspace: &Path, arguments: &[String], search: &Search
         total.get_or_insert_default().update(hash.finalize());
         Ok(())
     })?;
-    Ok(total.map(|total| hex::encode(total.finalize())).unwrap_or_default())
+    Ok(total
+        .map(|total| hex::encode(total.finalize()))
+        .unwrap_or_default())
 }

@@ -131,7 +131,7 @@ pub(super) async fn run(
     cancel: CancellationToken,
     abort: CancellationToken,
 ) -> Outcome {
-    let path = setup.directory.confined.clone();
+    let path = setup.directory.clone();
     let root = Scope {
         log: log.clone(),
         abort: abort.clone(),
@@ -255,7 +255,10 @@ async fn start(
             &details,
             (directory.path(), &workspace),
         ),
-        hash_files: Some(hash::function(directory.confined.clone(), workspace.clone())),
+        hash_files: Some(hash::function(
+            directory.confined.clone(),
+            workspace.clone(),
+        )),
         ..Contexts::default()
     };
     if scope.contexts.values.get("runner").get("debug").is_truthy() {
@@ -264,7 +267,7 @@ async fn start(
     let defaults = apply_env(workflow, definition, scope)?;
     let spec = specify(definition, &directory, scope)?;
     let (kind, stop) = (&setup.executor, cancel.clone());
-let begin = |output| ci_executors::start(kind, &setup.settings, spec, output, stop);
+    let begin = |output| ci_executors::start(kind, &setup.settings, spec, output, stop);
     let executor = log.read(begin, |line| log.line(line)).await?;
     for (name, value) in Value::from(executor.job_context()).entries() {
         scope.set("job", name, value.clone());
@@ -301,7 +304,10 @@ let begin = |output| ci_executors::start(kind, &setup.settings, spec, output, st
 /// Adds the `env` of the workflow and the job to the scope, and returns their `defaults.run`.
 fn apply_env(workflow: &Workflow, job: &StepsJob, scope: &mut Scope) -> Result<Value> {
     let mut defaults = Value::Null;
-    for (env, run) in [(&workflow.env, &workflow.defaults), (&job.env, &job.defaults)] {
+    for (env, run) in [
+        (&workflow.env, &workflow.defaults),
+        (&job.env, &job.defaults),
+    ] {
         scope.exports.env.extend(env.strings(&scope.contexts)?);
         scope.refresh(false);
         for (name, value) in run.evaluate(&scope.contexts)?.get("run").entries() {
@@ -312,11 +318,7 @@ fn apply_env(workflow: &Workflow, job: &StepsJob, scope: &mut Scope) -> Result<V
 }
 
 /// Evaluates `container` and `services`.
-fn specify(
-    definition: &StepsJob,
-    directory: &JobDirectory,
-    scope: &Scope,
-) -> Result<JobSpec> {
+fn specify(definition: &StepsJob, directory: &JobDirectory, scope: &Scope) -> Result<JobSpec> {
     let read = |value: &Value| {
         let container = contexts::container(value)?;
         if let Some((_, password)) = &container.credentials {

@@ -82,7 +82,7 @@ impl StepRun<'_> {
             program,
             args,
             env: variables.into_iter().collect(),
-directory: directory.to_owned(),
+            directory: directory.to_owned(),
         };
         let mut interpreter = Interpreter::new(self);
         let start = |output| match image {

@@ -190,7 +190,9 @@ impl<'a> Background<'a> {
 
     /// Starts a step, whose end is reported if it has an index in the job.
     async fn start(&mut self, mut run: StepRun<'a>, reported: Option<usize>) {
-        while self.running.len() >= MAX_STARTED && let Some(ended) = self.running.next().await {
+        while self.running.len() >= MAX_STARTED
+            && let Some(ended) = self.running.next().await
+        {
             self.keep(ended);
         }
         let (index, slots) = (self.steps.len(), self.slots.clone());

@@ -219,3 +219,30 @@ async fn faulty_actions_fail_with_their_cause() {
         .expect(Failure, &[cause]);
     }
 }
+
+#[tokio::test]
+async fn built_in_actions_need_no_download_unless_they_lack_an_input() {
+    let steps = "
+- {id: restore, uses: Actions/Cache/restore@v99, with: {Key: 'k-${{ matrix.os }}', path: x}}
+- {uses: actions/cache@v1, with: {key: k, path: x}}
+- {uses: actions/cache@v2, with: {key: k, path: x, novel: 1}}
+- run: echo ${{ steps.restore.outputs.cache-primary-key }}; exit 1";
+    let real = composite("- {run: echo real, shell: sh}");
+    let run = Job::steps(steps)
+        .action("actions/cache@v2", &[("action.yml", &real)])
+        .run()
+        .await;
+    let fallback =
+        "The built-in action lacks the input 'novel', so the real actions/cache@v2 runs.";
+    run.expect(
+        Failure,
+        &[
+            fallback,
+            "real",
+            "k-linux",
+            "##[group]Post Run actions/cache@v1",
+            "…not saved…",
+        ],
+    );
+    assert_eq!(run.downloads, ["actions/cache@v2"]);
+}

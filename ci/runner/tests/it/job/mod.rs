@@ -4,6 +4,7 @@
 
 mod actions;
 mod commands;
+mod containers;
 mod limits;
 mod steps;
 mod support;

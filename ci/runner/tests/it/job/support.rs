@@ -41,6 +41,7 @@ pub(super) fn has_program(name: &str) -> bool {
 pub(super) struct Job {
     pub(super) task: Task,
     pub(super) executor: Kind,
+    pub(super) docker_host: Option<String>,
     pub(super) has_id_token: bool,
     /// Archives by `OWNER/NAME@REF`, after the server if there is one.
     pub(super) archives: BTreeMap<String, Vec<u8>>,
@@ -66,6 +67,7 @@ impl Job {
         Self {
             task,
             executor: Kind::Host,
+            docker_host: None,
             has_id_token: false,
             archives: BTreeMap::new(),
         }
@@ -110,7 +112,10 @@ impl Job {
     pub(super) async fn run_with(mut self, mut on_line: impl AsyncFnMut(&str)) -> Run {
         drop(rustls::crypto::ring::default_provider().install_default());
         let parent = tempfile::tempdir().unwrap();
-        let directory = parent.path().join(format!("job{}", parent.path().file_name().unwrap().display()));
+        let directory = parent.path().join(format!(
+            "job{}",
+            parent.path().file_name().unwrap().display()
+        ));
         let downloads = Arc::default();
         let server_url = serve(self.archives, Arc::clone(&downloads)).await;
         let path = std::env::var_os("PATH").unwrap().into_string().unwrap();
@@ -126,6 +131,7 @@ impl Job {
             directory: directory.clone(),
             executor: self.executor,
             settings: Settings {
+                docker_host: self.docker_host,
                 inherited_env: vec![("PATH".into(), path), ("HOME".into(), home)],
                 ..Settings::default()
             },
