@@ -116,7 +116,7 @@ impl StepRun<'_> {
                 if builtin.has_post() {
                     self.add_post_step(&target, None);
                 }
-                self.run_builtin(*builtin, inputs).await
+                self.run_builtin(*builtin, repository(uses), inputs).await
             }
             Target::Action(loaded) => {
                 if let (_, Some(post)) = download::hooks(&loaded.action) {
