@@ -19,7 +19,12 @@ struct Services<'a> {
 
 impl StepRun<'_> {
     /// Runs this stage of a built-in action.
-    pub(super) async fn run_builtin(&self, builtin: &dyn Builtin, (repository, reference): (String, &str), inputs: Strings) -> Result<()> {
+    pub(super) async fn run_builtin(
+        &self,
+        builtin: &dyn Builtin,
+        (repository, reference): (String, &str),
+        inputs: Strings,
+    ) -> Result<()> {
         let job = self.job;
         let services = Services {
             run: self,
@@ -27,8 +32,8 @@ impl StepRun<'_> {
         };
         let mut env = Strings::from_iter(job.executor.env());
         env.extend(self.variables(false));
-env.insert("GITHUB_ACTION_REPOSITORY".into(), repository);
-env.insert("GITHUB_ACTION_REF".into(), reference.into());
+        env.insert("GITHUB_ACTION_REPOSITORY".into(), repository);
+        env.insert("GITHUB_ACTION_REF".into(), reference.into());
         let state = lock(&job.states).get(&self.scope.key).cloned();
         let call = Invocation {
             inputs,

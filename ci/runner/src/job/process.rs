@@ -119,6 +119,16 @@ impl StepRun<'_> {
             }
             return Ok(());
         };
+        // A value keeps its carriage returns, unless the file's own lines end in them.
+        let is_crlf = text
+            .split('\n')
+            .next()
+            .is_some_and(|line| line.ends_with('\r'));
+        let text = if is_crlf {
+            text.replace("\r\n", "\n")
+        } else {
+            text
+        };
         let mut lines = text.split('\n').zip(1..);
         while let Some((line, number)) = lines.next() {
             let line = line.trim_end_matches('\r');

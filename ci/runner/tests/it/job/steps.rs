@@ -49,9 +49,9 @@ async fn contexts_and_default_variables() {
 
 #[tokio::test]
 async fn env_and_defaults_are_layered_and_outputs_are_evaluated() {
-    let workflow = "env: {A: workflow, B: workflow, C: workflow, c: lower}
+    let workflow = "env: {A: workflow, B: workflow, C: workflow}
 defaults: {run: {shell: 'sh -eu {0}', working-directory: /}}";
-    let job = r#"env: {B: job, C: '${{ matrix.os }}'}
+    let job = r#"env: {a: lower, B: job, C: '${{ matrix.os }}'}
 defaults: {run: {working-directory: sub}}
 environment: {name: staging, url: 'https://example.org/${{ steps.one.outputs.page }}'}
 outputs: {page: '${{ steps.one.outputs.page }}', leak: 'x${{ secrets.PASSWORD }}', empty: ''}
@@ -59,7 +59,7 @@ steps:
 - run: mkdir sub; echo A=file >> $GITHUB_ENV; echo B=file >> $GITHUB_ENV; echo page=p1 >> $GITHUB_OUTPUT
   id: one
   working-directory: .
-- run: echo $A $B $C $c ${{ env.B }} ${PWD##*/} $-
+- run: echo $A $B $C $a ${{ env.B }} ${PWD##*/} $-
   env: {B: 'step after ${{ env.B }}'}"#;
     let run = Job::new(workflow, job).run().await;
     let skipped = "##[warning]Skipping the output 'leak', because it contains a secret.";
