@@ -2,6 +2,7 @@
 
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::Path;
+use std::sync::Arc;
 
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::IntoResponse;
@@ -11,7 +12,7 @@ use ci_executors::{Container, Error, Image, Kind, Settings};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
-use crate::support::{Job, capture, daemon, eventually, pairs, program, serve, spec};
+use crate::support::{Fallible, Job, capture, daemon, eventually, pairs, program, serve, spec};
 
 #[tokio::test]
 async fn options_are_checked_before_the_engine_is_used() {
@@ -56,7 +57,7 @@ fn container(image: &str, options: &str) -> Container {
 }
 
 /// Serves an image of busybox to alice, and returns the registry's address.
-async fn registry(root: &Path, busybox: &Path) -> std::io::Result<String> {
+async fn registry(root: &Path, busybox: &Path) -> Fallible<String> {
     let bin = root.join("image/bin");
     std::fs::create_dir_all(&bin)?;
     std::fs::copy(busybox, bin.join("busybox"))?;
@@ -103,9 +104,33 @@ async fn registry(root: &Path, busybox: &Path) -> std::io::Result<String> {
                 .into_response(),
         })
     };
-    Ok(serve(axum::Router::new().fallback(respond))
-        .await
-        .to_string())
+    add_tls(root, serve(axum::Router::new().fallback(respond)).await).await
+}
+
+/// Returns an address that forwards TLS to `plain`, and writes its certificate to `ca.pem`.
+async fn add_tls(root: &Path, plain: std::net::SocketAddr) -> Fallible<String> {
+    let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
+    std::fs::write(root.join("ca.pem"), identity.cert.pem())?;
+    let (chain, key) = (
+        vec![identity.cert.der().clone()],
+        identity.signing_key.serialize_der(),
+    );
+    drop(rustls::crypto::ring::default_provider().install_default());
+    let config = rustls::ServerConfig::builder().with_no_client_auth();
+    let tls =
+        tokio_rustls::TlsAcceptor::from(Arc::new(config.with_single_cert(chain, key.try_into()?)?));
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let address = listener.local_addr()?.to_string();
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            let client = tls.accept(client);
+            tokio::spawn(async move {
+                let mut server = tokio::net::TcpStream::connect(plain).await?;
+                tokio::io::copy_bidirectional(&mut client.await?, &mut server).await
+            });
+        }
+    });
+    Ok(address)
 }
 
 struct Podman {
@@ -117,7 +142,7 @@ struct Podman {
 }
 
 impl Podman {
-    async fn start(busybox: &Path) -> std::io::Result<Self> {
+    async fn start(busybox: &Path) -> Fallible<Self> {
         let root = tempfile::tempdir()?;
         let (path, registry) = (root.path().display(), registry(root.path(), busybox).await?);
         let config = root.path().join(".config/containers");
@@ -129,17 +154,13 @@ impl Podman {
         );
         std::fs::write(config.join("containers.conf"), containers)?;
         std::fs::write(
-            config.join("registries.conf"),
-            format!("[[registry]]\nlocation='{registry}'\ninsecure=true"),
-        )?;
-        std::fs::write(
             config.join("policy.json"),
             r#"{"default":[{"type":"insecureAcceptAnything"}]}"#,
         )?;
         let env = [
             ("HOME", root.path().into()),
             ("CONTAINERS_CONF", config.join("containers.conf")),
-            ("CONTAINERS_REGISTRIES_CONF", config.join("registries.conf")),
+            ("SSL_CERT_FILE", root.path().join("ca.pem")),
         ];
         let host = format!("unix://{path}/socket");
         let line = format!(
@@ -231,7 +252,7 @@ async fn podman_runs_jobs_services_and_actions() {
     if !rustix::process::geteuid().is_root() {
         return println!("SKIPPED: this test runs podman as root");
     }
-    let podman = std::sync::Arc::new(Podman::start(&busybox).await.unwrap());
+    let podman = Arc::new(Podman::start(&busybox).await.unwrap());
     let shared = podman.clone();
     let checks = tokio::spawn(async move {
         let podman = &*shared;

@@ -12,7 +12,7 @@ use ci_executors::kubernetes::{Config, run};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{daemon, eventually, program, serve};
+use crate::support::{Fallible, daemon, eventually, program, serve};
 
 const JOBS: &str = "/apis/batch/v1/namespaces/devflow-runners/jobs";
 const TEMPLATE: &str = "\u{feff}{\"metadata\": {\"labels\": {\"team\": \"a\"}},\r\n\
@@ -208,9 +208,7 @@ async fn autoscaler_refuses_bad_settings() {
 }
 
 /// Starts etcd, the API server and the Job controller, and returns them with the API's URL.
-async fn cluster(
-    root: &Path,
-) -> Result<([tokio::process::Child; 3], String), Box<dyn std::error::Error>> {
+async fn cluster(root: &Path) -> Fallible<([tokio::process::Child; 3], String)> {
     let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
     std::fs::write(root.join("ca.pem"), identity.cert.pem())?;
     std::fs::write(root.join("key.pem"), identity.signing_key.serialize_pem())?;

@@ -8,6 +8,8 @@ use ci_executors::{Command, Error, Executor, JobSpec, Kind, Output, Settings};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) type Fallible<T> = Result<T, Box<dyn std::error::Error>>;
+
 pub(crate) fn pairs(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
     Vec::from_iter(
         pairs
