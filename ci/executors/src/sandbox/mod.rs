@@ -12,12 +12,12 @@ use std::io::{self, Write};
 use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use rustix::fs::{AtFlags, FileType, Mode, OFlags};
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines, Take};
 use tokio::net::UnixStream;
 use tokio::net::unix::pipe;
 use tokio::sync::Mutex;
@@ -32,6 +32,9 @@ const OPTIONS: &str = "--unshare-user --unshare-pid --unshare-ipc --unshare-uts 
 
 /// The most bytes that are read from a step's status pipe.
 const MAX_STATUS: u64 = 64;
+
+/// The time in which the sandbox's shell must start a step. A job can suspend that shell.
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The sandbox of one job. Dropping it kills its processes.
 pub(crate) struct Sandbox {
@@ -106,31 +109,37 @@ impl Sandbox {
         let names = ["sh", "output", "status"].map(|it| format!("{step}.{it}"));
         let (pipe, status) = (self.spawn(&names, &command).await)
             .map_err(cannot(format!("run {} in the sandbox", command.program)))?;
-        let group = OnceLock::new();
-        let exit = async {
-            let mut lines = BufReader::new(status.take(MAX_STATUS)).lines();
-            let code = async {
-                let leader: i32 = lines.next_line().await.ok()??.parse().ok()?;
-                group.set(leader).ok();
-                lines.next_line().await.ok()??.parse::<i32>().ok()
+        let mut status = BufReader::new(status.take(MAX_STATUS)).lines();
+        let run = async {
+            let group = tokio::time::timeout(START_TIMEOUT, self.read_number(&mut status)).await;
+            let group = (group.unwrap_or(Ok(None))?.filter(|group| *group > 1))
+                .ok_or_else(|| Error("the step did not start in the sandbox".into()))?;
+            let exit = async {
+                let code = self.read_number(&mut status).await?;
+                Ok(code.unwrap_or(128 + Signal::KILL.as_raw()))
             };
-            tokio::select! {
-                code = code => Ok(code.unwrap_or(128 + Signal::KILL.as_raw())),
-                _ = self.init.readable() => Err(Error("the sandbox has ended".into())),
-            }
+            let signal = |signal: Signal| async move {
+                let line = format!("kill -{} -{group}", signal.as_raw());
+                self.send(&line).await.ok();
+            };
+            supervise(exit, signal, stop).await
         };
-        let signal = |signal: Signal| {
-            let group = group.get().filter(|group| **group > 1);
-            let line = group.map(|group| format!("kill -{} -{group}", signal.as_raw()));
-            async move {
-                self.send(&line.unwrap_or_default()).await.ok();
-            }
-        };
-        let code = forward(pipe, output, supervise(exit, signal, stop)).await;
+        let code = forward(pipe, output, run).await;
         for name in names {
             rustix::fs::unlinkat(&self.directory, name, AtFlags::empty()).ok();
         }
         code
+    }
+
+    /// Reads the next line of a step's status. There is none if the step's shell was killed.
+    async fn read_number(
+        &self,
+        status: &mut Lines<BufReader<Take<pipe::Receiver>>>,
+    ) -> Result<Option<i32>, Error> {
+        tokio::select! {
+            line = status.next_line() => Ok(line.ok().flatten().and_then(|it| it.parse().ok())),
+            _ = self.init.readable() => Err(Error("the sandbox has ended".into())),
+        }
     }
 
     /// Starts a step, and returns its output and its status: its process group, then its exit code.

@@ -72,6 +72,7 @@ async fn registry(root: &Path, busybox: &Path) -> Fallible<String> {
     let config = json!({
         "os": "linux", "architecture": std::env::consts::ARCH.replace("x86_64", "amd64").replace("aarch64", "arm64"),
         "config": {"Env": ["PATH=/bin", "FROM_IMAGE=1"], "Cmd": ["echo", "default"]},
+        "history": [{"created": "2020-01-01T00:00:00Z", "created_by": "test"}],
         "rootfs": {"type": "layers", "diff_ids": [digest(&layer)]},
     });
     let config = config.to_string().into_bytes();

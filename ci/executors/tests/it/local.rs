@@ -109,7 +109,7 @@ async fn sandbox_shows_only_programs_and_the_job() {
     for (script, expected) in [
         (files.as_str(), shown.join("|").as_str()),
         (&runner, "0"),
-        ("tool", "settings.toml"),
+        ("sh $(command -v tool)", "settings.toml"),
         (
             "ls /usr/share; cat /etc/group /etc/shadow 2>&- | wc -c",
             "0",
@@ -207,7 +207,7 @@ fn rerun(test: &str) -> std::process::Command {
 #[test]
 fn sandbox_works_without_root() {
     // For other users, the test itself has shown it.
-    if rustix::process::geteuid().is_root() {
+    if rustix::process::geteuid().is_root() && program("bwrap").is_some() {
         let mut test = rerun("local::sandbox_shows_only_programs_and_the_job");
         let output = test
             .uid(65534)
