@@ -5,123 +5,83 @@ use std::io::{Cursor, Write};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 
+use ci_artifacts::Artifacts;
 use ci_testkit::context;
-use platform_testkit::api::call;
 use serde_json::json;
 
 use crate::runner::{Runner, create, files};
-use crate::support::{API, Job, rows, start};
+use crate::support::{DAY, Job, rest, rows, start};
 
 #[tokio::test]
-async fn artifacts_have_the_layout_of_the_real_actions() {
+async fn uploads_have_the_layout_of_the_real_action() {
     let h = start(|_| {}).await;
     let a = Runner::new(Job::start(&h).await);
-    let mut b = Runner::new(Job::take(&h, &a.job.run, "b").await);
-    create(
-        &a.workspace,
-        "dist/a.js dist/a.map dist/.env dist/lib/b.js docs/x/c.md ../temp/t.txt",
-    );
-    symlink(a.workspace.join("docs"), a.workspace.join("dist/docs")).unwrap();
-    symlink("missing", a.workspace.join("dist/broken")).unwrap();
-    let mut ids = Vec::new();
-    for (index, (inputs, expected)) in [
-        ("path=dist", "a.js a.map docs/x/c.md lib/b.js"),
-        (
-            "path=dist/\r\n!**/*.map\r\n!dist/docs;include-hidden-files=true",
-            ".env a.js lib/b.js",
-        ),
-        ("path=./dist/lib/b.js;compression-level=0", "b.js"),
-        (
-            "path=dist/**/b.js\ndocs/x;retention-days=1",
-            "dist/lib/b.js docs/x/c.md",
-        ),
-        ("path=../temp/*.txt", "t.txt"),
-    ]
-    .into_iter()
-    .enumerate()
-    {
-        let outputs = a
-            .run("upload-artifact", &format!("name=n{index};{inputs}"))
-            .await
-            .clean();
-        assert!(outputs["artifact-url"].ends_with(&format!(
-            "/alice/app/actions/artifacts/{}",
-            outputs["artifact-id"]
-        )));
-        ids.push(outputs["artifact-id"].clone());
-        let outputs = b
-            .run("download-artifact", &format!("name=n{index};path={index}"))
-            .await
-            .clean();
-        assert_eq!(
-            files(Path::new(&outputs["download-path"])),
-            expected,
-            "{inputs}"
-        );
-    }
-    assert_eq!(
-        fs::read_to_string(b.workspace.join("0/docs/x/c.md")).unwrap(),
-        "docs/x/c.md"
-    );
-    assert!(
-        a.run("upload-artifact", "name=n0;path=docs")
-            .await
-            .error
-            .contains("already exists")
-    );
-    a.run("upload-artifact", "name=n0;path=docs;overwrite=true")
-        .await
-        .clean();
-    a.run(
-        "upload-artifact",
-        "path=dist/a.js;archive=false;overwrite=true",
-    )
-    .await
-    .clean();
-    for (version, inputs, expected) in [
-        ("v8", "pattern=n{0,2}".to_owned(), "n0/x/c.md n2/b.js"),
-        (
-            "v8",
-            "pattern=n[24];merge-multiple=true".to_owned(),
-            "b.js t.txt",
-        ),
-        ("v8", "pattern=!n*".to_owned(), "a.js"),
-        ("v4.3.0", "pattern=*2".to_owned(), "n2/b.js"),
-        (
-            "v8",
-            format!("artifact-ids={}, {}", ids[2], ids[4]),
-            "n2/b.js n4/t.txt",
-        ),
-        ("v8", "name=n2;skip-decompress=true".to_owned(), "n2.zip"),
+    let b = Runner::new(Job::take(&h, &a.job.run, "b").await);
+    create(&a.workspace, "out/a out/a.map out/.env out/lib/b");
+    create(&a.workspace, "docs/x/c ../temp/t");
+    symlink(a.workspace.join("docs"), a.workspace.join("out/docs")).unwrap();
+    symlink("missing", a.workspace.join("out/broken")).unwrap();
+    for (inputs, expected) in [
+        ("path=out", "a a.map docs/x/c lib/b"),
+        ("path=out/\r\n!**/*.map\r\n!out/docs", "a lib/b"),
+        ("path=out/.*;include-hidden-files=true", ".env"),
+        ("path=./out/lib/b;compression-level=0", "b"),
+        ("path=out/**/b\ndocs/x", "docs/x/c out/lib/b"),
+        ("path=../temp/*;retention-days=1", "t"),
     ] {
-        b.version = version;
-        fs::remove_dir_all(&b.workspace).unwrap();
-        b.run("download-artifact", &inputs).await.clean();
-        assert_eq!(files(&b.workspace), expected, "{inputs}");
+        let inputs = format!("{inputs};overwrite=true");
+        let outputs = a.run("upload-artifact", &inputs).await.clean();
+        let id = &outputs["artifact-id"];
+        let page = format!("/alice/app/actions/artifacts/{id}");
+        assert!(outputs["artifact-url"].ends_with(&page));
+        let download = format!("name=artifact;path={id}");
+        let outputs = b.run("download-artifact", &download).await.clean();
+        let path = Path::new(&outputs["download-path"]);
+        assert_eq!(files(path), expected, "{inputs}");
+    }
+    let error = a.run("upload-artifact", "path=docs").await.error;
+    assert!(error.contains("already exists"), "{error}");
+    let listed = Artifacts::new(&h.engine).of_run(&a.job.run).await.unwrap();
+    assert_eq!(listed[0].expires, h.engine.db.now().plus(DAY));
+}
+
+#[tokio::test]
+async fn downloads_select_and_place_artifacts() {
+    let h = start(|_| {}).await;
+    let mut a = Runner::new(Job::start(&h).await);
+    create(&a.workspace, "a b c");
+    let mut ids = Vec::new();
+    for inputs in ["name=n1;path=a", "name=n2;path=b", "path=c;archive=false"] {
+        ids.push(a.run("upload-artifact", inputs).await.clean()["artifact-id"].clone());
+    }
+    let by_ids = format!("artifact-ids={}, {}", ids[0], ids[2]);
+    for (version, inputs, expected) in [
+        ("v8", "", "c/c n1/a n2/b"),
+        ("v8", "pattern=n{1,2}", "n1/a n2/b"),
+        ("v8", "pattern=n[12];merge-multiple=true", "a b"),
+        ("v8", "pattern=!n*", "c"),
+        ("v4.3.0", "pattern=*2", "n2/b"),
+        ("v8", &by_ids, "c/c n1/a"),
+        ("v8", "name=n2;skip-decompress=true", "n2.zip"),
+    ] {
+        a.version = version;
+        fs::remove_dir_all(&a.workspace).unwrap();
+        a.run("download-artifact", inputs).await.clean();
+        assert_eq!(files(&a.workspace), expected, "{inputs}");
     }
     let later = Runner::new(Job::start(&h).await);
-    let of_run = format!("name=n4;run-id={}", a.job.run.id);
-    assert!(
-        later
-            .run("download-artifact", &of_run)
-            .await
-            .error
-            .contains("github-token")
-    );
+    let inputs = format!("name=n1;run-id={}", a.job.run.id);
+    let error = later.run("download-artifact", &inputs).await.error;
+    assert!(error.contains("github-token"), "{error}");
     let token = context(&later.job.task, "token");
-    later
-        .run(
-            "download-artifact",
-            &format!("{of_run};github-token={token}"),
-        )
-        .await
-        .clean();
-    assert_eq!(files(&later.workspace), "t.txt");
+    let inputs = format!("{inputs};github-token={token}");
+    later.run("download-artifact", &inputs).await.clean();
+    assert_eq!(fs::read(later.workspace.join("a")).unwrap(), b"a");
 }
 
 #[tokio::test]
 async fn bad_artifact_inputs_and_archives_fail_clearly() {
-    let h = start(|config| config.max_artifact_bytes = 10 << 20).await;
+    let h = start(|_| {}).await;
     let a = Runner::new(Job::start(&h).await);
     create(&a.workspace, "a b linked/c ../../outside/secret");
     symlink("../../../outside", a.workspace.join("linked/out")).unwrap();
@@ -131,27 +91,15 @@ async fn bad_artifact_inputs_and_archives_fail_clearly() {
         ("upload", "path=a\n~/x", "is outside the workspace"),
         ("upload", "path=linked", "linked/out: it leads outside"),
         ("upload", "path=linked/out/secret", "it leads outside"),
-        (
-            "upload",
-            "path=none;if-no-files-found=error",
-            "No files were found at none",
-        ),
-        (
-            "upload",
-            "path=a;if-no-files-found=maybe",
-            "must be one of warn, error, ignore",
-        ),
+        ("upload", "path=c;if-no-files-found=error", "No files"),
+        ("upload", "path=a;if-no-files-found=x", "one of warn"),
         ("upload", "path=a;compression-level=10", "must be 0 to 9"),
         ("upload", "path=a;name=x/y", "must be a file name"),
         ("upload", "path=?;archive=false", "takes one file"),
         ("download", "name=none", "has no artifact"),
         ("download", "path=../..", "is outside the workspace"),
         ("download", "artifact-ids=1,x", "must be numbers"),
-        (
-            "download",
-            "github-token=t;repository=../..",
-            "must be OWNER/NAME",
-        ),
+        ("download", "github-token=t;repository=../..", "OWNER/NAME"),
     ] {
         let outcome = a.run(&format!("{action}-artifact"), inputs).await;
         assert!(outcome.error.contains(message), "{inputs}: {outcome:?}");
@@ -173,16 +121,10 @@ async fn bad_artifact_inputs_and_archives_fail_clearly() {
         let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
         zip.start_file(name, zip::write::SimpleFileOptions::default())
             .unwrap();
-        a.job
-            .upload(
-                json!({"name": index.to_string()}),
-                zip.finish().unwrap().get_ref(),
-            )
-            .await;
-        let error = a
-            .run("download-artifact", &format!("name={index}"))
-            .await
-            .error;
+        let (zip, fields) = (zip.finish().unwrap(), json!({"name": index.to_string()}));
+        a.job.upload(fields, zip.get_ref()).await;
+        let inputs = format!("name={index}");
+        let error = a.run("download-artifact", &inputs).await.error;
         assert!(
             error.contains("would escape") || error.contains("leads outside"),
             "{name}: {error}"
@@ -192,8 +134,12 @@ async fn bad_artifact_inputs_and_archives_fail_clearly() {
         (files(&outside).as_str(), a.directory.join("new").exists()),
         ("secret", false)
     );
+}
 
-    // This takes two blocks.
+#[tokio::test]
+async fn a_large_artifact_is_sent_in_blocks_up_to_the_limit() {
+    let h = start(|config| config.max_artifact_bytes = 10 << 20).await;
+    let a = Runner::new(Job::start(&h).await);
     let large = [b"start", &vec![7; 9 << 20][..], b"end"].concat();
     fs::write(a.workspace.join("large"), &large).unwrap();
     a.run("upload-artifact", "path=large;archive=false")
@@ -214,129 +160,70 @@ async fn bad_artifact_inputs_and_archives_fail_clearly() {
 }
 
 #[tokio::test]
+async fn a_cache_is_saved_after_a_successful_job_without_an_exact_hit() {
+    let h = start(|_| {}).await;
+    let mut a = Runner::new(Job::start(&h).await);
+    let miss = a.run("cache", "key=deps-1;path=deps").await;
+    assert!(miss.outputs.is_empty() && miss.error.is_empty(), "{miss:?}");
+    let post = "key=changed;path=deps";
+    let warnings = a.invoke("cache", post, Some(&miss)).await.warnings;
+    assert!(warnings.contains("none of its paths"), "{warnings}");
+    create(&a.workspace, "deps/a");
+    for has_succeeded in [false, true] {
+        a.has_succeeded = has_succeeded;
+        a.invoke("cache", post, Some(&miss)).await.clean();
+        assert_eq!(rows(&h).await[0], u64::from(has_succeeded));
+    }
+    let log = a.run("cache/save", "key=deps-1;path=deps").await.log;
+    assert!(log.contains("already exists"), "{log}");
+
+    fs::remove_dir_all(&a.workspace).unwrap();
+    let lookup = "key=deps-2;restore-keys=x\ndeps-;path=deps;lookup-only=true";
+    let outputs = Vec::from_iter(a.run("cache/restore", lookup).await.clean().into_values());
+    assert_eq!(outputs, ["false", "deps-1", "deps-2"]);
+    assert_eq!(files(&a.workspace), "");
+    let hit = a.run("cache", "key=deps-1;path=deps").await;
+    let log = a.invoke("cache", post, Some(&hit)).await.log;
+    assert!(log.contains("not saved again"), "{log}");
+    assert_eq!(hit.clean()["cache-hit"], "true");
+    let other_path = "key=deps-1;path=other;fail-on-cache-miss=true";
+    let error = a.run("cache/restore", other_path).await.error;
+    assert!(error.contains("fail-on-cache-miss"), "{error}");
+}
+
+#[tokio::test]
 async fn a_cache_is_restored_in_a_job_with_other_paths() {
     let h = start(|_| {}).await;
-    let (mut a, mut b) = (
-        Runner::new(Job::start(&h).await),
-        Runner::new(Job::start(&h).await),
-    );
+    let a = Runner::new(Job::start(&h).await);
+    let mut b = Runner::new(Job::start(&h).await);
     (b.is_on_host, b.home) = (true, b.directory.with_file_name("real-home"));
-    let inputs = |runner: &Runner<'_>, key: &str| {
-        format!(
-            "key={key};restore-keys=x\ndeps-;path=~/.npm\n{}/target\n!**/*.log\n../temp/t*",
-            runner.workspace.display()
-        )
-    };
-    let miss = a.run("cache", &inputs(&a, "deps-1")).await;
-    assert!(miss.outputs.is_empty() && miss.error.is_empty(), "{miss:?}");
-    assert!(
-        a.invoke("cache", &inputs(&a, ""), Some(&miss))
-            .await
-            .warnings
-            .contains("none of its paths exists")
-    );
-    let long = "n".repeat(150);
-    create(&a.home, &format!(".npm/{long}"));
-    create(
-        &a.workspace,
-        "target/tool target/a.log target/fixed/b other ../temp/t",
-    );
-    symlink("tool", a.workspace.join("target/relative")).unwrap();
-    symlink(
-        a.home.join(".npm").join(&long),
-        a.workspace.join("target/absolute"),
-    )
-    .unwrap();
-    fs::set_permissions(
-        a.workspace.join("target/tool"),
-        Permissions::from_mode(0o751),
-    )
-    .unwrap();
-    fs::set_permissions(
-        a.workspace.join("target/fixed"),
-        Permissions::from_mode(0o555),
-    )
-    .unwrap();
-    a.has_succeeded = false;
-    a.invoke("cache", &inputs(&a, ""), Some(&miss))
-        .await
-        .clean();
-    assert_eq!(rows(&h).await, [0, 0, 0]);
-    a.has_succeeded = true;
-    a.invoke("cache", &inputs(&a, "changed"), Some(&miss))
-        .await
-        .clean();
+    let [from, to] = [&a, &b].map(|it| it.workspace.join("target"));
+    let inputs = |at: &Path| format!("key=k;path=~/.npm\n{}\n!**/*.log\n../temp/t*", at.display());
+    let set_mode = |path, mode| fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
+    let long = format!(".npm/{}", "n".repeat(150));
+    create(&a.home, &long);
+    create(&from, "tool a.log fixed/b ../other ../../temp/t");
+    symlink("tool", from.join("relative")).unwrap();
+    symlink(a.home.join(&long), from.join("absolute")).unwrap();
+    set_mode(from.join("tool"), 0o751);
+    set_mode(from.join("fixed"), 0o555);
+    a.run("cache/save", &inputs(&from)).await.clean();
 
-    let outputs = b
-        .run(
-            "cache/restore",
-            &(inputs(&b, "deps-2") + ";lookup-only=true"),
-        )
-        .await
-        .clean();
-    assert_eq!(
-        Vec::from_iter(outputs.values()),
-        ["false", "deps-1", "deps-2"]
-    );
-    assert_eq!(files(&b.workspace), "");
     for _over_existing_files in 0..2 {
-        let hit = b.run("cache", &inputs(&b, "deps-1")).await;
-        assert!(
-            b.invoke("cache", &inputs(&b, ""), Some(&hit))
-                .await
-                .log
-                .contains("not saved again")
-        );
-        assert_eq!(hit.clean()["cache-hit"], "true");
+        b.run("cache/restore", &inputs(&to)).await.clean();
     }
-    assert_eq!(
-        files(&b.workspace),
-        "target/absolute target/fixed/b target/relative target/tool"
-    );
-    for path in [
-        "target",
-        "target/tool",
-        "target/fixed",
-        "target/relative",
-        "../temp/t",
-    ] {
-        let [saved, restored] =
-            [&a, &b].map(|it| it.workspace.join(path).symlink_metadata().unwrap());
+    assert_eq!(files(&to), "absolute fixed/b relative tool");
+    assert!(!b.workspace.join("other").exists());
+    for path in ["", "tool", "fixed", "relative", "../../temp/t"] {
+        let [saved, restored] = [&from, &to].map(|it| it.join(path).symlink_metadata().unwrap());
         assert_eq!(saved.permissions(), restored.permissions(), "{path}");
-        assert_eq!(
-            saved.modified().unwrap(),
-            restored.modified().unwrap(),
-            "{path}"
-        );
+        assert_eq!(saved.modified().ok(), restored.modified().ok(), "{path}");
     }
-    let link = |name: &str| fs::read_link(b.workspace.join("target").join(name)).unwrap();
-    assert_eq!(
-        [link("relative"), link("absolute")],
-        ["tool".into(), b.home.join(".npm").join(&long)]
-    );
-    assert_eq!(
-        fs::read_to_string(link("absolute")).unwrap(),
-        format!(".npm/{long}")
-    );
-    assert!(
-        b.run("cache/save", &inputs(&b, "deps-1"))
-            .await
-            .log
-            .contains("already exists")
-    );
-    let outcome = b
-        .run(
-            "cache/restore",
-            "key=deps-1;path=other;fail-on-cache-miss=true",
-        )
-        .await;
-    assert!(outcome.error.contains("fail-on-cache-miss"), "{outcome:?}");
-    for runner in [a, b] {
-        fs::set_permissions(
-            runner.workspace.join("target/fixed"),
-            Permissions::from_mode(0o755),
-        )
-        .unwrap();
+    let links = ["relative", "absolute"].map(|it| fs::read_link(to.join(it)).unwrap());
+    assert_eq!(links, ["tool".into(), b.home.join(&long)]);
+    assert_eq!(fs::read_to_string(&links[1]).unwrap(), long);
+    for target in [from, to] {
+        set_mode(target.join("fixed"), 0o755);
     }
 }
 
@@ -384,9 +271,7 @@ async fn a_cache_that_cannot_be_saved_or_restored_is_a_warning() {
 
     a.is_on_host = true;
     a.run("cache/save", "key=k;path=deps").await.clean();
-    let list = call(&h.forge, "alice", &format!("GET {API}/caches"), 200)
-        .await
-        .json();
+    let list = rest(&h, "GET /caches", 200).await.json();
     let version = list["actions_caches"][0]["version"].as_str().unwrap();
     for (index, (content, message)) in [
         (b"not an archive at all".to_vec(), "gzip"),

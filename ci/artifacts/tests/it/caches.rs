@@ -7,7 +7,7 @@ use platform_testkit::api::call;
 use platform_testkit::{Browser, Request};
 use serde_json::json;
 
-use crate::support::{API, DAY, Job, WORKFLOW, assert_refused, path_of, put, rows, start, wait};
+use crate::support::{DAY, Job, WORKFLOW, check, path_of, put, rest, rows, start, wait};
 
 const V1: &str = "/api/actions_pipeline/_apis/artifactcache";
 
@@ -21,9 +21,7 @@ async fn job_on<'a>(h: &'a Harness, event: &str, git_ref: &str, base: &str) -> J
 
 /// Returns the keys that REST lists.
 async fn keys(h: &Harness, query: &str) -> String {
-    let list = call(&h.forge, "alice", &format!("GET {API}/caches?{query}"), 200)
-        .await
-        .json();
+    let list = rest(h, &format!("GET /caches?{query}"), 200).await.json();
     Vec::from_iter(
         list["actions_caches"]
             .as_array()
@@ -76,15 +74,22 @@ async fn caches_are_found_by_scope_and_then_by_key() {
             job.run.git_ref
         );
     }
+}
+
+#[tokio::test]
+async fn untrusted_runs_only_read_and_other_repositories_see_nothing() {
+    let h = start(|_| {}).await;
+    let main = Job::start(&h).await;
+    main.save("npm", "1", b"npm").await;
     let entry = |key: &str| json!({"key": key, "version": "1"});
-    assert_refused(
-        &main.twirp("CreateCacheEntry", entry("NPM")).await,
+    check(
+        main.twirp("CreateCacheEntry", entry("NPM")).await,
         409,
         "already exists",
     );
     for key in ["", "a,b", "a\0", &"k".repeat(513)] {
-        assert_refused(
-            &main.twirp("CreateCacheEntry", entry(key)).await,
+        check(
+            main.twirp("CreateCacheEntry", entry(key)).await,
             400,
             "a cache's key",
         );
@@ -98,13 +103,13 @@ async fn caches_are_found_by_scope_and_then_by_key() {
     ] {
         let job = job_on(&h, event, "refs/heads/main", "main").await;
         assert_eq!(job.restore(&["npm"]).await, "npm");
-        assert_refused(
-            &job.twirp("CreateCacheEntry", entry("new")).await,
+        check(
+            job.twirp("CreateCacheEntry", entry("new")).await,
             200,
             "cache write denied:",
         );
         let reserve = Request::new("POST", &format!("{V1}/caches")).json(&entry("new"));
-        assert_refused(&job.send(reserve).await, 403, "cache write denied:");
+        check(job.send(reserve).await, 403, "cache write denied:");
     }
     let repository = create_repository(&h.forge, &h.alice, "other", true).await;
     let run = Box::pin(h.engine.start_run(&repository, h.new_run(WORKFLOW))).await;
@@ -115,7 +120,7 @@ async fn caches_are_found_by_scope_and_then_by_key() {
             .await,
         ""
     );
-    assert_eq!(rows(&h).await, [8, 0, 8]);
+    assert_eq!(rows(&h).await, [1, 0, 1]);
 }
 
 #[tokio::test]
@@ -126,13 +131,13 @@ async fn the_first_service_takes_ranges_in_any_order() {
         Request::new("POST", &format!("{V1}/caches"))
             .json(&json!({"key": "k-1", "version": "1", "cacheSize": size}))
     };
-    assert_refused(&job.send(reserve(11)).await, 400, "larger than the limit");
+    check(job.send(reserve(11)).await, 400, "larger than the limit");
     assert_eq!(h.forge.send(reserve(6)).await.status, 401);
     let path = format!(
         "{V1}/caches/{}",
         job.send(reserve(6)).await.json()["cacheId"]
     );
-    assert_refused(&other.send(reserve(6)).await, 409, "another job");
+    check(other.send(reserve(6)).await, 409, "another job");
     let patch = |range: &str, text: &str| {
         let request =
             Request::new("PATCH", &path).header("Content-Range", &format!("bytes {range}/*"));
@@ -153,11 +158,11 @@ async fn the_first_service_takes_ranges_in_any_order() {
         (&other, patch("0-2", "xyz"), 404, "no such upload"),
         (&other, commit(3), 404, "no such upload"),
     ] {
-        assert_refused(&sender.send(request).await, status, message);
+        check(sender.send(request).await, status, message);
     }
     let find = || Request::get(&format!("{V1}/cache?keys=k-2%2Ck-&version=1"));
     assert_eq!(job.send(patch("0-2", "abc")).await.status, 204);
-    assert_refused(&job.send(commit(7)).await, 400, "7 were announced");
+    check(job.send(commit(7)).await, 400, "7 were announced");
     assert_eq!(other.send(find()).await.status, 204);
     assert_eq!(job.send(commit(6)).await.status, 204);
     assert_eq!(job.send(patch("0-2", "xyz")).await.status, 404);
@@ -252,22 +257,14 @@ async fn rest_and_the_page_list_and_delete_caches() {
     ] {
         assert_eq!(keys(&h, query).await, expected, "{query}");
     }
-    for (user, method, rest, status) in [
-        ("alice", "GET", "?sort=name", 422),
-        ("alice", "DELETE", "", 422),
-        ("alice", "DELETE", "?key=npm", 404),
-        ("bob", "GET", "", 404),
-        ("bob", "DELETE", "?key=npm-1", 404),
-        ("alice", "DELETE", "?key=npm-1&ref=topic", 200),
-    ] {
-        call(
-            &h.forge,
-            user,
-            &format!("{method} {API}/caches{rest}"),
-            status,
-        )
-        .await;
+    rest(&h, "GET /caches?sort=name", 422).await;
+    rest(&h, "DELETE /caches", 422).await;
+    rest(&h, "DELETE /caches?key=npm", 404).await;
+    for method in ["GET", "DELETE"] {
+        let line = format!("{method} /repos{page}?key=npm-1");
+        call(&h.forge, "bob", &line, 404).await;
     }
+    rest(&h, "DELETE /caches?key=npm-1&ref=topic", 200).await;
     let html = alice.page(&format!("{page}?q=%3Cp")).await;
     assert!(
         html.contains("3 caches, 8 B of 10.0 GiB")
@@ -275,17 +272,9 @@ async fn rest_and_the_page_list_and_delete_caches() {
             && !html.contains("npm-1"),
         "{html}"
     );
-    let list = call(&h.forge, "alice", &format!("GET {API}/caches"), 200)
-        .await
-        .json();
+    let list = rest(&h, "GET /caches", 200).await.json();
     let id = |index: usize| &list["actions_caches"][index]["id"];
-    call(
-        &h.forge,
-        "alice",
-        &format!("DELETE {API}/caches/{}", id(0)),
-        204,
-    )
-    .await;
+    rest(&h, &format!("DELETE /caches/{}", id(0)), 204).await;
     let deleted = alice
         .submit(page, &format!("{page}/{}/delete", id(1)), &[])
         .await;

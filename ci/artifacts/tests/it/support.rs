@@ -7,11 +7,11 @@ use ci_engine::{Conclusion, Config, NewRun, Run};
 use ci_protocol::runner::Task;
 use ci_testkit::{Harness, context};
 use platform_db::sql;
+use platform_testkit::api::call;
 use platform_testkit::{Request, Response};
 use serde_json::{Value, json};
 
 pub(crate) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-pub(crate) const API: &str = "/repos/alice/app/actions";
 pub(crate) const WORKFLOW: &str = "on: push\npermissions: {actions: read}\njobs:\n  \
     a: {runs-on: x, steps: [run: a]}\n  b: {runs-on: x, steps: [run: b]}\n";
 
@@ -24,6 +24,8 @@ pub(crate) async fn start(configure: impl FnOnce(&mut Config)) -> Harness {
 
 /// Moves the clock and runs the background jobs.
 pub(crate) async fn wait(h: &Harness, time: Duration) {
+    // A background job that is running would time out.
+    h.forge.run_jobs().await;
     h.clock.advance(time);
     h.forge.run_jobs().await;
 }
@@ -54,13 +56,19 @@ pub(crate) fn put(url: &str, query: &str, content: impl Into<Vec<u8>>) -> Reques
         .body("application/octet-stream", content)
 }
 
+/// Sends a request such as `GET /caches` below the repository's `actions` as alice, and asserts the status.
+pub(crate) async fn rest(h: &Harness, line: &str, status: u16) -> Response {
+    let line = line.replacen(' ', " /repos/alice/app/actions", 1);
+    call(&h.forge, "alice", &line, status).await
+}
+
+/// Asserts a response's status, and a part of its body.
 #[track_caller]
-pub(crate) fn assert_refused(response: &Response, status: u16, message: &str) {
-    let text = response.text();
+pub(crate) fn check(response: Response, status: u16, part: &str) {
+    let (actual, text) = (response.status, response.text());
     assert!(
-        response.status == status && text.contains(message),
-        "not {status} {message:?}: {} {text}",
-        response.status
+        actual == status && text.contains(part),
+        "not {status} {part:?}: {actual} {text}"
     );
 }
 
@@ -121,6 +129,17 @@ impl<'a> Job<'a> {
         let response = self.twirp(method, body).await;
         let value = response.json()[field].as_str().map(str::to_owned);
         value.unwrap_or_else(|| panic!("{method}: {}", response.text()))
+    }
+
+    /// Calls a method with an artifact's name.
+    pub(crate) async fn named(&self, method: &str, name: &str) -> Response {
+        self.twirp(method, json!({"name": name})).await
+    }
+
+    /// Starts the upload of an artifact and returns its URL.
+    pub(crate) async fn create(&self, name: &str) -> String {
+        self.field("CreateArtifact", json!({"name": name}), "signed_upload_url")
+            .await
     }
 
     /// Uploads an artifact in one piece and returns its id.
