@@ -222,7 +222,10 @@ pub(super) async fn delete(
     tag = "repository",
     operation_id = "downloadArtifact",
     params(("artifact_id" = i64, Path, description = "The artifact id")),
-    responses((status = 302, description = "A URL that needs no credentials and is valid for a minute")),
+    responses(
+        (status = 200, description = "The artifact, once the redirect is followed"),
+        (status = 302, description = "A URL that needs no credentials and is valid for a minute"),
+    ),
 )]
 pub(super) async fn download(
     repo: Repo<Read, Actions>,
