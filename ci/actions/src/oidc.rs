@@ -119,14 +119,8 @@ async fn token(
     ))
 }
 
-fn subject(
-    RunningJob {
-        job,
-        run,
-        repository,
-        ..
-    }: &RunningJob,
-) -> String {
+fn subject(running: &RunningJob) -> String {
+    let (job, run, repository) = (&running.job, &running.run, &running.repository);
     let escape = |text: &str| text.replace('%', "%25").replace(':', "%3A");
     let context = if !job.environment.is_empty() {
         format!("environment:{}", escape(&job.environment))
@@ -145,35 +139,14 @@ impl ActionsModule {
     }
 
     async fn claims(&self, running: &RunningJob, audience: String) -> Result<Value> {
-        let (
-            RunningJob {
-                job,
-                run,
-                repository,
-                ..
-            },
-            db,
-        ) = (running, &self.engine.db);
-        let actor = sql!(
-            "SELECT name FROM users WHERE id = $1 AND is_deleted = 0",
-            run.actor_id.map_or(0, |id| id.0)
-        );
-        let (actor, now) = (
-            db.fetch_optional::<String>(actor).await?,
-            db.now().seconds(),
-        );
-        let of_pull = |name: &str| {
-            if run.event.starts_with("pull_request") {
-                name.to_owned()
-            } else {
-                String::new()
-            }
-        };
-        let owner_url = format!(
-            "{}/{}",
-            self.engine.state.base_url().as_str(),
-            repository.owner.name
-        );
+        let (job, run, repository) = (&running.job, &running.run, &running.repository);
+        let (db, full_name) = (&self.engine.db, repository.full_name());
+        let actor = "SELECT name FROM users WHERE id = $1 AND is_deleted = 0";
+        let actor = sql!(actor, run.actor_id.map_or(0, |id| id.0));
+        let actor: Option<String> = db.fetch_optional(actor).await?;
+        let (now, base) = (db.now().seconds(), self.engine.state.base_url());
+        let owner_url = format!("{}/{}", base.as_str(), repository.owner.name);
+        let is_pull = run.event.starts_with("pull_request");
         let mut claims = json!({
             "iss": self.issuer(),
             "sub": subject(running),
@@ -182,51 +155,30 @@ impl ActionsModule {
             "nbf": now.saturating_sub(CLOCK_SKEW),
             "exp": now + ID_TOKEN_LIFETIME.as_secs(),
             "jti": format!("{}-{}", job.id, db.new_id()),
+            "actor": actor.unwrap_or_default(),
+            "actor_id": run.actor_id.map(|id| id.to_string()).unwrap_or_default(),
+            "base_ref": if is_pull { run.base_branch.as_str() } else { "" },
+            "check_run_id": job.id.to_string(),
+            "event_name": run.event,
+            "head_ref": if is_pull { run.head_branch.as_str() } else { "" },
+            "job_workflow_ref": running.workflow_ref,
+            "job_workflow_sha": running.workflow_sha,
+            "ref": run.git_ref,
+            "ref_type": if run.git_ref.starts_with("refs/tags/") { "tag" } else { "branch" },
+            "repository": full_name,
+            "repository_id": repository.key.to_string(),
+            "repository_owner": repository.owner.name,
+            "repository_owner_id": repository.owner.id.to_string(),
+            "repository_visibility": repository.audience().as_str(),
+            "run_attempt": run.attempt.to_string(),
+            "run_id": run.id.to_string(),
+            "run_number": run.number.to_string(),
+            "runner_environment": "self-hosted",
+            "sha": run.sha,
+            "workflow": run.name,
+            "workflow_ref": format!("{full_name}/{}@{}", run.path, run.git_ref),
+            "workflow_sha": run.sha,
         });
-        for (name, value) in [
-            ("actor", actor.unwrap_or_default()),
-            (
-                "actor_id",
-                run.actor_id.map(|id| id.to_string()).unwrap_or_default(),
-            ),
-            ("base_ref", of_pull(&run.base_branch)),
-            ("check_run_id", job.id.to_string()),
-            ("event_name", run.event.clone()),
-            ("head_ref", of_pull(&run.head_branch)),
-            ("job_workflow_ref", running.workflow_ref.clone()),
-            ("job_workflow_sha", running.workflow_sha.clone()),
-            ("ref", run.git_ref.clone()),
-            (
-                "ref_type",
-                if run.git_ref.starts_with("refs/tags/") {
-                    "tag"
-                } else {
-                    "branch"
-                }
-                .to_owned(),
-            ),
-            ("repository", repository.full_name()),
-            ("repository_id", repository.key.to_string()),
-            ("repository_owner", repository.owner.name.clone()),
-            ("repository_owner_id", repository.owner.id.to_string()),
-            (
-                "repository_visibility",
-                repository.audience().as_str().to_owned(),
-            ),
-            ("run_attempt", run.attempt.to_string()),
-            ("run_id", run.id.to_string()),
-            ("run_number", run.number.to_string()),
-            ("runner_environment", "self-hosted".to_owned()),
-            ("sha", run.sha.clone()),
-            ("workflow", run.name.clone()),
-            (
-                "workflow_ref",
-                format!("{}/{}@{}", repository.full_name(), run.path, run.git_ref),
-            ),
-            ("workflow_sha", run.sha.clone()),
-        ] {
-            claims[name] = value.into();
-        }
         if !job.environment.is_empty() {
             claims["environment"] = job.environment.as_str().into();
         }

@@ -12,7 +12,7 @@ use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::request::BaseUrl;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 
 use super::Sharing;
@@ -36,7 +36,7 @@ struct MarketplaceAction {
     html_url: String,
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct SearchQuery {
     /// Words that the repository's full name, the action's name or its description must contain.

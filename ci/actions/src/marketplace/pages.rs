@@ -196,12 +196,13 @@ async fn show(
             }
             aside {
                 dl.properties {
-                    dt { "Access" } dd { (sharing_badge(sharing, &repository)) }
+                    dt { "Access" }
+                    dd {
+                        (sharing_badge(sharing, &repository))
+                        @if matches!(sharing, Sharing::None) { p.faint.small { "Share it in the repository’s Actions settings." } }
+                    }
                     dt { "Uses" } dd { (number(uses)) " in " (USAGE_DAYS) " days" }
                     @if let Ok(action) = &action { dt { "Type" } dd { (kind(&action.runs)) } }
-                }
-                @if matches!(sharing, Sharing::None) {
-                    p.faint.small { "Other repositories can use it once it is shared in its Actions settings." }
                 }
                 (Heading::section("Versions"))
                 @if versions.is_empty() { p.faint { "Push a tag such as v1 to release a version." } } @else {
@@ -235,7 +236,8 @@ fn interface(action: &Action) -> Markup {
                         @if input.is_required { (badge(Tone::Info, "required")) }
                         @if input.deprecation.is_some() { (badge(Tone::Warning, "deprecated")) }
                     }
-                    p.wrap { (input.description) " " (input.deprecation.as_deref().unwrap_or_default()) }
+                    p.wrap { (input.description.trim()) }
+                    @if let Some(message) = &input.deprecation { p.wrap { (message.trim()) } }
                     @if !input.default.is_null() {
                         div.meta { span { "Default: " code.wrap { (input.default.to_value().to_text()) } } }
                     }
@@ -245,7 +247,7 @@ fn interface(action: &Action) -> Markup {
         (Heading::section("Outputs"))
         @if action.outputs.is_empty() { p.faint { "It has no outputs." } } @else {
             div.card { ul.list { @for output in &action.outputs {
-                li { div.grow { strong.mono.wrap { (output.name) } p.wrap { (output.description) } } }
+                li { div.grow { strong.mono.wrap { (output.name) } p.wrap { (output.description.trim()) } } }
             } } }
         }
     }

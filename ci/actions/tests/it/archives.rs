@@ -5,15 +5,13 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ci_engine::{Policy, Scope};
 use ci_protocol::extension::ACTION_COMMIT_HEADER;
 use ci_testkit::{Harness, create_repository};
 use futures_util::future::join_all;
 use http::{StatusCode, Uri};
-use platform_db::sql;
 use platform_testkit::{Request, Response};
 
-use crate::support::{Job, assert_contains, start, tag, workflow};
+use crate::support::{Job, assert_contains, count_rows, share, start, tag, workflow};
 
 const MISSING: &str = "the repository does not exist, or is not shared with this one";
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -144,15 +142,7 @@ async fn this_forge_comes_first_and_never_falls_through() {
     );
     assert_eq!(proxy.take_count(), 0);
 
-    let policy = Policy {
-        is_shared: Some(true),
-        ..Policy::default()
-    };
-    h.engine
-        .db
-        .execute(policy.save(Scope::Repository(shared.key)))
-        .await
-        .unwrap();
+    share(&h, &shared).await;
     assert_eq!(content(&job.download("alice/shared@v1").await), own);
     assert_eq!(job.download("bob/none@v1").await.text(), MISSING);
     let by_url = format!("bob/tool@v1&server={}", h.engine.config.actions_upstream);
@@ -196,13 +186,9 @@ async fn the_upstream_is_cached_revalidated_and_outlived() {
         second
     );
 
-    let count = async |table: &str| {
-        h.engine
-            .db
-            .fetch_one::<u64>(sql!(format!("SELECT count(*) FROM {table}")))
-            .await
-            .unwrap()
-    };
+    // Only the second commit stays in use.
+    let job = later(20 * DAY).await;
+    assert_eq!(content(&job.download("bob/tool@v1").await), second);
     for expected in [1, 0] {
         later(20 * DAY).await;
         for table in [
@@ -210,7 +196,7 @@ async fn the_upstream_is_cached_revalidated_and_outlived() {
             "ci_action_refs",
             "blob_references WHERE kind = 'ci.action'",
         ] {
-            assert_eq!(count(table).await, expected, "{table}");
+            assert_eq!(count_rows(&h, table).await, expected, "{table}");
         }
     }
 

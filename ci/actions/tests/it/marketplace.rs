@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use ci_engine::{Policy, Scope};
 use ci_testkit::{Harness, create_repository};
-use platform_db::sql;
 use platform_testkit::Browser;
 use platform_testkit::api::{call, listed};
 
-use crate::support::{Job, assert_contains, start, tag};
+use crate::support::{Job, assert_contains, count_rows, share, start, tag};
 
 const GREETER: &str = "name: Grüße <b>\ndescription: Says 100% hello\n\
     inputs:\n  who: {description: The person, required: true, default: World}\n\
@@ -41,6 +39,34 @@ async fn wait_for_uses(h: &Harness, uses: u64) {
     tokio::time::timeout(Duration::from_secs(300), poll)
         .await
         .unwrap();
+}
+
+async fn check_pages(h: &Harness) {
+    let visitor = Browser::new(&h.forge);
+    let alice = Browser::sign_in(&h.forge, "alice").await;
+    assert_contains(&alice.page("/explore/actions").await, "shared within alice");
+    assert_contains(
+        &alice.page("/explore/actions/alice/deploy").await,
+        "uses: alice/deploy@main",
+    );
+    assert_eq!(
+        visitor.get("/explore/actions/alice/deploy").await.status,
+        404
+    );
+    assert_eq!(alice.get("/explore/actions/alice/app").await.status, 404);
+    let page = visitor.page("/explore/actions/bob/greeter").await;
+    for part in [
+        "Grüße &lt;b&gt;",
+        "uses: bob/greeter@v1.10.0",
+        "The person",
+        "World",
+        "When it happened",
+        "2 in 30 days",
+        "v2.0.0-rc.1",
+    ] {
+        assert_contains(&page, part);
+    }
+    assert!(!page.contains("alice"));
 }
 
 #[tokio::test]
@@ -81,61 +107,22 @@ async fn lists_the_actions_that_the_viewer_may_read() {
         );
     }
     assert_eq!(list(&h, "alice", "", "sharing").await, "public none");
-    let policy = Policy {
-        is_shared: Some(true),
-        ..Policy::default()
-    };
-    h.engine
-        .db
-        .execute(policy.save(Scope::Repository(deploy.key)))
-        .await
-        .unwrap();
-    let alice = Browser::sign_in(&h.forge, "alice").await;
-    assert_contains(&alice.page("/explore/actions").await, "shared within alice");
-    assert_contains(
-        &alice.page("/explore/actions/alice/deploy").await,
-        "uses: alice/deploy@main",
-    );
-    assert_eq!(
-        visitor.get("/explore/actions/alice/deploy").await.status,
-        404
-    );
-    assert_eq!(alice.get("/explore/actions/alice/app").await.status, 404);
-    let page = visitor.page("/explore/actions/bob/greeter").await;
-    for part in [
-        "Grüße &lt;b&gt;",
-        "uses: bob/greeter@v1.10.0",
-        "The person",
-        "World",
-        "When it happened",
-        "2 in 30 days",
-        "v2.0.0-rc.1",
-    ] {
-        assert_contains(&page, part);
-    }
-    assert!(!page.contains("alice"));
+    share(&h, &deploy).await;
+    check_pages(&h).await;
 
     h.push("alice/deploy", "main", &[("action.yaml", "runs: [")])
         .await;
     h.forge.run_jobs().await;
     assert_eq!(list(&h, "alice", "", "repository").await, "bob/greeter");
-    assert_contains(
-        &alice.page("/explore/actions/alice/deploy").await,
-        "action.yaml: ",
-    );
-    let count = async |table: &str| {
-        h.engine
-            .db
-            .fetch_one::<u64>(sql!(format!("SELECT count(*) FROM {table}")))
-            .await
-            .unwrap()
-    };
+    let alice = Browser::sign_in(&h.forge, "alice").await;
+    let page = alice.page("/explore/actions/alice/deploy").await;
+    assert_contains(&page, "action.yaml: ");
     h.clock.advance(Duration::from_secs(31 * 24 * 60 * 60));
     h.forge.run_jobs().await;
-    assert_eq!(count("ci_action_uses").await, 0);
-    Box::pin(h.forge.forge.repositories.delete(&greeter))
+    assert_eq!(count_rows(&h, "ci_action_uses").await, 0);
+    Box::pin(h.engine.state.forge.repositories.delete(&greeter))
         .await
         .unwrap();
     h.forge.run_jobs().await;
-    assert_eq!(count("ci_marketplace").await, 0);
+    assert_eq!(count_rows(&h, "ci_marketplace").await, 0);
 }

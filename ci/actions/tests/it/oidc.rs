@@ -5,12 +5,14 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
 use ci_engine::NewRun;
 use ci_protocol::extension::ID_TOKEN_PATH;
 use ci_testkit::{Harness, SHA};
+use platform_testkit::Request;
 use rsa::{BigUint, Pkcs1v15Sign, RsaPublicKey};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::support::{Job, assert_contains, start, workflow};
+use crate::support::{Job, assert_contains, is_installed, start, workflow};
 
+const KEY_KIND: &str = "ci.oidc_key";
 const PERMISSION: &str = "permissions: {id-token: write}";
 
 /// Returns the claims of a new token, after checking it with another library than the one that signs.
@@ -70,9 +72,30 @@ async fn claims(h: &Harness, job: &Job, query: &str) -> Value {
 }
 
 #[tokio::test]
+#[ignore = "long: unoptimised code takes ten seconds or more to generate an RSA key"]
+async fn two_frontends_generate_one_key_and_store_it_encrypted() {
+    let h = start("").await;
+    let second = h.forge.add_frontend("second").await;
+    let keys = |address| Request::get("/api/actions/oidc/.well-known/jwks").send(address);
+    let (one, other) = tokio::join!(keys(h.forge.address), keys(second.http));
+    assert_eq!(one.json(), other.json());
+    claims(&h, &Job::start(&h, PERMISSION).await, "").await;
+    let secrets = &h.engine.state.forge.secrets;
+    assert!(secrets.load(KEY_KIND, 0).await.unwrap().is_some());
+}
+
+#[tokio::test]
 async fn a_job_with_the_permission_gets_a_token_that_the_published_key_verifies() {
+    if !is_installed("openssl") {
+        return;
+    }
     let h = start("").await;
     let job = Job::start(&h, PERMISSION).await;
+    let script =
+        "openssl genrsa 2048 2>/dev/null | openssl pkcs8 -topk8 -nocrypt | grep -v KEY- | tr +/ -_";
+    let key = job.shell(script).await.replace(['\n', '='], "");
+    let store = h.engine.state.forge.secrets.store(KEY_KIND, 0, &key).await;
+    h.engine.db.execute(store.unwrap()).await.unwrap();
     let token = claims(&h, &job, "").await;
     let expected = json!({
         "sub": "repo:alice/app:ref:refs/heads/main",

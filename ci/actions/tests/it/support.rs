@@ -7,17 +7,17 @@ use std::sync::Mutex;
 use async_trait::async_trait;
 use ci_actions::ActionsModule;
 use ci_builtins::{Error, Finished, Invocation, Program, Step};
-use ci_engine::NewRun;
+use ci_engine::{NewRun, Policy, Scope};
 use ci_testkit::{Harness, context};
+use domain::Repository;
 use frontend_core::Module;
+use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::git::git;
 use platform_testkit::{Request, Response};
 use registry_core::{Registry, RegistryModule};
 use registry_protocol::{PackageServer, ProtocolModule};
 use registry_upstream::{UpstreamModule, Upstreams};
-
-pub(crate) type Pairs<'a> = &'a [(&'a str, &'a str)];
 
 pub(crate) async fn start(upstream: &str) -> Harness {
     let modules = |engine: &ci_engine::Engine| -> Vec<Box<dyn Module>> {
@@ -62,10 +62,16 @@ pub(crate) async fn tag(h: &Harness, repository: &str, name: &str) {
 }
 
 #[track_caller]
+pub(crate) fn assert_fails(result: Result<(), String>, cause: &str) {
+    assert_contains(&result.expect_err(cause), cause);
+}
+
+#[track_caller]
 pub(crate) fn assert_contains(text: &str, part: &str) {
     assert!(text.contains(part), "no {part:?} in:\n{text}");
 }
 
+#[expect(clippy::print_stdout, reason = "the test runner reads this line")]
 pub(crate) fn is_installed(program: &str) -> bool {
     let is_installed = std::process::Command::new(program)
         .arg("--version")
@@ -77,11 +83,19 @@ pub(crate) fn is_installed(program: &str) -> bool {
     is_installed
 }
 
-fn to_map(pairs: Pairs<'_>) -> BTreeMap<String, String> {
-    pairs
-        .iter()
-        .map(|(name, value)| (name.to_string(), value.to_string()))
-        .collect()
+pub(crate) async fn count_rows(h: &Harness, table: &str) -> u64 {
+    let query = sql!(format!("SELECT count(*) FROM {table}"));
+    h.engine.db.fetch_one(query).await.unwrap()
+}
+
+/// Lets the owner's other repositories use a repository's actions.
+pub(crate) async fn share(h: &Harness, repository: &Repository) {
+    let policy = Policy {
+        is_shared: Some(true),
+        ..Policy::default()
+    };
+    let save = policy.save(Scope::Repository(repository.key));
+    h.engine.db.execute(save).await.unwrap();
 }
 
 /// A job in progress.
@@ -89,9 +103,9 @@ pub(crate) struct Job {
     pub(crate) token: String,
     pub(crate) runtime_token: String,
     pub(crate) workspace: PathBuf,
-    pub(crate) env: BTreeMap<String, String>,
+    env: BTreeMap<String, String>,
     /// Everything that was logged, and the arguments of all programs.
-    pub(crate) log: Mutex<String>,
+    log: Mutex<String>,
     pub(crate) outputs: Mutex<BTreeMap<String, String>>,
     state: Mutex<BTreeMap<String, String>>,
     address: std::net::SocketAddr,
@@ -155,9 +169,11 @@ impl Job {
         .await
     }
 
-    pub(crate) fn call(&self, inputs: Pairs<'_>) -> Invocation<'_> {
+    /// Describes a step whose inputs are written as `name=value, name=value`.
+    pub(crate) fn call(&self, inputs: &str) -> Invocation<'_> {
+        let inputs = inputs.split(", ").filter_map(|it| it.split_once('='));
         Invocation {
-            inputs: to_map(inputs),
+            inputs: inputs.map(|it| (it.0.into(), it.1.into())).collect(),
             env: self.env.clone(),
             state: self.state.lock().unwrap().clone(),
             server_url: format!("http://{}", self.address),
@@ -174,7 +190,7 @@ impl Job {
     }
 
     /// Runs a built-in action. Its error is followed by its log.
-    pub(crate) async fn uses(&self, action: &str, inputs: Pairs<'_>) -> Result<(), String> {
+    async fn uses(&self, action: &str, inputs: &str) -> Result<(), String> {
         self.log.lock().unwrap().clear();
         let result = ci_builtins::find(action)
             .unwrap()
@@ -186,6 +202,14 @@ impl Job {
             "{log}"
         );
         result.map_err(|error| format!("{error}\n{log}"))
+    }
+
+    pub(crate) async fn checkout(&self, inputs: &str) -> Result<(), String> {
+        self.uses("actions/checkout", inputs).await
+    }
+
+    pub(crate) async fn publish(&self, inputs: &str) -> Result<(), String> {
+        self.uses("devflow/registry-publish", inputs).await
     }
 
     /// Runs a script in the workspace, and returns its output.
@@ -200,6 +224,10 @@ impl Job {
         let finished = self.run(program).await.unwrap();
         assert_eq!(finished.code, 0, "{script}: {:#?}", finished.lines);
         finished.lines.join("\n")
+    }
+
+    pub(crate) fn set(&mut self, variable: &str, value: impl ToString) {
+        self.env.insert(variable.to_owned(), value.to_string());
     }
 
     pub(crate) fn write(&self, path: &str, content: impl AsRef<[u8]>) {

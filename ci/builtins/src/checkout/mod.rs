@@ -144,6 +144,8 @@ fn environment(
         .and_then(url::Url::host_str)
         .unwrap_or_default();
     let mut settings = vec![
+        // The empty value drops the token of an enclosing clone.
+        format!("http.{server}/.extraheader="),
         format!("http.{server}/.extraheader={header}"),
         format!("url.{server}/.insteadOf=git@{host}:"),
         format!("url.{server}/.insteadOf=ssh://git@{host}/"),
@@ -256,7 +258,11 @@ async fn fetch(
         }
         tokio::time::sleep(pause).await;
     }
-    git.run(&args).await.map_err(unreadable)
+    let Err(Error(cause)) = git.run(&args).await else {
+        return Ok(());
+    };
+    let advice = "If it reports \"not our ref\", the commit is on no branch or tag any more";
+    Err(unreadable(Error(format!("{cause}. {advice}"))))
 }
 
 async fn check_out(

@@ -21,8 +21,8 @@ const MAX_ENTRIES: usize = 10_000;
 /// The part of an error response that is shown.
 const MAX_CAUSE_BYTES: usize = 1024;
 
-/// The files of a Maven repository that the registry computes itself.
-const COMPUTED: [&str; 4] = [".md5", ".sha1", ".sha256", ".sha512"];
+/// The extensions of the files in a Maven repository that the registry computes itself.
+const COMPUTED: [&str; 4] = ["md5", "sha1", "sha256", "sha512"];
 
 /// The request that publishes a file.
 struct Upload {
@@ -53,84 +53,55 @@ fn before_version(file: &str, separator: char) -> Option<&str> {
 impl Publication<'_> {
     /// Returns the request for a file at a path in the chosen directory; `None` if it is no package.
     fn describe(&self, path: &str) -> Option<Upload> {
-        let encode_path = |path: &str| Vec::from_iter(path.split('/').map(encode)).join("/");
-        let upload = |package: Option<&str>, method, route: &str| {
-            let package = package.unwrap_or(path).to_owned();
-            Some(Upload {
-                package,
-                method,
-                route: encode_path(route),
-                form: Vec::new(),
-            })
-        };
-        let (stem, extension) = path
-            .strip_suffix(".tar.gz")
-            .map(|stem| (stem, "tar.gz"))
-            .or(path.rsplit_once('.'))?;
-        match (self.package_type, extension) {
-            ("rubygems", "gem") => upload(before_version(stem, '-'), Method::POST, "api/v1/gems"),
-            ("helm", "tgz") => upload(before_version(stem, '-'), Method::POST, "api/charts"),
-            ("nuget", "nupkg") if !stem.ends_with(".symbols") => {
-                upload(before_version(stem, '.'), Method::PUT, "")
-            }
-            ("nuget", "snupkg") => upload(before_version(stem, '.'), Method::PUT, "symbolpackage"),
+        let sdist = path.strip_suffix(".tar.gz").map(|stem| (stem, "tar.gz"));
+        let (stem, extension) = sdist.or(path.rsplit_once('.'))?;
+        let (dashed, dotted) = (before_version(stem, '-'), before_version(stem, '.'));
+        let mut form = Vec::new();
+        let name;
+        let (package, method, route) = match (self.package_type, extension) {
+            ("rubygems", "gem") => (dashed, Method::POST, "api/v1/gems".into()),
+            ("helm", "tgz") => (dashed, Method::POST, "api/charts".into()),
+            ("nuget", "nupkg") if !stem.ends_with(".symbols") => (dotted, Method::PUT, "".into()),
+            ("nuget", "snupkg") => (dotted, Method::PUT, "symbolpackage".into()),
             ("debian", "deb") => {
-                let (suite, component) = (
-                    self.input_or("suite", "stable"),
-                    self.input_or("component", "main"),
-                );
-                upload(
-                    stem.split('_').next(),
-                    Method::PUT,
-                    &format!("pool/{suite}/{component}/upload"),
-                )
+                let suite = self.input_or("suite", "stable");
+                let component = self.input_or("component", "main");
+                let route = format!("pool/{suite}/{component}/upload");
+                (stem.split('_').next(), Method::PUT, route)
             }
             ("rpm", "rpm") => {
                 let route = format!("{}/upload", self.input_or("group", ""));
-                upload(
-                    stem.rsplitn(3, '-').nth(2),
-                    Method::PUT,
-                    route.trim_start_matches('/'),
-                )
+                (stem.rsplitn(3, '-').nth(2), Method::PUT, route)
             }
             ("pypi", "whl" | "tar.gz") => {
-                let (name, rest) = if extension == "whl" {
-                    stem.split_once('-')?
-                } else {
-                    stem.rsplit_once('-')?
+                let (project, rest) = match extension {
+                    "whl" => stem.split_once('-')?,
+                    _ => stem.rsplit_once('-')?,
                 };
-                let form = [
-                    (":action", "file_upload"),
-                    ("name", name),
-                    ("version", rest.split('-').next()?),
-                ];
-                let normal =
-                    Vec::from_iter(name.split(['-', '_', '.']).filter(|part| !part.is_empty()))
-                        .join("-");
-                let form = form.map(|(field, value)| (field, value.to_owned())).into();
-                Some(Upload {
-                    form,
-                    ..upload(Some(&normal.to_lowercase()), Method::POST, "")?
-                })
+                let words = project.split(['-', '_', '.']).filter(|it| !it.is_empty());
+                name = Vec::from_iter(words).join("-").to_lowercase();
+                form.push((":action", "file_upload".to_owned()));
+                form.push(("name", name.clone()));
+                form.push(("version", rest.split('-').next()?.to_owned()));
+                (Some(name.as_str()), Method::POST, String::new())
             }
-            ("maven", _) if !COMPUTED.iter().any(|end| path.ends_with(end)) => {
-                let [file, version, artifact, group] = Vec::from_iter(path.rsplitn(4, '/'))[..]
-                else {
-                    return None;
-                };
-                let is_artifact = file.starts_with(&format!(
-                    "{artifact}-{}",
-                    version.trim_end_matches("SNAPSHOT")
-                ));
-                upload(
-                    Some(&format!("{}:{artifact}", group.replace('/', "."))),
-                    Method::PUT,
-                    path,
-                )
-                .filter(|_| is_artifact)
+            ("maven", _) if !COMPUTED.contains(&extension) => {
+                let parts = Vec::from_iter(path.rsplitn(4, '/'));
+                let [file, version, artifact, group] = parts.try_into().ok()?;
+                let version = version.trim_end_matches("SNAPSHOT");
+                file.strip_prefix(&format!("{artifact}-{version}"))?;
+                name = format!("{}:{artifact}", group.replace('/', "."));
+                (Some(name.as_str()), Method::PUT, path.to_owned())
             }
-            _ => None,
-        }
+            _ => return None,
+        };
+        let segments = route.split('/').filter(|it| !it.is_empty()).map(encode);
+        Some(Upload {
+            package: package.unwrap_or(path).to_owned(),
+            method,
+            route: Vec::from_iter(segments).join("/"),
+            form,
+        })
     }
 
     /// Returns the packages that a line of `path` selects: a directory, or files by name or pattern.
