@@ -33,6 +33,16 @@ const PARTICIPATION: [(&str, &str); 13] = [
     ("put", "/pulls/{index}/viewed_files"),
 ];
 
+/// The parts of the paths of settings that readers may not see either.
+const SETTINGS: [&str; 6] = [
+    "/hooks",
+    "/actions/secrets",
+    "/actions/variables",
+    "/actions/runner",
+    "/actions/policy",
+    "/environments",
+];
+
 /// The routes on which a token of any scope reads public accounts.
 const PUBLIC_PROFILES: [&str; 2] = ["/users/{name}", "/users/{name}/keys"];
 
@@ -103,7 +113,9 @@ fn expected(caller: Caller, operation: &Operation<'_>) -> Expected {
             Expected::NoSecret
         }
         Caller::Reader if is_for_readers => Expected::Permitted,
-        Caller::Reader if is_private && path.contains("/hooks") => Expected::Forbidden,
+        Caller::Reader if is_private && SETTINGS.iter().any(|part| path.contains(part)) => {
+            Expected::Forbidden
+        }
         // Only its owners know of a deleted repository.
         Caller::Reader if path.contains("/deleted/") && is_private => Expected::Hidden,
         Caller::Reader if is_admin || (is_private && is_change) => Expected::Forbidden,

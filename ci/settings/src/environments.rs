@@ -1,0 +1,215 @@
+//! Lists, changes and deletes environments.
+
+use ci_engine::limits::{NAME_CHARS, one_line};
+use ci_engine::{
+    Engine, Environment, EnvironmentId, EnvironmentRules, Error, Job, Json, Result, Review, RunId,
+    SECRET_KIND, select_jobs,
+};
+use ci_workflow::filter::Filter;
+use domain::RepositoryKey;
+use platform_db::{Batch, Guard, Page, Slice, SqlBuilder, sql};
+use platform_jobs::{Job as _, JobError, Progress};
+use serde::{Deserialize, Serialize};
+
+use crate::context::{Context, in_range, on_guard};
+use crate::limits::{
+    ENVIRONMENTS, PATTERN_BYTES, RUNS_PER_STEP, SEARCHED_JOBS, SHOWN_DEPLOYMENTS, WAIT_MINUTES,
+};
+
+/// Makes the runs of a repository that wait for an environment advance, so that they apply its new rules.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct WakeRuns {
+    repository: RepositoryKey,
+    after: RunId,
+}
+
+impl platform_jobs::Job for WakeRuns {
+    const NAME: &'static str = "ci.wake_waiting_runs";
+}
+
+pub(crate) async fn wake_runs(
+    engine: Engine,
+    WakeRuns { repository, after }: WakeRuns,
+) -> Result<Progress, JobError> {
+    let query = "SELECT DISTINCT run_id FROM ci_jobs \
+                 WHERE status = 'waiting' AND repository_id + 0 = $1 AND run_id + 0 > $2 ORDER BY run_id LIMIT $3";
+    let runs: Vec<RunId> = engine
+        .db
+        .fetch_all(sql!(query, repository, after, RUNS_PER_STEP))
+        .await?;
+    let mut batch = Batch::new();
+    for run in &runs {
+        engine.wake(*run, &mut batch)?;
+    }
+    if let Some(&after) = runs.get(RUNS_PER_STEP - 1) {
+        WakeRuns { repository, after }.enqueue(&engine.db, &mut batch)?;
+    }
+    if !batch.is_empty() {
+        engine.db.execute(batch).await?;
+    }
+    Ok(Progress::Done)
+}
+
+/// Checks the minutes of a wait timer.
+pub(crate) fn wait_minutes(minutes: Option<i64>) -> Result<Option<u32>> {
+    in_range("the wait timer's minutes", minutes, 0..=WAIT_MINUTES)
+}
+
+fn check(name: &str, rules: &EnvironmentRules) -> Result<()> {
+    let invalid = |problem| Err(Error::Invalid(problem));
+    // Browsers remove `.` and `..` from a path.
+    if ["", ".", ".."].contains(&name) || one_line(name) != name {
+        return invalid(format!(
+            "an environment's name is one line of 1 to {NAME_CHARS} characters, without outer spaces, and not . or .."
+        ));
+    }
+    let patterns = || rules.branches.iter().chain(&rules.tags);
+    if patterns().map(String::len).sum::<usize>() > PATTERN_BYTES
+        || patterns().any(|it| it.contains(char::is_control))
+    {
+        return invalid(format!(
+            "each pattern is one line, and together they have at most {PATTERN_BYTES} bytes"
+        ));
+    }
+    for (noun, patterns) in [("branches", &rules.branches), ("tags", &rules.tags)] {
+        if let Err(cause) = Filter::new(patterns, false) {
+            return invalid(format!("{noun}: {cause}"));
+        }
+        if !patterns.is_empty() && patterns.iter().all(|it| it.starts_with('!')) {
+            return invalid(format!(
+                "{noun}: patterns with ! only exclude; put one such as ** before them"
+            ));
+        }
+    }
+    Ok(())
+}
+
+impl Context {
+    pub(crate) async fn environments(&self, slice: Slice) -> Result<Page<Environment>> {
+        let query = "SELECT id, name, rules, created, updated FROM ci_environments \
+                     WHERE repository_id = $1 ORDER BY name_key";
+        Ok(self
+            .engine
+            .db
+            .fetch_page(sql!(query, self.repository()?.key), slice)
+            .await?)
+    }
+
+    /// Creates an environment, or replaces the rules of `old`. The reviewers must have been checked.
+    pub(crate) async fn save_environment(
+        &self,
+        old: Option<&Environment>,
+        name: &str,
+        rules: EnvironmentRules,
+    ) -> Result<Environment> {
+        check(name, &rules)?;
+        let (db, repository, rules) = (&self.engine.db, self.repository()?.key, Json(rules));
+        let (name, now) = (old.map_or(name, |old| &old.name), db.now());
+        let (id, created) = old.map_or((EnvironmentId(db.new_id()), now), |old| {
+            (old.id, old.created)
+        });
+        let action = old.map_or("ci.environment.create", |_| "ci.environment.edit");
+        let summary = serde_json::json!(rules.0).to_string();
+        let mut batch = self.audit(action, &[("environment", name), ("rules", &summary)]);
+        let write = match old {
+            Some(_) => sql!(
+                "UPDATE ci_environments SET rules = $2, updated = $3 WHERE id = $1",
+                id,
+                rules,
+                now
+            ),
+            None => sql!(
+                "INSERT INTO ci_environments (id, repository_id, name, name_key, rules, created, updated) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $6) ON CONFLICT DO NOTHING",
+                id,
+                repository,
+                name,
+                name.to_lowercase(),
+                rules,
+                now
+            ),
+        };
+        let write = batch.push(write.guarded(Guard::Rows(1)));
+        let within_limit = "SELECT id FROM ci_environments WHERE id = $1 \
+                            AND (SELECT count(*) FROM ci_environments WHERE repository_id = $2) <= $3";
+        batch.push(sql!(within_limit, id, repository, ENVIRONMENTS).guarded(Guard::Rows(1)));
+        WakeRuns {
+            repository,
+            after: RunId(0),
+        }
+        .enqueue(db, &mut batch)?;
+        on_guard(db.execute(batch).await, |index| match old {
+            _ if index != write => Error::Invalid(format!(
+                "there are already {ENVIRONMENTS} environments here; delete one first"
+            )),
+            Some(_) => Error::NotFound("environment"),
+            None => Error::Conflict(format!("there is already an environment named “{name}”")),
+        })?;
+        Ok(Environment {
+            id,
+            name: name.to_owned(),
+            rules,
+            created,
+            updated: now,
+        })
+    }
+
+    /// Deletes an environment with its secrets and variables. The jobs that wait for it are rejected,
+    /// since they would otherwise start without approval.
+    pub(crate) async fn delete_environment(&self, environment: &Environment) -> Result<()> {
+        let (db, repository, id) = (&self.engine.db, self.repository()?.key, environment.id);
+        let mut batch = self.audit(
+            "ci.environment.delete",
+            &[("environment", &environment.name)],
+        );
+        let secrets = "DELETE FROM module_secrets WHERE kind = $2 \
+                       AND holder IN (SELECT id FROM ci_variables WHERE holder_id = $1)";
+        batch.extend([
+            sql!("DELETE FROM ci_environments WHERE id = $1", id).guarded(Guard::Rows(1)),
+            sql!(secrets, id, SECRET_KIND),
+            sql!("DELETE FROM ci_variables WHERE holder_id = $1", id),
+        ]);
+        // SQL's `lower` knows only ASCII, so the spellings are compared here.
+        let spellings = "SELECT DISTINCT environment FROM ci_jobs WHERE status = 'waiting' AND repository_id + 0 = $1";
+        let mut spellings: Vec<String> = db.fetch_all(sql!(spellings, repository)).await?;
+        spellings.retain(|name| name.to_lowercase() == environment.name.to_lowercase());
+        spellings.push(environment.name.clone());
+        let reviewer = self
+            .viewer
+            .account()
+            .ok_or(Error::NotFound("environment"))?;
+        let review = Review {
+            reviewer,
+            is_approved: false,
+            comment: "The environment was deleted.".to_owned(),
+        };
+        let reject = "UPDATE ci_jobs SET review = $2, version = version + 1 \
+                      WHERE status = 'waiting' AND repository_id + 0 = $1";
+        batch.push(
+            SqlBuilder::new(sql!(reject, repository, Json(review)))
+                .push_in("AND environment", spellings)
+                .build(),
+        );
+        WakeRuns {
+            repository,
+            after: RunId(0),
+        }
+        .enqueue(db, &mut batch)?;
+        on_guard(db.execute(batch).await, |_| Error::NotFound("environment")).map(drop)
+    }
+
+    /// Returns the latest jobs that name the scope's environment.
+    pub(crate) async fn deployments(&self) -> Result<Vec<Job>> {
+        let rest = "WHERE id IN (SELECT id FROM (SELECT id, environment, created FROM ci_jobs WHERE repository_id = $1 \
+            ORDER BY created DESC, id DESC LIMIT $2) AS recent WHERE lower(environment) = lower($3) \
+            ORDER BY created DESC, id DESC LIMIT $4) ORDER BY created DESC, id DESC";
+        let rest = sql!(
+            rest,
+            self.repository()?.key,
+            SEARCHED_JOBS,
+            self.environment()?.name,
+            SHOWN_DEPLOYMENTS
+        );
+        Ok(self.engine.db.fetch_all(select_jobs(rest)).await?)
+    }
+}

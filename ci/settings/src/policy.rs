@@ -1,0 +1,180 @@
+//! Reads and changes the policy of an owner or a repository.
+
+use ci_engine::{Error, ForkApproval, Json, Policy, Result};
+use frontend_core::api::SiteAdmin;
+use platform_db::{Guard, sql};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::context::{Context, Scope, in_range, on_guard};
+use crate::limits::{MONTHLY_MINUTES, PRIORITY};
+
+/// The part of a policy that its owner or repository sets. A null or absent value is inherited.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ActionPolicyOptions)]
+pub(crate) struct Options {
+    /// Whether the token of a job without `permissions` may write.
+    pub(crate) token_can_write: Option<bool>,
+    /// The runs from forks that wait for approval: `outsiders`, `first_time` or `never`.
+    #[schema(value_type = Option<String>)]
+    pub(crate) fork_approval: Option<ForkApproval>,
+    /// The days for which logs and artifacts are kept.
+    pub(crate) retention_days: Option<i64>,
+    /// Whether the owner's other non-public repositories may use the actions and workflows.
+    pub(crate) is_shared: Option<bool>,
+}
+
+/// The part of a policy that site administrators set. A null or absent value is inherited.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ActionPolicyLimits)]
+pub(crate) struct Limits {
+    /// Queued jobs with a higher number start first.
+    pub(crate) priority: Option<i64>,
+    /// An owner's minutes per month; 0 for no limit.
+    pub(crate) monthly_minutes: Option<i64>,
+}
+
+/// The policy of an owner or a repository.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ActionPolicy {
+    pub(crate) options: Options,
+    pub(crate) inherited_options: Options,
+    pub(crate) limits: Limits,
+    pub(crate) inherited_limits: Limits,
+    /// An owner's minutes in this month; null for a repository.
+    pub(crate) used_minutes: Option<u64>,
+}
+
+fn split(policy: &Policy) -> (Options, Limits) {
+    let Policy {
+        token_can_write,
+        fork_approval,
+        is_shared,
+        priority,
+        ..
+    } = *policy;
+    let (retention_days, monthly_minutes) = (
+        policy.retention_days.map(i64::from),
+        policy.monthly_minutes.map(u64::cast_signed),
+    );
+    (
+        Options {
+            token_can_write,
+            fork_approval,
+            retention_days,
+            is_shared,
+        },
+        Limits {
+            priority,
+            monthly_minutes,
+        },
+    )
+}
+
+impl Context {
+    pub(crate) async fn policy(&self) -> Result<ActionPolicy> {
+        let (engine, config) = (&self.engine, &self.engine.config);
+        let (outer, used_minutes) = match &self.scope {
+            Scope::Owner(it) => (
+                Policy::default(),
+                Some(engine.used_minutes(it.owner.id).await?),
+            ),
+            _ => (
+                engine
+                    .own_policy(ci_engine::Scope::Owner(self.repository()?.owner.id))
+                    .await?,
+                None,
+            ),
+        };
+        let (options, limits) = split(&engine.own_policy(self.holder()?).await?);
+        let (inherited_options, inherited_limits) = split(&Policy {
+            token_can_write: outer.token_can_write.or(Some(false)),
+            fork_approval: Some(outer.fork_approval.unwrap_or_default()),
+            retention_days: Some(
+                outer
+                    .retention_days
+                    .unwrap_or(u32::MAX)
+                    .min(config.retention_days),
+            ),
+            is_shared: outer.is_shared.or(Some(false)),
+            priority: outer.priority.or(Some(0)),
+            monthly_minutes: used_minutes.map(|_| config.monthly_minutes),
+        });
+        Ok(ActionPolicy {
+            options,
+            inherited_options,
+            limits,
+            inherited_limits,
+            used_minutes,
+        })
+    }
+
+    pub(crate) async fn set_options(&self, options: Options) -> Result<()> {
+        let Options {
+            token_can_write,
+            fork_approval,
+            retention_days,
+            is_shared,
+        } = options;
+        let retention_days = in_range(
+            "the days of retention",
+            retention_days,
+            1..=self.engine.config.retention_days.into(),
+        )?;
+        self.change_policy(|old| Policy {
+            token_can_write,
+            fork_approval,
+            retention_days,
+            is_shared,
+            ..old
+        })
+        .await
+    }
+
+    pub(crate) async fn set_limits(&self, _: SiteAdmin, limits: Limits) -> Result<()> {
+        let priority = in_range("the priority", limits.priority, -PRIORITY..=PRIORITY)?;
+        let monthly_minutes = in_range(
+            "the minutes per month",
+            limits.monthly_minutes,
+            0..=MONTHLY_MINUTES,
+        )?;
+        if monthly_minutes.is_some() && !matches!(self.scope, Scope::Owner(_)) {
+            return Err(Error::Invalid(
+                "only a user or an organisation has minutes per month".to_owned(),
+            ));
+        }
+        self.change_policy(|old| Policy {
+            priority,
+            monthly_minutes,
+            ..old
+        })
+        .await
+    }
+
+    /// Guards the change by the stored text, so that an owner's change cannot undo an administrator's.
+    async fn change_policy(&self, change: impl FnOnce(Policy) -> Policy) -> Result<()> {
+        let (db, holder) = (&self.engine.db, self.holder()?.holder());
+        let stored: Option<String> = db
+            .fetch_optional(sql!(
+                "SELECT policy FROM ci_policies WHERE holder_id = $1",
+                holder
+            ))
+            .await?;
+        let policy = change(self.engine.own_policy(self.holder()?).await?);
+        let mut batch = self.audit(
+            "ci.policy.edit",
+            &[("policy", &serde_json::json!(policy).to_string())],
+        );
+        let upsert = "INSERT INTO ci_policies (holder_id, policy) VALUES ($1, $2) \
+                      ON CONFLICT (holder_id) DO UPDATE SET policy = $2 WHERE ci_policies.policy = $3";
+        batch.push(
+            sql!(upsert, holder, Json(policy), stored.unwrap_or_default()).guarded(Guard::Rows(1)),
+        );
+        on_guard(db.execute(batch).await, |_| {
+            Error::Conflict("the policy was changed meanwhile; try again".to_owned())
+        })
+        .map(drop)
+    }
+}

@@ -1,0 +1,146 @@
+//! Reads, changes and deletes secrets and variables. Nothing here decrypts a secret.
+
+use ci_engine::{Error, Result, SECRET_KIND, VariableKind};
+use platform_db::{Guard, Page, Slice, SqlBuilder, Statement, sql};
+use runtime::Timestamp;
+use serde::Deserialize;
+
+use crate::context::{Context, Scope, on_guard};
+
+/// A secret or a variable.
+#[derive(Deserialize)]
+pub(crate) struct Variable {
+    id: i64,
+    pub(crate) name: String,
+    /// The value of a variable; empty for a secret.
+    pub(crate) content: String,
+    pub(crate) description: String,
+    pub(crate) created: Timestamp,
+    pub(crate) updated: Timestamp,
+}
+
+/// The new state of a secret or a variable.
+pub(crate) struct Input<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) value: &'a str,
+    /// `None` keeps the description.
+    pub(crate) description: Option<&'a str>,
+}
+
+/// Returns a name as it is stored. One with NUL, which the databases refuse, matches nothing.
+fn stored_name(name: &str) -> String {
+    name.trim().to_ascii_uppercase().replace('\0', " ")
+}
+
+fn delete(variable: &Variable) -> Statement {
+    sql!("DELETE FROM ci_variables WHERE id = $1", variable.id).guarded(Guard::Rows(1))
+}
+
+impl Context {
+    fn select_variables(&self, kind: VariableKind, rest: Statement) -> Result<Statement> {
+        let query = "SELECT id, name, content, description, created, updated FROM ci_variables \
+                     WHERE holder_id = $1 AND kind = $2";
+        Ok(SqlBuilder::new(sql!(query, self.holder()?.holder(), kind))
+            .push(rest)
+            .build())
+    }
+
+    pub(crate) async fn variables(
+        &self,
+        kind: VariableKind,
+        slice: Slice,
+    ) -> Result<Page<Variable>> {
+        let query = self.select_variables(kind, sql!("ORDER BY name"))?;
+        Ok(self.engine.db.fetch_page(query, slice).await?)
+    }
+
+    /// Finds the secret or variable that the path names.
+    pub(crate) async fn find_variable(&self, kind: VariableKind) -> Result<Option<Variable>> {
+        let name = stored_name(&self.parameters.variablename);
+        let query = self.select_variables(kind, sql!("AND name = $1", name))?;
+        Ok(self.engine.db.fetch_optional(query).await?)
+    }
+
+    pub(crate) async fn variable(&self, kind: VariableKind) -> Result<Variable> {
+        self.find_variable(kind)
+            .await?
+            .ok_or(Error::NotFound(kind.as_str()))
+    }
+
+    /// Creates a secret or a variable, or replaces `old`. Only a variable may change its name.
+    pub(crate) async fn save_variable(
+        &self,
+        kind: VariableKind,
+        old: Option<&Variable>,
+        input: Input<'_>,
+    ) -> Result<()> {
+        let (name, noun) = (stored_name(input.name), kind.as_str());
+        if input.value.is_empty() {
+            return Err(Error::Invalid(format!(
+                "a {noun}'s value must not be empty"
+            )));
+        }
+        let action = match (kind, old) {
+            (VariableKind::Secret, None) => "ci.secret.create",
+            (VariableKind::Secret, Some(_)) => "ci.secret.edit",
+            (VariableKind::Variable, None) => "ci.variable.create",
+            (VariableKind::Variable, Some(_)) => "ci.variable.edit",
+        };
+        let renamed = old.filter(|old| old.name != name);
+        let mut details = vec![("name", name.as_str())];
+        details.extend(renamed.map(|old| ("previous_name", old.name.as_str())));
+        let mut batch = self.audit(action, &details);
+        if let Scope::Environment(_, environment) = &self.scope {
+            batch.push(
+                sql!(
+                    "SELECT id FROM ci_environments WHERE id = $1",
+                    environment.id
+                )
+                .guarded(Guard::Rows(1)),
+            );
+        }
+        batch.extend(renamed.map(delete));
+        let is_free = (old.is_none() || renamed.is_some()).then_some(batch.len());
+        if is_free.is_some() {
+            batch.push(
+                self.select_variables(kind, sql!("AND name = $1", name))?
+                    .guarded(Guard::Rows(0)),
+            );
+        }
+        let description = input
+            .description
+            .or(old.map(|old| &*old.description))
+            .unwrap_or_default();
+        let result = self.engine.set_variable(
+            (self.holder()?, kind),
+            input.name,
+            input.value,
+            description.trim(),
+            batch,
+        );
+        on_guard(result.await, |index| match Some(index) == is_free {
+            true => Error::Conflict(format!("there is already a {noun} named {name}")),
+            false => Error::NotFound(noun),
+        })
+    }
+
+    /// Deletes the secret or variable that the path names.
+    pub(crate) async fn delete_variable(&self, kind: VariableKind) -> Result<()> {
+        let variable = self.variable(kind).await?;
+        let action = match kind {
+            VariableKind::Secret => "ci.secret.delete",
+            VariableKind::Variable => "ci.variable.delete",
+        };
+        let mut batch = self.audit(action, &[("name", &variable.name)]);
+        batch.push(delete(&variable));
+        batch.push(sql!(
+            "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2",
+            SECRET_KIND,
+            variable.id
+        ));
+        on_guard(self.engine.db.execute(batch).await, |_| {
+            Error::NotFound(kind.as_str())
+        })
+        .map(drop)
+    }
+}
