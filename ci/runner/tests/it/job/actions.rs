@@ -16,7 +16,10 @@ runs:
   steps:
   - id: say
     shell: bash
-    run: echo "text=$(${{ github.action_path }}/link) ${{ inputs.who }}" >> $GITHUB_OUTPUT; echo SEEN=1 >> $GITHUB_ENV
+    run: |
+      test -x $GITHUB_ACTION_PATH/link
+      echo "text=$(sh ${{ github.action_path }}/link) ${{ inputs.who }}" >> $GITHUB_OUTPUT
+      echo SEEN=1 >> $GITHUB_ENV
   - shell: bash
     run: echo "inner $SEEN $OUTER ${INPUT_WHO-unset} ${{ steps.first.outcome }} $GITHUB_ACTION $GITHUB_ACTION_REF"
 "#;

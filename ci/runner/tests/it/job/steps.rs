@@ -156,11 +156,11 @@ async fn cancellation_stops_steps_unless_their_conditions_hold() {
         ]
     );
 
-    // The second step ends only after the first has been stopped.
-    let steps = r#"
-- {run: "trap 'touch stopped; exit' INT; touch up; while :; do sleep 0.05; done", background: true}
-- if: always()
-  run: until [ -e up ]; do sleep 0.01; done; echo cancel now; until [ -e stopped ]; do sleep 0.01; done; echo survived"#;
+    // The last step ends only after the background step has been stopped.
+    let steps = "
+- run: mkfifo pipe
+- {run: exec sleep 1000 > pipe, background: true}
+- {if: always(), run: 'exec < pipe; echo cancel now; cat; echo survived'}";
     Job::steps(steps)
         .run()
         .await
