@@ -17,7 +17,7 @@ use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -74,7 +74,7 @@ struct CreateActionWorkflowDispatch {
     return_run_details: bool,
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct DispatchQuery {
     /// Whether to respond with the run's id and addresses.
@@ -102,7 +102,7 @@ struct CreateRepositoryDispatch {
     client_payload: Option<Map<String, Value>>,
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Path)]
 struct WorkflowPath {
     /// The name of the workflow's file, or the `workflow_id` of its runs.

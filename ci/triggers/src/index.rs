@@ -18,7 +18,7 @@ use storage_node_api::metadata::QueryError;
 
 use crate::Triggers;
 use crate::error::Result;
-use crate::limits::INDEX_ATTEMPTS;
+use crate::limits::{INDEX_ATTEMPTS, ROWS_PER_INSERT};
 use crate::schedule::Schedule;
 use crate::source::{File, Source, directories};
 
@@ -161,7 +161,7 @@ impl Triggers {
             ];
             row.map(ToValue::to_value)
         };
-        if !files.is_empty() {
+        for files in files.chunks(ROWS_PER_INSERT) {
             let rows = files.iter().map(row);
             statements.push(
                 SqlBuilder::new(sql!(insert))

@@ -205,7 +205,7 @@ async fn page(
         .cancel(page_path(repository, workflow));
     let title = format!("Run {}", workflow.name);
     let content =
-        html! { div.medium { (Heading::page(&title).description(&workflow.path)) (form) } };
+        html! { div.medium { (Heading::page("Run workflow").description(&workflow.name)) (form) } };
     let page = Page {
         title: &title,
         content,

@@ -3,7 +3,7 @@
 use platform_testkit::{Browser, api};
 use serde_json::{Value, json};
 
-use crate::World;
+use crate::{World, add, assert_event};
 
 const DISPATCH: &str = "POST /actions/workflows/deploy.yml/dispatches";
 const DEPLOY: &str = "deploy workflow_dispatch heads/main";
@@ -15,60 +15,31 @@ const INPUTS: &str = "{workflow_dispatch: {inputs: {\
 #[tokio::test]
 async fn rest_dispatches_with_checked_inputs() {
     let world = World::start().await;
-    world
-        .add("main", &[("deploy", INPUTS), ("plain", "issues")])
-        .await;
-    world
-        .add(
-            "topic",
-            &[
-                ("deploy", "workflow_dispatch"),
-                ("new", "workflow_dispatch"),
-            ],
-        )
-        .await;
+    add(&world, "main", &[("deploy", INPUTS), ("plain", "issues")]).await;
+    let plain = "workflow_dispatch";
+    add(&world, "topic", &[("deploy", plain), ("new", plain)]).await;
+    let (version, level) = (
+        json!({ "version": "1" }),
+        json!({ "version": "1", "level": "none" }),
+    );
     for (file, name, inputs, status, message) in [
         ("deploy", "main", json!({}), 422, "is required"),
-        (
-            "deploy",
-            "main",
-            json!({ "version": "1", "level": "none" }),
-            422,
-            "not an option",
-        ),
-        (
-            "deploy",
-            "topic",
-            json!({ "version": "1" }),
-            422,
-            "has no input",
-        ),
+        ("deploy", "main", level, 422, "not an option"),
+        ("deploy", "topic", version, 422, "has no input"),
         ("deploy", "missing", json!({}), 404, "branch or tag"),
         ("plain", "main", json!({}), 422, "no `workflow_dispatch`"),
         ("new", "topic", json!({}), 404, "workflow"),
         ("%00", "main", json!({}), 404, ""),
     ] {
         let line = DISPATCH.replace("deploy", file);
-        let response = world
-            .send(
-                "bob",
-                &line,
-                json!({ "ref": name, "inputs": inputs }),
-                status,
-            )
-            .await;
+        let body = json!({ "ref": name, "inputs": inputs });
+        let response = world.send("bob", &line, body, status).await;
         assert!(response.text().contains(message), "{}", response.text());
     }
     let body = json!({ "ref": "refs/heads/main", "inputs": { "version": "1", "dry": false } });
     world.send("carol", DISPATCH, body.clone(), 403).await;
-    let details = world
-        .send(
-            "bob",
-            &format!("{DISPATCH}?return_run_details=true"),
-            body.clone(),
-            200,
-        )
-        .await;
+    let line = format!("{DISPATCH}?return_run_details=true");
+    let details = world.send("bob", &line, body.clone(), 200).await;
     world
         .send("bob", DISPATCH, json!({ "ref": "topic" }), 204)
         .await;
@@ -78,28 +49,23 @@ async fn rest_dispatches_with_checked_inputs() {
     assert_eq!(details.json()["workflow_run_id"], runs[0].id.0);
     let inputs = json!({ "version": "1", "count": 2, "dry": false, "level": "high", "target": "" });
     assert_eq!(world.definition(&runs[0]).await["inputs"], inputs);
-    world
-        .assert_event(
-            &runs[0],
-            json!({ "/inputs/dry": "false", "/sender/login": "bob" }),
-        )
-        .await;
+    assert_event(
+        &world,
+        &runs[0],
+        json!({ "/inputs/dry": "false", "/sender/login": "bob" }),
+    )
+    .await;
 
     let path = format!("/actions/workflows/{}", runs[0].workflow_id);
     for (action, state, status) in [
         ("disable", "disabled_manually", 403),
         ("enable", "active", 204),
     ] {
-        world
-            .call("carol", &format!("PUT {path}/{action}"), 403)
-            .await;
-        world
-            .call("bob", &format!("PUT {path}/{action}"), 204)
-            .await;
-        assert_eq!(
-            world.get("/actions/workflows/deploy.yml").await["state"],
-            state
-        );
+        let line = format!("PUT {path}/{action}");
+        world.call("carol", &line, 403).await;
+        world.call("bob", &line, 204).await;
+        let workflow = world.get("/actions/workflows/deploy.yml").await;
+        assert_eq!(workflow["state"], state);
         world.send("bob", DISPATCH, body.clone(), status).await;
     }
     world.expect(&[DEPLOY]).await;
@@ -108,12 +74,12 @@ async fn rest_dispatches_with_checked_inputs() {
 #[tokio::test]
 async fn jobs_dispatch_events_in_a_bounded_chain() {
     let world = World::start().await;
-    world
-        .add(
-            "main",
-            &[("again", "{repository_dispatch: {types: [again]}}")],
-        )
-        .await;
+    add(
+        &world,
+        "main",
+        &[("again", "{repository_dispatch: {types: [again]}}")],
+    )
+    .await;
     let deep = (0..40).fold(json!(1), |inner, _| json!({ "a": inner }));
     let event = |name: &str, data: Value| json!({ "event_type": name, "client_payload": data });
     for (user, body, status) in [
@@ -137,12 +103,12 @@ async fn jobs_dispatch_events_in_a_bounded_chain() {
             .await
             .remove(0);
         assert_eq!(run.depth, depth);
-        world
-            .assert_event(
-                &run,
-                json!({ "/action": "again", "/client_payload/Passed": false }),
-            )
-            .await;
+        assert_event(
+            &world,
+            &run,
+            json!({ "/action": "again", "/client_payload/Passed": false }),
+        )
+        .await;
         let request = api::request("", "POST /repos/alice/project/dispatches")
             .token(&world.job_token(&run).await);
         let response = world
@@ -162,33 +128,25 @@ async fn jobs_dispatch_events_in_a_bounded_chain() {
 #[tokio::test]
 async fn the_form_has_typed_inputs_and_keeps_them() {
     let world = World::start().await;
-    world.add("main", &[("deploy", INPUTS)]).await;
-    world
-        .add(
-            "topic",
-            &[("deploy", "{workflow_dispatch: {inputs: {reason: {}}}}")],
-        )
-        .await;
+    add(&world, "main", &[("deploy", INPUTS)]).await;
+    add(
+        &world,
+        "topic",
+        &[("deploy", "{workflow_dispatch: {inputs: {reason: {}}}}")],
+    )
+    .await;
     let id =
         ci_engine::WorkflowId::of(world.repository().await.key, ".github/workflows/deploy.yml");
     let address = |last: &str| format!("/alice/project/actions/workflows/{id}/{last}");
-    let (page, action) = (
-        "/alice/project/actions/workflows/deploy.yml/dispatch",
-        address("dispatch"),
-    );
-    let (bob, carol) = (
-        Browser::sign_in(&world.forge, "bob").await,
-        Browser::sign_in(&world.forge, "carol").await,
-    );
+    let page = "/alice/project/actions/workflows/deploy.yml/dispatch";
+    let action = address("dispatch");
+    let bob = Browser::sign_in(&world.forge, "bob").await;
+    let carol = Browser::sign_in(&world.forge, "carol").await;
     assert!(bob.page(page).await.contains("The &lt;b&gt;version"));
     assert_eq!(carol.get(page).await.status, 403);
     assert_eq!(carol.post(&address("disable"), &[]).await.status, 403);
-    assert_eq!(
-        bob.post_without_token(&action, &[("ref", "topic")])
-            .await
-            .status,
-        403
-    );
+    let forged = bob.post_without_token(&action, &[("ref", "topic")]).await;
+    assert_eq!(forged.status, 403);
     for (field, status, text) in [
         (("input.count", "many"), 422, "must be a number"),
         (("ref", "missing"), 404, "branch or tag does not exist"),
@@ -203,11 +161,8 @@ async fn the_form_has_typed_inputs_and_keeps_them() {
             "{html}"
         );
     }
-    assert!(
-        bob.page(&format!("{page}?ref=topic"))
-            .await
-            .contains("input.reason")
-    );
+    let of_topic = bob.page(&format!("{page}?ref=topic")).await;
+    assert!(of_topic.contains("input.reason"));
 
     for dry in [None, Some(("input.dry", "false"))] {
         let fields = Vec::from_iter(dry.into_iter().chain([("input.version", "1")]));
@@ -222,19 +177,11 @@ async fn the_form_has_typed_inputs_and_keeps_them() {
     }
     for (last, disabled) in [("disable", 1), ("enable", 0)] {
         let response = bob.post(&address(last), &[]).await;
-        assert_eq!(
-            response.header("location"),
-            Some(&*format!("/alice/project/actions?workflow={id}"))
-        );
-        assert_eq!(
-            world.count("ci_workflows WHERE is_disabled = 1").await,
-            disabled
-        );
+        let list = format!("/alice/project/actions?workflow={id}");
+        assert_eq!(response.header("location"), Some(&*list));
+        let rows = "ci_workflows WHERE is_disabled = 1";
+        assert_eq!(world.count(rows).await, disabled);
     }
-    assert_eq!(
-        world
-            .count("audit_events WHERE action LIKE 'workflow.%'")
-            .await,
-        2
-    );
+    let events = "audit_events WHERE action LIKE 'workflow.%'";
+    assert_eq!(world.count(events).await, 2);
 }

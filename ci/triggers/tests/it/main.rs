@@ -21,7 +21,7 @@ use platform_db::{Batch, sql};
 use platform_jobs::Event;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::pulls::Project;
-use platform_testkit::{TestForge, manual_clock};
+use platform_testkit::{TestForge, api, manual_clock};
 use registry_core::{Registry, RegistryModule};
 use registry_oci::OciModule;
 use registry_upstream::{UpstreamModule, Upstreams};
@@ -97,6 +97,7 @@ impl World {
         let forge = Box::pin(builder.start()).await;
         forge.run_jobs().await;
         let project = Box::pin(Project::create(forge)).await;
+        project.forge.run_jobs().await;
         let engine = first.get().unwrap().clone();
         Self {
             project,
@@ -104,19 +105,6 @@ impl World {
             clock,
             seen: Mutex::default(),
         }
-    }
-
-    /// Pushes `.github/workflows/NAME.yml` for each name with its events. Returns the commit.
-    async fn add(&self, branch: &str, workflows: &[(&str, &str)]) -> String {
-        let file =
-            |(name, on): &(&str, &str)| (format!(".github/workflows/{name}.yml"), workflow(on));
-        let files = Vec::from_iter(workflows.iter().map(file));
-        let files = Vec::from_iter(
-            files
-                .iter()
-                .map(|(path, content)| (path.as_str(), content.as_str())),
-        );
-        self.commit(branch, &files).await
     }
 
     /// Runs the background jobs, and asserts the sorted `FILE EVENT REF` of the runs since the last
@@ -168,18 +156,6 @@ impl World {
         runs
     }
 
-    /// Asserts values of a run's `github.event` by their JSON pointers.
-    async fn assert_event(&self, run: &Run, expected: Value) {
-        let event = self.definition(run).await["github"]["event"].take();
-        for (pointer, field) in expected.as_object().unwrap() {
-            assert_eq!(
-                event.pointer(pointer).unwrap_or(&Value::Null),
-                field,
-                "{pointer} in {event}"
-            );
-        }
-    }
-
     async fn definition(&self, run: &Run) -> Value {
         let query = sql!(
             "SELECT definition FROM ci_definitions WHERE run_id = $1",
@@ -223,4 +199,35 @@ impl World {
         event.publish(&self.engine.db, &mut batch).unwrap();
         self.engine.db.execute(batch).await.unwrap();
     }
+}
+
+/// Pushes `.github/workflows/NAME.yml` for each name with its events. Returns the commit.
+async fn add(world: &World, branch: &str, workflows: &[(&str, &str)]) -> String {
+    let file = |(name, on): &(&str, &str)| (format!(".github/workflows/{name}.yml"), workflow(on));
+    let files = Vec::from_iter(workflows.iter().map(file));
+    let files = Vec::from_iter(
+        files
+            .iter()
+            .map(|(path, content)| (path.as_str(), content.as_str())),
+    );
+    world.commit(branch, &files).await
+}
+
+/// Asserts values of a run's `github.event` by their JSON pointers.
+async fn assert_event(world: &World, run: &Run, expected: Value) {
+    let event = world.definition(run).await["github"]["event"].take();
+    for (pointer, field) in expected.as_object().unwrap() {
+        assert_eq!(
+            event.pointer(pointer).unwrap_or(&Value::Null),
+            field,
+            "{pointer} in {event}"
+        );
+    }
+}
+
+/// Sends a request below the repository's path as alice, which must succeed.
+async fn change(world: &World, line: &str, body: Value) {
+    let request = api::request("alice", &line.replacen(' ', " /repos/alice/project", 1));
+    let response = world.forge.send(request.json(&body)).await;
+    assert!(response.status < 300, "{line}: {}", response.text());
 }

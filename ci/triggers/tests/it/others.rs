@@ -4,7 +4,7 @@ use ci_engine::{RunChanged, Status};
 use platform_testkit::{Request, api};
 use serde_json::json;
 
-use crate::{World, workflow};
+use crate::{World, add, assert_event, change, workflow};
 
 #[tokio::test]
 async fn issues_and_comments_run_on_the_default_branch() {
@@ -13,16 +13,14 @@ async fn issues_and_comments_run_on_the_default_branch() {
         ("comment", "issue_comment"),
         ("issue", "{issues: {types: [opened, unlabeled, locked]}}"),
     ];
-    world.add("main", &workflows).await;
+    add(&world, "main", &workflows).await;
     for name in ["a", "b"] {
-        world
-            .send(
-                "alice",
-                "POST /labels",
-                json!({ "name": name, "color": "000000" }),
-                201,
-            )
-            .await;
+        change(
+            &world,
+            "POST /labels",
+            json!({ "name": name, "color": "000000" }),
+        )
+        .await;
     }
     // As JSON this text is too large for a payload.
     let new = json!({ "title": "Broken", "body": "\u{1}".repeat(60_000) });
@@ -31,16 +29,14 @@ async fn issues_and_comments_run_on_the_default_branch() {
     assert_eq!(run.title, "Broken");
     let expected =
         json!({ "/action": "opened", "/truncated": true, "/issue/author_association": "NONE" });
-    world.assert_event(&run, expected).await;
+    assert_event(&world, &run, expected).await;
 
-    world
-        .send(
-            "alice",
-            "PUT /issues/1/labels",
-            json!({ "labels": ["a", "b"] }),
-            200,
-        )
-        .await;
+    change(
+        &world,
+        "PUT /issues/1/labels",
+        json!({ "labels": ["a", "b"] }),
+    )
+    .await;
     world.call("alice", "DELETE /issues/1/labels", 204).await;
     let mut names = Vec::new();
     for run in world.expect(&["issue issues heads/main"; 2]).await {
@@ -48,31 +44,25 @@ async fn issues_and_comments_run_on_the_default_branch() {
     }
     names.sort();
     assert_eq!(names, [r#""a""#, r#""b""#]);
-    world
-        .send("alice", "PUT /issues/1/lock", json!({}), 204)
-        .await;
+    change(&world, "PUT /issues/1/lock", json!({})).await;
     let runs = world.expect(&["issue issues heads/main"]).await;
-    world
-        .assert_event(&runs[0], json!({ "/action": "locked" }))
-        .await;
+    assert_event(&world, &runs[0], json!({ "/action": "locked" })).await;
 
     world.commit("topic", &[("a", "a")]).await;
     world.open("bob", "topic").await;
     for (number, merged) in [(1, json!(null)), (2, json!(false))] {
-        world
-            .send(
-                "alice",
-                &format!("POST /issues/{number}/comments"),
-                json!({ "body": "/test" }),
-                201,
-            )
-            .await;
+        change(
+            &world,
+            &format!("POST /issues/{number}/comments"),
+            json!({ "body": "/test" }),
+        )
+        .await;
         let runs = world.expect(&["comment issue_comment heads/main"]).await;
         let expected = json!({
             "/action": "created", "/comment/body": "/test", "/comment/author_association": "OWNER",
             "/issue/pull_request/merged": merged,
         });
-        world.assert_event(&runs[0], expected).await;
+        assert_event(&world, &runs[0], expected).await;
     }
     let comment = api::request("", "POST /repos/alice/project/issues/2/comments")
         .json(&json!({ "body": "Done" }));
@@ -92,7 +82,7 @@ async fn releases_run_on_their_tag_and_packages_on_the_default_branch() {
         ("package", "registry_package"),
         ("stable", "{release: {types: released}}"),
     ];
-    let commit = world.add("main", &workflows).await;
+    let commit = add(&world, "main", &workflows).await;
     for (tag, kind, expected) in [
         ("v0", "draft", &[][..]),
         ("v1", "prerelease", &["any release tags/v1"]),
@@ -102,14 +92,12 @@ async fn releases_run_on_their_tag_and_packages_on_the_default_branch() {
             &["any release tags/v2", "stable release tags/v2"],
         ),
     ] {
-        world
-            .send(
-                "alice",
-                "POST /releases",
-                json!({ "tag_name": tag, kind: true }),
-                201,
-            )
-            .await;
+        change(
+            &world,
+            "POST /releases",
+            json!({ "tag_name": tag, kind: true }),
+        )
+        .await;
         for (run, action) in world
             .expect(expected)
             .await
@@ -117,9 +105,12 @@ async fn releases_run_on_their_tag_and_packages_on_the_default_branch() {
             .zip(["published", "released"])
         {
             assert_eq!(run.sha, commit);
-            world
-                .assert_event(run, json!({ "/action": action, "/release/tag_name": tag }))
-                .await;
+            assert_event(
+                &world,
+                run,
+                json!({ "/action": action, "/release/tag_name": tag }),
+            )
+            .await;
         }
     }
 
@@ -138,7 +129,7 @@ async fn releases_run_on_their_tag_and_packages_on_the_default_branch() {
         "/action": "published", "/registry_package/name": "app",
         "/registry_package/package_version/container_metadata/tag/name": "v2",
     });
-    world.assert_event(&runs[0], expected).await;
+    assert_event(&world, &runs[0], expected).await;
 }
 
 async fn push_image(world: &World, tag: &str) {
@@ -187,7 +178,7 @@ async fn a_chain_of_workflow_runs_ends() {
         "/workflow_run/conclusion": runs[0].conclusion, "/workflow_run/head_sha": commit,
         "/workflow_run/head_repository/full_name": "alice/project",
     });
-    world.assert_event(&runs[1], expected).await;
+    assert_event(&world, &runs[1], expected).await;
 
     let (repository, run) = (runs[0].repository_id, runs[0].id);
     world

@@ -6,7 +6,7 @@ use ci_engine::{Conclusion, Config};
 use platform_jobs::{RefUpdate, RefsPushed};
 use serde_json::json;
 
-use crate::{World, workflow};
+use crate::{World, add, assert_event, change, workflow};
 
 impl World {
     async fn push_refs(&self, refspecs: &[&str]) {
@@ -65,7 +65,7 @@ async fn workflows_are_found_in_all_directories_and_spellings() {
         "/created": false, "/deleted": false, "/pusher/name": "alice", "/head_commit/added": null,
         "/repository/default_branch": "main",
     });
-    world.assert_event(&runs[1], expected).await;
+    assert_event(&world, &runs[1], expected).await;
     assert_eq!(
         world
             .count("ci_workflows WHERE is_on_default_branch = 1")
@@ -74,9 +74,7 @@ async fn workflows_are_found_in_all_directories_and_spellings() {
     );
 
     // A faulty workflow fails on no other event.
-    world
-        .send("alice", "POST /issues", json!({ "title": "A" }), 201)
-        .await;
+    change(&world, "POST /issues", json!({ "title": "A" })).await;
     world.expect(&[]).await;
 }
 
@@ -93,7 +91,7 @@ async fn filters_select_branches_tags_and_paths() {
         ("tags", "{push: {tags: ['v*']}}"),
         ("topic", "{push: {branches-ignore: [main]}}"),
     ];
-    world.add("main", &workflows).await;
+    add(&world, "main", &workflows).await;
     world.expect(&[]).await;
     world.commit("main", &[("docs/old/a.md", "a")]).await;
     world.expect(&[]).await;
@@ -116,22 +114,23 @@ async fn filters_select_branches_tags_and_paths() {
         ])
         .await;
     let expected = json!({ "/created": true, "/commits/0/message": "change docs/b.md\n" });
-    world.assert_event(&runs[0], expected).await;
-    world
-        .assert_event(&runs[1], json!({ "/ref": "a/b", "/ref_type": "branch" }))
-        .await;
+    assert_event(&world, &runs[0], expected).await;
+    assert_event(
+        &world,
+        &runs[1],
+        json!({ "/ref": "a/b", "/ref_type": "branch" }),
+    )
+    .await;
 
     // A forced push changes what it takes back.
     world.push_refs(&["+HEAD~2:refs/heads/a/b"]).await;
     let runs = world
         .expect(&["docs push heads/a/b", "topic push heads/a/b"])
         .await;
-    world
-        .assert_event(&runs[0], json!({ "/forced": true }))
-        .await;
+    assert_event(&world, &runs[0], json!({ "/forced": true })).await;
     world.push_refs(&[":a/b"]).await;
     let runs = world.expect(&["refs delete heads/main"]).await;
-    world.assert_event(&runs[0], json!({ "/ref": "a/b" })).await;
+    assert_event(&world, &runs[0], json!({ "/ref": "a/b" })).await;
 
     // Paths do not filter tags, and a tag of a tree has no run.
     world.git(&["tag", "-am", "Release", "v1"]).await;
@@ -152,9 +151,8 @@ async fn filters_select_branches_tags_and_paths() {
 #[tokio::test]
 async fn some_pushes_start_nothing() {
     let world = World::start().await;
-    world.expect(&[]).await;
     assert_eq!(world.count("ci_workflow_indexes").await, 0);
-    let commit = world.add("main", &[("ci", "push")]).await;
+    let commit = add(&world, "main", &[("ci", "push")]).await;
     let run = world.expect(&["ci push heads/main"]).await.remove(0);
     for message in [
         "Fix [skip ci]",
@@ -195,28 +193,23 @@ async fn some_pushes_start_nothing() {
         world.publish(&event).await;
         world.expect(expected).await;
     }
-    for edit in [
-        json!({ "has_actions": false }),
-        json!({ "has_actions": true, "archived": true }),
-    ] {
-        world.send("alice", "PATCH ", edit, 200).await;
-        world
-            .publish(&RefsPushed {
-                number: 2,
-                ..event.clone()
-            })
-            .await;
+    let other = RefsPushed { number: 2, ..event };
+    let archive = json!({ "has_actions": true, "archived": true });
+    for edit in [json!({ "has_actions": false }), archive] {
+        change(&world, "PATCH ", edit).await;
+        world.publish(&other).await;
         world.expect(&[]).await;
     }
+}
 
+#[tokio::test]
+async fn nothing_starts_while_ci_is_turned_off() {
     let world = World::start_with(Config {
         enabled: false,
         ..Config::default()
     })
     .await;
-    world
-        .add("main", &[("ci", "[push, workflow_dispatch]")])
-        .await;
+    add(&world, "main", &[("ci", "[push, workflow_dispatch]")]).await;
     world
         .send(
             "alice",
@@ -231,13 +224,11 @@ async fn some_pushes_start_nothing() {
 #[tokio::test]
 async fn the_list_follows_the_default_branch() {
     let world = World::start().await;
-    world.add("other", &[("b", "issues")]).await;
-    world.add("main", &[("a", "workflow_dispatch")]).await;
+    add(&world, "other", &[("b", "issues")]).await;
+    add(&world, "main", &[("a", "workflow_dispatch")]).await;
     world.expect(&[]).await;
     assert_eq!(world.count("ci_workflows WHERE can_dispatch = 1").await, 1);
-    world
-        .send("alice", "PATCH ", json!({ "default_branch": "other" }), 200)
-        .await;
+    change(&world, "PATCH ", json!({ "default_branch": "other" })).await;
     world.expect(&[]).await;
     assert_eq!(world.count("ci_workflows WHERE can_dispatch = 1").await, 0);
     assert_eq!(world.paths().await, [".github/workflows/b.yml"]);
@@ -250,12 +241,12 @@ async fn the_list_follows_the_default_branch() {
     assert_eq!(list.json()["workflows"][0]["id"], "b.yml");
 
     let names = Vec::from_iter((0..310).map(|number| format!("many{number}")));
-    world
-        .add(
-            "other",
-            &Vec::from_iter(names.iter().map(|name| (name.as_str(), "issues"))),
-        )
-        .await;
+    add(
+        &world,
+        "other",
+        &Vec::from_iter(names.iter().map(|name| (name.as_str(), "issues"))),
+    )
+    .await;
     assert_eq!(world.get("/actions/workflows").await["total_count"], 300);
     assert_eq!(world.paths().await.len(), 30);
 }
@@ -263,8 +254,7 @@ async fn the_list_follows_the_default_branch() {
 #[tokio::test]
 async fn a_push_with_workflows_is_relayed_before_the_next_poll() {
     let world = World::start().await;
-    world.expect(&[]).await;
-    world.add("main", &[("ci", "push")]).await;
+    add(&world, "main", &[("ci", "push")]).await;
     // The clock stays before the relay's first poll, and only the frontend's own worker runs jobs.
     for step in 0..6000 {
         if world.count("ci_runs").await == 1 {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::World;
+use crate::{World, add, assert_event, change};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const OFTEN: &str = "often schedule heads/main";
@@ -22,10 +22,13 @@ async fn schedules_tick_once_and_at_least_five_minutes_apart() {
             "{schedule: [{cron: '0 6 * * *', timezone: Asia/Kolkata}]}",
         ),
     ];
-    world.add("main", &workflows).await;
-    world
-        .add("topic", &[("topic", "{schedule: [cron: '* * * * *']}")])
-        .await;
+    add(&world, "main", &workflows).await;
+    add(
+        &world,
+        "topic",
+        &[("topic", "{schedule: [cron: '* * * * *']}")],
+    )
+    .await;
     world.fork("bob").await;
     world.commit("bob:main", &[("a", "a")]).await;
     world.expect(&[]).await;
@@ -37,12 +40,12 @@ async fn schedules_tick_once_and_at_least_five_minutes_apart() {
         world.expect(expected).await
     };
     let runs = tick(1, &[OFTEN]).await;
-    world
-        .assert_event(
-            &runs[0],
-            json!({ "/schedule": "* * * * *", "/sender/login": "alice" }),
-        )
-        .await;
+    assert_event(
+        &world,
+        &runs[0],
+        json!({ "/schedule": "* * * * *", "/sender/login": "alice" }),
+    )
+    .await;
     let due = world.engine.db.now().plus(5 * MINUTE).millis();
     let waiting = format!("jobs WHERE name = 'ci.schedules' AND run_at = {due}");
     assert_eq!(world.count(&waiting).await, 1);
@@ -52,38 +55,22 @@ async fn schedules_tick_once_and_at_least_five_minutes_apart() {
     tick(1, &["zoned schedule heads/main"]).await;
 
     for (has_actions, expected) in [(false, &[][..]), (true, &[OFTEN])] {
-        world
-            .send(
-                "alice",
-                "PATCH ",
-                json!({ "has_actions": has_actions }),
-                200,
-            )
-            .await;
+        change(&world, "PATCH ", json!({ "has_actions": has_actions })).await;
         tick(10, expected).await;
     }
-    world
-        .add("main", &[("often", "issues"), ("zoned", "issues")])
-        .await;
+    add(&world, "main", &[("often", "issues"), ("zoned", "issues")]).await;
+    world.expect(&[]).await;
     tick(24 * 60, &[]).await;
     assert_eq!(world.count("jobs WHERE name = 'ci.schedules'").await, 0);
 
     world.call("alice", "DELETE ", 204).await;
-    let repositories = &world.engine.state.forge.repositories;
-    let removed = repositories
-        .removed(runs[0].repository_id)
-        .await
-        .unwrap()
-        .unwrap();
+    let (repositories, key) = (
+        &world.engine.state.forge.repositories,
+        runs[0].repository_id,
+    );
+    let removed = repositories.removed(key).await.unwrap().unwrap();
     repositories.purge(&removed).await.unwrap();
     world.expect(&[]).await;
-    assert_eq!(
-        world
-            .count(&format!(
-                "ci_workflow_indexes WHERE repository_id = {}",
-                runs[0].repository_id
-            ))
-            .await,
-        0
-    );
+    let rows = format!("ci_workflow_indexes WHERE repository_id = {key}");
+    assert_eq!(world.count(&rows).await, 0);
 }
