@@ -1,4 +1,4 @@
-//! `./dev clients ci`: installs podman and Kubernetes, and runs all tests of the crates in `ci/`.
+//! `./dev clients ci`: installs podman, Kubernetes and Gitea's runner, and runs all tests of the crates in `ci/`.
 
 use std::process::Command;
 
@@ -18,6 +18,8 @@ const CONDA: &[&str] = &[
     "kubernetes-client=1.34.3",
 ];
 
+const GITEA_RUNNER: &str = "gitea.com/gitea/runner@v1.0.8";
+
 /// Runs the tests of every crate, even after one has failed.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     if !arguments.is_empty() {
@@ -26,6 +28,11 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let prefix = tools::directory("ci-clients")?;
     tools::report(setup::packages(DEBIAN));
     tools::report(tools::conda(&prefix, CONDA));
+    if !prefix.join("bin/runner").exists() {
+        let mut go = Command::new("go");
+        go.args(["install", GITEA_RUNNER]);
+        tools::report(tools::install(go.env("GOBIN", prefix.join("bin"))));
+    }
     let inherited = std::env::var_os("PATH").unwrap_or_default();
     let path = std::iter::once(prefix.join("bin")).chain(std::env::split_paths(&inherited));
     let path = std::env::join_paths(path).map_err(|error| error.to_string())?;

@@ -132,7 +132,8 @@ pub(crate) fn conda(prefix: &Path, packages: &[&str]) -> Result<(), String> {
     )
 }
 
-fn install(command: &mut Command) -> Result<(), String> {
+/// Runs an installer.
+pub(crate) fn install(command: &mut Command) -> Result<(), String> {
     println!("dev: {command:?}");
     let program = command.get_program().to_string_lossy().into_owned();
     match command.status() {

@@ -104,12 +104,11 @@ impl Logs {
                 None if job.is_completed() && !rows.is_empty() => return Err(LogError::Complete),
                 None => (Log::new(job), Some(self.create(job).await?)),
             };
-            let Some(known) = log.row_count.checked_sub(index) else {
-                return Ok(log.row_count);
-            };
+            let known = log.row_count.saturating_sub(index);
             let new = rows.get(known as usize..).unwrap_or_default();
             match log.state {
                 State::Truncated => return Err(LogError::TooLarge(limit)),
+                State::Open if index > log.row_count => return Ok(log.row_count),
                 State::Open if is_last || !new.is_empty() => {}
                 _ if new.is_empty() => return Ok(log.row_count),
                 _ => return Err(LogError::Complete),
