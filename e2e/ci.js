@@ -11,15 +11,17 @@ const [url, password, runPath, jobPath] = process.argv.slice(2);
 
 const runner = (request) => console.log(`runner: ${request}`);
 
-test('a log and a run are followed without a reload', async (t) => {
+test('a log and a run are followed without a reload', { timeout: 1_200_000 }, async (t) => {
   const { people: [alice], errors } = await launch(t, url, 1);
   const { page } = alice;
   page.setDefaultTimeout(180_000);
   const row = (text) => page.locator('.ci-line', { hasText: text });
-  const inView = (id) => page.waitForFunction(`((box) => box?.top >= 0 && box.bottom <= innerHeight)(document.getElementById('${id}')?.getBoundingClientRect())`);
+  const inView = async (id) => {
+    const box = `document.getElementById('${id}')?.getBoundingClientRect()`;
+    while (!(await page.evaluate(`${box}?.top > 0 && ${box}.bottom <= innerHeight`))) await page.waitForTimeout(100);
+  };
   await page.goto('/login');
-  await page.locator('main input[type=text]').fill('alice');
-  await alice.submit('Sign in', { Password: password });
+  await alice.submit('Sign in', { 'User name': 'alice', Password: password });
   await page.goto(jobPath);
   let loads = 0;
   page.on('load', () => (loads += 1));
@@ -27,7 +29,7 @@ test('a log and a run are followed without a reload', async (t) => {
 
   // Rows appear with their colours, as text, and with closed groups.
   runner('start');
-  await page.locator('[data-state=in_progress] + * .ci-bold.ci-green', { hasText: 'Compiling' }).waitFor();
+  await page.locator('#step-1 .ci-bold.ci-green', { hasText: 'Compiling' }).waitFor();
   const colour = (locator) => locator.evaluate((element) => element.ownerDocument.defaultView.getComputedStyle(element).color);
   assert.notEqual(await colour(page.locator('.ci-green')), await colour(row('Compiling')));
   await alice.sees('<img src=x onerror=alert(1)>');
@@ -50,7 +52,7 @@ test('a log and a run are followed without a reload', async (t) => {
   await inView('L50008');
   runner('fail');
   await page.locator('#step-3 > [data-state=success]').waitFor();
-  await page.locator('#step-3 .ci-line').waitFor({ state: 'attached' });
+  await page.locator('#step-3 .ci-block').waitFor({ state: 'attached' });
   await alice.sees('Re-run failed jobs');
   await inView('L50008');
   assert.equal(loads, 0);

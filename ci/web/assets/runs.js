@@ -1,6 +1,7 @@
 // Keeps the pages of runs current, and replaces a job's page of log rows by the whole log.
 
-const REFRESH_MS = 3000;
+/** The time between two updates of a page, with and without something that runs. */
+const [REFRESH_MS, IDLE_MS] = [3000, 15000];
 /** The shortest time between two reads of a log, and the longest pause if the server does not wait. */
 const [FASTEST_MS, POLL_MS] = [250, 2000];
 const [BLOCK_ROWS, ROW_PIXELS] = [200, 20];
@@ -34,9 +35,7 @@ let refreshing = Promise.resolve();
 const refresh = () => (refreshing = refreshing.then(adoptChanges, adoptChanges));
 
 async function adoptChanges() {
-  const url = new URL(location.href);
-  url.searchParams.set("known", live?.dataset.state ?? "");
-  const response = await fetch(url);
+  const response = await fetch(location.href, { headers: { "X-Known-State": live?.dataset.state ?? "" } });
   if (live && response.status === 404) live.dataset.active = "false";
   if (!response.ok) throw new Error(`status ${response.status}`);
   if (!live || response.status === 204) return;
@@ -84,7 +83,7 @@ function countSeconds() {
 async function keepCurrent() {
   setInterval(countSeconds, 1000);
   while (live?.dataset.active === "true") {
-    await sleep(REFRESH_MS);
+    await sleep(document.querySelector("[data-ci-seconds]") ? REFRESH_MS : IDLE_MS);
     await untilVisible();
     await Promise.allSettled([refresh()]);
   }

@@ -15,7 +15,7 @@ use frontend_core::api::ApiError;
 use frontend_core::permission::{Actions, Read, Repo, Write, path_parameters};
 use frontend_core::request::{BaseUrl, set_file_policies};
 use http::request::Parts;
-use http::{StatusCode, header};
+use http::{HeaderValue, StatusCode, header};
 
 use crate::RunsModule;
 
@@ -53,6 +53,8 @@ impl Deref for Caller {
 pub(crate) struct Context {
     caller: Caller,
     pub(crate) repo: Repository,
+    /// The state of the page that a script already has.
+    pub(crate) known: Option<HeaderValue>,
     parameters: HashMap<String, String>,
 }
 
@@ -96,6 +98,7 @@ impl Context {
     async fn new(parts: &mut Parts, repo: Repository) -> Result<Self, ApiError> {
         Ok(Self {
             caller: Caller::from_request_parts(parts, &()).await?,
+            known: parts.headers.get("x-known-state").cloned(),
             parameters: path_parameters(parts).await?,
             repo,
         })

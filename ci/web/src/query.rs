@@ -25,7 +25,7 @@ pub(crate) enum Within {
     Site,
 }
 
-#[derive(Debug, Default, Deserialize, IntoParams)]
+#[derive(Debug, Default, PartialEq, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct RunFilter {
     /// The event that started the run, such as `push`.

@@ -8,14 +8,14 @@ use frontend_core::permission::{Members, Org};
 use http::Uri;
 use platform_db::{SqlBuilder, sql};
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 use super::model::{ActionTask, ActionWorkflowJob};
 use super::{Reply, list_error};
 use crate::context::{Caller, Context};
 use crate::query::{Within, status_condition};
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct JobFilter {
     /// A status or a conclusion. Repeat it for several.
@@ -26,7 +26,7 @@ struct JobFilter {
     order: Option<String>,
 }
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct AttemptFilter {
     /// `latest`, the default, or `all` for the jobs of earlier attempts too.

@@ -45,7 +45,7 @@ pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
         sections(&job),
     );
     let live = frame.live((State::of_job(&job), &sections));
-    if let Some(response) = live.unchanged(&frame.visitor) {
+    if let Some(response) = live.unchanged(&frame.context) {
         return Ok(response);
     }
     let window = Box::pin(read(&frame, &job, &sections)).await?;
@@ -93,7 +93,7 @@ async fn read(
         rows: Vec::new(),
         ..logs.read(job, 0, 1).await?
     };
-    if frame.visitor.query("known").is_some() {
+    if frame.context.known.is_some() {
         return Ok(Window { from: 0, excerpt });
     }
     let notable = sections.iter().find(|section| is_notable(section));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ci_engine::{Result, Run, WorkflowRow, select_workflows};
+use ci_engine::{Result, Run, WorkflowId, WorkflowRow, select_workflows};
 use domain::{AccountId, Action, Unit};
 use frontend_core::request::encode_path;
 use frontend_ui::components::{
@@ -48,10 +48,8 @@ jobs:
 
 /// `GET /{owner}/{repo}/actions`
 pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
-    if let Some(refresh) = context
-        .refresh_workflows
-        .as_ref()
-        .filter(|_| visitor.query("known").is_none())
+    if let Some(refresh) = &context.refresh_workflows
+        && context.known.is_none()
     {
         refresh(context.repo.clone()).await;
     }
@@ -68,77 +66,67 @@ pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
         head_sha: value("head_sha"),
         ..RunFilter::default()
     };
-    let is_filtered = ["event", "branch", "status", "actor", "head_sha"]
-        .into_iter()
-        .any(|name| value(name).is_some());
-    let (key, pager, id) = (
-        context.repo.key,
-        Pager::new(&visitor),
-        workflow.as_ref().map(|it| it.id),
-    );
-    let runs = context
-        .runs(Within::Repository(key), id, &filter, pager.slice())
-        .await?;
-    let states = Vec::from_iter(
-        runs.items
-            .iter()
-            .map(|run| (run.id, run.attempt, State::of_run(run))),
-    );
+    let (repo, pager) = (&context.repo, Pager::new(&visitor));
+    let id = workflow.as_ref().map(|workflow| workflow.id);
+    let runs = context.runs(Within::Repository(repo.key), id, &filter, pager.slice());
+    let runs = runs.await?;
+    let state = |run: &Run| (run.id, run.attempt, State::of_run(run));
     let live = Live {
-        fingerprint: fingerprint((states, runs.total)),
+        fingerprint: fingerprint((Vec::from_iter(runs.items.iter().map(state)), runs.total)),
         is_active: true,
     };
-    if let Some(response) = live.unchanged(&visitor) {
+    if let Some(response) = live.unchanged(&context) {
         return Ok(response);
     }
     let query = "WHERE repository_id = $1 AND (is_on_default_branch = 1 OR EXISTS \
         (SELECT 1 FROM ci_runs r WHERE r.workflow_id = ci_workflows.id)) \
         ORDER BY is_on_default_branch DESC, lower(name), path LIMIT $2";
-    let workflows: Vec<WorkflowRow> = context
-        .engine
-        .db
-        .fetch_all(select_workflows(sql!(query, key, MENU_WORKFLOWS)))
-        .await?;
-    let accounts = context.accounts(actors(&runs.items)).await?;
-    let here = context.link(&id.map_or_else(
-        || "actions".to_owned(),
-        |id| format!("actions?workflow={id}"),
-    ));
-    let empty = match is_filtered {
-        true => EmptyState::new(icons::LuSearch, "No runs match", "Try other filters."),
-        false => EmptyState::new(
-            icons::LuCirclePlay,
-            "No runs yet",
-            "A workflow runs when an event in its “on” key happens, such as a push.",
-        ),
-    };
-    let body = match workflows.is_empty() && workflow.is_none() {
-        true => introduction(&visitor, &context).await?,
-        false => html! {
-            div.with-sidebar {
-                (side_menu(&context, &workflows, workflow.as_ref()))
-                div {
-                    (heading(&visitor, &context, workflow.as_ref()))
-                    div.card.ci-runs {
-                        header {
-                            h2.grow { (plural(runs.total, "run", "runs")) }
-                            @if is_filtered { (Button::link("Clear filters", here).icon(icons::LuX).small().quiet()) }
-                            div.row { (filter_menus(&visitor, &context).await?) }
-                        }
-                        @if runs.items.is_empty() { (empty) } @else {
-                            ul.list { @for run in &runs.items { (row(&visitor, &context, run, &accounts)) } }
-                        }
+    let query = select_workflows(sql!(query, repo.key, MENU_WORKFLOWS));
+    let workflows: Vec<WorkflowRow> = context.engine.db.fetch_all(query).await?;
+    let content = html! {
+        (live)
+        div #ci-list data-live {
+            @if workflows.is_empty() && workflow.is_none() { (introduction(&visitor, &context).await?) } @else {
+                div.with-sidebar {
+                    (side_menu(&context, &workflows, workflow.as_ref()))
+                    div {
+                        (heading(&visitor, &context, workflow.as_ref()))
+                        (table(&visitor, &context, &runs, filter != RunFilter::default(), id).await?)
+                        (pager.links(runs.total))
                     }
-                    (pager.links(runs.total))
                 }
             }
-        },
+        }
     };
-    let content = html! { (live) div #ci-list data-live { (body) } };
-    let title = &format!("Actions · {}", context.repo.full_name());
-    Page { title, content }
-        .in_repository(&visitor, &context.repo)
-        .await
+    let title = &format!("Actions · {}", repo.full_name());
+    Page { title, content }.in_repository(&visitor, repo).await
+}
+
+async fn table(
+    visitor: &Visitor,
+    context: &Context,
+    runs: &domain::Page<Run>,
+    is_filtered: bool,
+    workflow: Option<WorkflowId>,
+) -> Result<Markup> {
+    let accounts = context.accounts(actors(&runs.items)).await?;
+    let query = workflow.map(|id| format!("?workflow={id}"));
+    let unfiltered = context.link("actions") + &query.unwrap_or_default();
+    let hint = "A workflow runs when an event in its “on” key happens, such as a push.";
+    Ok(html! {
+        div.card.ci-runs {
+            header {
+                h2.grow { (plural(runs.total, "run", "runs")) }
+                @if is_filtered { (Button::link("Clear filters", unfiltered).icon(icons::LuX).small().quiet()) }
+                div.row { (filter_menus(visitor, context).await?) }
+            }
+            @if !runs.items.is_empty() {
+                ul.list { @for run in &runs.items { (row(visitor, context, run, &accounts)) } }
+            } @else if is_filtered || runs.total > 0 {
+                (EmptyState::new(icons::LuSearch, "No runs match", "Try other filters, or the first page."))
+            } @else { (EmptyState::new(icons::LuCirclePlay, "No runs yet", hint)) }
+        }
+    })
 }
 
 fn side_menu(

@@ -1,7 +1,7 @@
 //! The pages below a repository's Actions tab.
 //!
-//! The script keeps a page current by requesting it again with the parameter `known`, and replacing the
-//! content of the elements that have `data-live`.
+//! The script keeps a page current by requesting it again with the header `X-Known-State`, and
+//! replacing the content of the elements that have `data-live`.
 
 mod badge;
 mod forms;
@@ -23,10 +23,11 @@ use axum::routing::{get, post};
 use domain::accounts::Owner;
 use frontend_core::AppState;
 use frontend_ui::error::PageError;
-use frontend_ui::visitor::Visitor;
 use http::{StatusCode, header};
 use maud::{Markup, Render, html};
 use runtime::Timestamp;
+
+use crate::context::Context;
 
 type Reply = Result<Response, PageError>;
 
@@ -62,8 +63,11 @@ struct Live {
 
 impl Live {
     /// Returns the response for a script that already has this state.
-    fn unchanged(&self, visitor: &Visitor) -> Option<Response> {
-        let is_known = visitor.query("known").as_ref() == Some(&self.fingerprint);
+    fn unchanged(&self, context: &Context) -> Option<Response> {
+        let is_known = context
+            .known
+            .as_ref()
+            .is_some_and(|it| *it == self.fingerprint);
         is_known.then(|| (StatusCode::NO_CONTENT, NO_STORE).into_response())
     }
 }

@@ -32,7 +32,7 @@ pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
     };
     let (context, run, jobs) = (&frame.context, &frame.attempt.run, &frame.attempt.jobs);
     let live = frame.live(());
-    if let Some(response) = live.unchanged(&frame.visitor) {
+    if let Some(response) = live.unchanged(context) {
         return Ok(response);
     }
     let mut ids = actors(std::slice::from_ref(run));

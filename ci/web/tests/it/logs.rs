@@ -1,7 +1,7 @@
 //! The page of a job, and the routes of its log.
 
 use ci_engine::{Conclusion, Progress, Step};
-use platform_testkit::{Browser, Request};
+use platform_testkit::Request;
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -17,14 +17,11 @@ fn fold(page: &str, index: usize) -> &str {
 #[tokio::test]
 async fn a_log_is_divided_into_steps_groups_and_pages() {
     let site = Site::start().await;
-    let (run, alice) = (
-        site.run(ONE_JOB).await,
-        Browser::sign_in(&site.forge, "alice").await,
-    );
+    let (run, alice) = (site.run(ONE_JOB).await, &site.browser);
     let path = format!("/alice/app/{}", site.job(&run, "test").await.page_path());
     assert_has(
         &alice.page(&path).await,
-        &["the labels <code>linux</code>, <code>x64</code>"],
+        "the labels <code>linux</code>, <code>x64</code>",
     );
     let task = site.take(&run, "test").await;
     site.print(&task, ["Runner ready"]).await;
@@ -39,17 +36,10 @@ async fn a_log_is_divided_into_steps_groups_and_pages() {
     ];
     site.step(&task, 0, &rows, Some(Conclusion::Success)).await;
     let page = alice.page(&path).await;
-    assert_has(fold(&page, 0), &["Set up job", "Runner ready", "!Run make"]);
+    assert_has(fold(&page, 0), "Set up job | Runner ready | !Run make");
     assert_has(
         fold(&page, 1),
-        &[
-            "\"ci-group\"><summary",
-            "\"ci-group\" open><summary",
-            "&lt;img",
-            "href=\"#L8\"",
-            ">2s<",
-            "!endgroup",
-        ],
+        r##""ci-group">< | "ci-group" open> | &lt;img | href="#L8" | >2s< | !endgroup"##,
     );
 
     let rows = Vec::from_iter((1..=2500).map(|number| format!("case {number}.")));
@@ -59,29 +49,19 @@ async fn a_log_is_divided_into_steps_groups_and_pages() {
     let page = alice.page(&path).await;
     assert_has(
         fold(&page, 2),
-        &[
-            " open>",
-            "case 2500.",
-            "case 1501.",
-            "!case 1500.",
-            "?from=508#step-2",
-        ],
+        " open> | case 2500. | case 1501. | !case 1500. | ?from=508#step-2",
     );
     assert_has(
         fold(&page, 3),
-        &[
-            "Complete job",
-            "data-state=\"success\"",
-            "?from=2508#step-3",
-        ],
+        "Complete job | data-state=\"success\" | ?from=2508#step-3",
     );
     assert_has(
         fold(&alice.page(&format!("{path}?from=8")).await, 2),
-        &["case 1.", "!case 1001.", "Lines 1,009 to 2,008"],
+        "case 1. | !case 1001. | Lines 1,009 to 2,008",
     );
     assert_has(
         fold(&alice.page(&format!("{path}?from=2508")).await, 3),
-        &[" open>", "Cleaning up"],
+        " open> | Cleaning up",
     );
     let download = alice.get(&format!("{path}/logs")).await;
     assert_eq!(download.text().lines().count(), 2509);
@@ -97,10 +77,7 @@ async fn a_log_is_divided_into_steps_groups_and_pages() {
 #[tokio::test]
 async fn rows_become_plain_text_with_classes() {
     let site = Site::start().await;
-    let (run, alice) = (
-        site.run(ONE_JOB).await,
-        Browser::sign_in(&site.forge, "alice").await,
-    );
+    let (run, alice) = (site.run(ONE_JOB).await, &site.browser);
     let task = site.take(&run, "test").await;
     let cases = [
         (
@@ -174,10 +151,8 @@ async fn rows_become_plain_text_with_classes() {
 async fn a_request_waits_for_rows_in_its_body() {
     let site = Site::start().await;
     let task = site.take(&site.run(ONE_JOB).await, "test").await;
-    let public = Request::new("PATCH", "/api/v1/repos/alice/app")
-        .by("alice")
-        .json(&json!({ "private": false }));
-    assert_eq!(site.forge.send(public).await.status, 200);
+    site.send("PATCH /repos/alice/app", json!({ "private": false }))
+        .await;
     let path = format!(
         "/alice/app/{}/logs/wait?from=0",
         site.job_of(&task).await.page_path()

@@ -19,9 +19,12 @@ use ci_testkit::Harness;
 use ci_web::RunsModule;
 use domain::permissions::AccessLevel;
 use domain::{AccountId, User};
+use frontend_orgs::OrgsModule;
 use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
+use platform_testkit::{Browser, api};
 use review_pulls::Pulls;
+use serde_json::Value;
 use tracker_core::Tracker;
 
 const ONE_JOB: &str = "name: CI
@@ -48,6 +51,8 @@ const PRODUCTION: i64 = 5;
 struct Site {
     harness: Harness,
     logs: Logs,
+    /// A browser in which alice is signed in.
+    browser: Browser,
 }
 
 impl Deref for Site {
@@ -79,14 +84,31 @@ impl Site {
                     Box::new(runs),
                     Box::new(tracker),
                     Box::new(pulls),
+                    Box::new(OrgsModule::new(&engine.state)),
                 ]
             },
         );
         let harness = Box::pin(harness).await;
         Self {
+            browser: Browser::sign_in(&harness.forge, "alice").await,
             harness,
             logs: first.get().unwrap().clone(),
         }
+    }
+
+    /// Sends a REST request as alice, and returns the `id` of its response.
+    async fn send(&self, line: &str, body: Value) -> i64 {
+        let response = self
+            .forge
+            .send(api::request("alice", line).json(&body))
+            .await;
+        assert!(response.status < 300, "{line}: {}", response.text());
+        response.json()["id"].as_i64().unwrap()
+    }
+
+    async fn set_workflows(&self, columns: &str) {
+        let update = sql!(format!("UPDATE ci_workflows SET {columns}"));
+        self.engine.db.execute(update).await.unwrap();
     }
 
     async fn add_reader(&self, user: &User) {
@@ -183,14 +205,14 @@ fn page_of(run: &Run) -> String {
     format!("/alice/app/{}", run.page_path())
 }
 
-/// Asserts that a page has each part, except those that start with `!`, which it must lack.
+/// Asserts that a page has each of the parts between ` | `, and lacks those that start with `!`.
 #[track_caller]
-fn assert_has(page: &str, parts: &[&str]) {
-    let is_wrong = |part: &&&str| {
+fn assert_has(page: &str, parts: &str) {
+    let is_wrong = |part: &&str| {
         part.strip_prefix('!')
-            .map_or(!page.contains(**part), |part| page.contains(part))
+            .map_or(!page.contains(*part), |part| page.contains(part))
     };
-    let wrong = Vec::from_iter(parts.iter().filter(is_wrong));
+    let wrong = Vec::from_iter(parts.split(" | ").filter(is_wrong));
     assert!(
         wrong.is_empty(),
         "{wrong:?} in {}",

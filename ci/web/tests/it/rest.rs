@@ -3,8 +3,8 @@
 use ci_engine::{Conclusion, NewRun};
 use ci_testkit::{SHA, context, create_repository};
 use platform_db::sql;
+use platform_testkit::openapi;
 use platform_testkit::script::Script;
-use platform_testkit::{api, openapi};
 use serde_json::json;
 
 use crate::{DEPLOYMENT, ONE_JOB, PRODUCTION, Site, TWO_JOBS};
@@ -30,14 +30,7 @@ async fn runs_and_jobs_are_listed_and_filtered() {
     site.push("alice/app", "main", &[("a", "")]).await;
     site.push("alice/app", "feature", &[("b", "")]).await;
     let pull = json!({ "title": "Add b", "head": "feature", "base": "main" });
-    let pull = api::send(
-        &site.forge,
-        "alice",
-        "POST /repos/alice/app/pulls",
-        pull,
-        201,
-    )
-    .await;
+    let pull = site.send("POST /repos/alice/app/pulls", pull).await;
     let first = site.run(TWO_JOBS).await;
     let task = site.take(&first, "build").await;
     site.step(&task, 0, &["compiling"], Some(Conclusion::Success))
@@ -58,7 +51,7 @@ async fn runs_and_jobs_are_listed_and_filtered() {
         ("build", task.id.to_string()),
         ("queued", site.job(&third, "test").await.id.to_string()),
         ("workflow", third.workflow_id.to_string()),
-        ("pull", pull.json()["id"].to_string()),
+        ("pull", pull.to_string()),
         ("sha", SHA.to_owned()),
     ];
     let lines = r#"
@@ -86,7 +79,7 @@ async fn runs_and_jobs_are_listed_and_filtered() {
         alice GET $A/jobs/$build => 200 {"runner_name":"pretended","steps":[{"name":"Run make","status":"completed"}]}
         alice GET $A/jobs/$build/logs => 200 compiling
         alice GET $A/jobs/$queued/logs => 404
-        alice GET $A/tasks => 200 {"total_count":2,"workflow_runs":[{"workflow_id":"ci.yml","run_number":1}]}
+        alice GET $A/tasks => 200 {"total_count":2,"workflow_runs":[{"workflow_id":"ci.yml","run_number":1},{"workflow_id":"ci.yml","run_number":1}]}
         bob POST /user/repos {"name":"own"} => 201
         bob GET /repos/bob/own/actions/runs/$one => 404
         bob GET /repos/bob/own/actions/jobs/$build/logs => 404
@@ -98,19 +91,12 @@ async fn runs_and_jobs_are_listed_and_filtered() {
 async fn lists_of_owners_have_only_readable_repositories() {
     let site = Site::start().await;
     site.forge.account("carol", true).await;
-    api::send(
-        &site.forge,
-        "alice",
-        "POST /orgs",
-        json!({ "username": "acme" }),
-        201,
-    )
-    .await;
+    site.send("POST /orgs", json!({ "username": "acme" })).await;
     let team = json!({ "name": "guests" });
-    let team = api::send(&site.forge, "alice", "POST /orgs/acme/teams", team, 201).await;
+    let team = site.send("POST /orgs/acme/teams", team).await;
     for (name, private) in [("open", false), ("closed", true)] {
         let new = json!({ "name": name, "private": private });
-        api::send(&site.forge, "alice", "POST /orgs/acme/repos", new, 201).await;
+        site.send("POST /orgs/acme/repos", new).await;
         let repository = site
             .forge
             .forge
@@ -150,7 +136,7 @@ async fn lists_of_owners_have_only_readable_repositories() {
     "#;
     play(
         site,
-        &[("team", team.json()["id"].to_string()), ("narrow", narrow)],
+        &[("team", team.to_string()), ("narrow", narrow)],
         lines,
     )
     .await;
