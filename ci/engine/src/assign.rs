@@ -24,8 +24,16 @@ impl Engine {
     /// Gives a queued job to a runner, together with the caller's statements, and returns its task.
     /// Returns `None` if the job has changed since it was read, if a guard of the caller failed, or if
     /// the job cannot run and has failed instead.
-    pub async fn assign(&self, job: &Job, runner: Assignee<'_>, mut batch: Batch) -> Result<Option<Task>> {
-        let (now, unchanged) = (self.db.now(), "WHERE id = $1 AND version = $2 AND status = 'queued'");
+    pub async fn assign(
+        &self,
+        job: &Job,
+        runner: Assignee<'_>,
+        mut batch: Batch,
+    ) -> Result<Option<Task>> {
+        let (now, unchanged) = (
+            self.db.now(),
+            "WHERE id = $1 AND version = $2 AND status = 'queued'",
+        );
         let prepared = match Box::pin(self.prepare_task(job, runner)).await {
             Ok(prepared) => prepared,
             Err(error @ (Error::Invalid(_) | Error::NotFound(_) | Error::Secret(_))) => {
@@ -33,7 +41,13 @@ impl Engine {
                     "UPDATE ci_jobs SET version = version + 1, status = 'completed', \
                      conclusion = 'failure', message = $3, since = $4, completed = $4 {unchanged}"
                 );
-                let mut batch = Batch::from(sql!(fail, job.id, job.version, message(&error.to_string()), now));
+                let mut batch = Batch::from(sql!(
+                    fail,
+                    job.id,
+                    job.version,
+                    message(&error.to_string()),
+                    now
+                ));
                 self.wake(job.run_id, &mut batch)?;
                 self.db.execute(batch).await?;
                 return Ok(None);
@@ -44,16 +58,30 @@ impl Engine {
             "UPDATE ci_jobs SET version = version + 1, status = 'in_progress', runner_id = $3, \
              runner_name = $4, since = $5, started = $5, steps = $6 {unchanged}"
         );
-        let claim = sql!(claim, job.id, job.version, runner.id, runner.name, now, Json(prepared.steps));
+        let claim = sql!(
+            claim,
+            job.id,
+            job.version,
+            runner.id,
+            runner.name,
+            now,
+            Json(prepared.steps)
+        );
         batch.push(claim.guarded(Guard::Rows(1)));
         batch.extend(prepared.token);
         // Only the first job changes the run's state, but each needs its time limits watched.
-        let delay = if prepared.starts_run { Default::default() } else { FIRST_REPORT_TIMEOUT };
+        let delay = if prepared.starts_run {
+            Default::default()
+        } else {
+            FIRST_REPORT_TIMEOUT
+        };
         Advance { run: job.run_id }.enqueue_after(&self.db, &mut batch, delay)?;
         if !self.try_execute(batch).await? {
             return Ok(None);
         }
-        self.metrics.waits.observe(now.since(job.since).as_secs_f64());
+        self.metrics
+            .waits
+            .observe(now.since(job.since).as_secs_f64());
         Ok(Some(prepared.task))
     }
 

@@ -48,17 +48,32 @@ impl Job for Sweep {
 }
 
 pub(crate) async fn sweep(engine: Engine, _: Sweep) -> Result<Progress, JobError> {
-    let before = |age: std::time::Duration| engine.db.now().millis().saturating_sub(age.as_secs() * 1000);
+    let before = |age: std::time::Duration| {
+        engine
+            .db
+            .now()
+            .millis()
+            .saturating_sub(age.as_secs() * 1000)
+    };
     let expired = "WHERE created < $1 AND status = 'completed' ORDER BY created LIMIT $2";
-    let expired = select_runs(sql!(expired, before(engine.config.run_retention), RUNS_PER_STEP));
+    let expired = select_runs(sql!(
+        expired,
+        before(engine.config.run_retention),
+        RUNS_PER_STEP
+    ));
     let expired = engine.db.fetch_all(expired).await?;
     for run in &expired {
         engine.delete_run(run).await?;
     }
     let definitions = "DELETE FROM ci_definitions WHERE run_id IN (SELECT d.run_id FROM ci_definitions d \
         JOIN ci_runs r ON r.id = d.run_id WHERE d.created < $1 AND r.status = 'completed' LIMIT $2)";
-    let deleted = engine.db.execute(sql!(definitions, before(RERUN_WINDOW), RUNS_PER_STEP)).await?;
-    Ok(Progress::more_if(expired.len() == RUNS_PER_STEP || deleted.changed(0) == RUNS_PER_STEP as u64))
+    let deleted = engine
+        .db
+        .execute(sql!(definitions, before(RERUN_WINDOW), RUNS_PER_STEP))
+        .await?;
+    Ok(Progress::more_if(
+        expired.len() == RUNS_PER_STEP || deleted.changed(0) == RUNS_PER_STEP as u64,
+    ))
 }
 
 #[derive(Debug)]
@@ -67,7 +82,11 @@ pub(crate) struct PurgeRuns(pub(crate) Db);
 #[async_trait]
 impl PurgeStep for PurgeRuns {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        let query = sql!("SELECT id FROM ci_runs WHERE repository_id = $1 LIMIT $2", repository.key, RUNS_PER_STEP);
+        let query = sql!(
+            "SELECT id FROM ci_runs WHERE repository_id = $1 LIMIT $2",
+            repository.key,
+            RUNS_PER_STEP
+        );
         let runs: Vec<RunId> = match self.0.fetch_all(query).await {
             // A cluster upgrade delays the tables.
             Err(DbError::Query(QueryError::BadStatement { .. })) => return Ok(Progress::Done),
@@ -77,7 +96,9 @@ impl PurgeStep for PurgeRuns {
         if runs.len() < RUNS_PER_STEP {
             let held = "holder_id = $1 OR holder_id IN (SELECT id FROM ci_environments WHERE repository_id = $1)";
             let deletes = [
-                format!("module_secrets WHERE kind = '{SECRET_KIND}' AND holder IN (SELECT id FROM ci_variables WHERE {held})"),
+                format!(
+                    "module_secrets WHERE kind = '{SECRET_KIND}' AND holder IN (SELECT id FROM ci_variables WHERE {held})"
+                ),
                 format!("ci_variables WHERE {held}"),
                 "ci_environments WHERE repository_id = $1".to_owned(),
                 "ci_policies WHERE holder_id = $1".to_owned(),

@@ -45,29 +45,52 @@ const MEMBERS: &str =
     "SELECT id, name, run_id, cancels, queues, is_active, is_displaced FROM ci_group_members";
 
 impl Group {
-    pub(crate) fn evaluate(node: &Node, contexts: &Contexts) -> Result<Option<Self>, ci_workflow::Error> {
+    pub(crate) fn evaluate(
+        node: &Node,
+        contexts: &Contexts,
+    ) -> Result<Option<Self>, ci_workflow::Error> {
         let value = node.evaluate(contexts)?;
         let is_mapping = value.entries().next().is_some();
-        let text = if is_mapping { value.get("group") } else { &value }.to_text().to_lowercase();
+        let text = if is_mapping {
+            value.get("group")
+        } else {
+            &value
+        }
+        .to_text()
+        .to_lowercase();
         let mut name = one_line(&text);
         if text.chars().count() > NAME_CHARS {
             name += &format!(" {}", derive_id(&text));
         }
         Ok((!name.is_empty()).then(|| Self {
             name,
-            cancels: value.get("cancel-in-progress").to_text().eq_ignore_ascii_case("true"),
+            cancels: value
+                .get("cancel-in-progress")
+                .to_text()
+                .eq_ignore_ascii_case("true"),
             queues: value.get("queue").to_text() == "max",
         }))
     }
 
     /// Adds the statements by which a run, or its job with this id, joins the group.
-    pub(crate) fn join(&self, db: &Db, run: &Run, id: i64, time: Timestamp, batch: &mut Batch) -> Result<Member, DbError> {
+    pub(crate) fn join(
+        &self,
+        db: &Db,
+        run: &Run,
+        id: i64,
+        time: Timestamp,
+        batch: &mut Batch,
+    ) -> Result<Member, DbError> {
         batch.push(sql!(
             "INSERT INTO ci_group_members (id, repository_id, name, run_id, joined, number, cancels, queues) \
              VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
             id, run.repository_id, self.name, run.id, time, run.number, self.cancels, self.queues
         ));
-        Arbitrate { repository: run.repository_id, name: self.name.clone() }.enqueue(db, batch)?;
+        Arbitrate {
+            repository: run.repository_id,
+            name: self.name.clone(),
+        }
+        .enqueue(db, batch)?;
         Ok(Member {
             id,
             name: self.name.clone(),
@@ -82,12 +105,22 @@ impl Group {
 
 impl Member {
     pub(crate) async fn of_run(db: &Db, run: RunId) -> Result<Vec<Self>, DbError> {
-        db.fetch_all(sql!(format!("{MEMBERS} WHERE run_id = $1"), run)).await
+        db.fetch_all(sql!(format!("{MEMBERS} WHERE run_id = $1"), run))
+            .await
     }
 
-    pub(crate) fn leave(self, db: &Db, repository: RepositoryKey, batch: &mut Batch) -> Result<(), DbError> {
+    pub(crate) fn leave(
+        self,
+        db: &Db,
+        repository: RepositoryKey,
+        batch: &mut Batch,
+    ) -> Result<(), DbError> {
         batch.push(sql!("DELETE FROM ci_group_members WHERE id = $1", self.id));
-        Arbitrate { repository, name: self.name }.enqueue(db, batch)
+        Arbitrate {
+            repository,
+            name: self.name,
+        }
+        .enqueue(db, batch)
     }
 }
 
@@ -108,23 +141,38 @@ impl Job for Arbitrate {
 }
 
 pub(crate) async fn arbitrate(engine: Engine, group: Arbitrate) -> Result<Progress, JobError> {
-    let query = format!("{MEMBERS} WHERE repository_id = $1 AND name = $2 ORDER BY joined, number, id LIMIT 1000");
-    let members: Vec<Member> = engine.db.fetch_all(sql!(query, group.repository, group.name)).await?;
+    let query = format!(
+        "{MEMBERS} WHERE repository_id = $1 AND name = $2 ORDER BY joined, number, id LIMIT 1000"
+    );
+    let members: Vec<Member> = engine
+        .db
+        .fetch_all(sql!(query, group.repository, group.name))
+        .await?;
     let mut is_taken = members.iter().any(|member| member.is_active);
     let (mut batch, mut waiting, mut displaced) = (Batch::new(), 0, 0);
-    for (index, member) in members.iter().enumerate().filter(|(_, it)| !it.is_displaced) {
+    for (index, member) in members
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| !it.is_displaced)
+    {
         let later = &members[index + 1..];
         let is_waiting = is_taken && !member.is_active;
         waiting += usize::from(is_waiting);
         if later.iter().any(|it| it.cancels)
-            || (is_waiting && (waiting > GROUP_QUEUE || later.iter().any(|it| !it.queues && !it.is_active)))
+            || (is_waiting
+                && (waiting > GROUP_QUEUE || later.iter().any(|it| !it.queues && !it.is_active)))
         {
-            batch.push(sql!("UPDATE ci_group_members SET is_displaced = 1 WHERE id = $1", member.id));
+            batch.push(sql!(
+                "UPDATE ci_group_members SET is_displaced = 1 WHERE id = $1",
+                member.id
+            ));
             displaced += 1;
         } else if !is_taken {
             let activate = "UPDATE ci_group_members SET is_active = 1 WHERE id = $1 AND NOT EXISTS \
                 (SELECT 1 FROM ci_group_members m WHERE m.repository_id = $2 AND m.name = $3 AND m.is_active = 1)";
-            batch.push(sql!(activate, member.id, group.repository, group.name).guarded(Guard::Rows(1)));
+            batch.push(
+                sql!(activate, member.id, group.repository, group.name).guarded(Guard::Rows(1)),
+            );
             is_taken = true;
         } else {
             continue;
@@ -135,5 +183,7 @@ pub(crate) async fn arbitrate(engine: Engine, group: Arbitrate) -> Result<Progre
         }
     }
     let is_committed = batch.is_empty() || engine.try_execute(batch).await?;
-    Ok(Progress::more_if(!is_committed || displaced == DISPLACED_PER_BATCH))
+    Ok(Progress::more_if(
+        !is_committed || displaced == DISPLACED_PER_BATCH,
+    ))
 }

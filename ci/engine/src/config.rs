@@ -14,6 +14,9 @@ pub struct Config {
     pub enabled: bool,
     /// The server for actions and workflows that this forge lacks; empty for none.
     pub actions_upstream: String,
+    /// The owners whose actions always come from the upstream, separated by commas. Otherwise anyone
+    /// who creates an account with such a name would supply the code of every job.
+    pub upstream_owners: String,
     /// The days for which logs and artifacts are kept. A policy can shorten it.
     pub retention_days: u32,
     /// How long runs are kept.
@@ -39,6 +42,7 @@ impl Default for Config {
         Self {
             enabled: true,
             actions_upstream: "https://github.com".to_owned(),
+            upstream_owners: "actions,github,docker".to_owned(),
             retention_days: 90,
             run_retention: 400 * DAY,
             max_job_time: 5 * DAY,
@@ -48,5 +52,13 @@ impl Default for Config {
             max_cache_bytes: 10 << 30,
             loki_url: String::new(),
         }
+    }
+}
+
+impl Config {
+    /// Returns whether this forge's repositories are ignored for an owner in `uses`.
+    pub fn is_upstream_owner(&self, owner: &str) -> bool {
+        let mut owners = self.upstream_owners.split(',');
+        !self.actions_upstream.is_empty() && owners.any(|it| it.trim().eq_ignore_ascii_case(owner))
     }
 }

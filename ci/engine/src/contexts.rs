@@ -28,12 +28,25 @@ impl Engine {
         variables: &BTreeMap<String, String>,
     ) -> Contexts {
         let is_pull = run.event.starts_with("pull_request");
-        let of_pull = |name: &str| if is_pull { name.to_owned() } else { String::new() };
+        let of_pull = |name: &str| {
+            if is_pull {
+                name.to_owned()
+            } else {
+                String::new()
+            }
+        };
         let ref_name = run.git_ref.splitn(3, '/').nth(2).unwrap_or_default();
-        let ref_type = if run.git_ref.starts_with("refs/tags/") { "tag" } else { "branch" };
+        let ref_type = if run.git_ref.starts_with("refs/tags/") {
+            "tag"
+        } else {
+            "branch"
+        };
         let mut github = definition.github.clone();
         for (name, value) in [
-            ("actor_id", run.actor_id.map(|id| id.to_string()).unwrap_or_default()),
+            (
+                "actor_id",
+                run.actor_id.map(|id| id.to_string()).unwrap_or_default(),
+            ),
             ("base_ref", of_pull(&run.base_branch)),
             ("event_name", run.event.clone()),
             ("head_ref", of_pull(&run.head_branch)),
@@ -47,7 +60,10 @@ impl Engine {
             ("run_attempt", run.attempt.to_string()),
             ("run_id", run.id.to_string()),
             ("run_number", run.number.to_string()),
-            ("secret_source", if run.is_fork { "None" } else { "Actions" }.to_owned()),
+            (
+                "secret_source",
+                if run.is_fork { "None" } else { "Actions" }.to_owned(),
+            ),
             ("sha", run.sha.clone()),
             ("workflow", run.name.clone()),
             ("workflow_ref", definition.files[0].full_ref()),
@@ -57,16 +73,27 @@ impl Engine {
         }
         let values = Value::object([
             ("github", github),
-            ("inputs", Value::object(definition.inputs.entries().map(|(k, v)| (k, v.clone())))),
+            (
+                "inputs",
+                Value::object(definition.inputs.entries().map(|(k, v)| (k, v.clone()))),
+            ),
             ("vars", Value::object(variables.clone())),
         ]);
-        let contexts = Contexts { values, ..Contexts::default() };
+        let contexts = Contexts {
+            values,
+            ..Contexts::default()
+        };
         with_server(&contexts, self.state.base_url().as_str(), repository, run)
     }
 }
 
 /// Sets the addresses in `github`, and the `devflow` context, for a server's URL.
-pub(crate) fn with_server(contexts: &Contexts, url: &str, repository: &Repository, run: &Run) -> Contexts {
+pub(crate) fn with_server(
+    contexts: &Contexts,
+    url: &str,
+    repository: &Repository,
+    run: &Run,
+) -> Contexts {
     let (name, owner) = (repository.full_name(), &repository.owner.name);
     let mut github = contexts.values.get("github").clone();
     github.set("server_url", url);
@@ -109,15 +136,25 @@ impl<'a> Graph<'a> {
 
     /// Returns the permissions that a job names or inherits.
     pub(crate) fn permissions(&self, job: &Job) -> Option<Permissions> {
-        let of_workflow = || self.workflows.get(self.file(&job.scope))?.permissions.clone();
+        let of_workflow = || {
+            self.workflows
+                .get(self.file(&job.scope))?
+                .permissions
+                .clone()
+        };
         let of_caller = || self.caller(&job.scope)?.plan.permissions.clone();
-        self.source(job)?.permissions.clone().or_else(of_workflow).or_else(of_caller)
+        self.source(job)?
+            .permissions
+            .clone()
+            .or_else(of_workflow)
+            .or_else(of_caller)
     }
 
     /// Returns the combinations of a job.
     pub(crate) fn rows(&self, scope: &str, key: &str) -> Vec<&'a Job> {
         let jobs = self.jobs.iter();
-        jobs.filter(|job| job.job_key == key && job.scope == scope).collect()
+        jobs.filter(|job| job.job_key == key && job.scope == scope)
+            .collect()
     }
 
     /// Returns the combined result of a job's combinations, once all are completed.
@@ -134,7 +171,10 @@ impl<'a> Graph<'a> {
             let outputs = rows.iter().flat_map(|job| job.outputs.0.clone());
             let outputs = Value::object(outputs.filter(|(_, value)| !value.is_empty()));
             let result = self.result(scope, key).map_or("", Conclusion::as_str);
-            (key, Value::object([("result", result.into()), ("outputs", outputs)]))
+            (
+                key,
+                Value::object([("result", result.into()), ("outputs", outputs)]),
+            )
         }))
     }
 
@@ -165,7 +205,10 @@ impl<'a> Graph<'a> {
             ("fail-fast", Value::from(plan.fail_fast)),
             ("job-index", f64::from(job.combination).into()),
             ("job-total", (plan.total as f64).into()),
-            ("max-parallel", (plan.max_parallel.unwrap_or(plan.total) as f64).into()),
+            (
+                "max-parallel",
+                (plan.max_parallel.unwrap_or(plan.total) as f64).into(),
+            ),
         ]);
         (self.scope_contexts(&job.scope))
             .with("needs", self.results(&job.scope, job.needs.iter()))

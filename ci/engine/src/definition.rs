@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use async_trait::async_trait;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ci_workflow::{Call, Errors, Job, JobBody, MAX_CALLED_WORKFLOWS, MAX_FILE_BYTES, Permissions, Uses, Value, Workflow};
+use ci_workflow::{
+    Call, Errors, Job, JobBody, MAX_CALLED_WORKFLOWS, MAX_FILE_BYTES, Permissions, Uses, Value,
+    Workflow,
+};
 use domain::Repository;
 use git_id::{ObjectId, RefName};
 use git_store::{View, ViewError};
@@ -20,7 +23,12 @@ use crate::{Engine, Error, Json, Result, RunId};
 #[async_trait]
 pub trait UpstreamFiles: std::fmt::Debug + Send + Sync {
     /// Returns the commit that `reference` stands for in `owner/name`, and the file at `path` in it.
-    async fn read(&self, repository: &str, reference: &str, path: &str) -> Result<(String, Vec<u8>), String>;
+    async fn read(
+        &self,
+        repository: &str,
+        reference: &str,
+        path: &str,
+    ) -> Result<(String, Vec<u8>), String>;
 }
 
 /// The inputs of a run that never change.
@@ -57,7 +65,13 @@ pub(crate) struct Fault {
 }
 
 impl File {
-    pub(crate) fn new(repository: String, path: &str, reference: &str, sha: String, content: &[u8]) -> Self {
+    pub(crate) fn new(
+        repository: String,
+        path: &str,
+        reference: &str,
+        sha: String,
+        content: &[u8],
+    ) -> Self {
         Self {
             repository,
             path: path.to_owned(),
@@ -82,8 +96,15 @@ impl Fault {
     /// Describes faults in the file with this index.
     pub(crate) fn new(files: &[File], index: usize, errors: impl Into<Errors>) -> Self {
         let (Errors(errors), file) = (errors.into(), &files[index]);
-        let name = if index == 0 { file.path.clone() } else { file.full_ref() };
-        let lines = errors.iter().take(10).map(|error| format!("{name}: {error}"));
+        let name = if index == 0 {
+            file.path.clone()
+        } else {
+            file.full_ref()
+        };
+        let lines = errors
+            .iter()
+            .take(10)
+            .map(|error| format!("{name}: {error}"));
         let line = errors.first().map(|error| error.position.line);
         Self {
             message: Vec::from_iter(lines).join("\n"),
@@ -93,7 +114,12 @@ impl Fault {
 }
 
 fn check_calls(files: &[File], workflows: &[Workflow], default: &Permissions) -> Result<(), Fault> {
-    let index = |name: &str| files.iter().position(|file| file.full_ref() == name).unwrap_or(0);
+    let index = |name: &str| {
+        files
+            .iter()
+            .position(|file| file.full_ref() == name)
+            .unwrap_or(0)
+    };
     let lookup = |caller: &str, call: &Call| {
         let is_call = |job: &&Job| matches!(&job.body, JobBody::Call(it) if it.uses == call.uses);
         let job = workflows[index(caller)].jobs.iter().find(is_call);
@@ -107,7 +133,11 @@ fn check_calls(files: &[File], workflows: &[Workflow], default: &Permissions) ->
 
 /// Reads a file of a commit. Of a file larger than a workflow may be, it returns that many spaces and
 /// one more, which [`Workflow::parse`] refuses.
-pub async fn read_file(view: &View, commit: ObjectId, path: &str) -> Result<Option<Vec<u8>>, ViewError> {
+pub async fn read_file(
+    view: &View,
+    commit: ObjectId,
+    path: &str,
+) -> Result<Option<Vec<u8>>, ViewError> {
     let path = path.to_owned();
     view.read(move |objects| {
         let Some(commit) = objects.commit(&commit)? else {
@@ -117,7 +147,10 @@ pub async fn read_file(view: &View, commit: ObjectId, path: &str) -> Result<Opti
         let Some(entry) = entry.filter(|entry| entry.mode & 0o170_000 == 0o100_000) else {
             return Ok(None);
         };
-        if objects.header(&entry.id)?.is_some_and(|it| it.size > MAX_FILE_BYTES as u64) {
+        if objects
+            .header(&entry.id)?
+            .is_some_and(|it| it.size > MAX_FILE_BYTES as u64)
+        {
             return Ok(Some(vec![b' '; MAX_FILE_BYTES + 1]));
         }
         Ok(objects.read(&entry.id)?.map(|blob| blob.data))
@@ -132,11 +165,22 @@ impl Engine {
     }
 
     /// Returns the commit of the `@REF` of `uses`: a full commit id, else a tag, else a branch.
-    pub async fn resolve_reference(&self, view: &View, reference: &str) -> Result<Option<ObjectId>, ViewError> {
+    pub async fn resolve_reference(
+        &self,
+        view: &View,
+        reference: &str,
+    ) -> Result<Option<ObjectId>, ViewError> {
         let full = reference.starts_with("refs/heads/") || reference.starts_with("refs/tags/");
         let full = RefName::new(reference).ok().filter(|_| full);
-        let names = [full, RefName::tag(reference).ok(), RefName::branch(reference).ok()];
-        let named = names.iter().flatten().find_map(|name| view.refs().get(name));
+        let names = [
+            full,
+            RefName::tag(reference).ok(),
+            RefName::branch(reference).ok(),
+        ];
+        let named = names
+            .iter()
+            .flatten()
+            .find_map(|name| view.refs().get(name));
         let Some(id) = reference.parse().ok().or(named.map(|it| it.id)) else {
             return Ok(None);
         };
@@ -148,12 +192,23 @@ impl Engine {
     }
 
     pub(crate) async fn definition(&self, run: RunId) -> Result<Option<Definition>, DbError> {
-        let query = sql!("SELECT definition FROM ci_definitions WHERE run_id = $1", run);
-        Ok(self.db.fetch_optional::<Json<_>>(query).await?.map(|json| json.0))
+        let query = sql!(
+            "SELECT definition FROM ci_definitions WHERE run_id = $1",
+            run
+        );
+        Ok(self
+            .db
+            .fetch_optional::<Json<_>>(query)
+            .await?
+            .map(|json| json.0))
     }
 
     /// Adds the files that the first one calls, directly or not, and returns them all parsed.
-    pub(crate) async fn load_calls(&self, user: &Repository, files: &mut Vec<File>) -> Result<Result<Vec<Workflow>, Fault>> {
+    pub(crate) async fn load_calls(
+        &self,
+        user: &Repository,
+        files: &mut Vec<File>,
+    ) -> Result<Result<Vec<Workflow>, Fault>> {
         let mut workflows = Vec::new();
         while workflows.len() < files.len() {
             let index = workflows.len();
@@ -162,7 +217,9 @@ impl Engine {
                 Err(errors) => return Ok(Err(Fault::new(files, index, errors))),
             };
             for job in &workflow.jobs {
-                let JobBody::Call(call) = &job.body else { continue };
+                let JobBody::Call(call) = &job.body else {
+                    continue;
+                };
                 match self.add_callee(user, files, index, &call.uses).await {
                     Ok(callee) => _ = files[index].calls.insert(job.id.clone(), callee),
                     Err(Error::Invalid(problem)) => {
@@ -183,12 +240,29 @@ impl Engine {
     }
 
     /// Returns the index of the file that the one at `caller` uses, reading it if it is new.
-    async fn add_callee(&self, user: &Repository, files: &mut Vec<File>, caller: usize, uses: &Uses) -> Result<usize> {
+    async fn add_callee(
+        &self,
+        user: &Repository,
+        files: &mut Vec<File>,
+        caller: usize,
+        uses: &Uses,
+    ) -> Result<usize> {
         let invalid = |problem: &str| Error::Invalid(problem.to_owned());
         let caller = &files[caller];
         let (repository, path, reference, revision) = match uses {
-            Uses::Local(path) => (caller.repository.clone(), path, &caller.reference, &caller.sha),
-            Uses::Repository { server: None, owner, name, path, reference } => (format!("{owner}/{name}"), path, reference, reference),
+            Uses::Local(path) => (
+                caller.repository.clone(),
+                path,
+                &caller.reference,
+                &caller.sha,
+            ),
+            Uses::Repository {
+                server: None,
+                owner,
+                name,
+                path,
+                reference,
+            } => (format!("{owner}/{name}"), path, reference, reference),
             _ => return Err(invalid("write OWNER/REPOSITORY/PATH@REF, without a server")),
         };
         let is_same = |file: &File| {
@@ -205,18 +279,32 @@ impl Engine {
         let bytes: usize = files.iter().map(|file| file.content.len() / 4 * 3).sum();
         if files.len() > MAX_CALLED_WORKFLOWS + 1 || bytes > DEFINITION_BYTES {
             let size = DEFINITION_BYTES >> 10;
-            return Err(invalid(&format!("a run calls at most {MAX_CALLED_WORKFLOWS} workflows, of {size} KiB in all")));
+            return Err(invalid(&format!(
+                "a run calls at most {MAX_CALLED_WORKFLOWS} workflows, of {size} KiB in all"
+            )));
         }
         Ok(files.len() - 1)
     }
 
-    async fn read_callee(&self, user: &Repository, full_name: &str, revision: &str, path: &str) -> Result<(String, Vec<u8>)> {
+    async fn read_callee(
+        &self,
+        user: &Repository,
+        full_name: &str,
+        revision: &str,
+        path: &str,
+    ) -> Result<(String, Vec<u8>)> {
         let invalid = |problem: &str| Error::Invalid(problem.to_owned());
         let hidden = || invalid("the repository does not exist, or is not shared with this one");
         let (owner, name) = full_name.split_once('/').ok_or_else(hidden)?;
-        let Some(provider) = self.state.forge.repositories.find(owner, name).await? else {
+        let provider = self.state.forge.repositories.find(owner, name).await?;
+        let is_local =
+            |it: &Repository| it.key == user.key || !self.config.is_upstream_owner(owner);
+        let Some(provider) = provider.filter(is_local) else {
             let upstream = self.upstream.get().ok_or_else(hidden)?;
-            return upstream.read(full_name, revision, path).await.map_err(Error::Invalid);
+            return upstream
+                .read(full_name, revision, path)
+                .await
+                .map_err(Error::Invalid);
         };
         if !self.may_use(user, &provider).await? {
             return Err(hidden());
@@ -225,6 +313,9 @@ impl Engine {
         let commit = self.resolve_reference(&view, revision).await?;
         let commit = commit.ok_or_else(|| invalid("there is no such tag, branch or commit"))?;
         let content = read_file(&view, commit, path).await?;
-        Ok((commit.to_string(), content.ok_or_else(|| invalid("the file does not exist"))?))
+        Ok((
+            commit.to_string(),
+            content.ok_or_else(|| invalid("the file does not exist"))?,
+        ))
     }
 }

@@ -55,7 +55,9 @@ impl EnvironmentRules {
 
     pub(crate) fn allows(&self, git_ref: &str) -> bool {
         let matches = |prefix: &str, patterns: &[String]| {
-            let name = git_ref.strip_prefix(prefix).filter(|_| !patterns.is_empty());
+            let name = git_ref
+                .strip_prefix(prefix)
+                .filter(|_| !patterns.is_empty());
             name.is_some_and(|name| Filter::new(patterns, false).is_ok_and(|it| it.accepts(name)))
         };
         (self.branches.is_empty() && self.tags.is_empty())
@@ -66,40 +68,65 @@ impl EnvironmentRules {
 
 impl Engine {
     /// Finds an environment by its name in any letter case.
-    pub async fn environment(&self, repository: RepositoryKey, name: &str) -> Result<Option<Environment>, DbError> {
+    pub async fn environment(
+        &self,
+        repository: RepositoryKey,
+        name: &str,
+    ) -> Result<Option<Environment>, DbError> {
         if name.is_empty() || name.contains('\0') {
             return Ok(None);
         }
         let query = "SELECT id, name, rules, created, updated FROM ci_environments \
                      WHERE repository_id = $1 AND name_key = $2";
-        self.db.fetch_optional(sql!(query, repository, name.to_lowercase())).await
+        self.db
+            .fetch_optional(sql!(query, repository, name.to_lowercase()))
+            .await
     }
 
     /// Returns whether the viewer is a reviewer of an environment for this run.
-    pub async fn may_review(&self, viewer: &Viewer, run: &Run, environment: &Environment) -> Result<bool, DbError> {
+    pub async fn may_review(
+        &self,
+        viewer: &Viewer,
+        run: &Run,
+        environment: &Environment,
+    ) -> Result<bool, DbError> {
         let rules = &environment.rules;
         let Some(user) = viewer.user().map(|user| user.id) else {
             return Ok(false);
         };
-        if rules.prevent_self_review && [run.actor_id, run.triggering_actor_id].contains(&Some(user)) {
+        if rules.prevent_self_review
+            && [run.actor_id, run.triggering_actor_id].contains(&Some(user))
+        {
             return Ok(false);
         }
         let mut is_reviewer = rules.users.contains(&user);
         for team in &rules.teams {
-            is_reviewer = is_reviewer || self.state.forge.organizations.team_has_member(*team, user).await?;
+            is_reviewer = is_reviewer
+                || self
+                    .state
+                    .forge
+                    .organizations
+                    .team_has_member(*team, user)
+                    .await?;
         }
         Ok(is_reviewer)
     }
 
     /// Returns the environments for which jobs of a run wait, each with those jobs.
-    pub async fn pending_deployments(&self, run: &Run) -> Result<Vec<(Environment, Vec<Job>)>, DbError> {
+    pub async fn pending_deployments(
+        &self,
+        run: &Run,
+    ) -> Result<Vec<(Environment, Vec<Job>)>, DbError> {
         let mut pending: Vec<(Environment, Vec<Job>)> = Vec::new();
         for job in self.jobs(run.id, run.attempt).await? {
             if job.status != Status::Waiting || job.review.is_some() {
                 continue;
             }
             let key = job.environment.to_lowercase();
-            if let Some((_, jobs)) = pending.iter_mut().find(|(it, _)| it.name.to_lowercase() == key) {
+            if let Some((_, jobs)) = pending
+                .iter_mut()
+                .find(|(it, _)| it.name.to_lowercase() == key)
+            {
                 jobs.push(job);
             } else if let Some(environment) = self.environment(run.repository_id, &key).await? {
                 pending.push((environment, vec![job]));
@@ -117,24 +144,42 @@ impl Engine {
         is_approved: bool,
         comment: &str,
     ) -> Result<()> {
-        let conflict = || Error::Conflict("no job of this run waits for this environment".to_owned());
+        let conflict =
+            || Error::Conflict("no job of this run waits for this environment".to_owned());
         let mut pending = self.pending_deployments(run).await?.into_iter();
-        let (environment, jobs) = pending.find(|(it, _)| it.id == environment).ok_or_else(conflict)?;
+        let (environment, jobs) = pending
+            .find(|(it, _)| it.id == environment)
+            .ok_or_else(conflict)?;
         let may_review = self.may_review(viewer, run, &environment).await?;
         let Some(reviewer) = viewer.account().filter(|_| may_review) else {
-            return Err(Error::Forbidden(format!("you may not review deployments to {}", environment.name)));
+            return Err(Error::Forbidden(format!(
+                "you may not review deployments to {}",
+                environment.name
+            )));
         };
-        let review = Review { reviewer, is_approved, comment: message(comment) };
+        let review = Review {
+            reviewer,
+            is_approved,
+            comment: message(comment),
+        };
         let update = "UPDATE ci_jobs SET review = $1, version = version + 1 \
                       WHERE status = 'waiting' AND review = 'null'";
         let update = platform_db::SqlBuilder::new(sql!(update, Json(review)))
             .push_in("AND id", jobs.iter().map(|job| job.id))
             .build();
         let mut batch = Batch::from(update.guarded(Guard::Rows(jobs.len() as u64)));
-        let action = if is_approved { "ci.deployment.approve" } else { "ci.deployment.reject" };
-        let audit = domain::audit::Event::new(action, &environment.name).repository(run.repository_id);
+        let action = if is_approved {
+            "ci.deployment.approve"
+        } else {
+            "ci.deployment.reject"
+        };
+        let audit =
+            domain::audit::Event::new(action, &environment.name).repository(run.repository_id);
         batch.push(audit.detail("run", run.id).statement(&self.db));
         self.wake(run.id, &mut batch)?;
-        self.try_execute(batch).await?.then_some(()).ok_or_else(conflict)
+        self.try_execute(batch)
+            .await?
+            .then_some(())
+            .ok_or_else(conflict)
     }
 }

@@ -101,6 +101,8 @@ pub(crate) struct Plan {
     pub(crate) max_parallel: Option<usize>,
     pub(crate) continue_on_error: bool,
     pub(crate) timeout_seconds: u64,
+    /// How often a runner took it without reporting on it.
+    pub(crate) deliveries: u32,
     pub(crate) group: Option<Group>,
     /// For a call: the index of the called file, and its `inputs` context.
     pub(crate) callee: usize,
@@ -193,7 +195,13 @@ impl Job {
     }
 
     /// Creates the blocked job that stands for a job of a file.
-    pub(crate) fn blocked(db: &Db, run: &Run, caller: Option<&Self>, source: &ci_workflow::Job, ordinal: u32) -> Self {
+    pub(crate) fn blocked(
+        db: &Db,
+        run: &Run,
+        caller: Option<&Self>,
+        source: &ci_workflow::Job,
+        ordinal: u32,
+    ) -> Self {
         let name = match &source.name.kind {
             NodeKind::Text(name) if !name.contains("${{") => name,
             _ => &source.id,
@@ -258,15 +266,42 @@ impl Job {
 
     fn state(&self) -> Vec<platform_db::Value> {
         let j = self;
-        values![j.superseded, j.version + 1, j.name, j.is_call, j.status, j.conclusion, j.message, j.labels, j.runner_group, j.priority, j.environment, j.plan, j.runner_id, j.runner_name, j.since, j.stopped, j.suspected, j.started, j.completed]
+        values![
+            j.superseded,
+            j.version + 1,
+            j.name,
+            j.is_call,
+            j.status,
+            j.conclusion,
+            j.message,
+            j.labels,
+            j.runner_group,
+            j.priority,
+            j.environment,
+            j.plan,
+            j.runner_id,
+            j.runner_name,
+            j.since,
+            j.stopped,
+            j.suspected,
+            j.started,
+            j.completed
+        ]
     }
 
     /// Returns the statement that writes its state, unless the row has changed since it was read.
     pub(crate) fn update(&self) -> Statement {
-        let columns = STATE.split(", ").zip(1..).map(|(name, n)| format!("{name} = ${n}"));
+        let columns = STATE
+            .split(", ")
+            .zip(1..)
+            .map(|(name, n)| format!("{name} = ${n}"));
         let update = format!("UPDATE ci_jobs SET {}", Vec::from_iter(columns).join(", "));
         SqlBuilder::new(Statement::new(update, self.state()))
-            .push(sql!("WHERE id = $1 AND version = $2", self.id, self.version))
+            .push(sql!(
+                "WHERE id = $1 AND version = $2",
+                self.id,
+                self.version
+            ))
             .build()
             .guarded(Guard::Rows(1))
     }
@@ -275,7 +310,18 @@ impl Job {
     pub(crate) fn insert(jobs: &[Self], batch: &mut Batch) {
         for jobs in jobs.chunks(INSERTED_ROWS) {
             let rows = jobs.iter().map(|j| {
-                let fixed = values![j.id, j.run_id, j.repository_id, j.attempt, j.scope, j.job_key, j.ordinal, j.combination, j.needs, j.created];
+                let fixed = values![
+                    j.id,
+                    j.run_id,
+                    j.repository_id,
+                    j.attempt,
+                    j.scope,
+                    j.job_key,
+                    j.ordinal,
+                    j.combination,
+                    j.needs,
+                    j.created
+                ];
                 [fixed, j.state()].concat()
             });
             let insert = sql!(format!("INSERT INTO ci_jobs ({FIXED}, {STATE})"));

@@ -53,6 +53,9 @@ pub const QUEUE_TIMEOUT: Duration = DAY;
 /// The time after which a job whose runner has never reported on it is queued again.
 pub const FIRST_REPORT_TIMEOUT: Duration = MINUTE;
 
+/// How often that may happen before the job fails.
+pub const DELIVERIES: u32 = 5;
+
 /// How often a runner's contact is written to its job's row.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -69,7 +72,9 @@ pub const STOP_TIMEOUT: Duration = MINUTE.saturating_mul(5);
 /// Makes text fit for a name: one trimmed line of at most [`NAME_CHARS`] characters.
 pub fn one_line(text: &str) -> String {
     let characters = text.trim().chars().take(NAME_CHARS);
-    characters.map(|c| if c.is_control() { ' ' } else { c }).collect()
+    characters
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .collect()
 }
 
 /// Makes text fit for a stored message.

@@ -43,7 +43,8 @@ impl Policy {
     /// Returns the permissions of a job that names none.
     pub(crate) fn default_permissions(&self) -> Permissions {
         if self.token_can_write != Some(true) {
-            let read = ["contents", "packages"].map(|scope| (scope.to_owned(), PermissionLevel::Read));
+            let read =
+                ["contents", "packages"].map(|scope| (scope.to_owned(), PermissionLevel::Read));
             return Permissions(read.into());
         }
         let mut all = Permissions::all(PermissionLevel::Write);
@@ -68,7 +69,10 @@ pub(crate) fn month(time: Timestamp) -> String {
 impl Engine {
     /// Returns the settings that are stored for a scope.
     pub async fn own_policy(&self, scope: Scope) -> Result<Policy, DbError> {
-        let query = sql!("SELECT policy FROM ci_policies WHERE holder_id = $1", scope.holder());
+        let query = sql!(
+            "SELECT policy FROM ci_policies WHERE holder_id = $1",
+            scope.holder()
+        );
         let policy: Option<Json<Policy>> = self.db.fetch_optional(query).await?;
         Ok(policy.unwrap_or_default().0)
     }
@@ -103,7 +107,9 @@ impl Engine {
     /// Returns the minutes of an owner's jobs that ended in this month, each rounded up.
     pub async fn used_minutes(&self, owner: AccountId) -> Result<u64, DbError> {
         let query = "SELECT minutes FROM ci_usage WHERE owner_id = $1 AND period = $2";
-        let minutes = self.db.fetch_optional(sql!(query, owner, month(self.db.now())));
+        let minutes = self
+            .db
+            .fetch_optional(sql!(query, owner, month(self.db.now())));
         Ok(minutes.await?.unwrap_or(0))
     }
 }

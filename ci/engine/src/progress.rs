@@ -27,7 +27,10 @@ impl Progress {
     fn apply(&self, job: &mut Job) {
         for (index, state) in &self.steps {
             if let Some(step) = job.steps.get_mut(*index) {
-                *step = Step { name: std::mem::take(&mut step.name), ..state.clone() };
+                *step = Step {
+                    name: std::mem::take(&mut step.name),
+                    ..state.clone()
+                };
             }
         }
         for (index, name) in &self.step_names {
@@ -55,14 +58,21 @@ impl Engine {
     /// Nothing is written unless there is news, or the last contact is [`HEARTBEAT_INTERVAL`] old.
     pub async fn report(&self, id: JobId, runner: i64, progress: &Progress) -> Result<Job> {
         loop {
-            let stored = self.find_job(id).await?.filter(|job| job.runner_id == Some(runner));
+            let stored = self
+                .find_job(id)
+                .await?
+                .filter(|job| job.runner_id == Some(runner));
             let (stored, now) = (stored.ok_or(Error::NotFound("task"))?, self.db.now());
             if stored.is_completed() {
                 return Ok(stored);
             }
             let mut job = stored.clone();
             progress.apply(&mut job);
-            if job.suspected.take().is_some() || job.heartbeat.is_none_or(|time| time.plus(HEARTBEAT_INTERVAL) <= now) {
+            if job.suspected.take().is_some()
+                || job
+                    .heartbeat
+                    .is_none_or(|time| time.plus(HEARTBEAT_INTERVAL) <= now)
+            {
                 job.heartbeat = Some(now);
             }
             let mut batch = Batch::new();
@@ -80,10 +90,21 @@ impl Engine {
                 && stored.suspected.is_none()
                 && job.conclusion == stored.conclusion;
             let update = "UPDATE ci_jobs SET steps = $3, environment_url = $4, heartbeat = $5 WHERE id = $1 AND version = $2";
-            let update = sql!(update, id, job.version, job.steps, job.environment_url, job.heartbeat);
+            let update = sql!(
+                update,
+                id,
+                job.version,
+                job.steps,
+                job.environment_url,
+                job.heartbeat
+            );
             batch.push(update.guarded(Guard::Rows(1)));
             if job.outputs != stored.outputs {
-                batch.push(sql!("UPDATE ci_jobs SET outputs = $2 WHERE id = $1", id, job.outputs));
+                batch.push(sql!(
+                    "UPDATE ci_jobs SET outputs = $2 WHERE id = $1",
+                    id,
+                    job.outputs
+                ));
             }
             if !is_routine {
                 batch.push(job.update());

@@ -8,8 +8,9 @@ use platform_db::{Batch, Db, Guard, SqlBuilder, sql};
 use platform_jobs::Event;
 
 use crate::contexts::Graph;
+use crate::job::Plan;
 use crate::limits::{RERUN_WINDOW, RUN_ATTEMPTS};
-use crate::{Conclusion, Engine, Error, Job, JobId, Result, Run, RunChanged, Status};
+use crate::{Conclusion, Engine, Error, Job, JobId, Json, Result, Run, RunChanged, Status};
 
 /// The jobs to run again. Those that need them run again too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,20 +44,29 @@ impl Attempt<'_> {
 
     fn has_chosen_inside(&self, job: &Job) -> bool {
         let scope = job.inner_scope();
-        job.is_call && (self.graph.jobs.iter()).any(|it| it.scope.starts_with(&scope) && self.is_chosen(it))
+        job.is_call
+            && (self.graph.jobs.iter()).any(|it| it.scope.starts_with(&scope) && self.is_chosen(it))
     }
 
     fn supersede_with_inner_jobs(&mut self, job: &Job) {
         let scope = job.inner_scope();
-        let inner = self.graph.jobs.iter().filter(|it| job.is_call && it.scope.starts_with(&scope));
-        self.superseded.extend(inner.map(|it| it.id).chain([job.id]));
+        let inner = self
+            .graph
+            .jobs
+            .iter()
+            .filter(|it| job.is_call && it.scope.starts_with(&scope));
+        self.superseded
+            .extend(inner.map(|it| it.id).chain([job.id]));
     }
 
     /// Replaces the jobs of the run's workflow, or of one that it calls.
     fn reopen(&mut self, caller: Option<&Job>) {
         let scope = caller.map(Job::inner_scope).unwrap_or_default();
         let jobs = self.graph.jobs.iter().filter(|job| job.scope == scope);
-        let chosen = Vec::from_iter(jobs.clone().filter(|job| self.is_chosen(job) || self.has_chosen_inside(job)));
+        let chosen = Vec::from_iter(
+            jobs.clone()
+                .filter(|job| self.is_chosen(job) || self.has_chosen_inside(job)),
+        );
         let keys = BTreeSet::from_iter(chosen.iter().map(|job| job.job_key.clone()));
         for job in jobs {
             let is_chosen = chosen.iter().any(|it| it.id == job.id);
@@ -64,7 +74,8 @@ impl Attempt<'_> {
             if is_outdated || (is_chosen && job.plan.total == 0) {
                 self.supersede_with_inner_jobs(job);
                 if let Some(source) = self.graph.source(job).filter(|_| job.combination == 0) {
-                    self.new.push(Job::blocked(self.db, self.run, caller, source, job.ordinal));
+                    self.new
+                        .push(Job::blocked(self.db, self.run, caller, source, job.ordinal));
                 }
             } else if is_chosen && self.which != Rerun::Job(job.id) && self.has_chosen_inside(job) {
                 self.superseded.push(job.id);
@@ -89,8 +100,17 @@ impl Attempt<'_> {
             labels: job.labels.clone(),
             runner_group: job.runner_group.clone(),
             environment: job.environment.clone(),
-            plan: job.plan.clone(),
-            ..Job::new(JobId(self.db.new_id()), self.run, &job.scope, &job.job_key, self.db.now())
+            plan: Json(Plan {
+                deliveries: 0,
+                ..job.plan.0.clone()
+            }),
+            ..Job::new(
+                JobId(self.db.new_id()),
+                self.run,
+                &job.scope,
+                &job.job_key,
+                self.db.now(),
+            )
         }
     }
 }
@@ -102,20 +122,32 @@ impl Engine {
         if run.status != Status::Completed {
             return Err(conflict("only a completed run can be run again"));
         } else if run.attempt >= RUN_ATTEMPTS {
-            return Err(conflict(&format!("a run has at most {RUN_ATTEMPTS} attempts")));
+            return Err(conflict(&format!(
+                "a run has at most {RUN_ATTEMPTS} attempts"
+            )));
         } else if run.created.plus(RERUN_WINDOW) <= self.db.now() {
             return Err(conflict("a run can be run again for 30 days"));
         }
-        let (jobs, definition) = tokio::try_join!(self.jobs(run.id, run.attempt), self.definition(run.id))?;
+        let (jobs, definition) =
+            tokio::try_join!(self.jobs(run.id, run.attempt), self.definition(run.id))?;
         let files = definition.iter().flat_map(|definition| &definition.files);
         let workflows: Option<Vec<Workflow>> = files.map(|file| file.parse().ok()).collect();
         let workflows = workflows.filter(|workflows| !workflows.is_empty());
-        let workflows = workflows.ok_or_else(|| conflict("the workflow is faulty; correct it and push"))?;
-        let next = Run { attempt: run.attempt + 1, conclusion: None, ..run.clone() };
+        let workflows =
+            workflows.ok_or_else(|| conflict("the workflow is faulty; correct it and push"))?;
+        let next = Run {
+            attempt: run.attempt + 1,
+            conclusion: None,
+            ..run.clone()
+        };
         let mut attempt = Attempt {
             db: &self.db,
             run: &next,
-            graph: Graph { base: &Contexts::default(), workflows: &workflows, jobs: &jobs },
+            graph: Graph {
+                base: &Contexts::default(),
+                workflows: &workflows,
+                jobs: &jobs,
+            },
             which,
             superseded: Vec::new(),
             new: Vec::new(),
@@ -129,9 +161,16 @@ impl Engine {
             return Err(conflict("the latest attempt has no such job to run again"));
         }
         let update = "UPDATE ci_runs SET version = version + 1, attempt = $3, status = 'queued', \
-            conclusion = NULL, completed = NULL, cancellations = 0, message = '', \
+            conclusion = NULL, completed = NULL, cancellations = 0, message = '', reported = NULL, \
             triggering_actor_id = $4, started = $5 WHERE id = $1 AND version = $2";
-        let update = sql!(update, run.id, run.version, next.attempt, actor, self.db.now());
+        let update = sql!(
+            update,
+            run.id,
+            run.version,
+            next.attempt,
+            actor,
+            self.db.now()
+        );
         let mut batch = Batch::from(update.guarded(Guard::Rows(1)));
         for ids in attempt.superseded.chunks(500) {
             let supersede = sql!("UPDATE ci_jobs SET superseded = $1 WHERE", next.attempt);
@@ -141,6 +180,8 @@ impl Engine {
         RunChanged::new(&next, Status::Queued).publish(&self.db, &mut batch)?;
         self.wake(run.id, &mut batch)?;
         let is_started = self.try_execute(batch).await?;
-        is_started.then_some(()).ok_or_else(|| conflict("the run was changed meanwhile"))
+        is_started
+            .then_some(())
+            .ok_or_else(|| conflict("the run was changed meanwhile"))
     }
 }

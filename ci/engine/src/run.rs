@@ -141,6 +141,8 @@ pub struct Run {
     pub message: String,
     /// The line of the first fault in the workflow's own file.
     pub error_line: Option<u32>,
+    /// The status that its own commit status shows.
+    pub(crate) reported: Option<Status>,
     /// When the event happened.
     pub created: Timestamp,
     /// When this attempt was requested.
@@ -150,6 +152,15 @@ pub struct Run {
 }
 
 impl Run {
+    /// Returns the time that orders it among other runs: that of its event, unless it runs again.
+    pub(crate) fn order_time(&self) -> Timestamp {
+        if self.attempt == 1 {
+            self.created
+        } else {
+            self.started
+        }
+    }
+
     /// Returns the path of its page below the repository's.
     pub fn page_path(&self) -> String {
         format!("actions/runs/{}", self.id)

@@ -33,7 +33,14 @@ pub(crate) struct Claims {
 }
 
 impl Claims {
-    pub(crate) fn new(run: &Run, job: &Job, runner: i64, expires: Timestamp, id_token: bool, file: &File) -> Self {
+    pub(crate) fn new(
+        run: &Run,
+        job: &Job,
+        runner: i64,
+        expires: Timestamp,
+        id_token: bool,
+        file: &File,
+    ) -> Self {
         Self {
             scp: format!("Actions.Results:{}:{}", run.id, job.id),
             ac: serde_json::json!([{"Scope": run.git_ref, "Permission": 3}]).to_string(),
@@ -85,11 +92,14 @@ impl Engine {
             let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
             let (signed, signature) = token.trim().rsplit_once('.')?;
             hmac::verify(&key, signed.as_bytes(), &BASE64.decode(signature).ok()?).ok()?;
-            let claims: Claims = serde_json::from_slice(&BASE64.decode(signed.split_once('.')?.1).ok()?).ok()?;
-            (scheme.eq_ignore_ascii_case("bearer") && self.db.now().seconds() < claims.exp).then_some(claims)
+            let claims: Claims =
+                serde_json::from_slice(&BASE64.decode(signed.split_once('.')?.1).ok()?).ok()?;
+            (scheme.eq_ignore_ascii_case("bearer") && self.db.now().seconds() < claims.exp)
+                .then_some(claims)
         };
         let claims = verify().ok_or(Error::Unauthenticated)?;
-        let is_running = |job: &Job| job.status == Status::InProgress && job.runner_id == Some(claims.runner);
+        let is_running =
+            |job: &Job| job.status == Status::InProgress && job.runner_id == Some(claims.runner);
         let job = self.find_job(claims.job).await?.filter(is_running);
         let job = job.ok_or(Error::Unauthenticated)?;
         let (run, repository) = tokio::try_join!(

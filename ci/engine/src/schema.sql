@@ -38,6 +38,7 @@ CREATE TABLE ci_runs (
     cancellations BIGINT NOT NULL DEFAULT 0,
     message TEXT NOT NULL,
     error_line BIGINT,
+    reported TEXT,
     created BIGINT NOT NULL,
     started BIGINT NOT NULL,
     completed BIGINT

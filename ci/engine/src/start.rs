@@ -8,9 +8,12 @@ use runtime::Timestamp;
 
 use crate::concurrency::Group;
 use crate::definition::{Definition, Fault, File};
-use crate::limits::{PAYLOAD_BYTES, INPUT_BYTES, message, one_line};
+use crate::limits::{INPUT_BYTES, PAYLOAD_BYTES, message, one_line};
 use crate::run::derive_id;
-use crate::{Conclusion, Engine, Error, Json, Result, Run, RunChanged, RunId, Scope, Status, WorkflowId, contexts};
+use crate::{
+    Conclusion, Engine, Error, Json, Result, Run, RunChanged, RunId, Scope, Status, WorkflowId,
+    contexts,
+};
 
 /// A workflow that an event starts. Fields without a comment are as in [`Run`].
 #[derive(Clone, Debug, Default)]
@@ -48,7 +51,10 @@ impl NewRun {
     fn to_row(&self, repository: &Repository, now: Timestamp) -> Run {
         let workflow_id = WorkflowId::of(repository.key, &self.path);
         Run {
-            id: RunId(derive_id(&format!("run {workflow_id} {} {}", self.event, self.occurrence))),
+            id: RunId(derive_id(&format!(
+                "run {workflow_id} {} {}",
+                self.event, self.occurrence
+            ))),
             repository_id: repository.key,
             workflow_id,
             path: self.path.clone(),
@@ -69,11 +75,16 @@ impl NewRun {
             is_fork: self.is_fork,
             needs_approval: self.needs_approval,
             depth: self.depth,
-            status: if self.needs_approval { Status::Waiting } else { Status::Queued },
+            status: if self.needs_approval {
+                Status::Waiting
+            } else {
+                Status::Queued
+            },
             conclusion: None,
             cancellations: 0,
             message: String::new(),
             error_line: None,
+            reported: None,
             created: self.time,
             started: now,
             completed: None,
@@ -88,10 +99,18 @@ impl Engine {
         let (payload, inputs) = (Json(&new.payload).text(), Json(&new.inputs).text());
         if payload.len() > PAYLOAD_BYTES || inputs.len() > INPUT_BYTES {
             let (payload, inputs) = (PAYLOAD_BYTES >> 10, INPUT_BYTES >> 10);
-            return Err(Error::Invalid(format!("an event has at most {payload} KiB, and its inputs {inputs} KiB")));
+            return Err(Error::Invalid(format!(
+                "an event has at most {payload} KiB, and its inputs {inputs} KiB"
+            )));
         }
         let mut row = new.to_row(repository, self.db.now());
-        let file = File::new(repository.full_name(), &new.path, &new.git_ref, new.sha.clone(), &new.content);
+        let file = File::new(
+            repository.full_name(),
+            &new.path,
+            &new.git_ref,
+            new.sha.clone(),
+            &new.content,
+        );
         let mut definition = Definition {
             files: vec![file],
             github: contexts::fixed_github(&new, &self.account_name(new.actor_id).await?),
@@ -99,14 +118,18 @@ impl Engine {
             group: None,
         };
         let workflows = self.load_calls(repository, &mut definition.files).await?;
-        let scopes = [Scope::Owner(repository.owner.id), Scope::Repository(repository.key)];
+        let scopes = [
+            Scope::Owner(repository.owner.id),
+            Scope::Repository(repository.key),
+        ];
         let variables = self.variables(&scopes).await?;
         // Expressions can read the run's number, so it is chosen first and guarded.
         loop {
             let query = "SELECT last_number, is_disabled FROM ci_workflows WHERE id = $1";
             let (existing, workflow) = tokio::try_join!(
                 self.find_run(row.id),
-                self.db.fetch_optional::<(u64, bool)>(sql!(query, row.workflow_id))
+                self.db
+                    .fetch_optional::<(u64, bool)>(sql!(query, row.workflow_id))
             )?;
             let (last_number, is_disabled) = workflow.unwrap_or_default();
             if existing.is_some() || is_disabled {
@@ -116,8 +139,11 @@ impl Engine {
             let mut run = row.clone();
             match &workflows {
                 Ok(workflows) => {
-                    let contexts = |run: &Run, it: &Definition| self.run_contexts(repository, run, it, &variables);
-                    if let Err(error) = evaluate(&workflows[0], &mut run, &mut definition, contexts) {
+                    let contexts = |run: &Run, it: &Definition| {
+                        self.run_contexts(repository, run, it, &variables)
+                    };
+                    if let Err(error) = evaluate(&workflows[0], &mut run, &mut definition, contexts)
+                    {
                         fail(&mut run, &Fault::new(&definition.files, 0, error));
                     }
                 }
@@ -127,7 +153,9 @@ impl Engine {
                 Ok(_) => return Ok(Some(run)),
                 // Another run took the number, or another delivery of the event was faster.
                 Err(error) if error.failed_guard().is_some() => {}
-                Err(error) if error.failed_constraint().is_some() && self.find_run(run.id).await?.is_some() => {}
+                Err(error)
+                    if error.failed_constraint().is_some()
+                        && self.find_run(run.id).await?.is_some() => {}
                 Err(error) => return Err(error.into()),
             }
         }
@@ -135,7 +163,10 @@ impl Engine {
 
     /// Returns the name of an account, even a disabled one; empty if there is none.
     pub(crate) async fn account_name(&self, id: Option<AccountId>) -> Result<String, DbError> {
-        let query = sql!("SELECT name FROM users WHERE id = $1 AND is_deleted = 0", id.map_or(0, |id| id.0));
+        let query = sql!(
+            "SELECT name FROM users WHERE id = $1 AND is_deleted = 0",
+            id.map_or(0, |id| id.0)
+        );
         Ok(self.db.fetch_optional(query).await?.unwrap_or_default())
     }
 
@@ -144,14 +175,24 @@ impl Engine {
             "INSERT INTO ci_workflows (id, repository_id, path, name, last_number, created, updated) \
              VALUES ($1, $2, $3, $4, $5, $6, $6) ON CONFLICT (id) DO UPDATE SET last_number = $5 \
              WHERE ci_workflows.last_number + 1 = $5",
-            run.workflow_id, run.repository_id, run.path, run.name, run.number, run.started
+            run.workflow_id,
+            run.repository_id,
+            run.path,
+            run.name,
+            run.number,
+            run.started
         );
         let mut batch = Batch::from(vec![workflow.guarded(Guard::Rows(1)), insert_run(run)]);
         if run.conclusion.is_none() {
-            let insert = "INSERT INTO ci_definitions (run_id, created, definition) VALUES ($1, $2, $3)";
+            let insert =
+                "INSERT INTO ci_definitions (run_id, created, definition) VALUES ($1, $2, $3)";
             batch.push(sql!(insert, run.id, run.started, Json(definition)));
         }
-        let status = if run.conclusion.is_some() { Status::Completed } else { Status::Queued };
+        let status = if run.conclusion.is_some() {
+            Status::Completed
+        } else {
+            Status::Queued
+        };
         RunChanged::new(run, status).publish(&self.db, &mut batch)?;
         self.wake(run.id, &mut batch)?;
         Ok(batch)
@@ -160,7 +201,13 @@ impl Engine {
 
 impl RunChanged {
     pub(crate) fn new(run: &Run, status: Status) -> Self {
-        Self { repository: run.repository_id, run: run.id, attempt: run.attempt, status, conclusion: run.conclusion }
+        Self {
+            repository: run.repository_id,
+            run: run.id,
+            attempt: run.attempt,
+            status,
+            conclusion: run.conclusion,
+        }
     }
 }
 
@@ -197,6 +244,33 @@ fn insert_run(r: &Run) -> Statement {
         title, git_ref, sha, head_sha, head_branch, base_branch, pull_number, actor_id, \
         triggering_actor_id, is_fork, needs_approval, depth, status, conclusion, message, error_line, \
         created, started, completed)";
-    let row = values![r.id, r.repository_id, r.workflow_id, r.path, r.name, r.number, r.event, r.title, r.git_ref, r.sha, r.head_sha, r.head_branch, r.base_branch, r.pull_number, r.actor_id, r.triggering_actor_id, r.is_fork, r.needs_approval, r.depth, r.status, r.conclusion, r.message, r.error_line, r.created, r.started, r.completed];
+    let row = values![
+        r.id,
+        r.repository_id,
+        r.workflow_id,
+        r.path,
+        r.name,
+        r.number,
+        r.event,
+        r.title,
+        r.git_ref,
+        r.sha,
+        r.head_sha,
+        r.head_branch,
+        r.base_branch,
+        r.pull_number,
+        r.actor_id,
+        r.triggering_actor_id,
+        r.is_fork,
+        r.needs_approval,
+        r.depth,
+        r.status,
+        r.conclusion,
+        r.message,
+        r.error_line,
+        r.created,
+        r.started,
+        r.completed
+    ];
     SqlBuilder::new(sql!(columns)).push_values([row]).build()
 }

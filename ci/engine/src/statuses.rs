@@ -9,10 +9,14 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
-use crate::{Conclusion, Engine, Job, Run, Status, select_jobs};
+use crate::{Conclusion, Engine, Job, Run, RunId, Status};
 
 /// The statuses that one run of the background job sets, so that a large matrix does not delay its run.
 const STATUSES_PER_STEP: usize = 32;
+
+/// The characters of a workflow's name and of a job's name in a context, which has at most 255.
+const WORKFLOW_NAME_CHARS: usize = 80;
+const JOB_NAME_CHARS: usize = 150;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Metrics {
@@ -32,17 +36,28 @@ impl Metrics {
 
     pub(crate) fn register(&self, registry: &mut Registry) {
         let (registry, all) = (registry.sub_registry_with_prefix("ci"), self.clone());
-        registry.register("jobs_completed", "CI jobs by their conclusion", all.completed);
+        registry.register(
+            "jobs_completed",
+            "CI jobs by their conclusion",
+            all.completed,
+        );
         registry.register("job_seconds", "Duration of CI jobs", all.durations);
-        registry.register("job_wait_seconds", "Time that CI jobs waited for a runner", all.waits);
+        registry.register(
+            "job_wait_seconds",
+            "Time that CI jobs waited for a runner",
+            all.waits,
+        );
     }
 
     fn record(&self, job: &Job) {
         if let Some(conclusion) = job.conclusion.filter(|_| job.is_completed()) {
-            self.completed.get_or_create(&[("conclusion", conclusion.as_str())]).inc();
+            self.completed
+                .get_or_create(&[("conclusion", conclusion.as_str())])
+                .inc();
         }
         if let Some((started, completed)) = job.started.zip(job.completed) {
-            self.durations.observe(completed.since(started).as_secs_f64());
+            self.durations
+                .observe(completed.since(started).as_secs_f64());
         }
     }
 }
@@ -57,44 +72,106 @@ fn status_event(event: &str) -> Option<&str> {
     }
 }
 
+/// Returns the state and the description for a result, or for none yet.
+fn describe(result: Option<Conclusion>) -> (StatusState, &'static str) {
+    match result {
+        None => (StatusState::Pending, "Queued or running"),
+        Some(Conclusion::Skipped) => (StatusState::Skipped, "Skipped"),
+        Some(Conclusion::Success) => (StatusState::Success, "Succeeded"),
+        Some(Conclusion::Cancelled) => (StatusState::Error, "Cancelled"),
+        Some(Conclusion::Failure) => (StatusState::Failure, "Failed"),
+    }
+}
+
+/// Returns the combined result of the jobs that share a job's status: a failure at once, and success
+/// only once all have it.
+fn shared_result(jobs: &[Job], job: &Job) -> Option<Conclusion> {
+    let key = |job: &Job| String::from_iter(job.name.chars().take(JOB_NAME_CHARS));
+    let name = key(job);
+    let results = Vec::from_iter(
+        jobs.iter()
+            .filter(|other| key(other) == name)
+            .map(Job::result),
+    );
+    let worst = results.iter().copied().max()?;
+    worst.filter(|worst| *worst >= Conclusion::Cancelled || !results.contains(&None))
+}
+
 impl Engine {
-    /// Sets the statuses that are missing or outdated. Pending ones come first, so that a commit never
-    /// looks complete between two jobs.
-    pub(crate) async fn report_statuses(&self, repository: &Repository, run: &Run) -> Result<Progress, DbError> {
-        let unreported = "WHERE run_id = $1 AND superseded IS NULL AND status <> 'blocked' \
-            AND (reported IS NULL OR (status = 'completed' AND reported <> 'completed')) \
-            ORDER BY CASE status WHEN 'completed' THEN 1 ELSE 0 END, scope, ordinal, combination LIMIT $2";
-        let newer = "SELECT id FROM ci_runs WHERE repository_id = $1 AND head_sha = $2 \
-                     AND workflow_id = $3 AND event = $4 AND git_ref = $5 AND started > $6 LIMIT 1";
-        let newer = sql!(newer, run.repository_id, run.head_sha, run.workflow_id, run.event, run.git_ref, run.started);
-        let (jobs, newer): (Vec<Job>, Option<i64>) = tokio::try_join!(
-            self.db.fetch_all(select_jobs(sql!(unreported, run.id, STATUSES_PER_STEP))),
-            self.db.fetch_optional(newer)
-        )?;
-        if run.conclusion == Some(Conclusion::Failure) && !run.message.is_empty() {
-            let fault = run.message.lines().next().unwrap_or_default();
-            self.set_status(repository, run, None, (StatusState::Failure, fault)).await?;
+    /// Sets the statuses that are missing or outdated. The run's own is pending from before the first
+    /// until after the last, so that a commit never looks complete too early.
+    pub(crate) async fn report_statuses(
+        &self,
+        repository: &Repository,
+        id: RunId,
+    ) -> Result<Progress, DbError> {
+        let Some(run) = self.find_run(id).await? else {
+            return Ok(Progress::Done);
+        };
+        let (jobs, is_outdated) =
+            tokio::try_join!(self.jobs(id, run.attempt), self.has_newer_run(&run))?;
+        let set = async |job: Option<&Job>, status| match is_outdated {
+            true => Ok(()),
+            false => self.set_status(repository, &run, job, status).await,
+        };
+        let mark_run = "UPDATE ci_runs SET reported = $3 WHERE id = $1 AND attempt = $2";
+        let mark_run = sql!(mark_run, id, run.attempt, run.status);
+        if run.reported.is_none() && run.conclusion.is_none() {
+            set(None, describe(None)).await?;
+            self.db.execute(mark_run.clone()).await?;
         }
-        for job in &jobs {
-            let status = match (job.status, job.result()) {
-                (Status::Waiting, _) => (StatusState::Pending, "Waiting for its environment"),
-                (_, None) => (StatusState::Pending, "Queued or running"),
-                (_, Some(Conclusion::Skipped)) => (StatusState::Skipped, "Skipped"),
-                (_, Some(Conclusion::Cancelled)) => (StatusState::Error, "Cancelled"),
-                (_, Some(Conclusion::Failure)) => (StatusState::Failure, "Failed"),
-                _ if job.conclusion == Some(Conclusion::Failure) => (StatusState::Warning, "Failed, which is allowed"),
-                _ => (StatusState::Success, "Succeeded"),
-            };
-            // The statuses of a newer run of the same commit must stay.
-            if newer.is_none() {
-                self.set_status(repository, run, Some(job), status).await?;
+        let is_unreported = |job: &&Job| match job.reported {
+            None => job.status != Status::Blocked,
+            Some(status) => job.is_completed() && status != Status::Completed,
+        };
+        for (index, job) in jobs.iter().filter(is_unreported).enumerate() {
+            if index == STATUSES_PER_STEP {
+                return Ok(Progress::More);
             }
-            self.db.execute(sql!("UPDATE ci_jobs SET reported = $2 WHERE id = $1", job.id, job.status)).await?;
+            // A job that was never expanded may get other names in the next attempt, which would leave
+            // its failure standing.
+            if job.plan.total > 0 || job.conclusion == Some(Conclusion::Skipped) {
+                set(Some(job), describe(shared_result(&jobs, job))).await?;
+            }
+            self.db
+                .execute(sql!(
+                    "UPDATE ci_jobs SET reported = $2 WHERE id = $1",
+                    job.id,
+                    job.status
+                ))
+                .await?;
             if !job.is_call {
                 self.metrics.record(job);
             }
         }
-        Ok(Progress::more_if(jobs.len() == STATUSES_PER_STEP))
+        if run.conclusion.is_some() && run.reported != Some(Status::Completed) {
+            let (state, description) = describe(run.conclusion);
+            set(
+                None,
+                (state, run.message.lines().next().unwrap_or(description)),
+            )
+            .await?;
+            self.db.execute(mark_run).await?;
+        }
+        Ok(Progress::Done)
+    }
+
+    /// Returns whether the commit's statuses belong to a later run, in the order of concurrency groups.
+    async fn has_newer_run(&self, run: &Run) -> Result<bool, DbError> {
+        let query = "SELECT id FROM (SELECT id, number, CASE attempt WHEN 1 THEN created ELSE started END AS joined \
+            FROM ci_runs WHERE repository_id = $1 AND head_sha = $2 AND workflow_id = $3 AND event = $4 \
+            AND git_ref = $5) AS runs WHERE joined > $6 OR (joined = $6 AND number > $7) LIMIT 1";
+        let query = sql!(
+            query,
+            run.repository_id,
+            run.head_sha,
+            run.workflow_id,
+            run.event,
+            run.git_ref,
+            run.order_time(),
+            run.number
+        );
+        Ok(self.db.fetch_optional::<i64>(query).await?.is_some())
     }
 
     async fn set_status(
@@ -107,19 +184,33 @@ impl Engine {
         let (Some(event), Ok(commit)) = (status_event(&run.event), run.head_sha.parse()) else {
             return Ok(());
         };
-        let name = job.map_or_else(|| run.name.clone(), |job| format!("{} / {}", run.name, job.name));
-        let name = String::from_iter(name.chars().take(230));
+        let mut name = String::from_iter(run.name.chars().take(WORKFLOW_NAME_CHARS));
+        if let Some(job) = job {
+            name.extend(" / ".chars().chain(job.name.chars().take(JOB_NAME_CHARS)));
+        }
         let page = job.map_or_else(|| run.page_path(), Job::page_path);
         let status = NewStatus {
             context: &format!("{name} ({event})"),
             state,
             description: &String::from_iter(description.chars().take(500)),
-            target_url: &format!("{}/{}/{page}", self.state.base_url().as_str(), repository.full_name()),
+            target_url: &format!(
+                "{}/{}/{page}",
+                self.state.base_url().as_str(),
+                repository.full_name()
+            ),
             creator: None,
         };
-        match self.state.forge.statuses.set(repository.key, &commit, status).await {
+        match self
+            .state
+            .forge
+            .statuses
+            .set(repository.key, &commit, status)
+            .await
+        {
             Err(SetStatusError::Db(error)) => return Err(error),
-            Err(error) => tracing::warn!(%error, run = %run.id, "cannot set the status of a CI job"),
+            Err(error) => {
+                tracing::warn!(%error, run = %run.id, "cannot set the status of a CI job")
+            }
             Ok(_) => {}
         }
         Ok(())

@@ -33,23 +33,50 @@ impl Engine {
             self.jobs(job.run_id, job.attempt),
             self.environment(job.repository_id, &job.environment)
         )?;
-        let ((run, repository), definition) = run.zip(repository).zip(definition).ok_or(Error::NotFound("run"))?;
+        let ((run, repository), definition) = run
+            .zip(repository)
+            .zip(definition)
+            .ok_or(Error::NotFound("run"))?;
         let workflows = definition.files.iter().map(|file| file.parse());
         let workflows: Vec<_> = workflows.collect::<Result<_, _>>().map_err(invalid)?;
-        let mut scopes = vec![Scope::Owner(repository.owner.id), Scope::Repository(repository.key)];
+        let mut scopes = vec![
+            Scope::Owner(repository.owner.id),
+            Scope::Repository(repository.key),
+        ];
         scopes.extend(environment.map(|environment| Scope::Environment(environment.id)));
-        let (vars, policy, triggering_actor) =
-            tokio::try_join!(self.variables(&scopes), self.policy(&repository), self.account_name(run.triggering_actor_id))?;
+        let (vars, policy, triggering_actor) = tokio::try_join!(
+            self.variables(&scopes),
+            self.policy(&repository),
+            self.account_name(run.triggering_actor_id)
+        )?;
         let base = self.run_contexts(&repository, &run, &definition, &vars);
         let base = with_server(&base, runner.server_url, &repository, &run);
-        let graph = Graph { base: &base, workflows: &workflows, jobs: &jobs };
-        let (contexts, file) = (graph.contexts(job), &definition.files[graph.file(&job.scope)]);
+        let graph = Graph {
+            base: &base,
+            workflows: &workflows,
+            jobs: &jobs,
+        };
+        let (contexts, file) = (
+            graph.contexts(job),
+            &definition.files[graph.file(&job.scope)],
+        );
 
         let permissions = permissions(&graph, job, &run, &policy.default_permissions());
-        let expires = self.db.now().plus(Duration::from_secs(job.plan.timeout_seconds) + 2 * STOP_TIMEOUT);
+        let expires = self
+            .db
+            .now()
+            .plus(Duration::from_secs(job.plan.timeout_seconds) + 2 * STOP_TIMEOUT);
         let tokens = &self.state.forge.tokens;
-        let (secret, token) = tokens.create_for_job(job.id.0, grant(&repository, &permissions), expires);
-        let secrets = self.job_secrets(&graph, job, if run.is_fork { &[] } else { &scopes }, secret.reveal()).await?;
+        let (secret, token) =
+            tokens.create_for_job(job.id.0, grant(&repository, &permissions), expires);
+        let secrets = self
+            .job_secrets(
+                &graph,
+                job,
+                if run.is_fork { &[] } else { &scopes },
+                secret.reveal(),
+            )
+            .await?;
         let has_id_token = permissions.level("id-token") == PermissionLevel::Write;
         let claims = Claims::new(&run, job, runner.id, expires, has_id_token, file);
 
@@ -59,12 +86,25 @@ impl Engine {
         for (name, value) in [
             ("job", job.job_key.clone()),
             ("job_workflow_sha", file.sha.clone()),
-            ("retention_days", policy.retention_days.unwrap_or_default().to_string()),
+            (
+                "retention_days",
+                policy.retention_days.unwrap_or_default().to_string(),
+            ),
             ("token", secret.reveal().to_owned()),
             ("triggering_actor", triggering_actor),
-            ("gitea_default_actions_url", self.config.actions_upstream.clone()),
+            (
+                "gitea_default_actions_url",
+                self.config.actions_upstream.clone(),
+            ),
             ("gitea_runtime_token", self.sign(&claims).await?),
-            (DETAILS_KEY, Json(TaskDetails { contexts: extra, has_id_token }).text()),
+            (
+                DETAILS_KEY,
+                Json(TaskDetails {
+                    contexts: extra,
+                    has_id_token,
+                })
+                .text(),
+            ),
         ] {
             github.set(name, value);
         }
@@ -77,25 +117,46 @@ impl Engine {
             needs: needs(&contexts),
             vars,
         };
-        Ok(Prepared { task, steps, token, starts_run: run.status != Status::InProgress })
+        Ok(Prepared {
+            task,
+            steps,
+            token,
+            starts_run: run.status != Status::InProgress,
+        })
     }
 
     /// Returns the secrets of the owner and the repository as the job's calls pass them on, and then
     /// those of its environment.
-    async fn job_secrets(&self, graph: &Graph<'_>, job: &Job, scopes: &[Scope], token: &str) -> Result<BTreeMap<String, String>> {
+    async fn job_secrets(
+        &self,
+        graph: &Graph<'_>,
+        job: &Job,
+        scopes: &[Scope],
+        token: &str,
+    ) -> Result<BTreeMap<String, String>> {
         let (outer, environment) = scopes.split_at(scopes.len().min(2));
-        let (mut secrets, environment) = tokio::try_join!(self.secrets(outer), self.secrets(environment))?;
-        let tokens = ["GITHUB_TOKEN", "GITEA_TOKEN"].map(|name| (name.to_owned(), token.to_owned()));
-        let calls = std::iter::successors(graph.caller(&job.scope), |call| graph.caller(&call.scope));
+        let (mut secrets, environment) =
+            tokio::try_join!(self.secrets(outer), self.secrets(environment))?;
+        let tokens =
+            ["GITHUB_TOKEN", "GITEA_TOKEN"].map(|name| (name.to_owned(), token.to_owned()));
+        let calls =
+            std::iter::successors(graph.caller(&job.scope), |call| graph.caller(&call.scope));
         for call in Vec::from_iter(calls).into_iter().rev() {
-            let Some(JobBody::Call(source)) = graph.source(call).map(|source| &source.body) else { continue };
+            let Some(JobBody::Call(source)) = graph.source(call).map(|source| &source.body) else {
+                continue;
+            };
             if let Secrets::Listed(listed) = &source.secrets {
                 let contexts = graph.contexts(call);
                 let mut github = contexts.values.get("github").clone();
                 github.set("token", token);
                 let known = Value::object(secrets.into_iter().chain(tokens.clone()));
-                let passed = listed.strings(&contexts.with("github", github).with("secrets", known)).map_err(invalid)?;
-                secrets = passed.into_iter().map(|(name, value)| (name.to_ascii_uppercase(), value)).collect();
+                let passed = listed
+                    .strings(&contexts.with("github", github).with("secrets", known))
+                    .map_err(invalid)?;
+                secrets = passed
+                    .into_iter()
+                    .map(|(name, value)| (name.to_ascii_uppercase(), value))
+                    .collect();
             }
         }
         secrets.extend(environment.into_iter().chain(tokens));
@@ -110,10 +171,20 @@ fn invalid(error: impl ToString) -> Error {
 fn permissions(graph: &Graph<'_>, job: &Job, run: &Run, default: &Permissions) -> Permissions {
     let mut permissions = graph.permissions(job).unwrap_or_else(|| default.clone());
     // A called workflow never has more than its caller, and a fork's code never writes.
-    let ceiling = graph.caller(&job.scope).map(|call| self::permissions(graph, call, run, default));
+    let ceiling = graph
+        .caller(&job.scope)
+        .map(|call| self::permissions(graph, call, run, default));
     for (scope, level) in &mut permissions.0 {
-        let most = if run.is_fork { PermissionLevel::Read } else { PermissionLevel::Write };
-        *level = (*level).min(ceiling.as_ref().map_or(most, |ceiling| ceiling.level(scope)));
+        let most = if run.is_fork {
+            PermissionLevel::Read
+        } else {
+            PermissionLevel::Write
+        };
+        *level = (*level).min(
+            ceiling
+                .as_ref()
+                .map_or(most, |ceiling| ceiling.level(scope)),
+        );
     }
     permissions
 }
@@ -145,21 +216,40 @@ fn grant(repository: &Repository, permissions: &Permissions) -> JobGrant {
 /// Returns the workflow of one job, without what the server has decided, and the job's steps.
 fn payload(graph: &Graph<'_>, job: &Job, run: &Run) -> Option<(Value, Vec<Step>)> {
     const DECIDED: [&str; 6] = ["name", "if", "needs", "strategy", "concurrency", "runs-on"];
-    let (workflow, source) = (graph.workflows.get(graph.file(&job.scope))?, graph.source(job)?);
+    let (workflow, source) = (
+        graph.workflows.get(graph.file(&job.scope))?,
+        graph.source(job)?,
+    );
     let JobBody::Steps(body) = &source.body else {
         return None;
     };
     let written = source.source.to_value();
-    let kept = written.entries().filter(|(key, _)| !DECIDED.contains(&key.as_str()));
+    let kept = written
+        .entries()
+        .filter(|(key, _)| !DECIDED.contains(&key.as_str()));
     let mut mapping = Value::object(kept.map(|(key, value)| (key, value.clone())));
     mapping.set("if", "always()");
-    let labels = if job.labels.is_empty() { vec!["self-hosted".to_owned()] } else { job.labels.to_vec() };
+    let labels = if job.labels.is_empty() {
+        vec!["self-hosted".to_owned()]
+    } else {
+        job.labels.to_vec()
+    };
     mapping.set("runs-on", Value::array(labels));
     if !job.plan.matrix.is_null() {
-        let values = job.plan.matrix.entries().map(|(key, value)| (key, Value::array([defuse(value)])));
-        mapping.set("strategy", Value::object([("matrix", Value::object(values))]));
+        let values = job
+            .plan
+            .matrix
+            .entries()
+            .map(|(key, value)| (key, Value::array([defuse(value)])));
+        mapping.set(
+            "strategy",
+            Value::object([("matrix", Value::object(values))]),
+        );
     }
-    let mut payload = Value::object([("name", defuse(&run.name.as_str().into())), ("on", "push".into())]);
+    let mut payload = Value::object([
+        ("name", defuse(&run.name.as_str().into())),
+        ("on", "push".into()),
+    ]);
     for (key, node) in [("env", &workflow.env), ("defaults", &workflow.defaults)] {
         if !node.is_null() {
             payload.set(key, node.to_value());
@@ -188,7 +278,11 @@ fn defuse(value: &Value) -> Value {
 
 fn needs(contexts: &Contexts) -> BTreeMap<String, TaskNeed> {
     let need = |value: &Value| TaskNeed {
-        outputs: value.get("outputs").entries().map(|(name, it)| (name.clone(), it.to_text())).collect(),
+        outputs: value
+            .get("outputs")
+            .entries()
+            .map(|(name, it)| (name.clone(), it.to_text()))
+            .collect(),
         result: i32::from(match value.get("result").to_text().as_str() {
             "success" => TaskResult::Success,
             "failure" => TaskResult::Failure,
@@ -197,12 +291,18 @@ fn needs(contexts: &Contexts) -> BTreeMap<String, TaskNeed> {
         }),
     };
     let needs = contexts.values.get("needs").entries();
-    needs.map(|(key, value)| (key.clone(), need(value))).collect()
+    needs
+        .map(|(key, value)| (key.clone(), need(value)))
+        .collect()
 }
 
 fn to_struct(value: &Value) -> Struct {
-    let fields = value.entries().map(|(key, value)| (key.clone(), to_field(value)));
-    Struct { fields: fields.collect() }
+    let fields = value
+        .entries()
+        .map(|(key, value)| (key.clone(), to_field(value)));
+    Struct {
+        fields: fields.collect(),
+    }
 }
 
 fn to_field(value: &Value) -> ci_protocol::runner::Value {
@@ -211,7 +311,9 @@ fn to_field(value: &Value) -> ci_protocol::runner::Value {
         Value::Bool(value) => Kind::BoolValue(*value),
         Value::Number(number) => Kind::NumberValue(*number),
         Value::String(text) => Kind::StringValue(text.to_string()),
-        Value::Array(items) => Kind::ListValue(ListValue { values: items.iter().map(to_field).collect() }),
+        Value::Array(items) => Kind::ListValue(ListValue {
+            values: items.iter().map(to_field).collect(),
+        }),
         Value::Object(_) => Kind::StructValue(to_struct(value)),
     };
     ci_protocol::runner::Value { kind: Some(kind) }

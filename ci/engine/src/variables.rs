@@ -50,7 +50,9 @@ fn check(kind: &str, name: &str, value: &str, description: &str) -> Result<()> {
         && name.starts_with(|c: char| !c.is_ascii_digit())
         && name.len() <= NAME_CHARS;
     let problem = if !is_valid {
-        format!("name has up to {NAME_CHARS} letters, digits and underscores, and starts with no digit")
+        format!(
+            "name has up to {NAME_CHARS} letters, digits and underscores, and starts with no digit"
+        )
     } else if name.starts_with("GITHUB_") || name.starts_with("GITEA_") {
         "name must not start with GITHUB_ or GITEA_".to_owned()
     } else if value.len() > VALUE_BYTES || value.contains('\0') {
@@ -74,12 +76,22 @@ impl Engine {
         description: &str,
         mut batch: Batch,
     ) -> Result<()> {
-        let (name, holder, noun) = (name.trim().to_ascii_uppercase(), scope.holder(), kind.as_str());
+        let (name, holder, noun) = (
+            name.trim().to_ascii_uppercase(),
+            scope.holder(),
+            kind.as_str(),
+        );
         check(noun, &name, value, description)?;
         let id = derive_id(&format!("{noun} {holder} {name}"));
         let mut content = value;
         if kind == VariableKind::Secret {
-            batch.push(self.state.forge.secrets.store(SECRET_KIND, id, value).await?);
+            batch.push(
+                self.state
+                    .forge
+                    .secrets
+                    .store(SECRET_KIND, id, value)
+                    .await?,
+            );
             content = "";
         }
         batch.push(sql!(
@@ -93,30 +105,53 @@ impl Engine {
         let within_limit = sql!(within_limit, id, holder, kind, VALUES_PER_SCOPE);
         let within_limit = batch.push(within_limit.guarded(Guard::Rows(1)));
         match self.db.execute(batch).await {
-            Err(error) if error.failed_guard() == Some(within_limit) => Err(Error::Invalid(format!(
-                "there are already {VALUES_PER_SCOPE} {noun}s here; delete one first"
-            ))),
+            Err(error) if error.failed_guard() == Some(within_limit) => Err(Error::Invalid(
+                format!("there are already {VALUES_PER_SCOPE} {noun}s here; delete one first"),
+            )),
             result => Ok(result.map(drop)?),
         }
     }
 
     /// Returns the id and the content of each name that the scopes define.
-    async fn rows(&self, scopes: &[Scope], kind: VariableKind) -> Result<BTreeMap<String, (i64, String)>, DbError> {
+    async fn rows(
+        &self,
+        scopes: &[Scope],
+        kind: VariableKind,
+    ) -> Result<BTreeMap<String, (i64, String)>, DbError> {
         let query = "SELECT name, id, content FROM ci_variables WHERE holder_id = $1 AND kind = $2";
-        let read = |scope: &Scope| self.db.fetch_all::<(String, i64, String)>(sql!(query, scope.holder(), kind));
+        let read = |scope: &Scope| {
+            self.db
+                .fetch_all::<(String, i64, String)>(sql!(query, scope.holder(), kind))
+        };
         let rows = try_join_all(Vec::from_iter(scopes.iter().map(read))).await?;
-        Ok(rows.into_iter().flatten().map(|(name, id, content)| (name, (id, content))).collect())
+        Ok(rows
+            .into_iter()
+            .flatten()
+            .map(|(name, id, content)| (name, (id, content)))
+            .collect())
     }
 
-    pub(crate) async fn variables(&self, scopes: &[Scope]) -> Result<BTreeMap<String, String>, DbError> {
+    pub(crate) async fn variables(
+        &self,
+        scopes: &[Scope],
+    ) -> Result<BTreeMap<String, String>, DbError> {
         let rows = self.rows(scopes, VariableKind::Variable).await?;
-        Ok(rows.into_iter().map(|(name, (_, value))| (name, value)).collect())
+        Ok(rows
+            .into_iter()
+            .map(|(name, (_, value))| (name, value))
+            .collect())
     }
 
     pub(crate) async fn secrets(&self, scopes: &[Scope]) -> Result<BTreeMap<String, String>> {
         let rows = self.rows(scopes, VariableKind::Secret).await?;
-        let loads = rows.values().map(|(id, _)| self.state.forge.secrets.load(SECRET_KIND, *id));
+        let loads = rows
+            .values()
+            .map(|(id, _)| self.state.forge.secrets.load(SECRET_KIND, *id));
         let values = try_join_all(Vec::from_iter(loads)).await?;
-        Ok(rows.into_keys().zip(values).filter_map(|(name, value)| Some((name, value?))).collect())
+        Ok(rows
+            .into_keys()
+            .zip(values)
+            .filter_map(|(name, value)| Some((name, value?)))
+            .collect())
     }
 }

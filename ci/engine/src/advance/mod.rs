@@ -70,7 +70,7 @@ pub(crate) async fn advance(
         }
     }
     match repository {
-        Some(repository) => Ok(Box::pin(engine.report_statuses(&repository, &run)).await?),
+        Some(repository) => Ok(Box::pin(engine.report_statuses(&repository, run.id)).await?),
         None => Ok(Progress::Done),
     }
 }
@@ -211,7 +211,10 @@ impl<'a> Step<'a> {
             while index < self.jobs.len() && !self.is_full() {
                 if self.transition(index)? {
                     is_changing = true;
-                    self.transitions += usize::from(index < self.stored_jobs.len());
+                    if let Some(stored) = self.stored_jobs.get(index) {
+                        self.transitions += 1;
+                        self.bytes += stored.plan.text().len() + self.jobs[index].message.len();
+                    }
                 } else {
                     index += 1;
                 }
@@ -235,11 +238,7 @@ impl<'a> Step<'a> {
         };
         let Some(member) = self.member(self.run.id.0).cloned() else {
             if self.run.cancellations == 0 {
-                let time = if self.run.attempt == 1 {
-                    self.run.created
-                } else {
-                    self.run.started
-                };
+                let time = self.run.order_time();
                 let member = group.join(
                     &self.engine.db,
                     &self.run,
@@ -270,8 +269,11 @@ impl<'a> Step<'a> {
                 .any(|job| job.status == status && !job.is_call)
         };
         let has_started = self.stored_run.status == Status::InProgress || has(Status::InProgress);
+        // A completed run never advances again, so its jobs must have left their groups.
+        let is_over = self.jobs.iter().all(Job::is_completed)
+            && self.members.iter().all(|member| member.id == self.run.id.0);
         self.run.status = match () {
-            () if self.jobs.iter().all(Job::is_completed) => Status::Completed,
+            () if is_over => Status::Completed,
             () if self.run.needs_approval => Status::Waiting,
             () if !is_admitted => Status::Pending,
             () if has_started && (has(Status::InProgress) || has(Status::Queued)) => {

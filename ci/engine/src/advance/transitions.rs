@@ -7,8 +7,8 @@ use platform_db::{DbError, sql};
 
 use super::Step;
 use crate::limits::{
-    APPROVAL_TIMEOUT, FIRST_REPORT_TIMEOUT, OUTPUT_BYTES, QUEUE_TIMEOUT, SILENCE_TIMEOUT,
-    STOP_TIMEOUT, SUSPICION_TIMEOUT, message,
+    APPROVAL_TIMEOUT, DELIVERIES, FIRST_REPORT_TIMEOUT, OUTPUT_BYTES, QUEUE_TIMEOUT,
+    SILENCE_TIMEOUT, STOP_TIMEOUT, SUSPICION_TIMEOUT, message,
 };
 use crate::{Conclusion, Job, Json, Status};
 
@@ -263,8 +263,15 @@ impl Step<'_> {
             if !self.has_passed(job.since, FIRST_REPORT_TIMEOUT) {
                 return false;
             }
+            if job.plan.deliveries + 1 >= DELIVERIES {
+                return self.fail(
+                    index,
+                    &format!("{DELIVERIES} times, a runner took the job and never reported on it."),
+                );
+            }
             self.batch.push(Tokens::revoke_for_job(job.id.0));
             let job = &mut self.jobs[index];
+            job.plan.deliveries += 1;
             (job.runner_id, job.runner_name, job.started) = (None, String::new(), None);
             return self.set_status(index, Status::Queued);
         };

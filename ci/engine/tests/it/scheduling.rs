@@ -1,6 +1,6 @@
 use ci_engine::Conclusion::{Failure, Success};
 use ci_engine::{Assignee, Error, NewRun, Rerun};
-use ci_testkit::{Harness, SHA, context};
+use ci_testkit::{Harness, RUNNER, SHA, context};
 use ci_workflow::{Contexts, Workflow, matrix};
 use platform_db::{Batch, sql};
 
@@ -40,7 +40,10 @@ async fn outputs_feed_a_matrix_and_each_job_has_a_status() {
         states(&h, &run).await,
         "plan=queued test=blocked run=queued"
     );
-    assert_eq!(statuses(&h).await, "CI / plan (push)=pending");
+    assert_eq!(
+        statuses(&h).await,
+        "CI (push)=pending, CI / plan (push)=pending"
+    );
 
     let queued = h.job(&run, "plan").await;
     assert_eq!(*queued.labels, ["linux"]);
@@ -75,7 +78,59 @@ async fn outputs_feed_a_matrix_and_each_job_has_a_status() {
     assert_eq!(h.reload(&run).await.conclusion, Some(Failure));
     assert_eq!(
         statuses(&h).await,
-        "CI / plan (push)=success, CI / test (${{ secrets.X }}) (push)=failure, CI / test (a) (push)=success"
+        "CI (push)=failure, CI / plan (push)=success, CI / test (${{ secrets.X }}) (push)=failure, CI / test (a) (push)=success"
+    );
+}
+
+#[tokio::test]
+async fn statuses_hide_no_failure_and_keep_no_outdated_one() {
+    let h = start().await;
+    let strategy = "strategy: {fail-fast: false, matrix: {os: [linux], v: [1, 2, 3]}}";
+    let same_names = format!("t: {{name: '${{{{ matrix.os }}}}', {strategy}, RUNS}}");
+    let file = workflow(
+        "",
+        &[
+            &same_names,
+            "later: {needs: t, strategy: {matrix: {n: [1]}}, RUNS}",
+        ],
+    );
+    let run = h
+        .start_run(NewRun {
+            needs_approval: true,
+            ..h.new_run(&file)
+        })
+        .await;
+    assert_eq!(statuses(&h).await, "CI (push)=pending");
+    h.engine.cancel_run(&run, "No.", false).await.unwrap();
+    assert_eq!(statuses(&h).await, "CI (push)=error");
+
+    let (older, run) = (h.new_run(&file), h.run(&file).await);
+    for (index, result, state) in [
+        (0, Success, "pending"),
+        (1, Failure, "failure"),
+        (2, Success, "failure"),
+    ] {
+        let runner = Assignee {
+            id: RUNNER,
+            name: "pretended",
+            server_url: "http://localhost",
+        };
+        let task = h
+            .engine
+            .assign(&h.jobs(&run).await[index], runner, Batch::new())
+            .await;
+        h.finish(&task.unwrap().unwrap(), result).await;
+        assert!(
+            statuses(&h)
+                .await
+                .contains(&format!("CI / linux (push)={state}")),
+            "{index}"
+        );
+    }
+    h.start_run(older).await;
+    assert_eq!(
+        statuses(&h).await,
+        "CI (push)=failure, CI / later (push)=skipped, CI / linux (push)=failure"
     );
 }
 

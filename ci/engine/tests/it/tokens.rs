@@ -26,35 +26,64 @@ async fn git_succeeds(h: &Harness, token: &str, command: &str, repository: &str)
 
 /// Checks that a token which may push cannot change settings, nor reach beyond its repository.
 async fn assert_confined(h: &Harness, token: &str) {
-        for other in ["alice/private", "alice/public", "alice/new"] {
-            assert!(!git_succeeds(h, token, "push", other).await, "{other}");
-        }
-        for (method, path, status) in [
-            ("GET", "/repos/alice/public", 200),
-            ("GET", "/repos/alice/private", 404),
-            ("PATCH", "/repos/alice/app", 403),
-            ("POST", "/user/repos", 403),
-            ("POST", "/repos/alice/app/forks", 403),
-            ("GET", "/user/keys", 403),
-        ] {
-            let request = Request::new(method, &format!("/api/v1{path}")).token(token);
-            let request = if method == "GET" {
-                request
-            } else {
-                request.json(&json!({"name": "new"}))
-            };
-            assert_eq!(
-                h.forge.send(request).await.status,
-                status,
-                "{method} {path}"
-            );
-        }
-        let found = h
-            .forge
-            .send(Request::get("/api/v1/repos/search").token(token))
-            .await;
-        assert_eq!(found.json()["data"].as_array().unwrap().len(), 2);
+    for other in ["alice/private", "alice/public", "alice/new"] {
+        assert!(!git_succeeds(h, token, "push", other).await, "{other}");
+    }
+    for (method, path, status) in [
+        ("GET", "/repos/alice/public", 200),
+        ("GET", "/repos/alice/private", 404),
+        ("PATCH", "/repos/alice/app", 403),
+        ("POST", "/user/repos", 403),
+        ("POST", "/repos/alice/app/forks", 403),
+        ("GET", "/user/keys", 403),
+    ] {
+        let request = Request::new(method, &format!("/api/v1{path}")).token(token);
+        let request = if method == "GET" {
+            request
+        } else {
+            request.json(&json!({"name": "new"}))
+        };
+        assert_eq!(
+            h.forge.send(request).await.status,
+            status,
+            "{method} {path}"
+        );
+    }
+    let found = h
+        .forge
+        .send(Request::get("/api/v1/repos/search").token(token))
+        .await;
+    assert_eq!(found.json()["data"].as_array().unwrap().len(), 2);
+}
 
+#[tokio::test]
+async fn a_job_can_fetch_its_commit_after_the_branch_is_gone() {
+    let h = start().await;
+    h.push("alice/app", "main", &[("README.md", "App")]).await;
+    let sha = h.push("alice/app", "topic", &[("README.md", "More")]).await;
+    platform_testkit::api::call(
+        &h.forge,
+        "alice",
+        "DELETE /repos/alice/app/branches/topic",
+        204,
+    )
+    .await;
+    let task = h
+        .take(&h.run(&workflow("", &["a: {RUNS}"])).await, "a")
+        .await;
+    let directory = h.forge.path("");
+    git::git(&directory, &["init", "-q"]).await;
+    git::fails(
+        &directory,
+        &["fetch", &h.forge.url("alice", "alice/app"), &sha],
+    )
+    .await;
+    let url = format!(
+        "http://x:{}@{}/alice/app",
+        context(&task, "token"),
+        h.forge.address
+    );
+    git::git(&directory, &["fetch", "--depth=1", &url, &sha]).await;
 }
 
 #[tokio::test]
