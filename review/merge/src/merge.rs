@@ -209,6 +209,15 @@ impl Merger {
         let method = found.method(repository, request)?;
         let is_forced = request.force && found.may_override && !request.when_ready;
         let later = || Pending::new(self.db(), pull, user.id, method, &request.options);
+        let is_deferred = if found.is_ready() {
+            found.uses_queue()
+        } else {
+            request.when_ready
+        };
+        if is_deferred && user.job.is_some() {
+            let message = "a CI job's token ends with its job, so it cannot use auto-merge or the merge queue";
+            return Err(MergeError::invalid("do", message));
+        }
         if !found.is_ready() && !is_forced {
             let is_hopeless =
                 found.lacks(RequirementKind::Open) || found.lacks(RequirementKind::Draft);

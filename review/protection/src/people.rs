@@ -137,6 +137,14 @@ impl RuleStore {
             }
             return Ok(person);
         };
+        if let Some(job) = user.job {
+            let (account, level) = (Some(user.id), job.level_on(repository.key, Unit::Code));
+            return Ok(Person {
+                account,
+                level,
+                ..Person::default()
+            });
+        }
         let mut people = self.people(repository, &[user.id]).await?;
         Ok(people.remove(&user.id).unwrap_or_default())
     }

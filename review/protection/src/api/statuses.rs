@@ -8,8 +8,9 @@ use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::accounts::{OWNER_COLUMNS, read_owner};
+use domain::permissions::Reason;
 use domain::statuses::{HistoryFilter, NewStatus, Status, StatusState};
-use domain::{DbError, Repository, Viewer};
+use domain::{Action, DbError, Repository, Viewer};
 use frontend_code::resolve_commit;
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
@@ -111,7 +112,7 @@ pub(super) struct HistoryQuery {
 }
 
 /// The commit that a path names, in a repository on whose code the viewer has the permission `P`.
-/// A CI job with `statuses: write` only needs to read the code.
+/// A CI job needs `statuses: write` instead of the right to write the code.
 pub(super) struct Target<P> {
     state: Arc<AppState>,
     repo: Repository,
@@ -127,15 +128,21 @@ impl<P: Permission> FromRequestParts<Arc<AppState>> for Target<P> {
         parts: &mut Parts,
         state: &Arc<AppState>,
     ) -> Result<Self, ApiError> {
-        let job = parts.extensions.get::<Viewer>().and_then(|viewer| viewer.user()?.job);
-        let readable = match job.filter(|job| job.may_set_statuses) {
-            Some(job) => Some(Repo::<Read>::from_request_parts(parts, state).await?)
-                .filter(|repo| repo.key == job.repository && repo.archived.is_none()),
-            None => None,
-        };
-        let repo = match readable {
-            Some(repo) => repo.into_inner(),
-            None => Repo::<P>::from_request_parts(parts, state).await?.into_inner(),
+        let job = parts
+            .extensions
+            .get::<Viewer>()
+            .and_then(|viewer| viewer.user()?.job);
+        let repo = match job.filter(|_| P::ACTION == Action::Write) {
+            None => Repo::<P>::from_request_parts(parts, state)
+                .await?
+                .into_inner(),
+            Some(job) => {
+                let repo = Repo::<Read>::from_request_parts(parts, state).await?;
+                if !job.may_set_statuses || repo.key != job.repository || repo.archived.is_some() {
+                    return Err(ApiError::forbidden(Reason::NotPermitted));
+                }
+                repo.into_inner()
+            }
         };
         let path = Path::<(String, String, String)>::from_request_parts(parts, state).await;
         let Path((_, _, revision)) = path.map_err(|_| ApiError::not_found())?;
