@@ -50,7 +50,8 @@ pub(crate) async fn download(
         return Err(Error::new(StatusCode::FORBIDDEN, message));
     }
     let provider = engine.state.forge.repositories.find(&owner, &name).await?;
-    let (commit, response) = match provider.filter(|_| is_here) {
+    let is_local = is_here && (source.server.is_some() || !engine.config.is_upstream_owner(&owner));
+    let (commit, response) = match provider.filter(|_| is_local) {
         Some(provider) if engine.may_use(&job.repository, &provider).await? => {
             let peer = Peer::of(&request.extensions);
             let served = Box::pin(module.serve_local(&provider, &source.reference, peer)).await?;

@@ -150,6 +150,20 @@ async fn this_forge_comes_first_and_never_falls_through() {
 }
 
 #[tokio::test]
+async fn a_local_account_cannot_replace_a_well_known_owner() {
+    let (upstream, _proxy, h) = Box::pin(start_pair()).await;
+    for (forge, version) in [(&upstream, "remote"), (&h, "local")] {
+        let owner = forge.forge.user("actions").await;
+        create_repository(&forge.forge, &owner, "setup", false).await;
+        release(forge, "actions/setup", version).await;
+    }
+    let job = Job::start(&h, "").await;
+    assert_eq!(content(&job.download("Actions/setup@v1").await).1, "remote");
+    let by_url = format!("actions/setup@v1&server=http://{}", h.forge.address);
+    assert_eq!(content(&job.download(&by_url).await).1, "local");
+}
+
+#[tokio::test]
 async fn the_upstream_is_cached_revalidated_and_outlived() {
     let (upstream, proxy, h) = Box::pin(start_pair()).await;
     let later = async |time| {
