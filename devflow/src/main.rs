@@ -44,6 +44,7 @@ fn main() -> ExitCode {
         Command::Serve(arguments) => commands::serve::run(&arguments),
         Command::StorageNode(arguments) => commands::storage_node::run(&arguments),
         Command::Frontend(arguments) => commands::frontend::run(&arguments),
+        Command::Runner(arguments) => commands::runner::run(&arguments),
         Command::Cluster(command) => commands::cluster::run(&command),
         Command::Admin(command) => commands::admin::run(&command),
         Command::Bench(command) => commands::bench::run(&command),

@@ -2,6 +2,14 @@
 
 use std::sync::Arc;
 
+use ci_actions::ActionsModule;
+use ci_artifacts::Artifacts;
+use ci_dispatch::Dispatch;
+use ci_engine::Engine;
+use ci_logs::Logs;
+use ci_settings::Settings;
+use ci_triggers::Triggers;
+use ci_web::RunsModule;
 use frontend::{AppState, Module};
 use frontend_admin::{AdminModule, ClusterSource};
 use frontend_code::LicenseModule;
@@ -28,12 +36,12 @@ use tracker_pages::IssuePagesModule;
 
 use crate::config::Config;
 
-/// Returns the feature modules, in the order of their navigation entries.
+/// Returns the feature modules in the order of their navigation entries, and the one that serves runners.
 pub(crate) fn features(
     state: &Arc<AppState>,
     config: &Config,
     cluster: Arc<dyn ClusterSource>,
-) -> anyhow::Result<Vec<Box<dyn Module>>> {
+) -> anyhow::Result<(Vec<Box<dyn Module>>, Dispatch)> {
     config.registry.validate()?;
     let registry = Registry::new(state, config.registry.clone());
     let http = config.http_client()?;
@@ -44,7 +52,14 @@ pub(crate) fn features(
     let pulls = Pulls::new(&tracker);
     let reviews = Reviews::new(&pulls);
     let merger = Merger::new(&reviews, &protection);
-    Ok(vec![
+    let engine = Engine::new(state, config.ci.clone());
+    let (logs, artifacts) = (Logs::new(&engine, http.clone()), Artifacts::new(&engine));
+    let dispatch = Dispatch::new(&engine, &logs);
+    let triggers = Triggers::new(&engine, &reviews);
+    let refresher = triggers.clone();
+    let runs = RunsModule::new(&engine, &logs, &artifacts)
+        .with_workflow_refresh(move |repository| refresher.clone().refresh_workflows(repository));
+    let modules: Vec<Box<dyn Module>> = vec![
         Box::new(ActivityModule::new(state)),
         Box::new(OrgsModule::new(state)),
         Box::new(LicenseModule::new(state)),
@@ -67,6 +82,15 @@ pub(crate) fn features(
         Box::new(reviews.clone()),
         Box::new(merger.clone()),
         Box::new(PullPagesModule::new(&merger)),
-        Box::new(WebhooksModule::new(&reviews, http)),
-    ])
+        Box::new(WebhooksModule::new(&reviews, http.clone())),
+        Box::new(runs),
+        Box::new(triggers),
+        Box::new(ActionsModule::new(&engine, http)),
+        Box::new(Settings::new(&engine)),
+        Box::new(engine),
+        Box::new(logs),
+        Box::new(artifacts),
+        Box::new(dispatch.clone()),
+    ];
+    Ok((modules, dispatch))
 }

@@ -16,6 +16,21 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("benches", &["*"]),
     ("benches-load", &["runtime"]),
     ("chunking", &[]),
+    ("ci-builtins", &[]),
+    ("ci-executors", &[]),
+    ("ci-protocol", &["ci-workflow"]),
+    (
+        "ci-runner",
+        &[
+            "ci-builtins",
+            "ci-executors",
+            "ci-protocol",
+            "ci-workflow",
+            "runtime",
+        ],
+    ),
+    ("ci-testkit", &["*"]),
+    ("ci-workflow", &[]),
     ("devflow", &["*"]),
     (
         "domain",
@@ -210,6 +225,39 @@ const FEATURE_BASE: &[&str] = &[
 
 /// Feature crates, and what each may use besides [`FEATURE_BASE`].
 const FEATURES: &[(&str, &[&str])] = &[
+    ("ci-actions", &["ci-engine", "ci-protocol", "ci-workflow"]),
+    ("ci-artifacts", &["ci-engine"]),
+    (
+        "ci-dispatch",
+        &["ci-engine", "ci-logs", "ci-protocol", "ci-workflow"],
+    ),
+    ("ci-engine", &["ci-protocol", "ci-workflow"]),
+    ("ci-logs", &["ci-engine", "ci-protocol"]),
+    ("ci-settings", &["ci-dispatch", "ci-engine", "ci-workflow"]),
+    (
+        "ci-triggers",
+        &[
+            "ci-engine",
+            "ci-workflow",
+            "frontend-releases",
+            "integrations-webhooks",
+            "registry-core",
+            "review-merge",
+            "review-pulls",
+            "review-reviews",
+            "tracker-core",
+        ],
+    ),
+    (
+        "ci-web",
+        &[
+            "ci-artifacts",
+            "ci-engine",
+            "ci-logs",
+            "ci-protocol",
+            "ci-workflow",
+        ],
+    ),
     ("frontend-accounts", &[]),
     ("frontend-admin", &[]),
     ("frontend-code", &["frontend-accounts", "frontend-ssh"]),
@@ -305,6 +353,7 @@ const WALLS: &[(&str, &[&str])] = &[
             "storage-node-server",
         ],
     ),
+    ("bollard", &["ci-executors"]),
     ("fastcdc", &["chunking"]),
     ("imara-diff", &["git-services"]),
     ("russh", &["frontend-ssh"]),
@@ -314,6 +363,9 @@ const WALLS: &[(&str, &[&str])] = &[
     (
         "axum",
         &[
+            // For the mock servers of their tests.
+            "ci-executors",
+            "ci-runner",
             "devflow",
             "frontend",
             "frontend-core",

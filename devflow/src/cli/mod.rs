@@ -4,6 +4,7 @@ mod admin;
 mod cluster;
 mod database;
 mod order;
+mod runner;
 mod secrets;
 mod slots;
 mod user;
@@ -24,6 +25,7 @@ pub(crate) use cluster::{
 };
 pub(crate) use database::{ForgeArguments, MigrateDatabaseArguments};
 pub(crate) use order::OrderCommand;
+pub(crate) use runner::RunnerArguments;
 pub(crate) use secrets::SecretsCommand;
 pub(crate) use slots::SlotsCommand;
 pub(crate) use user::{CredentialArguments, UserCommand};
@@ -46,6 +48,8 @@ pub(crate) enum Command {
     StorageNode(NodeArguments),
     /// Run a stateless frontend of a cluster
     Frontend(FrontendArguments),
+    /// Run CI jobs for a forge
+    Runner(Box<RunnerArguments>),
     /// Create, join, inspect and change a cluster
     #[command(subcommand)]
     Cluster(ClusterCommand),
@@ -112,6 +116,10 @@ pub(crate) struct ServeArguments {
     pub(crate) common: ForgeArguments,
     #[command(flatten)]
     pub(crate) listen: ListenArguments,
+    /// Also start a CI runner, for a trial; it runs jobs on this machine, in a sandbox if
+    /// bubblewrap is installed
+    #[arg(long)]
+    pub(crate) runner: bool,
 }
 
 #[derive(Debug, Args)]

@@ -16,7 +16,7 @@ use super::cluster::{routed, warn_if_unresolved};
 use super::cluster_source::LinkedCluster;
 use super::identity::follow_nodes;
 use super::sockets::Sockets;
-use super::{block_on, database, stop_signal};
+use super::{block_on, database, runner, stop_signal};
 use crate::cli::FrontendArguments;
 use crate::config::{Address, AdminConfig, Config};
 use crate::telemetry;
@@ -104,7 +104,7 @@ pub(super) async fn serve(
     let checked = config.frontend.clone().validate()?;
     let state = AppState::new(checked, storage, runtime, &mut registry)?;
     let cluster = Arc::new(LinkedCluster::new(&state, links));
-    let features = crate::modules::features(&state, &config, cluster)?;
+    let (features, dispatch) = crate::modules::features(&state, &config, cluster)?;
     let frontend =
         Frontend::with_metrics_access(state, features, registry, sockets.metrics_access());
     frontend.migrate().await?;
@@ -112,6 +112,14 @@ pub(super) async fn serve(
     make_administrator(&frontend, &config.admin).await?;
     let stop = stop_signal()?;
     let listeners = sockets.open(&frontend).await?;
+    let mut runner = runner::start_attached(&config, &listeners, &dispatch).await?;
+    let stop = async {
+        stop.await;
+        if let Some(runner) = &mut runner {
+            runner::stop_attached(runner).await;
+        }
+        dispatch.close();
+    };
     frontend.serve(listeners, stop).await;
     Ok(())
 }

@@ -18,6 +18,7 @@ mod policy;
 mod probes;
 mod progress;
 mod rebuild;
+pub(crate) mod runner;
 mod scrub;
 pub(crate) mod serve;
 mod slots;

@@ -14,7 +14,8 @@ use crate::telemetry;
 
 /// Serves until asked to stop.
 pub(crate) fn run(arguments: &ServeArguments) -> anyhow::Result<()> {
-    let config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
+    let mut config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
+    config.attached_runner = arguments.runner.then(|| arguments.common.common.clone());
     telemetry::start(&config)?;
     block_on(serve(config))
 }

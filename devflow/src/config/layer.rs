@@ -19,6 +19,7 @@ const VERBATIM: &[&str] = &[
     "mail.password",
     "mail.user",
     "metrics.token",
+    "runner.token",
 ];
 
 /// The settings of one source, with sizes converted to bytes.

@@ -62,8 +62,15 @@ pub(crate) struct Config {
     pub(crate) frontend: frontend::Config,
     /// The package registry.
     pub(crate) registry: registry_core::Config,
+    /// Continuous integration.
+    pub(crate) ci: ci_engine::Config,
+    /// The CI runner.
+    pub(crate) runner: ci_runner::daemon::Config,
     /// Timeouts and routing of the storage client.
     pub(crate) storage: storage_node_client::tier::Config,
+    /// With `serve --runner`, the options that the runner shares with the server.
+    #[serde(skip)]
+    pub(crate) attached_runner: Option<Common>,
     /// Variables that are not settings, but seem to be meant as such.
     #[serde(skip)]
     pub(crate) ignored_variables: Vec<String>,
@@ -137,7 +144,10 @@ impl Default for Config {
             node: storage_node_server::Config::default(),
             frontend: frontend::Config::default(),
             registry: registry_core::Config::default(),
+            ci: ci_engine::Config::default(),
+            runner: ci_runner::daemon::Config::default(),
             storage: storage_node_client::tier::Config::default(),
+            attached_runner: None,
             ignored_variables: Vec::new(),
         }
     }

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
 mod administration;
+mod ci;
 mod cluster;
 mod collect;
 mod database;

@@ -63,7 +63,7 @@ pub(super) fn build(
          Maintainer: DevFlow Code <{maintainer}>\n\
          Installed-Size: {size}\n\
          Depends: {libraries}, init-system-helpers, passwd\n\
-         Recommends: ca-certificates\n\
+         Recommends: ca-certificates, tzdata\n\
          Section: vcs\n\
          Priority: optional\n\
          Description: self-hosted forge with its own replicated storage\n \

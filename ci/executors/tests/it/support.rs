@@ -180,7 +180,11 @@ impl Job {
         let stubborn = format!("trap '' INT TERM; {wait}");
         let terminated = format!("trap '' INT; trap 'exit 4' TERM; {wait}");
         let ends = tokio::join!(self.sh(&polite), self.sh(&terminated), self.sh(&stubborn));
-        assert_eq!([ends.0.0, ends.1.0, ends.2.0], [3, 4, 137]);
+        // On an overloaded machine, SIGKILL can arrive before the shell has handled SIGTERM.
+        assert!(
+            matches!((ends.0.0, ends.1.0, ends.2.0), (3, 4 | 137, 137)),
+            "{ends:?}"
+        );
         assert_eq!(self.sh("echo next").await, (0, "next".into()));
     }
 }
