@@ -20,6 +20,7 @@
 //! | `collection` | unreferenced blobs (layers and parts of uploads) were removed, and the nodes completed a collection |
 //! | `merges` | every acknowledged merge is on the base branch exactly once, and pull requests agree with the branch |
 //! | `webhooks` | the opening and the merge of every pull request were delivered, and no merge that did not happen |
+//! | `jobs` | every acknowledged commit has one run, whose jobs each ran once and have whole logs |
 //! | `progress`, `survivors` | writes went on while a region was lost, and every call through a frontend elsewhere was answered |
 //! | `liveness` | in the end every register is read, and new ones are written, through every frontend |
 //! | `replicas` | all replicas of a group have one state hash at one index, and no node lacks a chunk |
@@ -31,6 +32,7 @@ mod bug;
 mod field;
 mod foreign;
 mod images;
+mod jobs;
 mod merges;
 mod nemesis;
 mod options;

@@ -63,6 +63,9 @@ pub struct Options {
     /// Where a page with the chart and the verdict is written.
     #[arg(long, value_name = "FILE")]
     pub page: Option<PathBuf>,
+    /// Also run CI jobs, on one runner per frontend.
+    #[arg(long, conflicts_with_all = ["cluster", "bug"])]
+    pub jobs: bool,
     /// A bug put back, to see that a checker sees it.
     #[arg(long, value_enum)]
     pub bug: Option<Bug>,
@@ -83,6 +86,7 @@ impl Default for Options {
             nodes: Vec::new(),
             history: PathBuf::from("chaos-history.jsonl"),
             page: None,
+            jobs: false,
             bug: None,
         }
     }

@@ -10,6 +10,7 @@ use super::bug::STALE_FOR;
 use super::field::{Field, NODES, Needs};
 use super::foreign::{self, Foreign};
 use super::images::Images;
+use super::jobs::Jobs;
 use super::merges::Merges;
 use super::nemesis::{self, KINDS, Kind};
 use super::schedule::{self, Hand};
@@ -96,6 +97,10 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
         )),
         false => None,
     };
+    let jobs = options
+        .jobs
+        .then(|| Jobs::connect(doors.clone(), place.path()))
+        .transpose()?;
     let mut hand = Hand::Field(&mut field, kinds);
     let run_trial = || {
         Trial::run(options, place.path(), doors, clients, |recorder| {
@@ -106,16 +111,16 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
             schedule::run(&mut hand, recorder, options.length, options.seed)
         })
     };
-    let mut trial = match &workloads {
-        Some((images, merges)) => images.run_during(|| merges.run_during(run_trial)),
-        None => run_trial(),
+    let mut trial = match (&workloads, &jobs) {
+        (Some((images, merges)), Some(jobs)) => {
+            images.run_during(|| merges.run_during(|| jobs.run_during(run_trial)))
+        }
+        (Some((images, merges)), None) => images.run_during(|| merges.run_during(run_trial)),
+        (None, _) => run_trial(),
     }?;
     let report = &mut trial.report;
     if loses_regions {
-        let progress = check_progress(&report.events, REGION, LONGEST_STOP);
-        report.verdicts.push(Verdict::of("progress", progress));
-        let survivors = check_survivors(&report.events, REGION, LONGEST_STOP);
-        report.verdicts.push(Verdict::of("survivors", survivors));
+        judge_region_loss(report);
     }
     let patience = match report.is_kept() && options.bug.is_none() {
         true => PATIENCE,
@@ -126,12 +131,26 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
         report.verdicts.extend(images.judge(&operator, patience));
         report.verdicts.extend(merges.judge(patience));
     }
+    report
+        .verdicts
+        .extend(jobs.map(|jobs| jobs.judge(patience)));
+    judge_storage(&field, report, patience);
+    trial.finish()
+}
+
+fn judge_storage(field: &Field, report: &mut Report, patience: Duration) {
     let settled = Verdict::of("replicas", field.settle(patience));
     report.verdicts.push(settled);
     let verified = field.cluster.wait_until_verified(patience);
     let verified = verified.map(|said| said.trim().replace('\n', "; "));
     report.verdicts.push(Verdict::of("content", verified));
-    trial.finish()
+}
+
+fn judge_region_loss(report: &mut Report) {
+    let progress = check_progress(&report.events, REGION, LONGEST_STOP);
+    report.verdicts.push(Verdict::of("progress", progress));
+    let survivors = check_survivors(&report.events, REGION, LONGEST_STOP);
+    report.verdicts.push(Verdict::of("survivors", survivors));
 }
 
 /// Prints what the run consists of.

@@ -41,6 +41,22 @@ fn promises_are_kept_while_processes_are_killed() {
 
 #[test]
 #[ignore = "long: real processes"]
+fn ci_jobs_run_once_while_processes_are_killed() {
+    let place = tempfile::tempdir().unwrap();
+    let options = Options {
+        faults: vec!["kill".to_owned(), "pause".to_owned()],
+        length: Duration::from_secs(30),
+        history: place.path().join("history.jsonl"),
+        jobs: true,
+        ..Options::default()
+    };
+    let report = chaos::judge(&options).unwrap();
+    report.print();
+    assert!(report.is_kept() && report.verdict("jobs").is_some());
+}
+
+#[test]
+#[ignore = "long: real processes"]
 fn promises_are_kept_under_faults_of_processes_and_disks() {
     let faults = ["kill", "pause", "power", "clock"];
     let report = judge(&faults, Duration::from_secs(16), None);
