@@ -7,6 +7,7 @@
 #![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures real time")]
 
+mod ci;
 mod clients;
 mod figures;
 mod git;
@@ -37,6 +38,8 @@ enum Command {
     Registry(registry::Options),
     /// The npm registry beside Gitea and Verdaccio.
     Packages(packages::Options),
+    /// CI beside Gitea with its runner, and act.
+    Ci(ci::Options),
     /// Pages and REST beside Gitea, and lists at scale.
     Web(web::Options),
     /// The storage tier beside other stores and the bare disk.
@@ -54,6 +57,7 @@ fn main() -> ExitCode {
         Command::Git(options) => git::run(&options),
         Command::Registry(options) => registry::run(&options),
         Command::Packages(options) => packages::run(&options),
+        Command::Ci(options) => ci::run(&options),
         Command::Web(options) => web::run(&options),
         Command::Figures(options) => figures::run(&options),
         Command::Synchronise(arguments) => figures::synchronise(&arguments),
