@@ -1,5 +1,6 @@
-//! `./dev clients ci`: installs podman, Kubernetes and Gitea's runner, and runs all tests of the crates in `ci/`.
+//! `./dev clients ci`: installs podman, Kubernetes and Gitea's runner, and runs all tests of CI.
 
+use std::path::Path;
 use std::process::Command;
 
 use crate::{setup, tidy, tools};
@@ -20,6 +21,25 @@ const CONDA: &[&str] = &[
 
 const GITEA_RUNNER: &str = "gitea.com/gitea/runner@v1.0.8";
 
+fn install_gitea_runner(prefix: &Path) {
+    if !prefix.join("bin/runner").exists() {
+        let mut go = Command::new("go");
+        go.args(["install", GITEA_RUNNER]);
+        tools::report(tools::install(go.env("GOBIN", prefix.join("bin"))));
+    }
+}
+
+/// Installs the peers of `./dev bench ci` and returns the arguments that locate them.
+pub(crate) fn peers() -> Result<Vec<String>, String> {
+    let (clients, act) = (tools::directory("ci-clients")?, tools::directory("act")?);
+    install_gitea_runner(&clients);
+    tools::conda(&act, &["act=0.2.87"])?;
+    let mut arguments = tools::gitea()?;
+    arguments.push(format!("--gitea-runner={}", clients.join("bin/runner").display()));
+    arguments.push(format!("--act={}", act.join("bin/act").display()));
+    Ok(arguments)
+}
+
 /// Runs the tests of every crate, even after one has failed.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     if !arguments.is_empty() {
@@ -28,20 +48,17 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let prefix = tools::directory("ci-clients")?;
     tools::report(setup::packages(DEBIAN));
     tools::report(tools::conda(&prefix, CONDA));
-    if !prefix.join("bin/runner").exists() {
-        let mut go = Command::new("go");
-        go.args(["install", GITEA_RUNNER]);
-        tools::report(tools::install(go.env("GOBIN", prefix.join("bin"))));
-    }
+    install_gitea_runner(&prefix);
     let inherited = std::env::var_os("PATH").unwrap_or_default();
     let path = std::iter::once(prefix.join("bin")).chain(std::env::split_paths(&inherited));
     let path = std::env::join_paths(path).map_err(|error| error.to_string())?;
     let dev = std::env::current_exe().map_err(|error| error.to_string())?;
     let mut failed = Vec::new();
     for member in tidy::members()? {
-        if member.name.starts_with("ci-") && member.path.join("tests").exists() {
+        if member.name == "devflow" || (member.name.starts_with("ci-") && member.path.join("tests").exists()) {
             let mut tests = Command::new(&dev);
             tests.args(["test", "--all", "-p", &member.name]);
+            tests.args((member.name == "devflow").then_some("ci::"));
             if !tests
                 .env("PATH", &path)
                 .status()

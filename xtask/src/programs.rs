@@ -102,7 +102,7 @@ pub(crate) fn model(arguments: &[String]) -> Result<(), String> {
     cargo::exec("simulation/examples/check", &[], arguments)
 }
 
-/// `./dev bench registry|packages|web …`, or `./dev bench REPOSITORY…` for git.
+/// `./dev bench registry|packages|ci|web …`, or `./dev bench REPOSITORY…` for git.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
     match arguments.split_first() {
         Some((first, rest)) if first == "registry" => {
@@ -111,6 +111,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         Some((first, rest)) if first == "packages" => {
             benches("packages", &[&tools::package_peers()?, rest].concat())
         }
+        Some((first, rest)) if first == "ci" => benches("ci", &[&crate::ci_clients::peers()?, rest].concat()),
         Some((first, rest)) if first == "web" => benches("web", &[&tools::gitea()?, rest].concat()),
         _ => benches("git", arguments),
     }

@@ -178,5 +178,12 @@ pub(super) async fn start_attached(
     command
         .stdin(Stdio::piped())
         .spawn()
+        .map(Some)
         .context("start the runner")
+}
+
+/// Gives that runner a moment to cancel its jobs and to report on them.
+pub(super) async fn stop_attached(runner: &mut Child) {
+    // Waiting closes its standard input.
+    drop(tokio::time::timeout(Duration::from_secs(5), runner.wait()).await);
 }
