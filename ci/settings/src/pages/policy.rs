@@ -209,7 +209,9 @@ fn options_form(
             text(inherited.retention_days)
         )))
         .field(
-            sharing.hint("The account's other non-public repositories may then use and read them."),
+            sharing.hint(
+                "Sharing lets the account's other non-public repositories use and read them.",
+            ),
         )
         .submit("Save policy")
 }
