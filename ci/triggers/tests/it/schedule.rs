@@ -36,6 +36,8 @@ async fn schedules_tick_once_and_at_least_five_minutes_apart() {
     let _second = world.forge.add_frontend("second").await;
 
     let tick = async |minutes: u32, expected: &[&str]| {
+        // A job that ran across the jump would time out.
+        world.forge.run_jobs().await;
         world.clock.advance(minutes * MINUTE);
         world.expect(expected).await
     };
@@ -59,7 +61,6 @@ async fn schedules_tick_once_and_at_least_five_minutes_apart() {
         tick(10, expected).await;
     }
     add(&world, "main", &[("often", "issues"), ("zoned", "issues")]).await;
-    world.expect(&[]).await;
     tick(24 * 60, &[]).await;
     assert_eq!(world.count("jobs WHERE name = 'ci.schedules'").await, 0);
 
