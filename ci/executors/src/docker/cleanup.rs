@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use bollard::Docker;
-use bollard::models::{ContainerCreateBody, HostConfig};
+use bollard::errors::Error::JsonDataError;
+use bollard::models::{ContainerCreateBody, ContainerSummary, HostConfig};
 use bollard::query_parameters::{
     ListContainersOptions, ListImagesOptions, ListNetworksOptions, ListVolumesOptions,
     RemoveContainerOptions, RemoveImageOptions, RemoveVolumeOptions, UploadToContainerOptions,
@@ -18,6 +20,10 @@ type Failure = Box<dyn std::error::Error + Send + Sync>;
 
 /// Where the parent of a job's directory is mounted while its modes are changed.
 const MOUNT: &str = "/devflow-jobs";
+
+/// How often, and after which pause, a list of containers that cannot be decoded is requested again.
+const MAX_LIST_RETRIES: usize = 300;
+const LIST_PAUSE: Duration = Duration::from_millis(200);
 
 /// Removes the containers, networks, volumes and built images of the jobs whose names start with
 /// `prefix`, and makes their directories removable. Without `docker_host` it does nothing.
@@ -46,13 +52,8 @@ pub(super) async fn remove(
         |labels: &HashMap<String, String>| labels.get(JOB_LABEL).is_some_and(|it| is_selected(it));
     let mut results: Vec<Result<(), Failure>> = Vec::new();
     let all = async {
-        let options = ListContainersOptions {
-            all: true,
-            filters: filters(),
-            ..Default::default()
-        };
         let mut directories = BTreeMap::new();
-        for container in docker.list_containers(Some(options)).await? {
+        for container in list_containers(docker, filters()).await? {
             if let Some(labels) = container.labels.filter(is_ours) {
                 results.push(remove_container(docker, &container.id.unwrap_or_default()).await);
                 let directory = labels.get(DIRECTORY_LABEL).map(PathBuf::from);
@@ -103,6 +104,26 @@ pub(super) async fn remove(
     results.push(listed);
     let result: Result<(), Failure> = results.into_iter().collect();
     result.map_err(cannot("clean up in the Docker engine"))
+}
+
+/// Waits while podman reports a passing state, such as `stopped`, that the Docker API does not have.
+async fn list_containers(
+    docker: &Docker,
+    filters: Option<HashMap<String, Vec<String>>>,
+) -> Result<Vec<ContainerSummary>, bollard::errors::Error> {
+    let options = ListContainersOptions {
+        all: true,
+        filters,
+        ..Default::default()
+    };
+    for _ in 0..MAX_LIST_RETRIES {
+        match docker.list_containers(Some(options.clone())).await {
+            Err(JsonDataError { .. }) => {}
+            listed => return listed,
+        }
+        tokio::time::sleep(LIST_PAUSE).await;
+    }
+    docker.list_containers(Some(options)).await
 }
 
 async fn remove_container(docker: &Docker, id: &str) -> Result<(), Failure> {

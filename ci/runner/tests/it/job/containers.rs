@@ -92,12 +92,13 @@ runs: {using: docker, image: Dockerfile, args: ['a ${{ inputs.who }}'], env: {A:
         "##[error]This action needs Node.js…",
         "post 2",
     ];
-    Job {
+    let run = Job {
         executor,
         docker_host,
         ..job
     }
     .run()
-    .await
-    .expect(Success, &lines);
+    .await;
+    run.expect(Success, &lines);
+    assert_eq!(run.lines().last(), Some(&"post 2"), "the clean-up failed");
 }
