@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ci_dispatch::runners::{GroupSettings, RunnerChange, RunnerScope};
+use ci_dispatch::runners::{RunnerChange, RunnerScope};
 use ci_engine::{Conclusion, Policy, Scope, Status};
 use ci_protocol::runner::TaskResult;
 use ci_protocol::{SERVICE_PATH, TOKEN_HEADER, UUID_HEADER};
@@ -29,18 +29,7 @@ async fn a_runner_gets_the_jobs_of_its_scope_labels_and_group() {
         ("App", Some(vec![app])),
         ("Other", Some(vec![other])),
     ] {
-        let settings = GroupSettings {
-            name: name.to_owned(),
-            repositories,
-        };
-        groups.push(Some(
-            f.dispatch
-                .runners
-                .create_group(alice, &settings, Batch::new())
-                .await
-                .unwrap()
-                .id,
-        ));
+        groups.push(Some(f.group(alice, name, repositories).await.unwrap()));
     }
     let cases = [
         (
@@ -150,26 +139,22 @@ async fn a_job_outlives_requests_that_cannot_deliver_it() {
         .dispatch
         .protocol_routes()
         .with_state(Arc::clone(&f.h.engine.state));
-    let held = async || {
+    let new_call = || {
         let request = http::Request::post(format!("{SERVICE_PATH}/FetchTask"))
             .header(UUID_HEADER, &leaving.runner.uuid)
             .header(TOKEN_HEADER, &leaving.runner.token)
             .header("content-type", "application/proto")
             .header("connect-timeout-ms", "60000");
-        let mut call = Box::pin(
-            routes
-                .clone()
-                .oneshot(request.body(axum::body::Body::empty()).unwrap()),
-        );
-        until(async || poll!(&mut call).is_pending() && f.metric("ci_runners_waiting") == 1).await;
-        call
+        let request = request.body(axum::body::Body::empty()).unwrap();
+        Box::pin(routes.clone().oneshot(request))
     };
     for case in [
         "dropped with an offer",
         "dropped during the claim",
         "disabled while waiting",
     ] {
-        let (mut call, offers) = (held().await, f.metric("ci_job_offers_total"));
+        let (mut call, offers) = (new_call(), f.metric("ci_job_offers_total"));
+        until(async || poll!(&mut call).is_pending() && f.metric("ci_runners_waiting") == 1).await;
         let job = f.h.job(&f.h.run(&workflow("linux", 1)).await, "test").await;
         until(async || f.metric("ci_job_offers_total") > offers).await;
         if case == "disabled while waiting" {

@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use ci_dispatch::Dispatch;
-use ci_dispatch::runners::{GroupId, RunnerId, RunnerScope};
+use ci_dispatch::runners::{GroupId, GroupSettings, RunnerId, RunnerScope};
 use ci_engine::Config;
 use ci_logs::Logs;
 use ci_protocol::runner::{
@@ -21,6 +21,8 @@ use ci_protocol::runner::{
 };
 use ci_protocol::{SERVICE_PATH, TOKEN_HEADER, UUID_HEADER};
 use ci_testkit::Harness;
+use domain::RepositoryKey;
+use platform_db::Batch;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::Request;
 use prometheus_client::registry::Registry;
@@ -54,6 +56,23 @@ impl Fixture {
             .registration_token(scope, group)
             .await
             .unwrap()
+    }
+
+    async fn group(
+        &self,
+        scope: RunnerScope,
+        name: &str,
+        repositories: Option<Vec<RepositoryKey>>,
+    ) -> ci_engine::Result<GroupId> {
+        let settings = GroupSettings {
+            name: name.to_owned(),
+            repositories,
+        };
+        let runners = &self.dispatch.runners;
+        Ok(runners
+            .create_group(scope, &settings, Batch::new())
+            .await?
+            .id)
     }
 
     async fn register(&self, token: &str, labels: &str, ephemeral: bool) -> Result<Client, String> {

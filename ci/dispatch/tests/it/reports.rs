@@ -62,8 +62,7 @@ async fn a_runner_reports_on_its_own_tasks() {
         task_id: task.id,
         annotations: vec![Annotation::default()],
         summary: Some((0, "# Done".to_owned())),
-        step_names: vec![(0, "Build".to_owned())],
-        environment_url: None,
+        ..Report::default()
     };
     assert_eq!(
         other.update(&task, TaskResult::Failure).await.unwrap_err(),
@@ -94,7 +93,29 @@ async fn a_runner_reports_on_its_own_tasks() {
         runner.log(&task, 3, &["late"], false).await.unwrap_err(),
         "409 already_exists"
     );
+    runner.update(&task, TaskResult::Success).await.unwrap();
+    let job = f.h.job(&run, "test").await;
+    assert_eq!(job.conclusion, Some(Conclusion::Success));
+    assert_eq!(
+        f.logs.summaries(&[job.id]).await.unwrap(),
+        [(job.id, "# Done".to_owned())]
+    );
+    assert_eq!(f.logs.annotations(run.id).await.unwrap().len(), 1);
+    assert_eq!(runner.report(&report).await, 409);
+}
 
+#[tokio::test]
+async fn steps_outputs_and_the_result_are_stored() {
+    let f = Fixture::start(|_| {}).await;
+    let run = f.h.run(&workflow("linux", 1)).await;
+    let runner = f.runner("linux").await;
+    let task = runner.poll().await.unwrap();
+    let report = Report {
+        task_id: task.id,
+        step_names: vec![(0, "Build".to_owned())],
+        ..Report::default()
+    };
+    assert_eq!(runner.report(&report).await, 200);
     let result = TaskResult::Success.into();
     let step = StepState {
         id: 0,
@@ -104,17 +125,7 @@ async fn a_runner_reports_on_its_own_tasks() {
         log_index: 1,
         log_length: 2,
     };
-    let steps = vec![
-        StepState {
-            id: -1,
-            ..step.clone()
-        },
-        StepState {
-            id: 9,
-            ..step.clone()
-        },
-        step,
-    ];
+    let steps = [-1, 9, 0].map(|id| StepState { id, ..step.clone() }).into();
     let state = Some(TaskState {
         id: task.id,
         result,
@@ -145,12 +156,6 @@ async fn a_runner_reports_on_its_own_tasks() {
         (job.conclusion, &job.outputs.0, &job.steps.0),
         (conclusion, &request.outputs, &vec![step])
     );
-    assert_eq!(
-        f.logs.summaries(&[job.id]).await.unwrap(),
-        [(job.id, "# Done".to_owned())]
-    );
-    assert_eq!(f.logs.annotations(run.id).await.unwrap().len(), 1);
-    assert_eq!(runner.report(&report).await, 409);
 }
 
 #[tokio::test]

@@ -15,7 +15,7 @@ const PAGE: Slice = Slice {
 };
 
 #[tokio::test]
-async fn runners_register_declare_and_show_their_health() {
+async fn runners_register_and_faulty_requests_are_refused() {
     let f = Fixture::start(|_| {}).await;
     let (runners, scope) = (&f.dispatch.runners, RunnerScope::Owner(f.h.alice.id));
     let (token, same) = tokio::join!(f.token(scope, None), f.token(scope, None));
@@ -71,7 +71,13 @@ async fn runners_register_declare_and_show_their_health() {
             "\"message\""
         }));
     }
+}
 
+#[tokio::test]
+async fn runners_declare_labels_and_show_their_health() {
+    let f = Fixture::start(|_| {}).await;
+    let (runners, scope) = (&f.dispatch.runners, RunnerScope::Instance);
+    let client = f.runner("linux").await;
     let declare = DeclareRequest {
         version: "v2".to_owned(),
         labels: vec!["ARM".to_owned()],
@@ -92,7 +98,9 @@ async fn runners_register_declare_and_show_their_health() {
         (1, "v2", &["arm".to_owned()][..])
     );
     assert!(matches!(
-        runners.get(RunnerScope::Instance, client.id()).await,
+        runners
+            .get(RunnerScope::Owner(f.h.alice.id), client.id())
+            .await,
         Err(Error::NotFound(_))
     ));
     f.h.clock.advance(Duration::from_secs(600));
@@ -122,94 +130,69 @@ async fn runners_register_declare_and_show_their_health() {
 }
 
 #[tokio::test]
-async fn groups_are_managed_and_all_goes_with_its_owner() {
+async fn groups_are_created_changed_and_deleted() {
     let f = Fixture::start(|_| {}).await;
-    let (runners, bob, app) = (
-        &f.dispatch.runners,
-        RunnerScope::Owner(f.h.bob.id),
-        RunnerScope::Repository(f.h.repository.key),
-    );
-    let named = |name: &str| GroupSettings {
-        name: name.to_owned(),
-        repositories: None,
-    };
-    let id = runners
-        .create_group(bob, &named("Fast"), Batch::new())
-        .await
-        .unwrap()
-        .id;
+    let (runners, bob) = (&f.dispatch.runners, RunnerScope::Owner(f.h.bob.id));
+    let app = RunnerScope::Repository(f.h.repository.key);
+    let id = f.group(bob, "Fast", None).await.unwrap();
     for (scope, name, problem) in [
         (bob, " fast", "already"),
         (bob, "", "one line"),
         (bob, "Default", "without a group"),
         (app, "a", "only"),
     ] {
-        let error = runners
-            .create_group(scope, &named(name), Batch::new())
-            .await
-            .unwrap_err();
+        let error = f.group(scope, name, None).await.unwrap_err();
         assert!(error.to_string().contains(problem), "{error}");
     }
-    let member = f
-        .register(&f.token(bob, Some(id)).await, "a", false)
-        .await
-        .unwrap();
-    let group = runners
-        .update_group(bob, id, &named("FAST"), Batch::new())
-        .await
-        .unwrap();
+    let token = f.token(bob, Some(id)).await;
+    let member = f.register(&token, "a", false).await.unwrap();
+    let renamed = GroupSettings {
+        name: "FAST".to_owned(),
+        repositories: None,
+    };
+    let group = runners.update_group(bob, id, &renamed, Batch::new()).await;
+    let group = group.unwrap();
     assert_eq!((&*group.name, group.runner_count), ("FAST", 1));
     assert_eq!(runners.groups(bob, PAGE).await.unwrap().items, [group]);
-    assert!(matches!(
-        runners.delete_group(bob, id, Batch::new()).await,
-        Err(Error::Conflict(_))
-    ));
+    let deleted = runners.delete_group(bob, id, Batch::new()).await;
+    assert!(matches!(deleted, Err(Error::Conflict(_))));
 
-    let outsider = f
-        .register(&f.token(app, None).await, "a", false)
-        .await
-        .unwrap();
-    let regroup = async |scope, client: &crate::Client, group| {
-        let runner = runners.get(scope, client.id()).await.unwrap();
-        runners
-            .update(
-                &runner,
-                RunnerChange {
-                    is_disabled: None,
-                    group: Some(group),
-                },
-                Batch::new(),
-            )
-            .await
+    let regroup = async |client: &crate::Client, group| {
+        let runner = runners.find(client.id()).await.unwrap().unwrap();
+        let change = RunnerChange {
+            is_disabled: None,
+            group: Some(group),
+        };
+        runners.update(&runner, change, Batch::new()).await
     };
-    assert!(matches!(
-        regroup(app, &outsider, Some(id)).await,
-        Err(Error::NotFound(_))
-    ));
-    assert!(matches!(
-        runners.registration_token(app, Some(id)).await,
-        Err(Error::NotFound(_))
-    ));
+    let moved = regroup(&f.runner("a").await, Some(id)).await;
+    assert!(matches!(moved, Err(Error::NotFound(_))));
+    let foreign = runners.registration_token(app, Some(id)).await;
+    assert!(matches!(foreign, Err(Error::NotFound(_))));
     let filter = RunnerFilter {
         scopes: Some(vec![bob, app]),
         group: Some(id),
         is_disabled: Some(false),
     };
-    assert_eq!(
-        runners.list(&filter, PAGE).await.unwrap().items[0]
-            .group_name
-            .as_deref(),
-        Some("FAST")
-    );
-    assert_eq!(regroup(bob, &member, None).await.unwrap().group_id, None);
+    let listed = runners.list(&filter, PAGE).await.unwrap().items;
+    assert_eq!(listed[0].group_name.as_deref(), Some("FAST"));
+    assert_eq!(regroup(&member, None).await.unwrap().group_id, None);
     runners.delete_group(bob, id, Batch::new()).await.unwrap();
+    assert!(f.register(&token, "a", false).await.is_err());
+}
 
-    let id = runners
-        .create_group(bob, &named("Fast"), Batch::new())
-        .await
-        .unwrap()
-        .id;
-    f.token(bob, Some(id)).await;
+#[tokio::test]
+async fn runners_groups_and_tokens_go_with_their_holder() {
+    let f = Fixture::start(|_| {}).await;
+    let bob = RunnerScope::Owner(f.h.bob.id);
+    let group = f.group(bob, "Fast", None).await.unwrap();
+    for (scope, group) in [
+        (bob, Some(group)),
+        (RunnerScope::Repository(f.h.repository.key), None),
+    ] {
+        let token = f.token(scope, group).await;
+        f.register(&token, "a", false).await.unwrap();
+    }
     let forge = &f.h.engine.state.forge;
     Box::pin(forge.repositories.delete(&f.h.repository))
         .await

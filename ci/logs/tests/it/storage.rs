@@ -117,9 +117,9 @@ async fn a_large_log_moves_to_blobs_and_is_read_in_ranges() {
 }
 
 #[tokio::test]
-async fn rows_logs_annotations_and_summaries_are_bounded() {
+async fn rows_and_logs_are_bounded() {
     let (h, logs) = start(|config| config.max_log_bytes = 300_000).await;
-    let (run, _, job) = running(&h).await;
+    let (_, _, job) = running(&h).await;
     let (long, cut) = ("é".repeat(ROW_BYTES), "é".repeat(ROW_BYTES / 2) + "…");
     let cases = [
         ("", ""),
@@ -148,7 +148,12 @@ async fn rows_logs_annotations_and_summaries_are_bounded() {
         excerpt.rows[0].text,
         "##[error]The job's log exceeded its limit of 300000 bytes."
     );
+}
 
+#[tokio::test]
+async fn annotations_and_summaries_are_replaced_and_bounded() {
+    let (h, logs) = start(|_| {}).await;
+    let (run, _, job) = running(&h).await;
     let annotation = |message: String| Annotation {
         message,
         line: Some(3),
