@@ -269,11 +269,17 @@ impl Runner {
                 .any(|it| it.to_text().to_lowercase() == name)
         };
         let label = self.labels.iter().find(|(name, _)| is_named(name));
+        let directory = self.directory.job(task.id);
         Setup {
+            name: directory
+                .file_name()
+                .unwrap_or_default()
+                .display()
+                .to_string(),
             runner_name: self.name.clone(),
             server_url: self.client.credentials.url.clone(),
             http: self.client.http.clone(),
-            directory: self.directory.job(task.id),
+            directory,
             executor: label.unwrap_or(&self.labels[0]).1.clone(),
             settings: self.settings.clone(),
         }

@@ -279,33 +279,41 @@ impl StepRun<'_> {
         Ok(inputs)
     }
 
+    /// Prefers the `node` that the job started with to one that a step installed for the project.
     async fn run_node(&self, script: String, version: u32, env: Strings) -> Result<()> {
-        let workspace = &self.job.workspace;
-        let result = self
-            .run_process(None, ("node".into(), vec![script]), env, workspace)
-            .await;
-        if result.is_ok() || self.stop.is_cancelled() {
-            return result;
+        let mut node = self.job.node.get().cloned();
+        if node.is_none() {
+            let found = self.find_node(self.job.path.clone()).await;
+            node = found.map(|path| self.job.node.get_or_init(|| path).clone());
         }
-        // Executors report a missing program in different ways, so a failure is followed by a probe.
-        let probe = Command {
-            program: "node".into(),
-            args: vec!["--version".into()],
-            env: self
-                .variables(false)
-                .into_iter()
-                .filter(|(name, _)| name == "PATH")
-                .collect(),
-            directory: self.job.directory.path().to_owned(),
-        };
-        let start = |output| self.job.executor.run(probe, output, self.stop.clone());
-        match self.scope.log.read(start, |_| {}).await {
-            Ok(0) => result,
-            _ => Err(Error(format!(
+        if node.is_none() {
+            node = self.find_node(self.variables(false).remove("PATH")).await;
+        }
+        let Some(node) = node else {
+            return Err(Error(format!(
                 "This action needs Node.js, but there is no `node` on the job's PATH. \
                  Install Node.js {version} or later on the runner or in the job's image."
-            ))),
-        }
+            )));
+        };
+        self.run_process(None, (node, vec![script]), env, &self.job.workspace)
+            .await
+    }
+
+    async fn find_node(&self, path: Option<String>) -> Option<String> {
+        let probe = Command {
+            program: "/bin/sh".into(),
+            args: vec!["-c".into(), "command -v node".into()],
+            env: vec![("PATH".into(), path?)],
+            directory: self.job.directory.path().to_owned(),
+        };
+        let mut found = None;
+        let start = |output| self.job.executor.run(probe, output, self.stop.clone());
+        let code = self
+            .scope
+            .log
+            .read(start, |line| found = Some(line.to_owned()))
+            .await;
+        found.filter(|_| matches!(code, Ok(0)))
     }
 
     async fn run_composite(&self, action: &Action, steps: &[Step], mut scope: Scope) -> Result<()> {

@@ -39,7 +39,7 @@ const MAX_CAUSE_BYTES: usize = 1024;
 /// The time for one download, including the server's fetch from its upstream.
 const TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The pauses before a request is repeated because the server is not reachable.
+/// The pauses before a request is repeated after a temporary failure.
 const RETRY_PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(5)];
 
 /// An action with its files.
@@ -247,15 +247,23 @@ fn container_action(image: String) -> Action {
 /// Returns an archive in a file without a name, and a note of its commit.
 async fn fetch(job: &Job, url: &str) -> Result<(File, String)> {
     let mut pauses = RETRY_PAUSES.into_iter();
-    let mut response = loop {
-        let request = job.setup.http.get(url).bearer_auth(&job.runtime_token);
-        match (request.timeout(TIMEOUT).send().await, pauses.next()) {
-            (Err(error), Some(pause)) if !error.is_timeout() => tokio::time::sleep(pause).await,
-            (response, _) => break response?,
+    loop {
+        let mut is_temporary = false;
+        match (fetch_once(job, url, &mut is_temporary).await, pauses.next()) {
+            (Err(_), Some(pause)) if is_temporary => tokio::time::sleep(pause).await,
+            (result, _) => return result,
         }
-    };
+    }
+}
+
+/// Sets `is_temporary` if it fails in a way that another request may not.
+async fn fetch_once(job: &Job, url: &str, is_temporary: &mut bool) -> Result<(File, String)> {
+    let request = job.setup.http.get(url).bearer_auth(&job.runtime_token);
+    let response = request.timeout(TIMEOUT).send().await;
+    let mut response = response.inspect_err(|error| *is_temporary = !error.is_timeout())?;
     let status = response.status();
     if !status.is_success() {
+        *is_temporary = matches!(status.as_u16(), 429 | 502..=504);
         let mut cause = Vec::new();
         while cause.len() < MAX_CAUSE_BYTES
             && let Ok(Some(chunk)) = response.chunk().await
@@ -263,10 +271,8 @@ async fn fetch(job: &Job, url: &str) -> Result<(File, String)> {
             cause.extend(chunk);
         }
         cause.truncate(MAX_CAUSE_BYTES);
-        return Err(Error(format!(
-            "{} ({status})",
-            String::from_utf8_lossy(&cause).trim()
-        )));
+        let cause = String::from_utf8_lossy(&cause);
+        return Err(Error(format!("{} ({status})", cause.trim())));
     }
     let commit = response
         .headers()
@@ -274,7 +280,11 @@ async fn fetch(job: &Job, url: &str) -> Result<(File, String)> {
         .and_then(|value| value.to_str().ok());
     let commit = format!("(commit {})", commit.unwrap_or("unknown"));
     let mut file = tempfile::tempfile_in(job.directory.path())?;
-    while let Some(chunk) = response.chunk().await? {
+    while let Some(chunk) = response
+        .chunk()
+        .await
+        .inspect_err(|error| *is_temporary = !error.is_timeout())?
+    {
         if file.stream_position()? + chunk.len() as u64 > MAX_ARCHIVE_BYTES {
             return Err(too_large());
         }

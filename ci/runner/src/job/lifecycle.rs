@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use ci_executors::{Executor, JobSpec, Kind};
 use ci_protocol::runner::{Task, TaskResult};
-use ci_workflow::{Condition, Contexts, JobBody, Node, NodeKind, StepsJob, Value, Workflow};
+use ci_workflow::{Condition, JobBody, Node, NodeKind, StepsJob, Value, Workflow};
 use tokio_util::sync::CancellationToken;
 
 use super::action::{self, PostStep};
@@ -43,6 +43,7 @@ const MAX_OUTPUT_BYTES: usize = 1 << 20;
 
 /// A running job.
 pub(super) struct Job {
+    /// Its `executor` is where the steps run: a container if the job names one, whatever its label.
     pub(super) setup: Setup,
     pub(super) executor: Arc<dyn Executor>,
     pub(super) directory: JobDirectory,
@@ -53,6 +54,8 @@ pub(super) struct Job {
     pub(super) default_env: Strings,
     /// The executor's `PATH`.
     pub(super) path: Option<String>,
+    /// The `node` of that `PATH`, once it has been found.
+    pub(super) node: OnceLock<String>,
     /// `defaults.run` of the workflow and the job.
     pub(super) defaults: Value,
     pub(super) cancel: CancellationToken,
@@ -229,7 +232,7 @@ async fn execute(
 /// Creates a job's directory, fills its scope and starts its executor.
 async fn start(
     task: &Task,
-    setup: Setup,
+    mut setup: Setup,
     context: TaskContext,
     (workflow, definition): (&Workflow, &StepsJob),
     scope: &mut Scope,
@@ -237,41 +240,31 @@ async fn start(
 ) -> Result<Job> {
     let log = scope.log.clone();
     let details = context.details()?;
-    let TaskContext {
-        mut github,
-        runtime_token,
-        ..
-    } = context;
+    let (mut github, runtime_token) = (context.github, context.runtime_token);
     if github.get("job").is_null() {
         github.set("job", workflow.jobs[0].id.as_str());
     }
     let (directory, workspace) = JobDirectory::create(&setup.directory, &github)?;
     let token = github.get("token").to_text();
-    scope.contexts = Contexts {
-        values: contexts::build(
-            task,
-            &setup,
-            github,
-            &details,
-            (directory.path(), &workspace),
-        ),
-        hash_files: Some(hash::function(
-            directory.confined.clone(),
-            workspace.clone(),
-        )),
-        ..Contexts::default()
-    };
+    let paths = (directory.path(), workspace.as_path());
+    scope.contexts.values = contexts::build(task, &setup, github, &details, paths);
+    scope.contexts.hash_files = Some(hash::function(
+        directory.confined.clone(),
+        workspace.clone(),
+    ));
     if scope.contexts.values.get("runner").get("debug").is_truthy() {
         log.enable_debug();
     }
     let defaults = apply_env(workflow, definition, scope)?;
-    let spec = specify(definition, &directory, scope)?;
+    let spec = specify(&setup.name, definition, &directory, scope)?;
+    let image = spec.container.as_ref().map(|it| it.image.clone());
     let (kind, stop) = (&setup.executor, cancel.clone());
     let begin = |output| ci_executors::start(kind, &setup.settings, spec, output, stop);
     let executor = log.read(begin, |line| log.line(line)).await?;
     for (name, value) in Value::from(executor.job_context()).entries() {
         scope.set("job", name, value.clone());
     }
+    setup.executor = image.map_or(setup.executor, Kind::Docker);
     let mut executor_env = Strings::from_iter(executor.env());
     let host_home = executor_env
         .remove("HOME")
@@ -291,6 +284,7 @@ async fn start(
         default_env,
         defaults,
         cancel: cancel.clone(),
+        node: OnceLock::new(),
         matchers: Mutex::default(),
         downloads: Mutex::default(),
         pre_steps: Mutex::default(),
@@ -318,7 +312,12 @@ fn apply_env(workflow: &Workflow, job: &StepsJob, scope: &mut Scope) -> Result<V
 }
 
 /// Evaluates `container` and `services`.
-fn specify(definition: &StepsJob, directory: &JobDirectory, scope: &Scope) -> Result<JobSpec> {
+fn specify(
+    name: &str,
+    definition: &StepsJob,
+    directory: &JobDirectory,
+    scope: &Scope,
+) -> Result<JobSpec> {
     let read = |value: &Value| {
         let container = contexts::container(value)?;
         if let Some((_, password)) = &container.credentials {
@@ -330,9 +329,8 @@ fn specify(definition: &StepsJob, directory: &JobDirectory, scope: &Scope) -> Re
     let services = services
         .entries()
         .filter_map(|(name, value)| Some((name.clone(), read(value)?)));
-    let name = directory.path().file_name().unwrap_or_default();
     Ok(JobSpec {
-        name: name.to_string_lossy().into_owned(),
+        name: name.into(),
         directory: directory.path().to_owned(),
         container: read(&definition.container.evaluate(&scope.contexts)?),
         services: services.collect(),

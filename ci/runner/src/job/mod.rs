@@ -38,8 +38,9 @@ pub struct Setup {
     pub server_url: String,
     /// The client for requests to the server.
     pub http: reqwest::Client,
-    /// The job's directory, which is created and removed again. Its name is the job's name in
-    /// the executor, so it must be unique on the machine.
+    /// The job's name, which is unique among all runners of the machine.
+    pub name: String,
+    /// The job's directory, which is created and removed again. A leftover one is removed first.
     pub directory: PathBuf,
     /// The executor of the job's label.
     pub executor: ci_executors::Kind,

@@ -123,6 +123,7 @@ async fn javascript_actions_run_pre_and_post_steps_with_state() {
         return;
     }
     let steps = "
+- run: mkdir bin; ln -s /bin/false bin/node; echo $PWD/bin >> $GITHUB_PATH
 - {id: a, uses: alice/node@v1, with: {the-name: a}}
 - {uses: alice/outer@v1, with: {name: b}}
 - {uses: alice/node@v1, with: {the-name: c}, if: 'false'}
@@ -169,7 +170,7 @@ async fn faulty_actions_fail_with_their_cause() {
         .map(|(path, text)| (path.as_str(), text.as_str()))
         .collect();
     #[rustfmt::skip]
-    let cases: [(_, &[(&str, &str)], _); 10] = [
+    let cases: [(_, &[(&str, &str)], _); 9] = [
         ("alice/b@v1", &[], "Cannot set up the job: cannot use the action alice/b@v1: no such action: alice/b@v1 (404 Not Found)"),
         ("alice/a@v1", &[("README", "")], "Cannot set up the job: …it has no action.yml…"),
         ("alice/a@v1", &[("action.yml", "name: a\nruns: 1")], "Cannot set up the job: …action.yml: line 2…"),
@@ -177,7 +178,6 @@ async fn faulty_actions_fail_with_their_cause() {
         ("alice/a@v1", &[("action.yml", &recursive)], "Cannot set up the job: …nested more than 10 deep"),
         ("alice/a/0@v1", &wide, "Cannot set up the job: …limit of 10000 steps"),
         ("./absent", &[], "…./absent…check out the repository first?"),
-        ("alice/a@v1, env: {PATH: /absent}", &NODE_ACTION, "This action needs Node.js, but there is no `node`…"),
         ("alice/a@v1", &[("Dockerfile", "FROM scratch")], "…Docker…"),
         ("'docker://alpine:3'", &[], "…Docker…"),
     ];
@@ -189,6 +189,22 @@ async fn faulty_actions_fail_with_their_cause() {
         run.expect(Failure, &[&format!("##[error]{cause}")]);
     }
 
+    let job = Job::steps("- uses: alice/a@busy").action("alice/a@busy", &NODE_ACTION);
+    let run = Job {
+        path: "/absent".into(),
+        ..job
+    }
+    .run()
+    .await;
+    run.expect(
+        Failure,
+        &["##[error]This action needs Node.js, but there is no `node`…"],
+    );
+    assert_eq!(run.downloads.len(), 2);
+}
+
+#[tokio::test]
+async fn faulty_archives_are_refused() {
     let header = |kind, size| {
         let mut header = tar::Header::new_gnu();
         header.set_path("top/a").unwrap();

@@ -58,7 +58,7 @@ async fn containers_run_jobs_services_and_actions() {
     let job = r#"container: {image: localhost/busybox, env: {OS: '${{ matrix.os }}'}}
 services: {web: {image: localhost/busybox, command: httpd -f}}
 steps:
-- run: echo "job $OS ${BASH-sh} ${{ job.services.web.id != '' }}"; echo /added >> $GITHUB_PATH; echo shared > file
+- run: echo "job $OS ${BASH-sh} ${HOME##*/} ${{ job.services.web.id != '' }}"; echo /added >> $GITHUB_PATH; echo shared > file
 - {id: built, uses: alice/docker@v1, with: {who: bob}, env: {B: step}}
 - uses: docker://localhost/busybox
   with: {entrypoint: sh, args: '-c "echo $0 $(cat file) $PATH" ${{ steps.built.outputs.out }}'}
@@ -84,9 +84,9 @@ runs: {using: docker, image: Dockerfile, args: ['a ${{ inputs.who }}'], env: {A:
     let job = Job::new("", job)
         .action("alice/docker@v1", &files)
         .action("alice/node@v1", &node);
-    let (executor, docker_host) = (Kind::Docker("localhost/unused".into()), Some(host));
+    let (executor, docker_host) = (Kind::Host, Some(host));
     let lines = [
-        "job linux sh true",
+        "job linux sh home true",
         "main a bob, bob own step",
         "1 shared /bin",
         "##[error]This action needs Node.js…",

@@ -113,7 +113,7 @@ async fn links_out_of_a_sandbox_are_not_followed() {
     #[rustfmt::skip]
     run.expect(Failure, &[
         "##[error]Cannot use $GITHUB_ENV: …", "##[error]Cannot use $GITHUB_STEP_SUMMARY: …",
-        "##[error]The command add-matcher failed…", "##[error]cannot use the action ./out…", "[] /…/job.…/home",
+        "##[error]The command add-matcher failed…", "##[error]cannot use the action ./out…", "[] /…/job/home",
     ]);
     assert_eq!(run.steps()[5], "Run echo unreachable: Failure");
     assert!(!format!("{:?}", run.events).contains("private"));

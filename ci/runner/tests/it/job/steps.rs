@@ -17,7 +17,7 @@ async fn contexts_and_default_variables() {
     echo "id: $ACTIONS_ID_TOKEN_REQUEST_URL $ACTIONS_ID_TOKEN_REQUEST_TOKEN"
     cat "$GITHUB_EVENT_PATH"; echo
     [ "$PWD $GITHUB_OUTPUT" = "${{ github.workspace }} ${{ github.output }}" ]
-    [ -d "$RUNNER_TOOL_CACHE" -a "$HOME" -ef "$RUNNER_TEMP/../.." ]
+    [ ! -e "$RUNNER_TEMP/leftover" -a -d "$RUNNER_TOOL_CACHE" -a "$HOME" -ef "$RUNNER_TEMP/../.." ]
     stat -c %a "$RUNNER_TEMP/.."
   env: {GITHUB_SHA: ignored}
 - run: echo $GITHUB_ACTION $CI

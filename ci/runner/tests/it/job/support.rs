@@ -42,6 +42,8 @@ pub(super) struct Job {
     pub(super) task: Task,
     pub(super) executor: Kind,
     pub(super) docker_host: Option<String>,
+    /// The runner's `PATH`.
+    pub(super) path: String,
     pub(super) has_id_token: bool,
     /// Archives by `OWNER/NAME@REF`, after the server if there is one.
     pub(super) archives: BTreeMap<String, Vec<u8>>,
@@ -68,6 +70,7 @@ impl Job {
             task,
             executor: Kind::Host,
             docker_host: None,
+            path: std::env::var_os("PATH").unwrap().into_string().unwrap(),
             has_id_token: false,
             archives: BTreeMap::new(),
         }
@@ -112,15 +115,13 @@ impl Job {
     pub(super) async fn run_with(mut self, mut on_line: impl AsyncFnMut(&str)) -> Run {
         drop(rustls::crypto::ring::default_provider().install_default());
         let parent = tempfile::tempdir().unwrap();
-        let directory = parent.path().join(format!(
-            "job{}",
-            parent.path().file_name().unwrap().display()
-        ));
+        let directory = parent.path().join("job");
+        std::fs::create_dir_all(directory.join("temp/leftover")).unwrap();
         let downloads = Arc::default();
         let server_url = serve(self.archives, Arc::clone(&downloads)).await;
-        let path = std::env::var_os("PATH").unwrap().into_string().unwrap();
         let home = parent.path().display().to_string();
         let setup = Setup {
+            name: format!("job{}", parent.path().file_name().unwrap().display()),
             runner_name: "runner-1".into(),
             server_url: server_url.clone(),
             http: reqwest::Client::builder()
@@ -132,7 +133,7 @@ impl Job {
             executor: self.executor,
             settings: Settings {
                 docker_host: self.docker_host,
-                inherited_env: vec![("PATH".into(), path), ("HOME".into(), home)],
+                inherited_env: vec![("PATH".into(), self.path), ("HOME".into(), home)],
                 ..Settings::default()
             },
         };
@@ -214,7 +215,7 @@ fn convert(json: &Value) -> runner::Value {
     runner::Value { kind: Some(kind) }
 }
 
-/// Serves archives until the test ends, and returns the server's URL.
+/// Serves archives until the test ends, and returns the server's URL. The ref `busy` fails once.
 async fn serve(archives: BTreeMap<String, Vec<u8>>, downloads: Arc<Mutex<Vec<String>>>) -> String {
     let handler = move |Path((owner, name)): Path<(String, String)>,
                         Query(query): Query<BTreeMap<String, String>>,
@@ -227,6 +228,9 @@ async fn serve(archives: BTreeMap<String, Vec<u8>>, downloads: Arc<Mutex<Vec<Str
             query["ref"]
         );
         downloads.lock().unwrap().push(name.clone());
+        if query["ref"] == "busy" && downloads.lock().unwrap().len() == 1 {
+            return Err((StatusCode::SERVICE_UNAVAILABLE, "try again".to_owned()));
+        }
         match archives.get(&name) {
             Some(archive) => Ok(([(ACTION_COMMIT_HEADER, "c0ffee")], archive.clone())),
             None => Err((StatusCode::NOT_FOUND, format!("no such action: {name}"))),
