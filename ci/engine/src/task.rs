@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use ci_protocol::extension::{DETAILS_KEY, TaskDetails};
 use ci_protocol::runner::{Kind, ListValue, Struct, Task, TaskNeed, TaskResult};
-use ci_workflow::{Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, Value};
+use ci_workflow::{Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, Value, Workflow};
 use domain::permissions::{AccessLevel, Rights};
 use domain::tokens::JobGrant;
 use domain::{Repository, Unit};
 use platform_db::Statement;
 
 use crate::contexts::{Graph, with_server};
+use crate::definition::Definition;
 use crate::limits::{STOP_TIMEOUT, one_line};
 use crate::runtime_token::Claims;
-use crate::{Assignee, Engine, Error, Job, Json, Result, Run, Scope, Status, Step};
+use crate::{Assignee, Engine, Error, Job, Json, Policy, Result, Run, Scope, Status, Step};
 
 /// A task, and what the batch that assigns it must store.
 pub(crate) struct Prepared {
@@ -24,8 +25,22 @@ pub(crate) struct Prepared {
     pub(crate) starts_run: bool,
 }
 
+struct Sources {
+    run: Run,
+    repository: Repository,
+    definition: Definition,
+    workflows: Vec<Workflow>,
+    jobs: Vec<Job>,
+    /// The holders of its secrets and variables: the owner, the repository and any environment.
+    scopes: Vec<Scope>,
+    vars: BTreeMap<String, String>,
+    policy: Policy,
+    triggering_actor: String,
+}
+
 impl Engine {
-    pub(crate) async fn prepare_task(&self, job: &Job, runner: Assignee<'_>) -> Result<Prepared> {
+    /// Reads what a job's task is built from.
+    async fn task_sources(&self, job: &Job) -> Result<Sources> {
         let (run, repository, definition, jobs, environment) = tokio::try_join!(
             self.find_run(job.run_id),
             self.state.forge.repositories.by_key(job.repository_id),
@@ -33,96 +48,72 @@ impl Engine {
             self.jobs(job.run_id, job.attempt),
             self.environment(job.repository_id, &job.environment)
         )?;
-        let ((run, repository), definition) = run
-            .zip(repository)
-            .zip(definition)
-            .ok_or(Error::NotFound("run"))?;
+        let (Some(run), Some(repository), Some(definition)) = (run, repository, definition) else {
+            return Err(Error::NotFound("run"));
+        };
         let workflows = definition.files.iter().map(|file| file.parse());
-        let workflows: Vec<_> = workflows.collect::<Result<_, _>>().map_err(invalid)?;
-        let mut scopes = vec![
-            Scope::Owner(repository.owner.id),
-            Scope::Repository(repository.key),
-        ];
+        let workflows = workflows.collect::<Result<_, _>>().map_err(invalid)?;
+        let mut scopes = vec![Scope::Owner(repository.owner.id), Scope::Repository(repository.key)];
         scopes.extend(environment.map(|environment| Scope::Environment(environment.id)));
         let (vars, policy, triggering_actor) = tokio::try_join!(
             self.variables(&scopes),
             self.policy(&repository),
             self.account_name(run.triggering_actor_id)
         )?;
-        let base = self.run_contexts(&repository, &run, &definition, &vars);
-        let base = with_server(&base, runner.server_url, &repository, &run);
-        let graph = Graph {
-            base: &base,
-            workflows: &workflows,
-            jobs: &jobs,
-        };
-        let (contexts, file) = (
-            graph.contexts(job),
-            &definition.files[graph.file(&job.scope)],
-        );
+        Ok(Sources { run, repository, definition, workflows, jobs, scopes, vars, policy, triggering_actor })
+    }
 
-        let permissions = permissions(&graph, job, &run, &policy.default_permissions());
-        let expires = self
-            .db
-            .now()
-            .plus(Duration::from_secs(job.plan.timeout_seconds) + 2 * STOP_TIMEOUT);
-        let tokens = &self.state.forge.tokens;
-        let (secret, token) =
-            tokens.create_for_job(job.id.0, grant(&repository, &permissions), expires);
-        let secrets = self
-            .job_secrets(
-                &graph,
-                job,
-                if run.is_fork { &[] } else { &scopes },
-                secret.reveal(),
-            )
-            .await?;
+    pub(crate) async fn prepare_task(&self, job: &Job, runner: Assignee<'_>) -> Result<Prepared> {
+        let sources = self.task_sources(job).await?;
+        let (run, repository, policy) = (&sources.run, &sources.repository, &sources.policy);
+        let base = self.run_contexts(repository, run, &sources.definition, &sources.vars);
+        let graph = Graph {
+            base: &with_server(&base, runner.server_url, repository, run),
+            workflows: &sources.workflows,
+            jobs: &sources.jobs,
+        };
+        let contexts = graph.contexts(job);
+        let file = &sources.definition.files[graph.file(&job.scope)];
+
+        let permissions = permissions(&graph, job, run, &policy.default_permissions());
+        let lifetime = Duration::from_secs(job.plan.timeout_seconds) + 2 * STOP_TIMEOUT;
+        let (tokens, expires) = (&self.state.forge.tokens, self.db.now().plus(lifetime));
+        let (secret, token) = tokens.create_for_job(job.id.0, grant(repository, &permissions), expires);
+        let scopes: &[Scope] = if run.is_fork { &[] } else { &sources.scopes };
+        let secrets = self.job_secrets(&graph, job, scopes, secret.reveal());
+        let secrets = secrets.await?;
         let has_id_token = permissions.level("id-token") == PermissionLevel::Write;
-        let claims = Claims::new(&run, job, runner.id, expires, has_id_token, file);
+        let claims = Claims::new(run, job, runner.id, expires, has_id_token, file);
 
         let names = ["devflow", "inputs", "matrix", "strategy", "needs"];
-        let extra = Value::object(names.map(|name| (name, contexts.values.get(name).clone())));
+        let details = TaskDetails {
+            contexts: Value::object(names.map(|name| (name, contexts.values.get(name).clone()))),
+            has_id_token,
+        };
+        let retention_days = policy.retention_days.unwrap_or_default();
         let mut github = contexts.values.get("github").clone();
         for (name, value) in [
-            ("job", job.job_key.clone()),
-            ("job_workflow_sha", file.sha.clone()),
-            (
-                "retention_days",
-                policy.retention_days.unwrap_or_default().to_string(),
-            ),
-            ("token", secret.reveal().to_owned()),
-            ("triggering_actor", triggering_actor),
-            (
-                "gitea_default_actions_url",
-                self.config.actions_upstream.clone(),
-            ),
-            ("gitea_runtime_token", self.sign(&claims).await?),
-            (
-                DETAILS_KEY,
-                Json(TaskDetails {
-                    contexts: extra,
-                    has_id_token,
-                })
-                .text(),
-            ),
+            ("job", job.job_key.as_str()),
+            ("job_workflow_sha", &file.sha),
+            ("retention_days", &retention_days.to_string()),
+            ("token", secret.reveal()),
+            ("triggering_actor", &sources.triggering_actor),
+            ("gitea_default_actions_url", &self.config.actions_upstream),
+            ("gitea_runtime_token", &self.sign(&claims).await?),
+            (DETAILS_KEY, &Json(details).text()),
         ] {
             github.set(name, value);
         }
-        let (payload, steps) = payload(&graph, job, &run).ok_or(Error::NotFound("job"))?;
+        let (payload, steps) = payload(&graph, job, run).ok_or(Error::NotFound("job"))?;
         let task = Task {
             id: job.id.0,
             workflow_payload: Json(payload).text().into_bytes(),
             context: Some(to_struct(&github)),
             secrets,
             needs: needs(&contexts),
-            vars,
+            vars: sources.vars.clone(),
         };
-        Ok(Prepared {
-            task,
-            steps,
-            token,
-            starts_run: run.status != Status::InProgress,
-        })
+        Ok(Prepared { task, steps, token, starts_run: run.status != Status::InProgress })
     }
 
     /// Returns the secrets of the owner and the repository as the job's calls pass them on, and then

@@ -9,6 +9,7 @@ mod diff;
 mod dispatch;
 mod error;
 mod events;
+mod guard;
 mod hint;
 mod index;
 mod limits;
@@ -31,6 +32,7 @@ use platform_jobs::Registry;
 use review_reviews::Reviews;
 use utoipa_axum::router::OpenApiRouter;
 
+use crate::guard::WorkflowGuard;
 use crate::hint::PushHint;
 
 /// The module that starts runs. Cheap to clone.
@@ -78,7 +80,8 @@ impl Module for Triggers {
     }
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
-        vec![self.hint.clone()]
+        let guard = WorkflowGuard(Arc::downgrade(&self.state));
+        vec![Arc::new(guard), self.hint.clone()]
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

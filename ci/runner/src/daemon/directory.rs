@@ -60,10 +60,11 @@ impl Directory {
         format!("devflow-{}-", hex::encode(&digest[..4]))
     }
 
-    pub(super) fn job(&self, id: i64) -> PathBuf {
-        self.path
-            .join("jobs")
-            .join(format!("{}{id}", self.job_prefix()))
+    /// Returns the first directory for a job that is neither taken nor still being removed. Paths repeat
+    /// from job to job, because the caches of many actions depend on them.
+    pub(super) fn free_slot(&self, is_taken: impl Fn(&Path) -> bool) -> PathBuf {
+        let mut slots = (1..u32::MAX).map(|slot| self.path.join("jobs").join(slot.to_string()));
+        slots.find(|path| !is_taken(path) && !path.exists()).expect("a runner has fewer jobs")
     }
 
     pub(super) fn remove_jobs(&self) {

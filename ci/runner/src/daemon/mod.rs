@@ -203,7 +203,7 @@ impl Runner {
         cancel: &CancellationToken,
     ) -> Result<(), Error> {
         let (mut last_busy, mut is_failing) = (Instant::now(), false);
-        let mut running = HashMap::<i64, AbortHandle>::new();
+        let mut running = HashMap::<i64, (AbortHandle, PathBuf)>::new();
         loop {
             if !jobs.is_empty() {
                 if jobs.len() >= self.config.capacity {
@@ -229,16 +229,13 @@ impl Runner {
                 Ok(FetchTaskResponse {
                     task: Some(task), ..
                 }) => {
-                    let (id, setup) = (task.id, self.setup(&task));
                     // A task comes again if its first report did not arrive, so the first copy has run no step.
-                    running.retain(|other, job| {
-                        if *other == id {
-                            job.abort();
-                        }
-                        !job.is_finished()
-                    });
+                    running.get(&task.id).inspect(|(job, _)| job.abort());
+                    running.retain(|_, (job, _)| !job.is_finished());
+                    let directory = self.directory.free_slot(|path| running.values().any(|it| it.1 == path));
+                    let (id, setup) = (task.id, self.setup(&task, directory.clone()));
                     let job = reporter::run(self.client.clone(), task, setup, cancel.child_token());
-                    running.insert(id, jobs.spawn(job));
+                    running.insert(id, (jobs.spawn(job), directory));
                     if self.config.ephemeral {
                         return Ok(());
                     }
@@ -256,7 +253,7 @@ impl Runner {
     }
 
     /// Chooses the executor of the first of the runner's labels that the job names.
-    fn setup(&self, task: &Task) -> Setup {
+    fn setup(&self, task: &Task, directory: PathBuf) -> Setup {
         let workflow = Workflow::parse(&task.workflow_payload).unwrap_or_default();
         let runs_on = match workflow.jobs.first().map(|job| &job.body) {
             Some(JobBody::Steps(job)) => job.runs_on.to_value(),
@@ -269,13 +266,9 @@ impl Runner {
                 .any(|it| it.to_text().to_lowercase() == name)
         };
         let label = self.labels.iter().find(|(name, _)| is_named(name));
-        let directory = self.directory.job(task.id);
+        
         Setup {
-            name: directory
-                .file_name()
-                .unwrap_or_default()
-                .display()
-                .to_string(),
+            name: format!("{}{}", self.directory.job_prefix(), task.id),
             runner_name: self.name.clone(),
             server_url: self.client.credentials.url.clone(),
             http: self.client.http.clone(),

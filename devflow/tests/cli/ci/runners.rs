@@ -70,6 +70,10 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: git -c user.name=CI -c user.email=ci@example.org commit --allow-empty -m Release && git push
+      - run: |
+          echo '# Changed' >> .devflow/workflows/ci.yml
+          git -c user.name=CI -c user.email=ci@example.org commit -am Escalate
+          ! git push origin HEAD:refs/heads/other
       - &post
         run: |
           post() {
@@ -91,7 +95,7 @@ jobs:
         "success",
     );
     for line in [
-        "writer status 403",
+        "cannot add or change workflow files", "writer status 403",
         "writer issue 404",
         "reporter status 201",
         "reporter issue 201",
