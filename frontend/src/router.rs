@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
-use axum::response::Response;
-use tower::ServiceExt;
 use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::response::Response;
 use axum::{Extension, Router};
 use frontend_core::permission::redirect_former_name;
 use frontend_core::setup::RepositorySetups;
 use frontend_core::{AppState, Module, Overlay};
+use tower::ServiceExt;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::schema::{Migrator, require_tables};
@@ -75,7 +75,11 @@ pub(crate) fn build(
 /// Each overlay with its routes.
 type Overlays = Arc<[(Arc<dyn Overlay>, Router)]>;
 
-async fn serve_overlays(State(overlays): State<Overlays>, request: Request, next: Next) -> Response {
+async fn serve_overlays(
+    State(overlays): State<Overlays>,
+    request: Request,
+    next: Next,
+) -> Response {
     let uri = request.uri().clone();
     for (overlay, routes) in overlays.iter() {
         if overlay.claims(uri.path()).await {

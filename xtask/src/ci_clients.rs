@@ -35,7 +35,10 @@ pub(crate) fn peers() -> Result<Vec<String>, String> {
     install_gitea_runner(&clients);
     tools::conda(&act, &["act=0.2.87"])?;
     let mut arguments = tools::gitea()?;
-    arguments.push(format!("--gitea-runner={}", clients.join("bin/runner").display()));
+    arguments.push(format!(
+        "--gitea-runner={}",
+        clients.join("bin/runner").display()
+    ));
     arguments.push(format!("--act={}", act.join("bin/act").display()));
     Ok(arguments)
 }
@@ -55,7 +58,9 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let dev = std::env::current_exe().map_err(|error| error.to_string())?;
     let mut failed = Vec::new();
     for member in tidy::members()? {
-        if member.name == "devflow" || (member.name.starts_with("ci-") && member.path.join("tests").exists()) {
+        if member.name == "devflow"
+            || (member.name.starts_with("ci-") && member.path.join("tests").exists())
+        {
             let mut tests = Command::new(&dev);
             tests.args(["test", "--all", "-p", &member.name]);
             tests.args((member.name == "devflow").then_some("ci::"));

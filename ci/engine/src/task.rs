@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use ci_protocol::extension::{DETAILS_KEY, TaskDetails};
 use ci_protocol::runner::{Kind, ListValue, Struct, Task, TaskNeed, TaskResult};
-use ci_workflow::{Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, Value, Workflow};
+use ci_workflow::{
+    Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, Value, Workflow,
+};
 use domain::permissions::{AccessLevel, Rights};
 use domain::tokens::JobGrant;
 use domain::{Repository, Unit};
@@ -53,14 +55,27 @@ impl Engine {
         };
         let workflows = definition.files.iter().map(|file| file.parse());
         let workflows = workflows.collect::<Result<_, _>>().map_err(invalid)?;
-        let mut scopes = vec![Scope::Owner(repository.owner.id), Scope::Repository(repository.key)];
+        let mut scopes = vec![
+            Scope::Owner(repository.owner.id),
+            Scope::Repository(repository.key),
+        ];
         scopes.extend(environment.map(|environment| Scope::Environment(environment.id)));
         let (vars, policy, triggering_actor) = tokio::try_join!(
             self.variables(&scopes),
             self.policy(&repository),
             self.account_name(run.triggering_actor_id)
         )?;
-        Ok(Sources { run, repository, definition, workflows, jobs, scopes, vars, policy, triggering_actor })
+        Ok(Sources {
+            run,
+            repository,
+            definition,
+            workflows,
+            jobs,
+            scopes,
+            vars,
+            policy,
+            triggering_actor,
+        })
     }
 
     pub(crate) async fn prepare_task(&self, job: &Job, runner: Assignee<'_>) -> Result<Prepared> {
@@ -78,7 +93,8 @@ impl Engine {
         let permissions = permissions(&graph, job, run, &policy.default_permissions());
         let lifetime = Duration::from_secs(job.plan.timeout_seconds) + 2 * STOP_TIMEOUT;
         let (tokens, expires) = (&self.state.forge.tokens, self.db.now().plus(lifetime));
-        let (secret, token) = tokens.create_for_job(job.id.0, grant(repository, &permissions), expires);
+        let (secret, token) =
+            tokens.create_for_job(job.id.0, grant(repository, &permissions), expires);
         let scopes: &[Scope] = if run.is_fork { &[] } else { &sources.scopes };
         let secrets = self.job_secrets(&graph, job, scopes, secret.reveal());
         let secrets = secrets.await?;
@@ -113,7 +129,12 @@ impl Engine {
             needs: needs(&contexts),
             vars: sources.vars.clone(),
         };
-        Ok(Prepared { task, steps, token, starts_run: run.status != Status::InProgress })
+        Ok(Prepared {
+            task,
+            steps,
+            token,
+            starts_run: run.status != Status::InProgress,
+        })
     }
 
     /// Returns the secrets of the owner and the repository as the job's calls pass them on, and then

@@ -44,7 +44,10 @@ impl Harness {
         configure: impl FnOnce(&mut Config),
         modules: impl Fn(&Engine) -> Vec<Box<dyn Module>> + Send + Sync + 'static,
     ) -> Self {
-        let mut config = Config { actions_upstream: String::new(), ..Config::default() };
+        let mut config = Config {
+            actions_upstream: String::new(),
+            ..Config::default()
+        };
         configure(&mut config);
         let (runtime, clock) = manual_clock();
         let first = Arc::new(OnceLock::new());
@@ -82,10 +85,20 @@ impl Harness {
             std::fs::create_dir_all(clone.join(path).parent().unwrap()).unwrap();
             std::fs::write(clone.join(path), content).unwrap();
         }
-        let url = self.forge.url(repository.split('/').next().unwrap(), repository);
+        let url = self
+            .forge
+            .url(repository.split('/').next().unwrap(), repository);
         git(&clone, &["add", "."]).await;
-        git(&clone, &["commit", "-q", "--allow-empty", "-m", "Change files"]).await;
-        git(&clone, &["push", "-q", &url, &format!("HEAD:refs/heads/{branch}")]).await;
+        git(
+            &clone,
+            &["commit", "-q", "--allow-empty", "-m", "Change files"],
+        )
+        .await;
+        git(
+            &clone,
+            &["push", "-q", &url, &format!("HEAD:refs/heads/{branch}")],
+        )
+        .await;
         git(&clone, &["rev-parse", "HEAD"]).await
     }
 
@@ -136,15 +149,22 @@ impl Harness {
     pub async fn job(&self, run: &Run, name: &str) -> Job {
         let jobs = self.jobs(run).await;
         let job = jobs.iter().find(|job| job.name == name);
-        job.unwrap_or_else(|| panic!("no job {name} in {run:?}: {jobs:#?}")).clone()
+        job.unwrap_or_else(|| panic!("no job {name} in {run:?}: {jobs:#?}"))
+            .clone()
     }
 
     /// Gives a queued job to the pretended runner, which reports that it has it.
     pub async fn take(&self, run: &Run, name: &str) -> Task {
         let job = self.job(run, name).await;
         let server_url = format!("http://{}", self.forge.address);
-        let runner = Assignee { id: RUNNER, name: "pretended", server_url: &server_url };
-        let task = Box::pin(self.engine.assign(&job, runner, Batch::new())).await.unwrap();
+        let runner = Assignee {
+            id: RUNNER,
+            name: "pretended",
+            server_url: &server_url,
+        };
+        let task = Box::pin(self.engine.assign(&job, runner, Batch::new()))
+            .await
+            .unwrap();
         let task = task.unwrap_or_else(|| panic!("the job was not assigned: {job:#?}"));
         self.report(&task, Progress::default()).await;
         task
@@ -152,14 +172,20 @@ impl Harness {
 
     /// Reports on a task as the pretended runner, and runs the background jobs.
     pub async fn report(&self, task: &Task, progress: Progress) -> Job {
-        let job = self.engine.report(ci_engine::JobId(task.id), RUNNER, &progress).await;
+        let job = self
+            .engine
+            .report(ci_engine::JobId(task.id), RUNNER, &progress)
+            .await;
         Box::pin(self.forge.run_jobs()).await;
         job.unwrap()
     }
 
     /// Ends a task.
     pub async fn finish(&self, task: &Task, conclusion: Conclusion) {
-        let progress = Progress { conclusion: Some(conclusion), ..Progress::default() };
+        let progress = Progress {
+            conclusion: Some(conclusion),
+            ..Progress::default()
+        };
         self.report(task, progress).await;
     }
 
@@ -170,10 +196,21 @@ impl Harness {
 }
 
 /// Creates an empty repository.
-pub async fn create_repository(forge: &TestForge, owner: &User, name: &str, is_private: bool) -> Repository {
+pub async fn create_repository(
+    forge: &TestForge,
+    owner: &User,
+    name: &str,
+    is_private: bool,
+) -> Repository {
     let visibility = RepositoryVisibility::private_if(is_private);
-    let new = NewRepository { name, visibility, ..NewRepository::default() };
-    Box::pin(forge.forge.repositories.create(owner.into(), new)).await.unwrap()
+    let new = NewRepository {
+        name,
+        visibility,
+        ..NewRepository::default()
+    };
+    Box::pin(forge.forge.repositories.create(owner.into(), new))
+        .await
+        .unwrap()
 }
 
 /// Returns a string of a task's `github` context, such as `token` or `gitea_runtime_token`.

@@ -27,20 +27,41 @@ impl PushCheck for WorkflowGuard {
         }
         let state = self.0.upgrade().ok_or("the server is shutting down")?;
         let view = View::open(&state.git, push.repository).await?;
-        let branches = view.refs().beginning_with("refs/heads/").iter().take(COMPARED_BRANCHES);
-        let tips = Vec::from_iter(branches.map(|branch| branch.id).chain(view.refs().head_id()));
+        let branches = view
+            .refs()
+            .beginning_with("refs/heads/")
+            .iter()
+            .take(COMPARED_BRANCHES);
+        let tips = Vec::from_iter(
+            branches
+                .map(|branch| branch.id)
+                .chain(view.refs().head_id()),
+        );
         let old = |name| view.refs().get(name).map(|reference| reference.id);
-        let updates = Vec::from_iter(push.updates.iter().map(|update| (old(&update.name), update.new)));
+        let updates = Vec::from_iter(
+            push.updates
+                .iter()
+                .map(|update| (old(&update.name), update.new)),
+        );
         let objects = push.objects().await?;
         let judge = move || -> Result<Vec<Verdict>, ReadError> {
-            let known: Vec<_> = tips.into_iter().map(|tip| directories(&objects, tip)).collect::<Result<_, _>>()?;
+            let known: Vec<_> = tips
+                .into_iter()
+                .map(|tip| directories(&objects, tip))
+                .collect::<Result<_, _>>()?;
             let verdicts = updates.into_iter().map(|(old, new)| {
-                let new = if new.is_null() { Vec::new() } else { directories(&objects, new)? };
+                let new = if new.is_null() {
+                    Vec::new()
+                } else {
+                    directories(&objects, new)?
+                };
                 let old = old.map(|old| directories(&objects, old)).transpose()?;
-                Ok(match new.is_empty() || known.contains(&new) || old == Some(new) {
-                    true => Verdict::Allow,
-                    false => Verdict::Deny(REFUSAL.to_owned()),
-                })
+                Ok(
+                    match new.is_empty() || known.contains(&new) || old == Some(new) {
+                        true => Verdict::Allow,
+                        false => Verdict::Deny(REFUSAL.to_owned()),
+                    },
+                )
             });
             verdicts.collect()
         };

@@ -141,7 +141,8 @@ impl Repository {
     /// Returns a user's rights, whatever the scopes of the credentials.
     pub fn rights_of(&self, user: &User) -> Rights {
         if let Some(job) = &user.job {
-            return job.rights.only_if(job.repository == self.key) | Rights::READ.only_if(self.is_public());
+            return job.rights.only_if(job.repository == self.key)
+                | Rights::READ.only_if(self.is_public());
         }
         if user.is_admin || user.id == self.owner.id {
             return Rights::ALL;

@@ -36,12 +36,17 @@ pub struct JobGrant {
 impl JobGrant {
     /// Returns the level on a unit of a repository, without regard to its visibility.
     pub fn level_on(&self, repository: RepositoryKey, unit: Unit) -> AccessLevel {
-        self.rights.only_if(repository == self.repository).level_on(unit)
+        self.rights
+            .only_if(repository == self.repository)
+            .level_on(unit)
     }
 
     pub(super) fn to_text(self) -> String {
         let statuses = u8::from(self.may_set_statuses);
-        format!("{JOB}:{}:{}:{}:{statuses}", self.repository, self.owner, self.rights.0)
+        format!(
+            "{JOB}:{}:{}:{}:{statuses}",
+            self.repository, self.owner, self.rights.0
+        )
     }
 
     pub(super) fn from_text(text: &str) -> Option<Self> {
@@ -75,7 +80,12 @@ impl Scopes {
 
 impl Tokens {
     /// Returns the secret of a job's token, and the statements that store it.
-    pub fn create_for_job(&self, job: i64, grant: JobGrant, expires: Timestamp) -> (TokenSecret, [Statement; 2]) {
+    pub fn create_for_job(
+        &self,
+        job: i64,
+        grant: JobGrant,
+        expires: Timestamp,
+    ) -> (TokenSecret, [Statement; 2]) {
         let secret = TokenSecret::random(&*self.db.runtime().random);
         let token = Token {
             id: TokenId(job),

@@ -129,7 +129,10 @@ impl Scopes {
         let written = [Category::Repository, Category::Issue, Category::Package];
         let levels = written.map(|category| (category, Level::Write));
         Self {
-            levels: levels.into_iter().chain([(Category::Misc, Level::Read)]).collect(),
+            levels: levels
+                .into_iter()
+                .chain([(Category::Misc, Level::Read)])
+                .collect(),
             job: Some(grant),
             ..Self::all()
         }
@@ -222,7 +225,8 @@ impl Scopes {
 
     /// As they are stored.
     pub(crate) fn to_text(&self) -> String {
-        self.job.map_or_else(|| self.names().join(","), JobGrant::to_text)
+        self.job
+            .map_or_else(|| self.names().join(","), JobGrant::to_text)
     }
 
     pub(crate) fn from_text(text: &str) -> Option<Self> {

@@ -19,7 +19,8 @@ use tokio::sync::Notify;
 use crate::event::deliveries;
 use crate::feed_events::{FEED_EVENTS, convert};
 use crate::limits::{
-    ERROR_PAUSE, HINTED_INTERVAL, HINTED_POLLS, MAX_PAYLOAD_BYTES, RELAY_INTERVAL, RELAY_LEASE, RELAY_PAGE, TRUNCATE_INTERVAL,
+    ERROR_PAUSE, HINTED_INTERVAL, HINTED_POLLS, MAX_PAYLOAD_BYTES, RELAY_INTERVAL, RELAY_LEASE,
+    RELAY_PAGE, TRUNCATE_INTERVAL,
 };
 use crate::metrics::Metrics;
 use crate::{TOPIC, error_chain};

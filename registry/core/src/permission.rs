@@ -148,7 +148,10 @@ fn visible_to_account(viewer: &Viewer) -> Statement {
     if user.is_admin {
         return sql!("1 = 1");
     }
-    if let Some(job) = user.job.filter(|job| job.rights.level_on(Unit::Packages) >= AccessLevel::Read) {
+    if let Some(job) = user
+        .job
+        .filter(|job| job.rights.level_on(Unit::Packages) >= AccessLevel::Read)
+    {
         let condition = format!("({VISIBILITY} = 'public' OR {GRANTING_REPOSITORY} = $1)");
         return sql!(condition, job.repository);
     }

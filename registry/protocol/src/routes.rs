@@ -10,13 +10,13 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use domain::Viewer;
 use domain::audit::Actor;
-use frontend_core::{AppState, Overlay};
 use frontend_core::admission::Cost;
 use frontend_core::auth::{authenticate, authenticate_token};
 use frontend_core::error::set_retry_after;
 use frontend_core::request::{
     Area, BaseUrl, Peer, drain_body, observe, security_headers, set_file_policies,
 };
+use frontend_core::{AppState, Overlay};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode, header};
 use hyper::ext::ReasonPhrase;
@@ -32,7 +32,10 @@ const MAX_REASON_CHARS: usize = 300;
 
 /// Returns the routes of owners' packages and of named registries.
 pub(crate) fn routes(server: &Arc<PackageServer>) -> Router<Arc<AppState>> {
-    let roots = ["/api/packages/{owner}/{type}", "/api/registries/{owner}/{name}"];
+    let roots = [
+        "/api/packages/{owner}/{type}",
+        "/api/registries/{owner}/{name}",
+    ];
     routes_below(server, &roots)
 }
 
@@ -47,13 +50,19 @@ impl Overlay for DefaultRegistries {
     }
 
     async fn claims(&self, path: &str) -> bool {
-        let name = path.strip_prefix("/registry/").and_then(|rest| rest.split('/').next());
+        let name = path
+            .strip_prefix("/registry/")
+            .and_then(|rest| rest.split('/').next());
         let Some((name, format)) = name.and_then(|name| Some((name, self.0.format(name)?))) else {
             return false;
         };
         let repositories = &self.0.registry.state.stale_forge.repositories;
         let is_taken = matches!(repositories.find("registry", name).await, Ok(Some(_)));
-        !is_taken || matches!(self.0.upstreams.find_default(format.name()).await, Ok(Some(_)))
+        !is_taken
+            || matches!(
+                self.0.upstreams.find_default(format.name()).await,
+                Ok(Some(_))
+            )
     }
 }
 

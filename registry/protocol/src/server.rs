@@ -174,7 +174,9 @@ impl Module for ProtocolModule {
     }
 
     fn overlay(&self) -> Option<Arc<dyn frontend_core::Overlay>> {
-        Some(Arc::new(crate::routes::DefaultRegistries(Arc::clone(&self.0))))
+        Some(Arc::new(crate::routes::DefaultRegistries(Arc::clone(
+            &self.0,
+        ))))
     }
 
     fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {

@@ -102,7 +102,9 @@ pub(crate) fn authorize_account(
     let user = viewer.user().ok_or(TrackerError::SignIn)?;
     // People take part wherever they can read, but a job only where it may write.
     match user.job {
-        Some(job) if job.level_on(repository.key, kind.unit()) < AccessLevel::Write => Err(NOT_PERMITTED),
+        Some(job) if job.level_on(repository.key, kind.unit()) < AccessLevel::Write => {
+            Err(NOT_PERMITTED)
+        }
         _ => Ok(user.id),
     }
 }

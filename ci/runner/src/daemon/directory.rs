@@ -64,7 +64,9 @@ impl Directory {
     /// from job to job, because the caches of many actions depend on them.
     pub(super) fn free_slot(&self, is_taken: impl Fn(&Path) -> bool) -> PathBuf {
         let mut slots = (1..u32::MAX).map(|slot| self.path.join("jobs").join(slot.to_string()));
-        slots.find(|path| !is_taken(path) && !path.exists()).expect("a runner has fewer jobs")
+        slots
+            .find(|path| !is_taken(path) && !path.exists())
+            .expect("a runner has fewer jobs")
     }
 
     pub(super) fn remove_jobs(&self) {

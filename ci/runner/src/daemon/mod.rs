@@ -232,7 +232,9 @@ impl Runner {
                     // A task comes again if its first report did not arrive, so the first copy has run no step.
                     running.get(&task.id).inspect(|(job, _)| job.abort());
                     running.retain(|_, (job, _)| !job.is_finished());
-                    let directory = self.directory.free_slot(|path| running.values().any(|it| it.1 == path));
+                    let directory = self
+                        .directory
+                        .free_slot(|path| running.values().any(|it| it.1 == path));
                     let (id, setup) = (task.id, self.setup(&task, directory.clone()));
                     let job = reporter::run(self.client.clone(), task, setup, cancel.child_token());
                     running.insert(id, (jobs.spawn(job), directory));
@@ -266,7 +268,7 @@ impl Runner {
                 .any(|it| it.to_text().to_lowercase() == name)
         };
         let label = self.labels.iter().find(|(name, _)| is_named(name));
-        
+
         Setup {
             name: format!("{}{}", self.directory.job_prefix(), task.id),
             runner_name: self.name.clone(),

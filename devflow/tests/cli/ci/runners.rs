@@ -95,7 +95,8 @@ jobs:
         "success",
     );
     for line in [
-        "cannot add or change workflow files", "writer status 403",
+        "cannot add or change workflow files",
+        "writer status 403",
         "writer issue 404",
         "reporter status 201",
         "reporter issue 201",

@@ -97,10 +97,22 @@ pub(crate) async fn a_virtual_registry_never_merges_a_local_name_with_an_upstrea
     expect(404, h.get(&F::index(&default, WORD)).await);
     // A repository at that address keeps it until the type has a default.
     let owner = h.forge.user("registry").await;
-    let new = domain::repositories::NewRepository { name: F::TYPE, ..Default::default() };
-    h.forge.forge.repositories.create((&owner).into(), new).await.unwrap();
+    let new = domain::repositories::NewRepository {
+        name: F::TYPE,
+        ..Default::default()
+    };
+    h.forge
+        .forge
+        .repositories
+        .create((&owner).into(), new)
+        .await
+        .unwrap();
     expect(200, h.get(&default).await);
-    expect(200, h.get(&format!("{default}/info/refs?service=git-upload-pack")).await);
+    expect(
+        200,
+        h.get(&format!("{default}/info/refs?service=git-upload-pack"))
+            .await,
+    );
     let named = h.server.upstreams.find("alice", "all").await;
     let named = named.unwrap().unwrap();
     h.server.upstreams.set_default(&named, true).await.unwrap();
