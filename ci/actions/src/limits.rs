@@ -6,7 +6,7 @@ pub(crate) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The longest `@REF`, owner or repository name.
 pub(crate) const NAME_BYTES: usize = 255;
-/// The time after which the upstream is asked again for a tag or a branch.
+/// The time after which a tag or a branch is resolved on the upstream again.
 pub(crate) const REF_LIFETIME: Duration = Duration::from_secs(10 * 60);
 /// The largest list of an upstream repository's refs.
 pub(crate) const ADVERTISEMENT_BYTES: u64 = 32 << 20;

@@ -81,7 +81,7 @@ impl<'a> Place<'a> {
     }
 }
 
-/// Returns the error for an upload that is not, or no longer, in progress.
+/// Returns the error for an upload that is not in progress.
 pub(crate) fn no_upload() -> ApiError {
     ApiError::new(
         StatusCode::NOT_FOUND,

@@ -188,7 +188,7 @@ impl PendingUses {
     }
 }
 
-/// Deletes the counts that are no longer shown.
+/// Deletes the counts that are too old to be shown.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct ExpireUses;
 

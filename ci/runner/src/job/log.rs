@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::masks::Masks;
 use super::{Event, lock};
 
-/// The number of waiting events at which the output of processes is no longer read.
+/// The number of waiting events at which reading the output of processes pauses.
 const QUEUE_EVENTS: usize = 64;
 
 /// The number of waiting events at which lines are dropped. Only writers that cannot wait reach it.

@@ -52,7 +52,7 @@ pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
             (frame.notices())
             @for pending in &pending { (frame.review_form(pending)) }
         }
-        div #ci-facts data-live { (frame.facts(&accounts, artifacts.len())) }
+        div #ci-details data-live { (frame.details(&accounts, artifacts.len())) }
         div.card.ci-graph hidden[jobs.is_empty() && !live.is_active] {
             header { h2 { (file_name(&run.path)) } span.small.faint { "on: " (run.event) } }
             div #ci-graph .scroll data-live { (graph::draw(&frame)) }
@@ -135,11 +135,11 @@ impl Frame {
         }
     }
 
-    fn facts(&self, accounts: &Accounts, artifacts: usize) -> Markup {
+    fn details(&self, accounts: &Accounts, artifacts: usize) -> Markup {
         let (context, run) = (&self.context, &self.attempt.run);
         let account = |id: Option<_>| accounts.get(&id?);
         html! {
-            dl.card.ci-facts {
+            dl.card.ci-details {
                 div.grow {
                     dt { "Triggered by " (run.event) " " (relative_time(&self.visitor, run.created)) }
                     dd.row {
