@@ -34,6 +34,7 @@ jobs:
 ";
 
 /// Runs the workflow on files of which the first is the manifest, if `probe` finds the tools.
+#[expect(clippy::print_stdout, reason = "it reports a skipped test")]
 fn publish(kind: &str, probe: &str, files: &[(&str, &str)], build: &str, artifact: &str) {
     if !Command::new("sh")
         .args(["-c", probe])
