@@ -204,7 +204,7 @@ impl ActionsModule {
             }
             secrets.check().await.map_err(ci_engine::Error::from)?;
             let generate = || {
-                let key = rsa::RsaPrivateKey::new(&mut pgp_rand::rngs::OsRng, KEY_BITS)
+                let key = rsa::RsaPrivateKey::new(&mut rsa_rand::rngs::OsRng, KEY_BITS)
                     .map_err(Error::internal)?;
                 key.to_pkcs8_der()
                     .map(|der| BASE64.encode(der.as_bytes()))
