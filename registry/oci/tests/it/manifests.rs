@@ -330,7 +330,7 @@ async fn a_pull_takes_two_queries_and_is_counted() {
     let mut queries = std::mem::take(&mut *h.storage.queries.lock().unwrap());
     // The job workers poll in the background.
     queries.retain(|sql| {
-        !["job", "feed", "event"]
+        !["jobs", "feed", "event"]
             .iter()
             .any(|table| sql.contains(table))
     });

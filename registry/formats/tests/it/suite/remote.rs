@@ -99,6 +99,7 @@ pub(crate) async fn a_virtual_registry_never_merges_a_local_name_with_an_upstrea
     let owner = h.forge.user("registry").await;
     let new = domain::repositories::NewRepository {
         name: F::TYPE,
+        visibility: domain::repositories::RepositoryVisibility::private_if(false),
         ..Default::default()
     };
     h.forge
@@ -107,12 +108,9 @@ pub(crate) async fn a_virtual_registry_never_merges_a_local_name_with_an_upstrea
         .create((&owner).into(), new)
         .await
         .unwrap();
-    expect(200, h.get(&default).await);
-    expect(
-        200,
-        h.get(&format!("{default}/info/refs?service=git-upload-pack"))
-            .await,
-    );
+    for path in ["", "/info/refs?service=git-upload-pack"] {
+        expect(200, h.forge.get(&format!("{default}{path}")).await);
+    }
     let named = h.server.upstreams.find("alice", "all").await;
     let named = named.unwrap().unwrap();
     h.server.upstreams.set_default(&named, true).await.unwrap();
