@@ -14,8 +14,8 @@ pub struct Config {
     pub enabled: bool,
     /// The server for actions and workflows that this forge lacks; empty for none.
     pub actions_upstream: String,
-    /// The owners whose actions always come from the upstream, separated by commas. Otherwise anyone
-    /// who creates an account with such a name would supply the code of every job.
+    /// The owners whose actions always come from the upstream, separated by commas. Otherwise a
+    /// local account with such a name would supply the code of every job.
     pub upstream_owners: String,
     /// The days for which logs and artifacts are kept. A policy can shorten it.
     pub retention_days: u32,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 pub(crate) const DEFAULT_PATH: &str =
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// What programs need beside their `bin` or `shims` directory. Settings and credentials are absent.
+/// The support files beside a `bin` or `shims` directory, without settings and credentials.
 const SIBLINGS: [&str; 10] = [
     "include",
     "installs",

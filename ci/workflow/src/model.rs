@@ -122,7 +122,7 @@ pub struct Job {
     pub permissions: Option<Permissions>,
     /// `concurrency`.
     pub concurrency: Node,
-    /// What it does.
+    /// Its steps, or the workflow that it calls.
     pub body: JobBody,
     /// The mapping as a runner receives it: without `needs`, so that it is valid on its own.
     pub source: Node,
@@ -225,7 +225,7 @@ pub struct Step {
     pub timeout_minutes: Node,
     /// `background`: later steps start without waiting for it.
     pub is_background: bool,
-    /// What it does.
+    /// Its kind, with the keys of that kind.
     pub body: StepBody,
 }
 

@@ -10,7 +10,7 @@ use ci_testkit::context;
 
 use crate::support::Job;
 
-/// What a step did.
+/// The results of a step.
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
     /// Empty if it succeeded.

@@ -49,7 +49,7 @@ impl Exports {
     }
 }
 
-/// What a step hands to later steps.
+/// The effects of a step on later steps.
 #[derive(Default)]
 pub(super) struct Effects {
     pub(super) outputs: Strings,
@@ -65,7 +65,7 @@ pub(super) struct Finished {
     pub(super) effects: Effects,
 }
 
-/// What the next step of a job or of a composite action sees. Each step works on a copy.
+/// The state for the next step of a job or of a composite action. Each step works on a copy.
 #[derive(Clone, Default)]
 pub(super) struct Scope {
     pub(super) contexts: Contexts,

@@ -10,7 +10,7 @@ const MAX_TEMPLATE_CHARS: usize = 21_000;
 /// Keys with the shapes of their values. A name that ends in `!` is required, and `*` stands for all others.
 pub(super) type Fields = &'static [(&'static str, Shape)];
 
-/// What a node may be. Lists of words are separated by spaces.
+/// The allowed form of a node. Lists of words are separated by spaces.
 #[derive(Clone, Copy)]
 pub(super) enum Shape {
     /// Anything, without a look at its expressions.
