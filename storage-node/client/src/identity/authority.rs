@@ -23,6 +23,10 @@ const PARTY_LIFE: Duration = DAY.saturating_mul(365 * 5);
 /// How far clocks of machines may be apart when a certificate is first used.
 const CLOCK_SKEW: Duration = DAY;
 const KEY_FILE: &str = "cluster.key";
+/// The PKCS #8 encoding of an Ed25519 key, up to its seed (RFC 8410, section 7).
+const ED25519_PKCS8_PREFIX: [u8; 16] = [
+    0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
+];
 
 /// The authority of one cluster: whoever has its key decides who is in it.
 pub struct Authority {
@@ -34,7 +38,22 @@ pub struct Authority {
 impl Authority {
     /// Makes the authority of a new cluster.
     pub fn create(cluster: ClusterId, now: Timestamp) -> Result<Self, IdentityError> {
-        let key = KeyPair::generate()?;
+        Self::with_key(cluster, KeyPair::generate()?, now)
+    }
+
+    /// Makes the authority whose Ed25519 key has this seed. All authorities of one cluster and seed
+    /// accept each other's certificates, whenever they were made.
+    pub fn from_seed(
+        cluster: ClusterId,
+        seed: &[u8; 32],
+        now: Timestamp,
+    ) -> Result<Self, IdentityError> {
+        let mut document = ED25519_PKCS8_PREFIX.to_vec();
+        document.extend_from_slice(seed);
+        Self::with_key(cluster, KeyPair::try_from(document.as_slice())?, now)
+    }
+
+    fn with_key(cluster: ClusterId, key: KeyPair, now: Timestamp) -> Result<Self, IdentityError> {
         let name = authority_name(cluster);
         let mut params = CertificateParams::new(vec![name.clone()])?;
         params.distinguished_name = named(format!("DevFlow cluster {cluster}"));

@@ -25,7 +25,7 @@ mod verify;
 
 pub use authority::Authority;
 pub use error::IdentityError;
-pub use names::{Peer, Role, peer_of};
+pub use names::{Peer, Role, claimed_cluster, peer_of};
 pub use party::Identity;
 pub use quic::QuicTls;
 pub use tls::{Acceptor, Connector, Protocol, TlsStream};

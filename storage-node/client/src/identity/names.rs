@@ -114,6 +114,19 @@ pub(super) fn cluster_of(certificate: &CertificateDer<'_>) -> Result<ClusterId, 
         .ok_or(IdentityError::Certificate)
 }
 
+/// Returns the cluster that a node's certificate names. The certificate is not verified.
+pub fn claimed_cluster(certificate: &CertificateDer<'_>) -> Result<ClusterId, IdentityError> {
+    let names = dns_names(certificate)?;
+    let cluster = |name: &String| -> Option<ClusterId> {
+        let rest = name.strip_prefix(Role::Node.label())?.strip_prefix('.')?;
+        rest.strip_suffix(SUFFIX)?.strip_suffix('.')?.parse().ok()
+    };
+    names
+        .iter()
+        .find_map(cluster)
+        .ok_or(IdentityError::Certificate)
+}
+
 fn dns_names(certificate: &CertificateDer<'_>) -> Result<Vec<String>, IdentityError> {
     let parsed = EndEntityCert::try_from(certificate).map_err(|_| IdentityError::Certificate)?;
     Ok(parsed.valid_dns_names().map(str::to_owned).collect())

@@ -47,6 +47,21 @@ async fn meet(
 const CONTROL: (Protocol, Protocol) = (Protocol::Control, Protocol::Control);
 
 #[tokio::test]
+async fn authorities_of_one_seed_accept_each_other() {
+    let (clock, _) = clock();
+    let issue = |seed: u8, age: u64| {
+        let made = Timestamp(clock.now().millis() - age);
+        let authority = Authority::from_seed(CLUSTER, &[seed; 32], made).unwrap();
+        authority.issue(Role::Node, "n", clock.now()).unwrap()
+    };
+    let (first, second, other) = (issue(1, 0), issue(1, 5000), issue(2, 0));
+    assert!(meet(&first, &second, CONTROL, &clock).await.is_some());
+    assert!(meet(&first, &other, CONTROL, &clock).await.is_none());
+    let claimed = super::claimed_cluster(&first.certificate().unwrap());
+    assert_eq!(claimed.unwrap(), CLUSTER);
+}
+
+#[tokio::test]
 async fn parties_of_one_cluster_know_each_other() {
     let (clock, _) = clock();
     let authority = Authority::create(CLUSTER, clock.now()).unwrap();

@@ -153,10 +153,11 @@ fn check_format(path: &Path) -> Result<(), DirectoryError> {
         }
         Err(error) if error.kind() == ErrorKind::NotFound => {
             let foreign = fs::read_dir(path).map_err(io)?.flatten().any(|entry| {
-                // A first start that was killed early leaves the lock; `cluster join` leaves
-                // the identity.
+                // A first start that was killed early leaves the lock and an unfinished format
+                // file; `cluster join` leaves the identity.
                 let name = entry.file_name();
-                name != LOCK_FILE && name != "identity" && name != "lost+found"
+                let expected = [LOCK_FILE, "format.new", "identity", "lost+found"];
+                !expected.iter().any(|expected| name == *expected)
             });
             if foreign {
                 return Err(DirectoryError::Foreign {
