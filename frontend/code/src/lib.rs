@@ -16,8 +16,8 @@ use frontend_ui::icons;
 use utoipa_axum::router::OpenApiRouter;
 
 pub use api::{
-    Accounts, BranchCommit, Commit, CommitDetails, RepoUrls, Verification, attribute_commits,
-    attribute_tips,
+    Accounts, BranchCommit, Commit, CommitDetails, Contents, ContentsDetails, PathContents,
+    RepoUrls, Verification, attribute_commits, attribute_tips, read_path,
 };
 pub use content::{
     ByWeight, CommitPatch, PatchFormat, SizedCache, TreeNode, Weight, create_branch, decode_path,

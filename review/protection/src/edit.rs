@@ -129,7 +129,7 @@ impl Editor {
         self.save(old, rule).await
     }
 
-    async fn save<S: Settings>(
+    pub(crate) async fn save<S: Settings>(
         &self,
         old: Option<&Rule<S>>,
         mut rule: Rule<S>,
@@ -219,7 +219,7 @@ impl Editor {
     }
 }
 
-fn set_pattern<S: Settings>(
+pub(crate) fn set_pattern<S: Settings>(
     rule: &mut Rule<S>,
     new: Option<String>,
 ) -> Result<(), ProtectionError> {

@@ -19,6 +19,7 @@ mod pages;
 mod pattern;
 mod people;
 mod push;
+mod rename;
 mod rule;
 mod settings;
 mod store;
@@ -39,6 +40,7 @@ pub use checks::RequiredCheck;
 pub use error::ProtectionError;
 pub use inspect::Violations;
 pub use people::{Allowlist, Person};
+pub use rename::RuleMove;
 pub use rule::{BranchRule, Rule, RuleId};
 pub use settings::BranchSettings;
 

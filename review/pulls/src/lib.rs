@@ -23,6 +23,7 @@ mod model;
 mod patch;
 mod pull;
 mod refs;
+mod rename;
 mod reviewers;
 mod schema;
 mod sync;

@@ -253,12 +253,14 @@ impl Pull {
     /// Adds the statements that keep other pull requests between its branches from being open.
     /// Returns the index of the guard that fails if one is.
     pub(crate) fn claim_branches(&self, batch: &mut Batch) -> usize {
-        let key = format!(
-            "{}:{}:{}",
-            self.head_repository.0, self.head_branch, self.base_branch
-        );
+        let key = branches_key(self.head_repository, &self.head_branch, &self.base_branch);
         set_pull_key(batch, &self.issue, Some(&key))
     }
+}
+
+/// Returns the key that at most one open pull request of a repository has.
+pub(crate) fn branches_key(source: RepositoryKey, head: &str, base: &str) -> String {
+    format!("{}:{head}:{base}", source.0)
 }
 
 /// Returns a query for the numbers of the open pull requests between two branches.

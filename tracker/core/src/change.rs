@@ -188,6 +188,16 @@ pub enum Change {
     Queued,
     /// It left the merge queue unmerged; the reason is empty if a user removed it.
     Dequeued { reason: String },
+    /// The actor started a stopwatch.
+    StopwatchStarted,
+    /// The actor stopped a stopwatch, whose time was added.
+    StopwatchStopped { seconds: u64 },
+    /// The actor discarded a stopwatch.
+    StopwatchCancelled,
+    /// Time spent by the actor was added by hand.
+    TimeAdded { seconds: u64 },
+    /// Time spent by the actor was removed.
+    TimeRemoved { seconds: u64 },
     /// A change that only a later release knows.
     #[serde(other)]
     Unknown,

@@ -57,7 +57,7 @@ pub fn distinct<T: Ord>(values: impl IntoIterator<Item = T>) -> Vec<T> {
 
 impl Period {
     /// Returns the conditions on a column, each after `AND`. Clients name whole seconds.
-    pub(crate) fn conditions(self, column: &str) -> Statement {
+    pub fn conditions(self, column: &str) -> Statement {
         let since = self
             .since
             .map(|time| sql!(format!("AND {column} >= $1"), time));

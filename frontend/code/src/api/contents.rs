@@ -17,7 +17,10 @@ use utoipa::ToSchema;
 
 use crate::api::model::{ContentLinks, Contents, RepoUrls, format_date};
 use crate::api::objects::read_base64;
-use crate::content::{Expected, Revision, TreeNode, decode_path, read_submodule_urls};
+use crate::content::{
+    Expected, POINTER_BYTES, Revision, TreeNode, decode_path, parse_pointer, read_blob,
+    read_decoded_commit, read_submodule_urls, truncate_lossy,
+};
 use crate::limits::MAX_SYMLINK_BYTES;
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -73,26 +76,69 @@ async fn read_contents(
     query: &RefQuery,
 ) -> Result<Json<PathContents>, ApiError> {
     let view = View::open(&state.git, repo).await?;
-    if path.is_empty() && view.refs().refs().is_empty() {
-        return Ok(Json(PathContents::Directory(Vec::new())));
-    }
-    let revision = Revision::resolve(&view, &query.revision, Expected::Commit).await?;
     let urls = RepoUrls::new(base.as_str(), &repo.full_name());
+    let read = read_path(
+        &view,
+        urls,
+        &query.revision,
+        path,
+        ContentsDetails::STANDARD,
+    );
+    read.await?.map(Json).ok_or_else(ApiError::not_found)
+}
+
+/// Reads a file or a directory. Returns `None` if the revision has nothing at the path.
+pub async fn read_path(
+    view: &View,
+    urls: RepoUrls,
+    revision: &str,
+    path: &str,
+    details: ContentsDetails,
+) -> Result<Option<PathContents>, ApiError> {
+    if path.is_empty() && view.refs().refs().is_empty() {
+        return Ok(Some(PathContents::Directory(Vec::new())));
+    }
+    let revision = Revision::resolve(view, revision, Expected::Commit).await?;
     let reader = ContentsReader {
         path: path.trim_matches('/').to_owned(),
         revision,
         urls,
+        details,
         submodules: OnceCell::new(),
     };
-    let read = view.run(move |services| reader.read(services));
-    read.await?.map(Json).ok_or_else(ApiError::not_found)
+    Ok(view.run(move |services| reader.read(services)).await?)
+}
+
+/// The optional parts of [`Contents`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ContentsDetails {
+    /// The content of a single file, and the LFS object that it points to.
+    pub content: bool,
+    /// The LFS objects that files point to.
+    pub lfs: bool,
+    /// The id and the dates of the last commit.
+    pub commit: bool,
+    /// The message of the last commit.
+    pub message: bool,
+}
+
+impl ContentsDetails {
+    /// The parts that `GET contents/{path}` returns.
+    pub const STANDARD: Self = Self {
+        content: true,
+        lfs: false,
+        commit: true,
+        message: false,
+    };
 }
 
 /// A file with its content, or the entries of a directory.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
-pub(super) enum PathContents {
+pub enum PathContents {
+    /// Anything but a directory.
     File(Box<Contents>),
+    /// The entries of a directory.
     Directory(Vec<Contents>),
 }
 
@@ -101,6 +147,7 @@ struct ContentsReader {
     path: String,
     revision: Revision,
     urls: RepoUrls,
+    details: ContentsDetails,
     /// The URLs of submodules by path, read when the first one is met.
     submodules: OnceCell<HashMap<Vec<u8>, Vec<u8>>>,
 }
@@ -127,7 +174,7 @@ impl ContentsReader {
                 };
                 let commit = services.log(tip, &options)?.commits.first().copied();
                 let change = LastChange { entry, commit };
-                let file = self.to_model(objects, &self.path, &change, true)?;
+                let file = self.to_model(objects, &self.path, &change, self.details.content)?;
                 Ok(Some(PathContents::File(Box::new(file))))
             }
             None => {
@@ -169,7 +216,13 @@ impl ContentsReader {
             Mode::Link if size <= MAX_SYMLINK_BYTES => objects.read(id)?.map(|link| link.data),
             _ => None,
         };
-        let commit = match &change.commit {
+        let pointer = match mode.is_file() && (with_content || self.details.lfs) {
+            true => read_blob(objects, id, POINTER_BYTES as u64)?,
+            false => None,
+        };
+        let pointer = pointer.and_then(|text| parse_pointer(&text));
+        let last_commit = change.commit.filter(|_| self.details.commit);
+        let commit = match &last_commit {
             Some(commit) => objects.commit(commit)?,
             None => None,
         };
@@ -186,15 +239,11 @@ impl ContentsReader {
             name: path.rsplit('/').next().unwrap_or_default().to_owned(),
             path: path.to_owned(),
             sha: id.to_string(),
-            last_commit_sha: change.commit.map(|commit| commit.to_string()),
+            last_commit_sha: last_commit.map(|commit| commit.to_string()),
             last_committer_date: commit.as_ref().map(|commit| format_date(&commit.committer)),
             last_author_date: commit.as_ref().map(|commit| format_date(&commit.author)),
-            kind: match mode {
-                Mode::Directory => "dir",
-                Mode::Submodule => "submodule",
-                Mode::Link => "symlink",
-                Mode::File | Mode::Executable => "file",
-            },
+            last_commit_message: self.message(objects, change)?,
+            kind: kind_name(mode),
             size,
             encoding: content.as_ref().map(|_| "base64"),
             content,
@@ -212,7 +261,16 @@ impl ContentsReader {
                 git,
                 html,
             },
+            lfs_oid: pointer.as_ref().map(|object| object.id.to_string()),
+            lfs_size: pointer.as_ref().map(|object| object.size),
         })
+    }
+
+    fn message(&self, objects: &Objects, change: &LastChange) -> Result<Option<String>, ReadError> {
+        let Some(id) = change.commit.filter(|_| self.details.message) else {
+            return Ok(None);
+        };
+        Ok(read_decoded_commit(objects, &id)?.map(|commit| truncate_lossy(&commit.message)))
     }
 
     fn submodule_url(&self, objects: &Objects, path: &str) -> Result<Option<String>, ReadError> {
@@ -245,12 +303,22 @@ pub(super) fn read_file(
         path,
         revision: revision.clone(),
         urls: urls.clone(),
+        details: ContentsDetails::STANDARD,
         submodules: OnceCell::new(),
     };
     Ok(match reader.read(services)? {
         Some(PathContents::File(contents)) => Some(*contents),
         Some(PathContents::Directory(_)) | None => None,
     })
+}
+
+fn kind_name(mode: Mode) -> &'static str {
+    match mode {
+        Mode::Directory => "dir",
+        Mode::Submodule => "submodule",
+        Mode::Link => "symlink",
+        Mode::File | Mode::Executable => "file",
+    }
 }
 
 fn git_url(api: &str, mode: Mode, id: &ObjectId) -> Option<String> {

@@ -29,5 +29,6 @@ mod topics;
 mod version;
 
 pub use attribution::{Accounts, attribute_commits, attribute_tips};
-pub use model::{BranchCommit, Commit, CommitDetails, RepoUrls, Verification};
+pub use contents::{ContentsDetails, PathContents, read_path};
+pub use model::{BranchCommit, Commit, CommitDetails, Contents, RepoUrls, Verification};
 pub(crate) use routes::routes;

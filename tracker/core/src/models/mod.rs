@@ -9,7 +9,7 @@ use frontend_core::time::rfc3339;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-pub use timeline::TimelineComment;
+pub use timeline::{TimelineComment, format_duration};
 
 use crate::types::issue_path;
 use crate::{CommentDetails, IssueDetails};

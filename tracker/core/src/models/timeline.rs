@@ -162,6 +162,9 @@ impl TimelineComment {
             | Change::Dequeued { reason } => {
                 self.body.clone_from(reason);
             }
+            Change::StopwatchStopped { seconds }
+            | Change::TimeAdded { seconds }
+            | Change::TimeRemoved { seconds } => self.body = format_duration(*seconds),
             _ => {}
         }
     }
@@ -226,6 +229,25 @@ fn entry_type(entry: &TimelineEntry) -> &'static str {
         Change::AutoMergeDisabled { .. } => "pull_cancel_scheduled_merge",
         Change::Queued => "add_to_merge_queue",
         Change::Dequeued { .. } => "remove_from_merge_queue",
+        Change::StopwatchStarted => "start_tracking",
+        Change::StopwatchStopped { .. } => "stop_tracking",
+        Change::StopwatchCancelled => "cancel_tracking",
+        Change::TimeAdded { .. } => "add_time_manual",
+        Change::TimeRemoved { .. } => "delete_time_manual",
         _ => "unknown",
     }
+}
+
+/// Formats tracked time as Gitea does: in hours and minutes, or below a minute in seconds.
+pub fn format_duration(seconds: u64) -> String {
+    let count = |(number, unit): (u64, &str)| match number {
+        1 => format!("1 {unit}"),
+        _ => format!("{number} {unit}s"),
+    };
+    if seconds < 60 {
+        return count((seconds, "second"));
+    }
+    let parts = [(seconds / 3600, "hour"), (seconds / 60 % 60, "minute")];
+    let parts = parts.into_iter().filter(|(number, _)| *number > 0);
+    parts.map(count).collect::<Vec<_>>().join(" ")
 }

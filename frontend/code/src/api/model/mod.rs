@@ -13,9 +13,8 @@ pub use commit::{Commit, CommitDetails, RepoUrls};
 pub(super) use commit::{CommitMeta, CommitUser, Comparison, format_date};
 pub(super) use frontend_core::api::repository::{Permission, Repository, describe, describe_all};
 pub(super) use key::DeployKey;
-pub(super) use object::{
-    AnnotatedTag, Blob, ContentLinks, Contents, GitObject, Reference, Tree, TreeEntry,
-};
+pub use object::Contents;
+pub(super) use object::{AnnotatedTag, Blob, ContentLinks, GitObject, Reference, Tree, TreeEntry};
 pub(super) use tag::{Tag, TagCommit};
 pub(super) use verification::PayloadUser;
 pub use verification::Verification;

@@ -70,13 +70,15 @@ pub(crate) struct AnnotatedTag {
 
 /// A file, directory, symlink or submodule.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub(crate) struct Contents {
+pub struct Contents {
     pub(crate) name: String,
     pub(crate) path: String,
     pub(crate) sha: String,
     pub(crate) last_commit_sha: Option<String>,
     pub(crate) last_committer_date: Option<String>,
     pub(crate) last_author_date: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) last_commit_message: Option<String>,
     #[serde(rename = "type")]
     pub(crate) kind: &'static str,
     pub(crate) size: u64,
@@ -90,6 +92,18 @@ pub(crate) struct Contents {
     pub(crate) submodule_git_url: Option<String>,
     #[serde(rename = "_links")]
     pub(crate) links: ContentLinks,
+    /// The SHA-256 of the LFS object, if the file is a pointer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) lfs_oid: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) lfs_size: Option<u64>,
+}
+
+impl Contents {
+    /// Returns the length of the encoded content.
+    pub fn content_len(&self) -> usize {
+        self.content.as_ref().map_or(0, String::len)
+    }
 }
 
 /// The URLs of a `Contents`, repeated as links.

@@ -1,0 +1,73 @@
+//! The rules' part in renaming a branch.
+
+use domain::{Action, Repository, Unit, Viewer};
+use frontend_core::api::ApiError;
+use http::StatusCode;
+
+use crate::edit::{Editor, set_pattern};
+use crate::{BranchRule, Protection, ProtectionError};
+
+/// The rule that is named after a branch, before and after the branch is renamed.
+#[derive(Debug)]
+pub struct RuleMove {
+    old: BranchRule,
+    new: BranchRule,
+}
+
+impl Protection {
+    /// Checks that the rules let the viewer give up a branch's name. A rule of exactly that name
+    /// follows the branch, which only an administrator may cause. Any other must allow deleting it.
+    pub async fn prepare_rename(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        old: &str,
+        new: &str,
+    ) -> Result<Option<RuleMove>, ApiError> {
+        let mut rules = self.store.rules(repository).await?;
+        let position = rules.branches.iter().position(|rule| rule.pattern == old);
+        let own = position.map(|position| rules.branches.remove(position));
+        let person = self.store.person(viewer, repository).await?;
+        if let Some(rule) = rules.for_branch(old).filter(|it| !it.may_delete(&person)) {
+            let message = format!(
+                "the branch rule \"{}\" does not allow you to rename this branch",
+                rule.pattern
+            );
+            return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+        }
+        let Some(own) = own else {
+            return Ok(None);
+        };
+        if !repository.allows(viewer, Action::Administer, Unit::Code) {
+            let message = "only an administrator of the repository may rename a protected branch";
+            return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+        }
+        if rules.branches.iter().any(|rule| rule.pattern == new) {
+            return Err(ProtectionError::Exists(new.to_owned()).into());
+        }
+        let mut moved = own.clone();
+        set_pattern(&mut moved, Some(new.to_owned()))?;
+        if !moved.compiled.matches(new) {
+            let message = "the branch's rule cannot take this name, because it reads as a pattern";
+            return Err(ProtectionError::invalid("name", message).into());
+        }
+        Ok(Some(RuleMove {
+            old: own,
+            new: moved,
+        }))
+    }
+
+    /// Gives a rule the new name of its branch.
+    pub async fn move_rule(
+        &self,
+        repository: &Repository,
+        change: RuleMove,
+    ) -> Result<(), ProtectionError> {
+        let editor = Editor {
+            repo: repository.clone(),
+            rules: self.store.rules(repository).await?,
+            store: self.store.clone(),
+        };
+        editor.save(Some(&change.old), change.new).await.map(drop)
+    }
+}
