@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use storage_node_api::{ReadPoint, RepositoryId};
 use tokio::sync::oneshot;
+use tracing::Instrument;
 
 use crate::cache::{CacheError, PackCache};
 use crate::name_cache::CachedName;
@@ -27,7 +28,7 @@ impl RefsPrefetch {
             drop(sender.send(task_cache.refs_at(&entry, point).await));
         };
         let tasks = &cache.runtime.tasks;
-        tasks.spawn("prefetch refs", Box::pin(read));
+        tasks.spawn("prefetch refs", Box::pin(read.in_current_span()));
         Self {
             id: repository.id,
             point,

@@ -81,6 +81,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "platform-outbound",
             "runtime",
             "storage-node-api",
+            "trace-context",
         ],
     ),
     (
@@ -101,6 +102,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "platform-jobs",
             "runtime",
             "storage-node-api",
+            "trace-context",
         ],
     ),
     ("frontend-markup", &[]),
@@ -203,7 +205,13 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("storage-node-api", &["chunking", "git-id", "runtime"]),
     (
         "storage-node-client",
-        &["chunking", "rpc", "runtime", "storage-node-api"],
+        &[
+            "chunking",
+            "rpc",
+            "runtime",
+            "storage-node-api",
+            "trace-context",
+        ],
     ),
     (
         "storage-node-machine",
@@ -235,6 +243,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "storage-node-metadata",
         ],
     ),
+    ("trace-context", &[]),
     ("xtask", &[]),
 ];
 

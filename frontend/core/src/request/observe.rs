@@ -1,11 +1,13 @@
 use std::fmt;
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
+use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
 use http::{HeaderName, HeaderValue, header};
-use tracing::Instrument;
+use trace_context::TraceParent;
+use tracing::field::Empty;
+use tracing::{Instrument, Span};
 
 use crate::AppState;
 use crate::request::Peer;
@@ -37,19 +39,14 @@ pub async fn observe(
     let id = RequestId(state.runtime.random.u64());
     let peer = Peer::of(request.extensions());
     request.extensions_mut().insert(id);
-    // The query is not logged, since it may hold secrets.
-    let span = tracing::info_span!(
-        "request",
-        req.id = %id,
-        method = %request.method(),
-        path = request.uri().path(),
-        peer = %peer.0,
-        status = tracing::field::Empty,
-    );
+    let span = request_span(&request, id, peer, area);
     let mut response = next.run(request).instrument(span.clone()).await;
     let took = clock.monotonic().saturating_sub(started);
     let status = response.status().as_u16();
     span.record("status", status);
+    if response.status().is_server_error() {
+        trace_context::record_failure(&span, &response.status());
+    }
     span.in_scope(|| {
         tracing::debug!(
             status,
@@ -62,6 +59,31 @@ pub async fn observe(
         response.headers_mut().insert(X_REQUEST_ID, value);
     }
     response
+}
+
+/// Returns a request's span, which continues the trace in its `traceparent` header.
+fn request_span(request: &Request, id: RequestId, peer: Peer, area: Area) -> Span {
+    let is_traced = trace_context::is_enabled();
+    let route = request.extensions().get::<MatchedPath>();
+    let route = route.map_or(area.0, MatchedPath::as_str);
+    // The query is not logged, since it may hold secrets.
+    let span = tracing::info_span!(
+        "request",
+        req.id = %id,
+        method = %request.method(),
+        path = request.uri().path(),
+        peer = %peer.0,
+        status = Empty,
+        otel.kind = is_traced.then_some("server"),
+        otel.name = is_traced.then(|| format!("{} {route}", request.method())),
+        trace.id = Empty,
+    );
+    let header = request.headers().get("traceparent").filter(|_| is_traced);
+    if let Some(parent) = header.and_then(|value| TraceParent::parse(value.to_str().ok()?)) {
+        parent.adopt(&span);
+    }
+    trace_context::record_trace_id(&span);
+    span
 }
 
 /// Middleware that forbids content sniffing, framing and cross-site referrers.

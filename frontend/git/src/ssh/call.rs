@@ -51,6 +51,7 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
         complaints: mut stderr,
     } = call;
     let id = format!("{:016x}", state.runtime.random.u64());
+    let is_traced = trace_context::is_enabled();
     let span = tracing::info_span!(
         "ssh",
         req.id = id,
@@ -60,6 +61,8 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
         peer = %address,
         who = caller.name,
         means = ?caller.viewer.means(),
+        otel.kind = is_traced.then_some("server"),
+        otel.name = is_traced.then(|| command.verb.name()),
     );
     let running = async {
         let service = service(&command);

@@ -7,6 +7,7 @@ use futures_util::stream::{self, StreamExt};
 use git_pack::ArrivingPack;
 use storage_node_api::repository::Pack;
 use tokio::sync::watch;
+use tracing::Instrument;
 
 use super::download::ActiveDownload;
 use super::{CacheError, Entry, PackCache};
@@ -94,7 +95,9 @@ impl PackCache {
             drop(entry);
             cache.evict().await;
         };
-        self.runtime.tasks.spawn("fetch packs", Box::pin(fetch));
+        self.runtime
+            .tasks
+            .spawn("fetch packs", Box::pin(fetch.in_current_span()));
         DownloadStatus(receiver)
     }
 

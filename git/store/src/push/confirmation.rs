@@ -3,6 +3,7 @@ use runtime::Runtime;
 use storage_node_api::ReadPoint;
 use storage_node_api::metadata::QueryError;
 use tokio::sync::watch;
+use tracing::Instrument;
 
 /// A linearizable permission check for a push that was admitted on a stale read. It runs while the
 /// pack is received, because it may need a round trip to another region.
@@ -33,7 +34,7 @@ impl Confirmation {
         };
         runtime
             .tasks
-            .spawn("confirm push permission", Box::pin(read));
+            .spawn("confirm push permission", Box::pin(read.in_current_span()));
         Self(receiver)
     }
 

@@ -12,6 +12,7 @@ use git_serve::{CommitError, Push, PushSession, RefOutcome, RepositoryError};
 use storage_node_api::blob::UploadError;
 use storage_node_api::content::PutError;
 use tokio::sync::oneshot;
+use tracing::Instrument;
 
 use crate::cache::{Entry, PackCache, Quarantine};
 use crate::pack_store::{DurablePack, PackStore, PackUpload, StoreError};
@@ -148,7 +149,7 @@ impl PushSession for StoragePush {
             drop(sender.send(pack_store.store_index(*upload, &index, objects).await));
         };
         let tasks = &self.context.cache.runtime.tasks;
-        tasks.spawn("store a pushed pack", Box::pin(store));
+        tasks.spawn("store a pushed pack", Box::pin(store.in_current_span()));
         self.upload = UploadState::Finishing(Finishing {
             checksum: pack.checksum,
             stored,

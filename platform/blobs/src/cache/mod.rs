@@ -18,6 +18,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
 use runtime::{Runtime, run_blocking};
 use tokio::sync::{Semaphore, oneshot};
+use tracing::Instrument;
 
 use self::disk::DiskCache;
 use self::lru::WeightedLru;
@@ -84,7 +85,9 @@ impl Cache {
             // All readers may have left.
             drop(sender.send(result));
         };
-        self.runtime.tasks.spawn("fill blob cache", Box::pin(task));
+        self.runtime
+            .tasks
+            .spawn("fill blob cache", Box::pin(task.in_current_span()));
         fill
     }
 

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use chunking::{BlobId, ChunkRef, Manifest};
 use futures_util::future::BoxFuture;
 use runtime::Runtime;
+use tracing::Instrument;
 
 use crate::content::GetError;
 use crate::limits::PUT_BATCH_BYTES;
@@ -115,7 +116,9 @@ impl Download {
             // The reader is gone if the download was dropped.
             drop(answer.send(pieces));
         };
-        self.runtime.tasks.spawn("fetch chunks", Box::pin(fetch));
+        self.runtime
+            .tasks
+            .spawn("fetch chunks", Box::pin(fetch.in_current_span()));
         Box::pin(async move { fetched.await.unwrap_or(Err(GetError::Unavailable)) })
     }
 }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use chunking::{Chunk, DigestSet, Hashes, Manifest, Pipeline, Profile, Summary};
 use futures_util::future::BoxFuture;
 use runtime::{Clock, Runtime, run_blocking};
+use tracing::Instrument;
 
 use crate::content::{Certificate, Held, PutError, Session};
 use crate::limits::PUT_BATCH_BYTES;
@@ -188,13 +189,13 @@ impl Upload {
         let (content, session) = (Arc::clone(&self.content), self.session);
         let clock = Arc::clone(&self.runtime.clock);
         let (answer, put) = tokio::sync::oneshot::channel();
-        self.runtime.tasks.spawn(
-            "put chunks",
-            Box::pin(async move {
-                // The receiver is gone if the upload was dropped; so are the chunks then.
-                drop(answer.send(put_renewed(&*content, &*clock, session, batch).await));
-            }),
-        );
+        let task = async move {
+            // The receiver is gone if the upload was dropped; so are the chunks then.
+            drop(answer.send(put_renewed(&*content, &*clock, session, batch).await));
+        };
+        self.runtime
+            .tasks
+            .spawn("put chunks", Box::pin(task.in_current_span()));
         self.in_flight.push_back(Box::pin(async move {
             put.await
                 .unwrap_or(Err(PutError::NoQuorum { held: 0, needed: 1 }))

@@ -11,6 +11,8 @@ use storage_node_api::limits::{CHUNK_BATCH, PUT_BATCH_BYTES};
 use storage_node_api::node::{NodeError, Presence};
 use storage_node_api::{DedupDomain, NodeId};
 use tokio::sync::Notify;
+use trace_context::TraceParent;
+use tracing::Instrument;
 
 use super::deadline::within;
 use super::frame::Frame;
@@ -160,10 +162,33 @@ impl Pool {
         Ok(fetched.collect())
     }
 
+    /// Sends a request, with its trace parent if it is part of a sampled trace.
+    async fn ask(&self, ask: &Ask, payload: Vec<Bytes>) -> Result<(Answer, Bytes), NodeError> {
+        let span = trace_context::client_span(ask.name(), self.node.0);
+        let Some(parent) = span.in_scope(TraceParent::current) else {
+            return self.send(ask, payload).await;
+        };
+        let traced = async {
+            match self.send(&(ask, parent), payload.clone()).await {
+                // An older release refuses the trace parent.
+                Ok((Answer::Fetch(Err(NodeError::Malformed { .. })), _)) => {
+                    self.send(ask, payload).await
+                }
+                response => response,
+            }
+        };
+        let response = Box::pin(traced).instrument(span.clone()).await;
+        response.inspect_err(|error| trace_context::record_failure(&span, error))
+    }
+
     /// Asks on some connection, within the deadline. All requests may be
     /// repeated, so one that meets a connection which has just broken is asked
     /// once more on another.
-    async fn ask(&self, ask: &Ask, payload: Vec<Bytes>) -> Result<(Answer, Bytes), NodeError> {
+    async fn send<T: serde::Serialize + Sync>(
+        &self,
+        ask: &T,
+        payload: Vec<Bytes>,
+    ) -> Result<(Answer, Bytes), NodeError> {
         self.metrics.requests.inc();
         let sent: usize = payload.iter().map(Bytes::len).sum();
         let mut used = None;

@@ -10,6 +10,7 @@ use storage_node_api::{DedupDomain, NodeId};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
+use tracing::Instrument;
 
 use super::deadline::within;
 use super::frame::{self, Frame, FrameError};
@@ -146,7 +147,17 @@ impl Connection {
         self.metrics
             .received_bytes
             .inc_by(frame.payload_bytes() as u64);
-        let (answer, payload) = self.ask(frame).await;
+        let (answer, payload) = match wire::decode_request(&frame.message) {
+            Ok((request, parent)) => {
+                let span = trace_context::server_span(request.name(), parent);
+                self.handle(request, frame.payload).instrument(span).await
+            }
+            // The kind of request is not known, so that of the answer is not either.
+            Err(_) => {
+                let malformed = NodeError::Malformed { node: self.id };
+                (Answer::Fetch(Err(malformed)), Vec::new())
+            }
+        };
         let message = wire::encode(number, &answer).unwrap_or_default();
         let reply = Frame { message, payload };
         self.metrics.sent_bytes.inc_by(reply.payload_bytes() as u64);
@@ -154,11 +165,11 @@ impl Connection {
         reply
     }
 
-    async fn ask(&self, frame: Frame) -> (Answer, Vec<Bytes>) {
+    async fn handle(&self, request: Ask, payload: Vec<Bytes>) -> (Answer, Vec<Bytes>) {
         let node = self.id;
         let malformed = NodeError::Malformed { node };
-        match wire::decode(&frame.message) {
-            Ok(Ask::Presence { session, chunks }) => {
+        match request {
+            Ask::Presence { session, chunks } => {
                 let presence = if chunks.len() <= CHUNK_BATCH {
                     self.node.presence(&session, &chunks).await
                 } else {
@@ -166,16 +177,14 @@ impl Connection {
                 };
                 (Answer::Presence(presence), Vec::new())
             }
-            Ok(Ask::Store { session, chunks }) => {
-                let receipt = match take(&chunks, frame.payload) {
+            Ask::Store { session, chunks } => {
+                let receipt = match take(&chunks, payload) {
                     Some(chunks) => self.node.store(&session, chunks).await,
                     None => Err(malformed),
                 };
                 (Answer::Store(receipt), Vec::new())
             }
-            Ok(Ask::Fetch { domain, chunks }) => self.fetch(domain, &chunks).await,
-            // The kind of request is not known, so that of the answer is not either.
-            Err(_) => (Answer::Fetch(Err(malformed)), Vec::new()),
+            Ask::Fetch { domain, chunks } => self.fetch(domain, &chunks).await,
         }
     }
 

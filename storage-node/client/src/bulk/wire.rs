@@ -1,5 +1,6 @@
 //! Requests and answers as they travel: a number that joins them, then postcard.
-//! The frame's version covers them. Variants are only ever added at the end.
+//! The frame's version covers them. Variants are only ever added at the end. A request
+//! in a sampled trace is followed by its [`TraceParent`].
 
 use bytes::Bytes;
 use chunking::{ChunkId, ChunkRef};
@@ -8,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::DedupDomain;
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::node::{NodeError, Presence};
+use trace_context::TraceParent;
 
 /// What is asked. The bytes of chunks to store are the frame's payload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +26,17 @@ pub(super) enum Ask {
         domain: DedupDomain,
         chunks: Vec<ChunkRef>,
     },
+}
+
+impl Ask {
+    /// Returns the operation's name in traces.
+    pub(super) fn name(&self) -> &'static str {
+        match self {
+            Self::Presence { .. } => "check chunks",
+            Self::Store { .. } => "store chunks",
+            Self::Fetch { .. } => "fetch chunks",
+        }
+    }
 }
 
 /// What is answered. The bytes of chunks that were fetched are the payload.
@@ -59,6 +72,13 @@ pub(super) fn decode<T: DeserializeOwned>(message: &[u8]) -> Result<T, Malformed
         Ok((message, [])) => Ok(message),
         _ => Err(Malformed),
     }
+}
+
+/// Decodes a request and the trace parent that may follow it.
+pub(super) fn decode_request(message: &[u8]) -> Result<(Ask, Option<TraceParent>), Malformed> {
+    decode(message)
+        .map(|request| (request, None))
+        .or_else(|_| decode(message).map(|(request, parent)| (request, Some(parent))))
 }
 
 /// Cuts a payload into pieces of these lengths, without copying. They must add up

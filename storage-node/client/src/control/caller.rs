@@ -10,6 +10,8 @@ use storage_node_api::NodeId;
 use storage_node_api::node::NodeError;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
+use trace_context::TraceParent;
+use tracing::Instrument;
 
 use super::channel::ConnectError;
 use super::wire::{self, Call, Outcome};
@@ -37,8 +39,24 @@ impl Caller {
     }
 
     pub(crate) async fn call(&self, call: &Call) -> Result<Outcome, NodeError> {
+        if !trace_context::is_sampled() {
+            return self.send(call, None).await;
+        }
+        let span = trace_context::client_span(call.name(), self.node.0);
+        let traced = async {
+            match self.send(call, TraceParent::current()).await {
+                // An older release refuses the trace parent.
+                Err(NodeError::Malformed { .. }) => self.send(call, None).await,
+                outcome => outcome,
+            }
+        };
+        let outcome = Box::pin(traced).instrument(span.clone()).await;
+        outcome.inspect_err(|error| trace_context::record_failure(&span, error))
+    }
+
+    async fn send(&self, call: &Call, parent: Option<TraceParent>) -> Result<Outcome, NodeError> {
         let node = self.node;
-        let bytes = wire::encode(call).map_err(|_| NodeError::Malformed { node })?;
+        let bytes = wire::encode_call(call, parent).map_err(|_| NodeError::Malformed { node })?;
         if bytes.len() > MAX_CALL_BYTES {
             return Err(NodeError::Malformed { node });
         }

@@ -10,6 +10,7 @@ use tonic::body::Body;
 use tonic::codegen::{BoxFuture, Service, StdError, http};
 use tonic::server::NamedService;
 use tonic::{Extensions, Status};
+use tracing::Instrument;
 
 use super::wire::{self, Call, Outcome, WireError};
 use super::{MAX_OUTCOME_BYTES, METHOD, SERVICE};
@@ -114,11 +115,12 @@ impl Answering for NodeService {
         if connection.get::<Peer>().is_none() {
             return Err(Status::permission_denied("no certificate was shown"));
         }
-        let call = wire::decode(&call).map_err(|error| match error {
+        let (call, parent) = wire::decode_call(&call).map_err(|error| match error {
             WireError::Version(_) => Status::unimplemented(error.to_string()),
             WireError::Malformed => Status::invalid_argument(error.to_string()),
         })?;
-        let outcome = self.call(call).await;
+        let span = trace_context::server_span(call.name(), parent);
+        let outcome = self.call(call).instrument(span).await;
         let bytes = wire::encode(&outcome).map_err(|error| Status::internal(error.to_string()))?;
         if bytes.len() > MAX_OUTCOME_BYTES {
             return Err(Status::out_of_range("the answer is too long"));

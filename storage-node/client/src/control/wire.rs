@@ -1,5 +1,6 @@
 //! Calls and outcomes as they travel: a version byte, then postcard. Variants are
-//! only ever added at the end; a message of a later version is refused.
+//! only ever added at the end; a message of a later version is refused. A call in a
+//! sampled trace is followed by its [`TraceParent`].
 
 use std::time::Duration;
 
@@ -21,6 +22,7 @@ use storage_node_api::rebuild::{
 };
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
 use storage_node_api::{GroupId, NodeId, ReadPoint, RequestId};
+use trace_context::TraceParent;
 
 const VERSION: u8 = 1;
 
@@ -90,6 +92,19 @@ impl Call {
             id: batch.id,
             statements: batch.statements,
             migration: batch.migration,
+        }
+    }
+
+    /// Returns the operation's name in traces.
+    pub(crate) fn name(&self) -> &'static str {
+        match self {
+            Self::Propose { .. } => "propose",
+            Self::Read { .. } => "read",
+            Self::Query { .. } => "query",
+            Self::ExecutePlain { .. } | Self::Execute(_) => "execute",
+            Self::Watch { .. } => "watch",
+            Self::Map => "map",
+            _ => "administer",
         }
     }
 
@@ -182,6 +197,21 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> 
     }
 }
 
+/// Encodes a call, followed by its trace parent if it has one.
+pub(crate) fn encode_call(call: &Call, parent: Option<TraceParent>) -> Result<Bytes, WireError> {
+    match parent {
+        Some(parent) => encode(&(call, parent)),
+        None => encode(call),
+    }
+}
+
+/// Decodes a call and the trace parent that may follow it.
+pub(crate) fn decode_call(bytes: &[u8]) -> Result<(Call, Option<TraceParent>), WireError> {
+    decode(bytes)
+        .map(|call| (call, None))
+        .or_else(|_| decode(bytes).map(|(call, parent)| (call, Some(parent))))
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::{any, prop, prop_assert_eq, proptest};
@@ -193,7 +223,21 @@ mod tests {
     use storage_node_api::scrub::ScrubOrder;
     use storage_node_api::{GroupId, NodeId, ReadPoint, RequestId};
 
-    use super::{Call, Failure, Outcome, WireError, decode, encode};
+    use super::{
+        Call, Failure, Outcome, TraceParent, WireError, decode, decode_call, encode, encode_call,
+    };
+
+    #[test]
+    fn a_trace_parent_follows_the_call_and_an_older_release_refuses_it() {
+        let parent = TraceParent::parse(&format!("00-{}-{}-01", "11".repeat(16), "22".repeat(8)));
+        let plain = encode_call(&call(), None).unwrap();
+        assert_eq!(plain, encode(&call()).unwrap());
+        assert_eq!(decode_call(&plain), Ok((call(), None)));
+        let traced = encode_call(&call(), parent).unwrap();
+        assert_eq!(traced, [&plain[..], &[0x11; 16], &[0x22; 8], &[1]].concat());
+        assert_eq!(decode_call(&traced), Ok((call(), parent)));
+        assert_eq!(decode::<Call>(&traced), Err(WireError::Malformed));
+    }
 
     fn call() -> Call {
         Call::Read {

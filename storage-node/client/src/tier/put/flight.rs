@@ -9,6 +9,7 @@ use runtime::{Runtime, TaskHandle};
 use storage_node_api::content::Session;
 use storage_node_api::map;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tracing::Instrument;
 
 use super::super::client::Client;
 use super::super::links::Links;
@@ -98,13 +99,12 @@ impl Flight {
         let (clock, patience) = (Arc::clone(&self.runtime.clock), self.patience);
         let deadline = self.deadline.clone();
         let room = Arc::clone(&self.room);
-        let task = self.runtime.tasks.spawn(
-            "put chunks to a node",
-            Box::pin(async move {
-                exchange.run(clock, patience, deadline).await;
-                drop(room);
-            }),
-        );
+        let put = async move {
+            exchange.run(clock, patience, deadline).await;
+            drop(room);
+        };
+        let put = Box::pin(put.in_current_span());
+        let task = self.runtime.tasks.spawn("put chunks to a node", put);
         self.tasks.push(task);
     }
 
