@@ -99,11 +99,10 @@ impl Frontend {
                 state.forge.repositories.add_purge_step(step);
             }
         }
-        let worker = Worker::new(
-            state.forge.db.clone(),
-            jobs,
-            platform_jobs::Config::default(),
-        );
+        let concurrency = state.config.job_concurrency;
+        let config = platform_jobs::Config { concurrency };
+        let worker = Worker::new(state.forge.db.clone(), jobs, config);
+        let worker = worker.with_role(state.config.job_role);
         worker.register_metrics(&mut metrics);
         let checks = modules.iter().flat_map(|module| module.push_checks());
         state.git.set_push_checks(checks.collect());

@@ -44,6 +44,9 @@ pub trait Job: Serialize + DeserializeOwned + Send + 'static {
     /// The time limit of one attempt.
     const TIMEOUT: Duration = DEFAULT_TIMEOUT;
 
+    /// Whether it scans or analyses content. The worker's [`Role`](crate::Role) can select by this.
+    const IS_SCAN: bool = false;
+
     /// Returns the deduplication key. There is at most one job per name and key: enqueueing it again
     /// replaces the payload, makes a running job run once more, and revives a dead one.
     fn dedup_key(&self) -> Option<String> {

@@ -28,7 +28,7 @@ pub use relay::RelayHint;
 pub use schedule::{Schedule, ScheduleError};
 pub use schema::SCHEMA;
 pub use status::{CronStatus, Queue, QueueDepth};
-pub use worker::{Config, InstallError, Worker};
+pub use worker::{Config, InstallError, Role, Worker};
 
 /// The topic that wakes workers.
 const TOPIC: &str = "jobs";

@@ -21,6 +21,7 @@ pub(crate) struct Handler {
     pub(crate) run: Run,
     pub(crate) max_attempts: u32,
     pub(crate) timeout: Duration,
+    pub(crate) is_scan: bool,
     pub(crate) cron: Option<CronJob>,
     /// The event that the handler subscribes to.
     event: Option<&'static str>,
@@ -62,6 +63,7 @@ impl Registry {
         let handler = self.insert(J::NAME.to_owned(), context, run);
         handler.max_attempts = J::MAX_ATTEMPTS;
         handler.timeout = J::TIMEOUT;
+        handler.is_scan = J::IS_SCAN;
     }
 
     /// Registers the handler of `J` and runs `J::default()` once per tick, on one of all workers.
@@ -108,6 +110,7 @@ impl Registry {
             }),
             max_attempts: DEFAULT_MAX_ATTEMPTS,
             timeout: DEFAULT_TIMEOUT,
+            is_scan: false,
             cron: None,
             event: None,
         })

@@ -32,6 +32,19 @@ impl Default for Config {
     }
 }
 
+/// The jobs that a [`Worker`] claims.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Role {
+    /// Every job.
+    #[default]
+    All,
+    /// Only scans.
+    Scans,
+    /// Every job except scans.
+    General,
+}
+
 /// An error from [`Worker::install`].
 #[derive(Debug, thiserror::Error)]
 pub enum InstallError {
@@ -49,6 +62,7 @@ pub struct Worker {
     db: Db,
     registry: Registry,
     concurrency: usize,
+    role: Role,
     relay: Relay,
     metrics: Metrics,
     installed: OnceCell<()>,
@@ -80,9 +94,27 @@ impl Worker {
             db,
             registry,
             concurrency: config.concurrency.max(1),
+            role: Role::All,
             metrics,
             installed: OnceCell::new(),
         }
+    }
+
+    /// Limits the jobs that it claims. It still stores all subscriptions and cron jobs.
+    pub fn with_role(mut self, role: Role) -> Self {
+        self.role = role;
+        self
+    }
+
+    /// Returns the names of the jobs that it claims.
+    fn job_names(&self) -> Vec<&String> {
+        let handlers = self.registry.handlers.iter();
+        let claimed = handlers.filter(|(_, handler)| match self.role {
+            Role::All => true,
+            Role::Scans => handler.is_scan,
+            Role::General => !handler.is_scan,
+        });
+        claimed.map(|(name, _)| name).collect()
     }
 
     /// Registers the metrics whose names begin with `jobs_`.
@@ -137,7 +169,7 @@ impl Worker {
     /// Returns whether no job that this worker handles is due or running, here or elsewhere.
     pub async fn is_idle(&self) -> Result<bool, DbError> {
         let busy = SqlBuilder::new(sql!("SELECT id FROM jobs"))
-            .push_in("WHERE name", self.registry.handlers.keys())
+            .push_in("WHERE name", self.job_names())
             .push(sql!(
                 "AND (state = 'running' OR run_at <= $1) LIMIT 1",
                 self.db.now()
@@ -198,7 +230,7 @@ impl Worker {
     /// Reads the earliest jobs that this worker has handlers for, due or not.
     async fn candidates(&self, limit: usize) -> Result<Vec<Candidate>, DbError> {
         let select = SqlBuilder::new(sql!("SELECT id, name, run_at FROM jobs"))
-            .push_in("WHERE name", self.registry.handlers.keys())
+            .push_in("WHERE name", self.job_names())
             .push(sql!("AND run_at >= 0 ORDER BY run_at LIMIT $1", limit))
             .build();
         self.db.fetch_all(select).await

@@ -26,6 +26,7 @@ pub(crate) struct Sync {}
 
 impl Job for Sync {
     const NAME: &'static str = "advisories.sync";
+    const IS_SCAN: bool = true;
     const TIMEOUT: Duration = Duration::from_secs(2 * 3600);
 }
 

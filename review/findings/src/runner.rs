@@ -54,6 +54,7 @@ struct ScanScope {
 
 impl Job for ScanScope {
     const NAME: &'static str = "security.scan";
+    const IS_SCAN: bool = true;
     const TIMEOUT: Duration = SCOPE_TIME;
 
     fn dedup_key(&self) -> Option<String> {

@@ -39,6 +39,7 @@ struct ScanPackage {
 
 impl Job for ScanPackage {
     const NAME: &'static str = "images.scan";
+    const IS_SCAN: bool = true;
     const TIMEOUT: Duration = READ_TIME.saturating_mul(2);
 
     fn dedup_key(&self) -> Option<String> {

@@ -75,6 +75,7 @@ struct ProcessUploads {
 
 impl Job for ProcessUploads {
     const NAME: &'static str = "sarif.process";
+    const IS_SCAN: bool = true;
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.repository.to_string())

@@ -46,6 +46,7 @@ pub(crate) struct ScanHistory {
 
 impl Job for ScanHistory {
     const NAME: &'static str = "security.history";
+    const IS_SCAN: bool = true;
     const MAX_ATTEMPTS: u32 = 4;
 }
 

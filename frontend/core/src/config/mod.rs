@@ -87,6 +87,10 @@ pub struct Config {
     /// For how many hours a deleted repository can be restored; 0 deletes at
     /// once. What is deleted keeps the window it was deleted with.
     pub undelete_hours: u32,
+    /// The background jobs that this frontend runs.
+    pub job_role: platform_jobs::Role,
+    /// The most background jobs that it runs at once.
+    pub job_concurrency: usize,
     /// The staleness allowed for refs and permissions of fetches over HTTP, in seconds; 0 for
     /// linearizable reads.
     pub fetch_staleness_seconds: u64,
@@ -144,6 +148,8 @@ impl Default for Config {
             push_to_create: true,
             push_to_create_private: true,
             undelete_hours: 7 * 24,
+            job_role: platform_jobs::Role::All,
+            job_concurrency: platform_jobs::Config::default().concurrency,
             fetch_staleness_seconds: 0,
             domains: BTreeMap::new(),
             blobs: platform_blobs::Config::default(),
@@ -263,6 +269,7 @@ impl Config {
         let of_address = self.max_connections_of_address as u64;
         at_least("max_connections_of_address", of_address, 1)?;
         at_least("fetch_threads", self.fetch_threads as u64, 1)?;
+        at_least("job_concurrency", self.job_concurrency as u64, 1)?;
         at_least("push_threads", self.push_threads as u64, 1)?;
         at_least("maintenance_threads", self.maintenance_threads as u64, 1)?;
         at_least("blobs.grace (seconds)", self.blobs.grace.as_secs(), 1)?;
