@@ -11,6 +11,9 @@ pub enum DeleteRepositoryError {
     /// It is gone, or someone else is deleting it.
     #[error("the repository does not exist")]
     NotFound,
+    /// The owner's policy forbids it; the message says why.
+    #[error("{0}")]
+    Refused(String),
     /// The database could not be written.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -21,6 +24,7 @@ impl DeleteRepositoryError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::NotFound => Failure::NotFound,
+            Self::Refused(_) => Failure::Conflict,
             Self::Db(error) => error.failure(),
         }
     }

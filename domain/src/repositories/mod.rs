@@ -70,6 +70,7 @@ pub use name::{RepositoryName, RepositoryNameError};
 pub use purge::PurgeError;
 pub use reconcile::Reconciled;
 pub(crate) use redirect::NAMED_OWNER;
+pub use remove::DeletionPolicy;
 pub use removed::RemovedRepository;
 pub use repository::Repository;
 pub use restore::RestoreError;

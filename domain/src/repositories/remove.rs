@@ -1,5 +1,7 @@
+use std::fmt::Debug;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use platform_db::{DbError, time};
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
@@ -9,7 +11,35 @@ use crate::repositories::removed::KIND;
 use crate::repositories::repository::MOVED_COLUMNS;
 use crate::repositories::{DeleteRepositoryError, Repositories, Repository, RepositoryDeleted};
 
+/// The rules for deleting repositories. The forge owns its policy, so that must not hold the forge.
+#[async_trait]
+pub trait DeletionPolicy: Debug + Send + Sync {
+    /// Returns the least time for which the repository must be restorable, or
+    /// [`DeleteRepositoryError::Refused`].
+    async fn check(&self, repository: &Repository) -> Result<Duration, DeleteRepositoryError>;
+}
+
 impl Repositories {
+    /// Sets the deletion policy for all clones of this service. Only the first call has an effect.
+    pub fn set_deletion_policy(&self, policy: impl DeletionPolicy + 'static) {
+        self.deletion_policy.get_or_init(|| Box::new(policy));
+    }
+
+    /// Like [`Self::remove`], if the deletion policy allows it. Returns the window, which the policy
+    /// may lengthen.
+    pub async fn remove_by_policy(
+        &self,
+        repository: &Repository,
+        window: Duration,
+    ) -> Result<Duration, DeleteRepositoryError> {
+        let window = match self.deletion_policy.get() {
+            Some(policy) => window.max(policy.check(repository).await?),
+            None => window,
+        };
+        self.remove(repository, window).await?;
+        Ok(window)
+    }
+
     /// Removes a repository so that it can be had back for this long: nobody
     /// sees it any more, and its name is free. One batch; a window of nothing
     /// is [`Self::delete`].

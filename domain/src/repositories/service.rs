@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, OnceLock, RwLock};
 
 use platform_db::{Db, DbError, SqlBuilder, sql, time};
 use storage_node_api::metadata::{Guard, Statement};
@@ -11,7 +11,7 @@ use crate::permissions::{AccessLevel, Grant, Rights, granted_owners, table};
 use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
 use crate::repositories::visibility::{narrower_origin, rank_of};
-use crate::repositories::{PurgeStep, Repository, RepositoryCreated};
+use crate::repositories::{DeletionPolicy, PurgeStep, Repository, RepositoryCreated};
 use crate::{AccountId, Commits, Namespace, RepositoryKey, social};
 
 /// The repositories. Cheap to clone.
@@ -23,6 +23,7 @@ pub struct Repositories {
     /// Where new repositories are kept, by the owner's name in lower case; the others in the first.
     pub(crate) domains: Arc<BTreeMap<String, DedupDomain>>,
     pub(super) purge_steps: Arc<RwLock<Vec<Arc<dyn PurgeStep>>>>,
+    pub(super) deletion_policy: Arc<OnceLock<Box<dyn DeletionPolicy>>>,
 }
 
 impl Repositories {
@@ -33,6 +34,7 @@ impl Repositories {
             storage,
             domains: Arc::default(),
             purge_steps: Arc::default(),
+            deletion_policy: Arc::default(),
         }
     }
 

@@ -167,6 +167,7 @@ pub(super) async fn delete(
     repo: Repo<Own>,
 ) -> Result<StatusCode, ApiError> {
     let window = state.config.undelete_window();
-    state.forge.repositories.remove(&repo, window).await?;
+    let repositories = &state.forge.repositories;
+    repositories.remove_by_policy(&repo, window).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -212,7 +212,8 @@ pub(super) async fn delete(
     let (state, name) = (visitor.state(), repo.full_name());
     check_confirmation(&name, &form.confirm)?;
     let window = state.config.undelete_window();
-    state.forge.repositories.remove(&repo, window).await?;
+    let repositories = &state.forge.repositories;
+    let window = repositories.remove_by_policy(&repo, window).await?;
     let target = match window.is_zero() {
         true => format!("/{}", repo.owner.name),
         false => deleted::PATH.to_owned(),
