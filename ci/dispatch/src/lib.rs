@@ -58,7 +58,7 @@ impl Dispatch {
             runners: Runners::new(engine),
             engine: engine.clone(),
             logs: logs.clone(),
-            waiting: Waiting::new(engine.db.clone()),
+            waiting: Waiting::new(engine.clone()),
             gauges: Default::default(),
         }
     }

@@ -1,8 +1,8 @@
 //! Reads the queued jobs in the order in which they start, and matches them with runners.
 
-use ci_engine::{JobId, Json};
+use ci_engine::{Engine, JobId, Json};
 use domain::RepositoryKey;
-use platform_db::{Db, DbError, SqlBuilder, sql};
+use platform_db::{DbError, SqlBuilder, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
@@ -61,8 +61,11 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
-    /// Returns the next page, or `None` after the last.
-    pub(crate) async fn next(&mut self, db: &Db) -> Result<Option<Vec<QueuedJob>>, DbError> {
+    /// Returns the next page, or `None` after the last. It omits the jobs of owners at their limit.
+    pub(crate) async fn next(
+        &mut self,
+        engine: &Engine,
+    ) -> Result<Option<Vec<QueuedJob>>, DbError> {
         if self.is_at_end {
             return Ok(None);
         }
@@ -86,8 +89,11 @@ impl Cursor {
                 limit
             ))
             .build();
-        let jobs: Vec<QueuedJob> = db.fetch_all(query).await?;
+        let mut jobs: Vec<QueuedJob> = engine.db.fetch_all(query).await?;
         (self.last, self.is_at_end) = (jobs.last().cloned(), jobs.len() < limit);
+        let owners = jobs.iter().map(|job| job.owner_id).collect();
+        let full = engine.owners_at_job_limit(owners).await?;
+        jobs.retain(|job| !full.contains(&job.owner_id));
         Ok(Some(jobs))
     }
 }

@@ -136,7 +136,7 @@ async fn list_queue(
     };
     let (mut cursor, mut jobs) = (Cursor::default(), Vec::new());
     while jobs.len() < LISTED_JOBS
-        && let Some(page) = cursor.next(&dispatch.engine.db).await?
+        && let Some(page) = cursor.next(&dispatch.engine).await?
     {
         let matching = page.iter().filter(|job| profile.matches(job));
         jobs.extend(matching.map(|job| json!({"id": job.id, "labels": job.labels.0})));

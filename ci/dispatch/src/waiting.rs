@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use ci_engine::{JobId, QUEUE_TOPIC};
-use platform_db::{Db, DbError};
+use ci_engine::{Engine, JobId, QUEUE_TOPIC};
+use platform_db::DbError;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::sync::{Notify, oneshot};
@@ -23,7 +23,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(crate) struct Waiting {
-    db: Db,
+    engine: Engine,
     state: Mutex<State>,
     wake: Notify,
     pub(crate) held: Gauge,
@@ -90,10 +90,10 @@ impl Drop for Ticket<'_> {
 }
 
 impl Waiting {
-    pub(crate) fn new(db: Db) -> Arc<Self> {
+    pub(crate) fn new(engine: Engine) -> Arc<Self> {
         let (held, offers) = Default::default();
         Arc::new(Self {
-            db,
+            engine,
             state: Mutex::default(),
             wake: Notify::new(),
             held,
@@ -159,7 +159,8 @@ impl Waiting {
             )
         };
         if is_first {
-            self.db
+            self.engine
+                .db
                 .runtime()
                 .tasks
                 .spawn("CI queue", Box::pin(Arc::clone(self).run()));
@@ -176,7 +177,7 @@ impl Waiting {
 
     async fn run(self: Arc<Self>) {
         let watching = async {
-            let mut watch = self.db.watch(QUEUE_TOPIC);
+            let mut watch = self.engine.db.watch(QUEUE_TOPIC);
             loop {
                 watch.wait(POLL_INTERVAL).await;
                 self.note_change();
@@ -221,7 +222,7 @@ impl Waiting {
         while !open.is_empty() {
             // A claim that ends during the query may still appear in its result.
             let claimed = self.lock().offered.clone();
-            let Some(jobs) = cursor.next(&self.db).await? else {
+            let Some(jobs) = cursor.next(&self.engine).await? else {
                 break;
             };
             for job in jobs.iter().filter(|job| !claimed.contains(&job.id)) {

@@ -22,8 +22,8 @@ pub struct Assignee<'a> {
 
 impl Engine {
     /// Gives a queued job to a runner, together with the caller's statements, and returns its task.
-    /// Returns `None` if the job has changed since it was read, if a guard of the caller failed, or if
-    /// the job cannot run and has failed instead.
+    /// Returns `None` if the job has changed since it was read, if a guard of the caller failed, if its
+    /// owner has too many running jobs, or if the job cannot run and has failed instead.
     pub async fn assign(
         &self,
         job: &Job,
@@ -67,6 +67,7 @@ impl Engine {
             now,
             Json(prepared.steps)
         );
+        batch.extend(prepared.limit);
         batch.push(claim.guarded(Guard::Rows(1)));
         batch.extend(prepared.token);
         // Only the first job changes the run's state, but each needs its time limits watched.

@@ -27,6 +27,8 @@ pub struct Config {
     pub max_job_time: Duration,
     /// The minutes per month of an owner without a quota of its own; 0 for no limit.
     pub monthly_minutes: u64,
+    /// The jobs that run at once for an owner without a limit of its own; 0 for no limit.
+    pub max_running_jobs: u32,
     /// The largest log of a job.
     pub max_log_bytes: u64,
     /// The largest artifact.
@@ -47,6 +49,7 @@ impl Default for Config {
             run_retention: 400 * DAY,
             max_job_time: 5 * DAY,
             monthly_minutes: 0,
+            max_running_jobs: 0,
             max_log_bytes: 64 << 20,
             max_artifact_bytes: 5 << 30,
             max_cache_bytes: 10 << 30,

@@ -45,6 +45,9 @@ pub struct EnvironmentRules {
     pub branches: Vec<String>,
     /// The filter patterns of the tags that may deploy.
     pub tags: Vec<String>,
+    /// The least severity of the security findings that refuse a deployment, such as `high`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub block_on_findings: Option<String>,
 }
 
 impl EnvironmentRules {

@@ -251,6 +251,15 @@ impl Job {
         self.status == Status::Completed
     }
 
+    /// Returns whether it ended because its runner was lost or shut down.
+    pub fn is_interrupted(&self) -> bool {
+        let is_lost = self.suspected.is_some() && self.conclusion == Some(Conclusion::Failure);
+        self.is_completed()
+            && self.runner_id.is_some()
+            && self.stopped.is_none()
+            && (is_lost || self.conclusion == Some(Conclusion::Cancelled))
+    }
+
     /// Returns its result for later jobs and for the run, after `continue-on-error`.
     pub fn result(&self) -> Option<Conclusion> {
         match self.conclusion.filter(|_| self.is_completed())? {

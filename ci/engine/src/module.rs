@@ -10,7 +10,7 @@ use platform_db::{Batch, Db, DbError, Schema};
 use platform_jobs::{Registry, Schedule};
 
 use crate::statuses::Metrics;
-use crate::{Config, UpstreamFiles, ValueSource, advance, cleanup, concurrency};
+use crate::{Config, DeploymentGate, UpstreamFiles, ValueSource, advance, cleanup, concurrency};
 
 /// The runs of all repositories. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -23,6 +23,7 @@ pub struct Engine {
     pub config: Arc<Config>,
     pub(crate) upstream: Arc<OnceLock<Box<dyn UpstreamFiles>>>,
     pub(crate) value_source: Arc<OnceLock<Box<dyn ValueSource>>>,
+    pub(crate) gate: Arc<OnceLock<Box<dyn DeploymentGate>>>,
     pub(crate) metrics: Metrics,
 }
 
@@ -35,6 +36,7 @@ impl Engine {
             config: Arc::new(config),
             upstream: Arc::default(),
             value_source: Arc::default(),
+            gate: Arc::default(),
             metrics: Metrics::new(),
         }
     }

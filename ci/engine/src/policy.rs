@@ -37,6 +37,12 @@ pub struct Policy {
     pub priority: Option<i64>,
     /// An owner's minutes per month; 0 for no limit. Only a site administrator sets it.
     pub monthly_minutes: Option<u64>,
+    /// An owner's jobs that run at once; 0 for no limit. Only a site administrator sets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_running_jobs: Option<u32>,
+    /// Whether jobs are run again after their runner was lost or shut down.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rerun_interrupted: Option<bool>,
 }
 
 impl Policy {
@@ -92,6 +98,8 @@ impl Engine {
             is_shared: own.is_shared.or(owner.is_shared),
             priority: own.priority.or(owner.priority),
             monthly_minutes: owner.monthly_minutes.or(Some(self.config.monthly_minutes)),
+            max_running_jobs: self.job_limit(&owner),
+            rerun_interrupted: own.rerun_interrupted.or(owner.rerun_interrupted),
         })
     }
 

@@ -15,6 +15,7 @@ use platform_db::Statement;
 
 use crate::contexts::{Graph, with_server};
 use crate::definition::Definition;
+use crate::job_limit::is_below_limit;
 use crate::limits::{STOP_TIMEOUT, one_line};
 use crate::runtime_token::Claims;
 use crate::{Assignee, Engine, Error, Job, Json, Policy, Result, Run, Scope, Status, Step};
@@ -25,6 +26,8 @@ pub(crate) struct Prepared {
     pub(crate) steps: Vec<Step>,
     pub(crate) token: [Statement; 2],
     pub(crate) starts_run: bool,
+    /// The guard of the owner's limit on running jobs.
+    pub(crate) limit: Option<Statement>,
 }
 
 struct Sources {
@@ -138,6 +141,7 @@ impl Engine {
             steps,
             token,
             starts_run: run.status != Status::InProgress,
+            limit: (policy.max_running_jobs).map(|most| is_below_limit(repository.owner.id, most)),
         })
     }
 

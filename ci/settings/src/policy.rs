@@ -101,6 +101,7 @@ impl Context {
             is_shared: outer.is_shared.or(Some(false)),
             priority: outer.priority.or(Some(0)),
             monthly_minutes: used_minutes.map(|_| config.monthly_minutes),
+            ..Policy::default()
         });
         Ok(ActionPolicy {
             options,

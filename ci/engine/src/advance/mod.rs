@@ -3,7 +3,7 @@
 mod expand;
 mod transitions;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use ci_workflow::{Contexts, Workflow};
@@ -19,7 +19,7 @@ use crate::definition::Definition;
 use crate::limits::APPROVAL_TIMEOUT;
 use crate::{
     Conclusion, Engine, EnvironmentRules, Job, Json, Policy, QUEUE_TOPIC, Result, Run, RunChanged,
-    RunId, Scope, Status,
+    RunId, Scope, Status, Verdict,
 };
 
 /// The number of statements at which a step is committed. One more transition adds at most 70.
@@ -89,6 +89,8 @@ struct Step<'a> {
     contexts: Contexts,
     members: Vec<Member>,
     environments: HashMap<String, EnvironmentRules>,
+    /// The verdicts of the deployment gate for the jobs that were waiting, by severity.
+    verdicts: HashMap<String, Verdict>,
     policy: Policy,
     used_minutes: u64,
     /// The statements besides those that write the run and its jobs.
@@ -120,6 +122,7 @@ impl<'a> Step<'a> {
             contexts: Contexts::default(),
             members,
             environments: HashMap::new(),
+            verdicts: HashMap::new(),
             policy: Policy::default(),
             used_minutes: 0,
             batch: Batch::new(),
@@ -153,7 +156,26 @@ impl<'a> Step<'a> {
             .map(|(name, rules)| (name, rules.0))
             .collect();
         (step.policy, step.used_minutes) = (policy, used_minutes);
+        step.load_verdicts(repository).await?;
         Ok(step)
+    }
+
+    async fn load_verdicts(&mut self, repository: &Repository) -> Result<()> {
+        let mut severities = BTreeSet::new();
+        for job in &self.jobs {
+            if job.status == Status::Waiting
+                && let Some(rules) = self.environments.get(&job.environment.to_lowercase())
+            {
+                severities.extend(rules.block_on_findings.clone());
+            }
+        }
+        let (engine, commit) = (self.engine, self.run.sha.clone());
+        for severity in severities {
+            let verdict = engine.check_deployment(repository, &commit, &severity);
+            let verdict = verdict.await?;
+            self.verdicts.insert(severity, verdict);
+        }
+        Ok(())
     }
 
     fn graph(&self) -> Graph<'_> {

@@ -10,7 +10,10 @@ use crate::limits::{
     APPROVAL_TIMEOUT, DELIVERIES, FIRST_REPORT_TIMEOUT, OUTPUT_BYTES, QUEUE_TIMEOUT,
     SILENCE_TIMEOUT, STOP_TIMEOUT, SUSPICION_TIMEOUT, message,
 };
-use crate::{Conclusion, Job, Json, Status};
+use crate::{Conclusion, Job, Json, Status, Verdict};
+
+/// How often a job that waits for a security scan checks it.
+const GATE_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Step<'_> {
     /// Makes one transition of the job at `index`, and returns whether there was one.
@@ -129,6 +132,20 @@ impl Step<'_> {
                 index,
                 &format!("{} may not deploy to {name}.", self.run.git_ref),
             );
+        }
+        if let Some(severity) = &rules.block_on_findings {
+            match self.verdicts.get(severity).cloned() {
+                Some(Verdict::Clear) => {}
+                Some(Verdict::Refused(reason)) => {
+                    let reason = format!("The deployment to {name} was refused: {reason}.");
+                    return self.fail(index, &reason);
+                }
+                Some(Verdict::Pending) | None => {
+                    let reason = format!("The security scan for {name} did not end in 30 days.");
+                    self.has_passed(self.now, GATE_INTERVAL);
+                    return self.has_passed(since, APPROVAL_TIMEOUT) && self.fail(index, &reason);
+                }
+            }
         }
         match is_approved {
             Some(false) => self.fail(index, &format!("The deployment to {name} was rejected.")),

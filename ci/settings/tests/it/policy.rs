@@ -44,6 +44,7 @@ async fn a_repository_inherits_and_only_administrators_set_limits() {
         is_shared: None,
         priority: Some(-2),
         monthly_minutes: Some(1200),
+        ..Policy::default()
     };
     assert_eq!(w.engine.policy(&w.repository).await.unwrap(), expected);
 
