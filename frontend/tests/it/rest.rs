@@ -16,7 +16,7 @@ async fn the_version_is_one_that_giteas_sdks_understand() {
         answer.json()["version"]
             .as_str()
             .unwrap()
-            .starts_with("1.24.")
+            .starts_with("1.26.")
     );
     assert!(answer.header("x-request-id").is_some());
     assert_eq!(answer.header("x-content-type-options"), Some("nosniff"));

@@ -41,9 +41,11 @@ pub(crate) fn paged<T, M: Serialize>(
 }
 
 /// A permission that a route needs, as a type parameter of [`Context`] and [`Target`].
-pub(crate) trait Need: Send + Sync {
+pub trait Need: Send + Sync {
+    /// Checks the permission on a kind.
     fn check(viewer: &Viewer, repository: &Repository, kind: Kind) -> Result<(), TrackerError>;
 
+    /// Checks the permission on an issue or a comment.
     fn check_post(
         viewer: &Viewer,
         repository: &Repository,
@@ -60,7 +62,8 @@ impl<P: Permission> Need for P {
 }
 
 /// Permission to open issues, comment and react, which every reader with an account has.
-pub(crate) struct Participate;
+#[derive(Debug)]
+pub struct Participate;
 
 impl Need for Participate {
     fn check(viewer: &Viewer, repository: &Repository, kind: Kind) -> Result<(), TrackerError> {
@@ -86,10 +89,14 @@ impl Need for Edit {
 }
 
 /// The parts of every request.
-pub(crate) struct Caller {
-    pub(crate) tracker: Tracker,
-    pub(crate) viewer: Viewer,
-    pub(crate) base: BaseUrl,
+#[derive(Debug)]
+pub struct Caller {
+    /// The use cases.
+    pub tracker: Tracker,
+    /// The caller.
+    pub viewer: Viewer,
+    /// The server's address.
+    pub base: BaseUrl,
 }
 
 impl FromRequestParts<Arc<AppState>> for Caller {
@@ -107,17 +114,22 @@ impl FromRequestParts<Arc<AppState>> for Caller {
 }
 
 /// A request about a repository on whose issues or pull requests the viewer has permission `N`.
-pub(crate) struct Context<N, S = ()> {
-    pub(crate) tracker: Tracker,
-    pub(crate) viewer: Viewer,
-    pub(crate) base: BaseUrl,
-    pub(crate) repo: Repository,
+#[derive(Debug)]
+pub struct Context<N, S = ()> {
+    /// The use cases.
+    pub tracker: Tracker,
+    /// The caller.
+    pub viewer: Viewer,
+    /// The server's address.
+    pub base: BaseUrl,
+    /// The repository.
+    pub repo: Repository,
     subject: S,
     need: PhantomData<N>,
 }
 
 /// A request about the issue `{index}` or the comment `{comment_id}`.
-pub(crate) type Target<N> = Context<N, (Issue, Option<Comment>)>;
+pub type Target<N> = Context<N, (Issue, Option<Comment>)>;
 
 #[derive(Deserialize)]
 struct Names {
@@ -211,7 +223,8 @@ impl<N, S> Context<N, S> {
 }
 
 impl<N> Target<N> {
-    pub(crate) fn issue(&self) -> &Issue {
+    /// Returns the issue or pull request.
+    pub fn issue(&self) -> &Issue {
         &self.subject.0
     }
 

@@ -74,9 +74,10 @@ impl StateFilter {
     }
 }
 
+/// The query parameters `since` and `before`.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(crate) struct PeriodQuery {
+pub struct PeriodQuery {
     /// Only what was updated at this time or later, in RFC 3339.
     since: Option<String>,
     /// Only what was updated at this time or earlier, in RFC 3339.
@@ -84,7 +85,8 @@ pub(crate) struct PeriodQuery {
 }
 
 impl PeriodQuery {
-    pub(crate) fn period(&self) -> ApiResult<Period> {
+    /// Parses the parameters.
+    pub fn period(&self) -> ApiResult<Period> {
         let parse = |name, text: &Option<String>| {
             let time = text.as_deref().map(|text| parse_time(name, text));
             Ok::<_, ApiError>(time.transpose()?.map(|(seconds, _)| timestamp(seconds)))
@@ -157,7 +159,7 @@ pub(crate) fn is_insider(viewer: &Viewer, repo: &Repository) -> bool {
 }
 
 /// Finds a user whom the viewer may see, or for an insider one who can be assigned in the repository.
-pub(crate) async fn find_user(
+pub async fn find_user(
     tracker: &Tracker,
     viewer: &Viewer,
     repo: Option<&Repository>,

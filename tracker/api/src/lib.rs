@@ -26,6 +26,10 @@ use frontend_core::{AppState, Module};
 use tracker_core::Tracker;
 use utoipa_axum::router::OpenApiRouter;
 
+pub use context::{Caller, Context, Need, Participate, Target};
+pub use input::{PeriodQuery, find_user};
+pub use routing::router;
+
 /// REST routes of issues, labels and milestones.
 #[derive(Clone, Debug)]
 pub struct IssueApiModule {

@@ -12,11 +12,12 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 pub(crate) type Route = UtoipaMethodRouter<Arc<AppState>>;
 
 /// The path parameters that handlers need not declare: name, whether it is a number, description.
-const PARAMETERS: [(&str, bool, &str); 10] = [
+const PARAMETERS: [(&str, bool, &str); 11] = [
     ("index", true, "The number of the issue or pull request"),
     ("comment_id", true, "The id of the comment"),
     ("attachment_id", true, "The id of the attachment"),
     ("id", true, "The id of the label"),
+    ("time_id", true, "The id of the tracked time"),
     ("position", true, "The position, from 1"),
     (
         "version",
@@ -43,7 +44,7 @@ pub(crate) fn alias(route: &Route, path: &str, ids: &[&str]) -> Route {
 }
 
 /// Builds the router. Operations get their path parameters, and a tag unless they have one.
-pub(crate) fn router(routes: impl Iterator<Item = Route>) -> OpenApiRouter<Arc<AppState>> {
+pub fn router(routes: impl Iterator<Item = Route>) -> OpenApiRouter<Arc<AppState>> {
     let mut router = routes.fold(OpenApiRouter::new(), OpenApiRouter::routes);
     for (path, item) in &mut router.get_openapi_mut().paths.paths {
         let tag = if path.starts_with("/orgs/") {

@@ -1,4 +1,4 @@
-//! The parts of these pages that the module of project boards supplies.
+//! The parts of these pages that the modules of project boards and time tracking supply.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use tracker_core::Issue;
 
 use crate::Context;
 
-/// Renders the boards of an issue or a pull request.
+/// Renders the boards or the tracked time of an issue or a pull request.
 #[async_trait]
 pub trait PlanningPages: Send + Sync {
     /// Renders a section of the side bar, or nothing.
@@ -20,3 +20,7 @@ pub trait PlanningPages: Send + Sync {
 /// `milestones/{id}/burndown`, which its module must serve.
 #[derive(Clone)]
 pub struct Planning(pub Arc<dyn PlanningPages>);
+
+/// An extension of the tracker. With it, the side bar has its section below the due date.
+#[derive(Clone)]
+pub struct TimeTracking(pub Arc<dyn PlanningPages>);

@@ -30,7 +30,7 @@ use tracker_core::Tracker;
 pub use context::Context;
 pub use conversation::{CommentCard, Conversation, Timeline, event_row};
 pub use editor::{Editor, Uploads, files_field};
-pub use extension::{Planning, PlanningPages};
+pub use extension::{Planning, PlanningPages, TimeTracking};
 pub use list::query::{Query, Term};
 pub use parts::{
     IssueState, due_date, label_chip, picker, progress, side_section, state_icon, user_link,

@@ -9,7 +9,7 @@ use crate::limits::{MAX_JSON_FILE_BYTES, TREE_PAGE_SIZE};
 
 /// The Gitea release whose API this server follows, which Gitea's SDKs use for feature detection.
 /// This program's own version follows the plus sign.
-const VERSION: &str = concat!("1.24.0+devflow-", env!("CARGO_PKG_VERSION"));
+const VERSION: &str = concat!("1.26.0+devflow-", env!("CARGO_PKG_VERSION"));
 
 /// The server's version.
 #[derive(Debug, Serialize, ToSchema)]

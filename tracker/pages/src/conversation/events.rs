@@ -5,6 +5,7 @@ use frontend_ui::format::plural;
 use frontend_ui::visitor::Visitor;
 use frontend_ui::{Icon, icons};
 use maud::{Markup, html};
+use tracker_core::models::format_duration;
 use tracker_core::{
     Change, CloseReason, IssueDetails, Label, Relation, Source, TimelineEntry, Verdict,
 };
@@ -18,6 +19,7 @@ type Look = (Icon, &'static str, Markup);
 pub fn event_row(visitor: &Visitor, entry: &TimelineEntry) -> Markup {
     let Some((symbol, class, text)) = of_state(entry)
         .or_else(|| of_fields(entry))
+        .or_else(|| of_time(entry))
         .or_else(|| of_review(entry))
         .or_else(|| of_pull(visitor, entry))
     else {
@@ -123,6 +125,19 @@ fn of_state(entry: &TimelineEntry) -> Option<Look> {
         ),
         _ => return None,
     })
+}
+
+fn of_time(entry: &TimelineEntry) -> Option<Look> {
+    let spent = |seconds: &u64| html! { strong { (format_duration(*seconds)) } };
+    let text = match &entry.change {
+        Change::StopwatchStarted => html! { "started working on this" },
+        Change::StopwatchStopped { seconds } => html! { "worked on this for " (spent(seconds)) },
+        Change::StopwatchCancelled => html! { "discarded a stopwatch" },
+        Change::TimeAdded { seconds } => html! { "added " (spent(seconds)) " of work" },
+        Change::TimeRemoved { seconds } => html! { "removed " (spent(seconds)) " of work" },
+        _ => return None,
+    };
+    Some((icons::LuTimer, "", text))
 }
 
 fn of_fields(entry: &TimelineEntry) -> Option<Look> {

@@ -10,7 +10,7 @@ use tracker_core::{IssueDetails, Relation};
 use super::Conversation;
 use super::events::issue_link;
 use crate::context::Result;
-use crate::extension::Planning;
+use crate::extension::{Planning, TimeTracking};
 use crate::limits::RELATED;
 use crate::parts::{
     avatars, due_date, format_day, label_chip, open_with, progress, side_section, user_link,
@@ -31,12 +31,13 @@ impl Conversation {
         let before = before.render();
         let related =
             RELATIONS.map(|(relation, _)| tracker.related(viewer, repo, issue, relation, RELATED));
-        let (triage, related, participants, subscription, planning) = tokio::join!(
+        let (triage, related, participants, subscription, planning, time) = tokio::join!(
             Box::pin(self.context.triage(issue.kind())),
             try_join_all(related),
             Box::pin(tracker.participants(issue)),
             Box::pin(self.subscription()),
-            Box::pin(self.planning_section())
+            Box::pin(self.planning_section()),
+            Box::pin(self.time_section())
         );
         let related: Vec<_> = related?.into_iter().map(|page| page.items).collect();
         Ok(html! {
@@ -45,6 +46,7 @@ impl Conversation {
                 (self.triage_sections(triage?))
                 (planning?)
                 (self.due_section())
+                (time?)
                 @if !issue.git_ref.is_empty() { (side_section("Branch or tag", None, html! { code { (issue.git_ref) } })) }
                 (self.relations_section(&related))
                 (subscription?)
@@ -57,6 +59,13 @@ impl Conversation {
     async fn planning_section(&self) -> Result<Markup> {
         match self.context.tracker.extension::<Planning>() {
             Some(Planning(pages)) => pages.side_section(&self.context, self.issue()).await,
+            None => Ok(html! {}),
+        }
+    }
+
+    async fn time_section(&self) -> Result<Markup> {
+        match self.context.tracker.extension::<TimeTracking>() {
+            Some(TimeTracking(pages)) => pages.side_section(&self.context, self.issue()).await,
             None => Ok(html! {}),
         }
     }
