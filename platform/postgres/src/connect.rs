@@ -129,8 +129,8 @@ pub(crate) fn read_pool(url: &DatabaseUrl, connections: u32) -> PgPool {
         .connect_lazy_with(url.options().clone())
 }
 
-/// Checks the server, and creates the internal tables on first use.
-pub(crate) async fn prepare(
+/// Checks that the server can hold the metadata.
+pub(crate) async fn check_server(
     connection: &mut PgConnection,
     url: &DatabaseUrl,
 ) -> Result<(), ConnectError> {
@@ -147,9 +147,19 @@ pub(crate) async fn prepare(
     } else if is_standby {
         return Err(ConnectError::Standby(url));
     }
+    Ok(())
+}
+
+/// Checks the server, and creates the internal tables on first use.
+pub(crate) async fn prepare(
+    connection: &mut PgConnection,
+    url: &DatabaseUrl,
+) -> Result<(), ConnectError> {
+    check_server(connection, url).await?;
+    let failed = |error| ConnectError::failed(url, &error);
     match create_schema(connection).await.map_err(failed)? {
         true => Ok(()),
-        false => Err(ConnectError::ForeignTables(url)),
+        false => Err(ConnectError::ForeignTables(url.to_string())),
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runtime::{Runtime, TaskHandle};
-use sqlx::PgPool;
+use sqlx::{PgConnection, PgPool};
 use storage_node_api::dump::Dump;
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, MigrateError, Migration, QueryError, Rows, Statement, Value,
@@ -48,6 +48,24 @@ impl Postgres {
         let failed = |error| ConnectError::failed(url, &error);
         let mut connection = connect::open(url).await.map_err(failed)?;
         connect::prepare(&mut connection, url).await?;
+        Box::pin(Self::start(url, connection, read_connections, runtime)).await
+    }
+
+    /// Like [`connect`](Self::connect), but creates no tables in a new database.
+    pub async fn inspect(url: &DatabaseUrl, runtime: Runtime) -> Result<Self, ConnectError> {
+        let failed = |error| ConnectError::failed(url, &error);
+        let mut connection = connect::open(url).await.map_err(failed)?;
+        connect::check_server(&mut connection, url).await?;
+        Box::pin(Self::start(url, connection, 1, runtime)).await
+    }
+
+    async fn start(
+        url: &DatabaseUrl,
+        mut connection: PgConnection,
+        read_connections: u32,
+        runtime: Runtime,
+    ) -> Result<Self, ConnectError> {
+        let failed = |error| ConnectError::failed(url, &error);
         let catalog = SharedCatalog::default();
         catalog.set(Catalog::load(&mut connection).await.map_err(failed)?);
 

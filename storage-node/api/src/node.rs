@@ -24,7 +24,7 @@ use crate::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
 use crate::scrub::{ScrubOrder, ScrubReport};
-use crate::{DedupDomain, GroupId, NodeId, ReadPoint};
+use crate::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp};
 
 /// One storage node.
 #[async_trait]
@@ -129,6 +129,11 @@ pub trait Node: Debug + Send + Sync {
     /// question does not answer it.
     async fn health(&self) -> Result<HealthReport, NodeError> {
         Ok(HealthReport::default())
+    }
+
+    /// Returns the node's wall-clock time, or `None` if its release does not report it.
+    async fn time(&self) -> Result<Option<Timestamp>, NodeError> {
+        Ok(None)
     }
 
     /// Orders that a replica of the node is rebuilt, or only asks which are. A release from before

@@ -1,3 +1,4 @@
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,6 +40,12 @@ pub enum ReadFailure {
 impl Reader {
     pub(crate) fn new(store: Arc<Store>) -> Self {
         Self { store }
+    }
+
+    /// Opens the replica in a directory read-only, whether or not another process is using it. The
+    /// calling process must not have that replica open.
+    pub fn inspect(directory: &Path) -> Result<Self, Fault> {
+        Ok(Self::new(Arc::new(Store::inspect(directory)?)))
     }
 
     /// Runs one `SELECT`. Blocks, for as long as

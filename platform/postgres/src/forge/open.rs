@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use runtime::Runtime;
-use storage_node_api::metadata::{ExecuteError, QueryError};
+use storage_node_api::metadata::{ExecuteError, QueryError, Statement};
 use storage_node_api::order::ReadError;
-use storage_node_api::{ReadPoint, Storage};
+use storage_node_api::{Metadata, ReadPoint, Storage};
 
 use super::ForgeStorage;
 use super::copy::has_rows;
@@ -62,14 +62,7 @@ impl ForgeStorage {
         postgres: Option<Postgres>,
         runtime: Runtime,
     ) -> Result<Self, OpenError> {
-        let found = Record::read(&*tier, ReadPoint::Linearizable).await?;
-        let (record, postgres) = match (found, postgres) {
-            (Some(record), _) if record.state == State::Leaving => {
-                return Err(OpenError::Moving(record.url));
-            }
-            (Some(record), _) if record.state != State::External => {
-                return Err(OpenError::Moving("SQLite".to_owned()));
-            }
+        let (record, postgres) = match (settled_record(&*tier).await?, postgres) {
             (Some(record), None) => return Err(OpenError::NeedsPostgres(record.url)),
             (None, None) => return Ok(Self::on_sqlite(tier, runtime)),
             (Some(record), Some(postgres)) => (record, postgres),
@@ -79,6 +72,51 @@ impl ForgeStorage {
             return Err(OpenError::Moving("SQLite".to_owned()));
         }
         Ok(Self::on_postgres(tier, postgres, &record, runtime))
+    }
+
+    /// Reports why [`open`](Self::open) would refuse these databases, without writing to either.
+    pub async fn verify(tier: &dyn Metadata, postgres: Option<&Postgres>) -> Result<(), OpenError> {
+        let (record, postgres) = match (settled_record(tier).await?, postgres) {
+            (None, None) => return Ok(()),
+            (Some(record), None) => return Err(OpenError::NeedsPostgres(record.url)),
+            (None, Some(_)) if has_users(tier).await? => return Err(OpenError::NeedsSqlite),
+            (None, Some(postgres)) if has_users(postgres).await? => {
+                return Err(OpenError::OtherForge(postgres.url().to_string()));
+            }
+            (None, Some(_)) => return Ok(()),
+            (Some(record), Some(postgres)) => (record, postgres),
+        };
+        match Record::read(postgres, ReadPoint::Linearizable).await {
+            Ok(Some(stored)) if stored.token == record.token => match stored.state {
+                State::Active => Ok(()),
+                _ => Err(OpenError::Moving("SQLite".to_owned())),
+            },
+            // A database that was never used lacks the table.
+            Ok(_) | Err(QueryError::BadStatement { .. }) => Err(OpenError::WrongDatabase {
+                given: postgres.url().to_string(),
+                expected: record.url,
+            }),
+            Err(error) => Err(error.into()),
+        }
+    }
+}
+
+/// Reads the record in the storage tier, and fails during a transfer.
+async fn settled_record(tier: &dyn Metadata) -> Result<Option<Record>, OpenError> {
+    match Record::read(tier, ReadPoint::Linearizable).await? {
+        Some(record) if record.state == State::Leaving => Err(OpenError::Moving(record.url)),
+        Some(record) if record.state != State::External => {
+            Err(OpenError::Moving("SQLite".to_owned()))
+        }
+        found => Ok(found),
+    }
+}
+
+async fn has_users(database: &dyn Metadata) -> Result<bool, QueryError> {
+    let select = Statement::new("SELECT id FROM users LIMIT 1", []);
+    match database.query(ReadPoint::Linearizable, select).await {
+        Err(QueryError::BadStatement { .. }) => Ok(false),
+        result => Ok(!result?.rows.is_empty()),
     }
 }
 

@@ -89,6 +89,7 @@ impl NodeService {
             }
             Call::MachineVersion => Outcome::MachineVersion(node.machine_version().await),
             Call::Health => Outcome::Health(node.health().await),
+            Call::Time => Outcome::Time(node.time().await),
             Call::Rebuild(order) => {
                 let report = node.rebuild(order).await;
                 Outcome::Rebuild(report.map_err(Into::into))

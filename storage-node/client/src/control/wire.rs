@@ -21,7 +21,7 @@ use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
-use storage_node_api::{GroupId, NodeId, ReadPoint, RequestId};
+use storage_node_api::{GroupId, NodeId, ReadPoint, RequestId, Timestamp};
 use trace_context::TraceParent;
 
 const VERSION: u8 = 1;
@@ -76,6 +76,7 @@ pub(crate) enum Call {
         after: WatchCursor,
         timeout: Duration,
     },
+    Time,
 }
 
 /// The content of a call that is never sent and never decodes.
@@ -136,6 +137,7 @@ pub(crate) enum Outcome {
     Rebuild(Result<RebuildReport, Failure<RebuildError>>),
     Replica(Result<ReplicaPart, Failure<ReplicaError>>),
     Watch(Result<WatchCursor, Failure<QueryError>>),
+    Time(Result<Option<Timestamp>, NodeError>),
 }
 
 /// A [`NodeFailure`] as it travels.

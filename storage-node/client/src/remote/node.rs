@@ -18,7 +18,7 @@ use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
-use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint};
+use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp};
 
 use crate::bulk::Pool;
 use crate::control::{Call, Caller, Outcome};
@@ -218,6 +218,16 @@ impl Node for RemoteNode {
         match self.call(Call::Health).await? {
             Outcome::Health(report) => report,
             _ => Err(self.silent()),
+        }
+    }
+
+    async fn time(&self) -> Result<Option<Timestamp>, NodeError> {
+        match self.call(Call::Time).await {
+            Ok(Outcome::Time(time)) => time,
+            Ok(_) => Err(self.silent()),
+            // An older release refuses the call.
+            Err(NodeError::Malformed { .. }) => Ok(None),
+            Err(error) => Err(error),
         }
     }
 

@@ -63,6 +63,23 @@ pub(crate) fn open_reading(path: &Path) -> Result<Connection, Fault> {
     Ok(connection)
 }
 
+/// Opens a state that has no write-ahead log, without creating one. No other process may be writing.
+pub(super) fn open_immutable(path: &Path) -> Result<Connection, Fault> {
+    let path = std::path::absolute(path).map_err(Fault::file("find", path))?;
+    let bytes = path.as_os_str().as_encoded_bytes().iter();
+    let escaped: String = bytes
+        .map(|byte| match byte {
+            b'/' => "/".to_owned(),
+            other => format!("%{other:02X}"),
+        })
+        .collect();
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY
+        | OpenFlags::SQLITE_OPEN_URI
+        | OpenFlags::SQLITE_OPEN_NO_MUTEX;
+    Connection::open_with_flags(format!("file://{escaped}?immutable=1"), flags)
+        .map_err(Fault::sqlite("open"))
+}
+
 /// Opens a file that nobody else uses, without a log beside it.
 pub(crate) fn open_plain(path: &Path) -> Result<Connection, Fault> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE

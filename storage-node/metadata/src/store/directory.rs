@@ -77,7 +77,7 @@ pub(crate) fn sync_directory(directory: &Path) -> Result<(), Fault> {
         .map_err(Fault::file("sync", directory))
 }
 
-fn beside(path: &Path, suffix: &str) -> PathBuf {
+pub(super) fn beside(path: &Path, suffix: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(suffix);
     name.into()

@@ -17,7 +17,7 @@ mod directory;
 mod image;
 mod readers;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -83,6 +83,24 @@ impl Store {
         let store = Self::new(Place::Directory(path.clone()), connection, number)?;
         sync_wal(&file)?;
         sync_directory(&path)?;
+        Ok(store)
+    }
+
+    /// Opens the state of a directory for reading only. Like a state in memory, it has one connection.
+    pub(crate) fn inspect(path: &Path) -> Result<Self, Fault> {
+        let number = directory::newest(path)?;
+        let file = directory::state_path(path, number);
+        let connection = match directory::beside(&file, "-wal").exists() {
+            true => open_reading(&file)?,
+            false => connection::open_immutable(&file)?,
+        };
+        check_format(&connection)?;
+        let store = Self::new(
+            Place::Memory(MemoryDirectory::default()),
+            connection,
+            number,
+        )?;
+        store.lock().stopped = true;
         Ok(store)
     }
 
@@ -246,7 +264,7 @@ impl Active {
     }
 
     /// Opens a file for applying.
-    pub(crate) fn open(path: &std::path::Path) -> Result<Self, Fault> {
+    pub(crate) fn open(path: &Path) -> Result<Self, Fault> {
         Self::new(connection::open_writing(path)?)
     }
 }

@@ -116,6 +116,11 @@ impl DataDirectory {
         Ok(Self { path, _lock: lock })
     }
 
+    /// Checks that this release can use an existing directory, without locking or changing it.
+    pub fn check(path: &Path) -> Result<(), DirectoryError> {
+        check_format(path)
+    }
+
     /// Where it is.
     pub fn path(&self) -> &Path {
         &self.path

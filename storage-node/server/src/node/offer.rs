@@ -26,7 +26,7 @@ use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
-use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint, Token};
+use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp, Token};
 use storage_node_machine::{decode_reply, encode_request, query};
 use storage_node_metadata::{Command as FactsCommand, ReadFailure, Reply as FactsReply};
 
@@ -286,6 +286,10 @@ impl Node for StorageNode {
 
     async fn health(&self) -> Result<HealthReport, NodeError> {
         Ok(self.health_report())
+    }
+
+    async fn time(&self) -> Result<Option<Timestamp>, NodeError> {
+        Ok(Some(self.parts.runtime.clock.now()))
     }
 
     async fn rebuild(
