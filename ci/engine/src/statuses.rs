@@ -36,6 +36,11 @@ impl Metrics {
 
     pub(crate) fn register(&self, registry: &mut Registry) {
         let (registry, all) = (registry.sub_registry_with_prefix("ci"), self.clone());
+        // Prometheus misses the first increment of a new series.
+        for conclusion in [Conclusion::Success, Conclusion::Failure] {
+            let labels = [("conclusion", conclusion.as_str())];
+            drop(self.completed.get_or_create(&labels));
+        }
         registry.register(
             "jobs_completed",
             "CI jobs by their conclusion",

@@ -9,7 +9,16 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
-use crate::admission::AdmissionMetrics;
+use crate::admission::{AdmissionMetrics, FetchKind};
+
+/// The outcomes of a git service.
+const OUTCOMES: [&str; 5] = [
+    "served",
+    "refused",
+    "client_gone",
+    "not_committed",
+    "failed",
+];
 
 /// A frontend's metrics. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -27,6 +36,10 @@ pub struct Metrics {
     pub(crate) admission: AdmissionMetrics,
     /// Git services, by outcome.
     pub(crate) services: Family<ServiceLabels, Counter>,
+    /// Requests for a pack, by kind.
+    fetches: Family<[(&'static str, &'static str); 1], Counter>,
+    /// Bytes of HTTP connections.
+    pub http: frontend_ssh::Traffic,
     /// Failed sign-ins.
     pub(crate) failed_sign_ins: Counter,
     /// The pack cache and maintenance.
@@ -76,12 +89,28 @@ impl Metrics {
             certificate_expires: Gauge::default(),
             admission: AdmissionMetrics::default(),
             services: Family::default(),
+            fetches: Family::default(),
+            http: frontend_ssh::Traffic::default(),
             failed_sign_ins: Counter::default(),
             git: git_store::Metrics::register(registry),
             ssh: frontend_ssh::Metrics::register(registry),
         };
         metrics.register_all(registry);
+        metrics.create_git_series();
         metrics
+    }
+
+    /// Starts the git counters at zero, since Prometheus misses the first increment of a new series.
+    fn create_git_series(&self) {
+        for kind in ["clone", "partial_clone", "fetch"] {
+            drop(self.fetches.get_or_create(&[("kind", kind)]));
+        }
+        for service in ["upload-pack", "receive-pack"] {
+            for outcome in OUTCOMES {
+                let labels = ServiceLabels { service, outcome };
+                drop(self.services.get_or_create(&labels));
+            }
+        }
     }
 
     fn register_all(&self, registry: &mut Registry) {
@@ -108,6 +137,10 @@ impl Metrics {
             "Git services, by outcome",
             self.services.clone(),
         );
+        let help = "Requests for a pack over HTTP and SSH, by kind";
+        registry.register("git_fetches", help, self.fetches.clone());
+        self.http
+            .register(registry.sub_registry_with_prefix("http"));
         registry.register(
             "failed_sign_ins",
             "Failed sign-ins",
@@ -130,6 +163,17 @@ impl Metrics {
         self.services
             .get_or_create(&ServiceLabels { service, outcome })
             .inc();
+    }
+
+    /// Counts a request of a fetching client, unless it only lists refs.
+    pub fn fetch(&self, kind: FetchKind) {
+        let kind = match kind {
+            FetchKind::Refs => return,
+            FetchKind::News => "fetch",
+            FetchKind::Part => "partial_clone",
+            FetchKind::Everything => "clone",
+        };
+        self.fetches.get_or_create(&[("kind", kind)]).inc();
     }
 
     /// Counts a cut connection.

@@ -130,7 +130,9 @@ impl Connection {
 
     /// Splits off the stream, wrapped so that it fails when the client stops reading.
     fn split(self) -> (Guard<TcpStream>, Protocol) {
-        let stream = Guard::new(self.stream, &self.runtime).writing(STALL_WINDOW);
+        let stream = Guard::new(self.stream, &self.runtime)
+            .counting(&self.metrics.http)
+            .writing(STALL_WINDOW);
         let protocol = Protocol {
             peer: Peer(self.peer.ip()),
             router: self.router,

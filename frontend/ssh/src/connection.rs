@@ -61,6 +61,7 @@ impl<S: Shell> Server<S> {
             closing.clone(),
         );
         let stream = Guard::new(stream, &self.0.runtime)
+            .counting(&metrics.traffic)
             .until(&cut)
             .writing(STALL);
         let ended = self.drive(

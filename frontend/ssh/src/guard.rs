@@ -3,6 +3,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::registry::Registry;
 use runtime::{BoxFuture, Runtime};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
@@ -14,6 +16,23 @@ pub struct Guard<T> {
     cut: Option<Cut>,
     reading: Wait,
     writing: Wait,
+    traffic: Option<Traffic>,
+}
+
+/// The bytes that streams have carried. Clones share the counts.
+#[derive(Clone, Debug, Default)]
+pub struct Traffic {
+    received: Counter,
+    sent: Counter,
+}
+
+impl Traffic {
+    /// Registers the counters as `received_bytes` and `sent_bytes`.
+    pub fn register(&self, registry: &mut Registry) {
+        let help = "Bytes received from clients";
+        registry.register("received_bytes", help, self.received.clone());
+        registry.register("sent_bytes", "Bytes sent to clients", self.sent.clone());
+    }
 }
 
 struct Cut {
@@ -41,6 +60,7 @@ impl<T> Guard<T> {
             cut: None,
             reading: wait(),
             writing: wait(),
+            traffic: None,
         }
     }
 
@@ -66,6 +86,19 @@ impl<T> Guard<T> {
     pub fn writing(mut self, patience: Duration) -> Self {
         self.writing.patience = Some(patience);
         self
+    }
+
+    /// Adds the bytes that are read and written to `traffic`.
+    #[must_use]
+    pub fn counting(mut self, traffic: &Traffic) -> Self {
+        self.traffic = Some(traffic.clone());
+        self
+    }
+
+    fn count_sent(&self, written: &Poll<io::Result<usize>>) {
+        if let (Some(traffic), Poll::Ready(Ok(bytes))) = (&self.traffic, written) {
+            traffic.sent.inc_by(*bytes as u64);
+        }
     }
 
     fn check(&mut self, context: &mut Context<'_>) -> io::Result<()> {
@@ -114,7 +147,12 @@ impl<T: AsyncRead + Unpin> AsyncRead for Guard<T> {
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         this.check(context)?;
+        let before = target.filled().len();
         let read = Pin::new(&mut this.inner).poll_read(context, target);
+        let bytes = target.filled().len() - before;
+        if let Some(traffic) = this.traffic.as_ref().filter(|_| bytes > 0) {
+            traffic.received.inc_by(bytes as u64);
+        }
         this.reading.watch(read, context)
     }
 }
@@ -128,6 +166,7 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Guard<T> {
         let this = self.get_mut();
         this.check(context)?;
         let written = Pin::new(&mut this.inner).poll_write(context, bytes);
+        this.count_sent(&written);
         this.writing.watch(written, context)
     }
 
@@ -139,6 +178,7 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Guard<T> {
         let this = self.get_mut();
         this.check(context)?;
         let written = Pin::new(&mut this.inner).poll_write_vectored(context, pieces);
+        this.count_sent(&written);
         this.writing.watch(written, context)
     }
 

@@ -32,7 +32,7 @@ mod words;
 pub use certificate::{Authorities, AuthorityError, Claim};
 pub use command::{Command, CommandError, Operation, Verb};
 pub use connection::Ended;
-pub use guard::Guard;
+pub use guard::{Guard, Traffic};
 pub use host_key::{HostKey, HostKeyError, KINDS as HOST_KEY_KINDS};
 pub use metrics::Metrics;
 pub use server::{Server, ServerError};

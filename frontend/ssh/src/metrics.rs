@@ -4,6 +4,8 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
+use crate::Traffic;
+
 /// What the server counts. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Metrics {
@@ -17,6 +19,8 @@ pub struct Metrics {
     refused: Family<ReasonLabel, Counter>,
     /// Commands, by what became of them.
     pub(crate) commands: Family<CommandLabels, Counter>,
+    /// Bytes of all connections.
+    pub(crate) traffic: Traffic,
 }
 
 /// What proved who a client is.
@@ -64,6 +68,7 @@ impl Metrics {
             "Commands, by what became of them",
             metrics.commands.clone(),
         );
+        metrics.traffic.register(registry);
         metrics
     }
 

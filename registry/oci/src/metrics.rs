@@ -27,6 +27,8 @@ pub(crate) struct Metrics {
     requests: Family<Operation, Counter>,
     errors: Family<Failure, Counter>,
     duration: Family<Operation, Histogram>,
+    pulls: Counter,
+    pushes: Counter,
 }
 
 impl Metrics {
@@ -37,6 +39,8 @@ impl Metrics {
             duration: Family::new_with_constructor(|| {
                 Histogram::new(exponential_buckets(0.000_25, 4.0, 10))
             }),
+            pulls: Counter::default(),
+            pushes: Counter::default(),
         }
     }
 
@@ -54,6 +58,8 @@ impl Metrics {
         );
         let help = "Time until the container registry sends the response headers";
         registry.register("request_seconds", help, self.duration.clone());
+        registry.register("pulls", "Manifests downloaded", self.pulls.clone());
+        registry.register("pushes", "Manifests stored", self.pushes.clone());
     }
 
     pub(crate) fn record(
@@ -74,6 +80,13 @@ impl Metrics {
         self.duration
             .get_or_create(&operation)
             .observe(elapsed.as_secs_f64());
+        if endpoint == "manifest" && status.is_success() {
+            if method == "GET" {
+                self.pulls.inc();
+            } else if method == "PUT" {
+                self.pushes.inc();
+            }
+        }
         if status.as_u16() >= 400 {
             let status = status.as_u16();
             self.errors

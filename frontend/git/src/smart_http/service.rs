@@ -184,6 +184,7 @@ pub(crate) async fn admit_fetch(
     kind: FetchKind,
     row: &Repository,
 ) -> Result<Permit, AdmissionError> {
+    state.metrics.fetch(kind);
     let cost = Cost::of(kind, state.git.cache.stored_bytes(row.storage));
     match kind {
         FetchKind::Refs => state.requests.enter(tenant, cost).await,
