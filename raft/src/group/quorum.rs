@@ -18,6 +18,7 @@ use std::sync::Arc;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use openraft::async_runtime::WatchReceiver;
+use tokio::sync::oneshot;
 
 use super::Replica;
 use crate::id::NodeId;
@@ -93,13 +94,16 @@ impl Replica {
 
     /// Read by the core itself, after whatever it has answered to a leader.
     async fn end(&self) -> Option<End> {
-        let end = self.core.with_raft_state(|state| {
+        // Reads often drop this future, which `with_raft_state` would log as an error.
+        let (reply, end) = oneshot::channel();
+        let request = self.core.external_request(move |state| {
             let members = state.membership_state.effective();
-            End {
+            let _ = reply.send(End {
                 last: state.log_ids.last().map_or(0, |id| id.index()),
                 members: members.log_id().as_ref().map_or(0, |id| id.index()),
-            }
+            });
         });
+        request.await.ok()?;
         end.await.ok()
     }
 }
