@@ -208,6 +208,9 @@ pub const SESSION_SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 /// The most characters of the note on a blocked user.
 pub const BLOCK_NOTE: usize = 255;
 
+/// The activities beyond its page that a feed reads and counts at first.
+pub const FEED_WINDOW: u64 = 1000;
+
 /// How long activity is kept.
 pub const ACTIVITY_RETENTION: Duration = Duration::from_secs(366 * 24 * 3600);
 

@@ -7,7 +7,7 @@ use runtime::Timestamp;
 use serde::Deserialize;
 
 use crate::accounts::{OWNER_COLUMNS, Owner, USER_IS_LISTED, read_owner};
-use crate::limits::ACTIVITY_RETENTION;
+use crate::limits::{ACTIVITY_RETENTION, FEED_WINDOW};
 use crate::permissions::{Rights, granted_repositories, readable_repositories, visible_accounts};
 use crate::social::{ActivityKind, Details, Social};
 use crate::{AccountId, Page, Repository, RepositoryKey, Slice, TeamId, Unit, Viewer};
@@ -31,29 +31,47 @@ pub enum Feed {
 }
 
 impl Feed {
-    fn condition(self) -> Statement {
+    /// Returns the conditions of which an activity `e` meets one. Each has an index by time.
+    fn sources(self) -> Vec<Statement> {
         const REPOSITORIES: &str = "e.repository_id IN (SELECT r.id FROM repositories r WHERE";
         match self {
             Self::Dashboard(id) => {
                 let rest = "UNION SELECT repository_id FROM watches WHERE account_id = $1 \
                      UNION SELECT fr.id FROM follows f JOIN repositories fr ON fr.owner_id = f.target_id \
-                     WHERE f.account_id = $1) OR e.actor_id = $1 \
-                     OR e.actor_id IN (SELECT target_id FROM follows WHERE account_id = $1))";
-                SqlBuilder::new(sql!(format!("({REPOSITORIES}")))
+                     WHERE f.account_id = $1)";
+                let followed =
+                    "e.actor_id IN (SELECT target_id FROM follows WHERE account_id = $1)";
+                let repositories = SqlBuilder::new(sql!(REPOSITORIES))
                     .push(granted_repositories(id, Rights::READ))
                     .push(sql!(rest, id))
-                    .build()
+                    .build();
+                vec![
+                    repositories,
+                    sql!("e.actor_id = $1", id),
+                    sql!(followed, id),
+                ]
             }
-            Self::Actor(id) => sql!("e.actor_id = $1", id),
-            Self::Owner(id) => sql!(format!("{REPOSITORIES} r.owner_id = $1)"), id),
+            Self::Actor(id) => vec![sql!("e.actor_id = $1", id)],
+            Self::Owner(id) => vec![sql!(format!("{REPOSITORIES} r.owner_id = $1)"), id)],
             Self::Team(id) => {
                 let of_team = "r.owner_id = (SELECT organization_id FROM teams WHERE id = $1 \
                      AND all_repositories = 1) \
                      UNION SELECT repository_id FROM team_repositories WHERE team_id = $1";
-                sql!(format!("{REPOSITORIES} {of_team})"), id)
+                vec![sql!(format!("{REPOSITORIES} {of_team})"), id)]
             }
-            Self::Repository(key) => sql!("e.repository_id = $1", key),
+            Self::Repository(key) => vec![sql!("e.repository_id = $1", key)],
         }
+    }
+
+    fn condition(self) -> Statement {
+        let mut condition = SqlBuilder::new(sql!("("));
+        for (index, source) in self.sources().into_iter().enumerate() {
+            if index > 0 {
+                condition.push(sql!("OR"));
+            }
+            condition.push(source);
+        }
+        condition.push(sql!(")")).build()
     }
 
     /// Returns a query for the activities `e` that the viewer may see, with their repository and actor.
@@ -78,6 +96,16 @@ impl Feed {
             .push(visible_accounts(viewer))
             .push(sql!(")"));
         query
+    }
+
+    /// Returns a query for the [`Row`]s of a period, the latest first.
+    fn select_rows(self, viewer: &Viewer, period: Statement) -> Statement {
+        let columns = "e.id, e.kind, e.actor_id, e.repository_id, e.created, e.ref_name, e.details";
+        // `+ 0` keeps the planner from scanning everyone's activity in the order of time.
+        self.select(columns, viewer)
+            .push(period)
+            .push(sql!("ORDER BY e.created + 0 DESC, e.id"))
+            .build()
     }
 }
 
@@ -113,6 +141,7 @@ struct Row {
 
 impl Social {
     /// Lists activities, the latest first. `day` limits them to the 24 hours from that time.
+    /// The total of a long feed is a lower bound that reaches past the page.
     pub async fn feed(
         &self,
         viewer: &Viewer,
@@ -120,20 +149,15 @@ impl Social {
         day: Option<Timestamp>,
         slice: Slice,
     ) -> Result<Page<Activity>, DbError> {
-        let columns = "e.id, e.kind, e.actor_id, e.repository_id, e.created, e.ref_name, e.details";
-        let mut query = feed.select(columns, viewer);
-        if let Some(start) = day {
-            query.push(sql!(
-                "AND e.created >= $1 AND e.created < $2",
-                start,
-                start.plus(DAY)
-            ));
-        }
-        // `+ 0` keeps the planner from scanning everyone's activity in the order of time.
-        let query = query
-            .push(sql!("ORDER BY e.created + 0 DESC, e.id"))
-            .build();
-        let Page { items: rows, total } = self.db.fetch_page::<Row>(query, slice).await?;
+        let Page { items: rows, total } = match day {
+            Some(start) => {
+                let end = start.plus(DAY);
+                let period = sql!("AND e.created >= $1 AND e.created < $2", start, end);
+                let query = feed.select_rows(viewer, period);
+                self.db.fetch_page::<Row>(query, slice).await?
+            }
+            None => Box::pin(self.latest(viewer, feed, slice)).await?,
+        };
         let keys: Vec<_> = rows.iter().map(|row| row.repository_id).collect();
         let (repositories, actors) =
             tokio::try_join!(self.repositories.visible(viewer, &keys), self.actors(&rows))?;
@@ -151,6 +175,41 @@ impl Social {
         };
         let items = rows.into_iter().filter_map(complete).collect();
         Ok(Page { items, total })
+    }
+
+    /// Reads a page from the latest activities only, because checking the permissions of all is slow.
+    /// The window widens while too few of them are visible.
+    async fn latest(
+        &self,
+        viewer: &Viewer,
+        feed: Feed,
+        slice: Slice,
+    ) -> Result<Page<Row>, DbError> {
+        let end = slice.offset.saturating_add(slice.limit.into());
+        let mut window = end.saturating_add(FEED_WINDOW);
+        loop {
+            let start = self.window_start(feed, window).await?;
+            let period = sql!("AND e.created >= $1", start.unwrap_or(0));
+            let query = feed.select_rows(viewer, period);
+            let page = self.db.fetch_page::<Row>(query, slice).await?;
+            if start.is_none() || page.total > end {
+                return Ok(page);
+            }
+            window = window.saturating_mul(8);
+        }
+    }
+
+    /// Returns the latest time since which a source of the feed has more than `count` activities.
+    async fn window_start(&self, feed: Feed, count: u64) -> Result<Option<i64>, DbError> {
+        let mut start: Option<i64> = None;
+        for source in feed.sources() {
+            let query = SqlBuilder::new(sql!("SELECT e.created FROM activities e WHERE"))
+                .push(source)
+                .push(sql!("ORDER BY e.created DESC LIMIT 1 OFFSET $1", count))
+                .build();
+            start = start.max(self.db.fetch_optional::<i64>(query).await?);
+        }
+        Ok(start)
     }
 
     async fn actors(&self, rows: &[Row]) -> Result<Vec<Owner>, DbError> {
