@@ -83,14 +83,34 @@ impl Registry {
         filter: &PackageFilter,
         slice: Slice,
     ) -> Result<(Page<Version>, Vec<Package>), RegistryError> {
+        // Without a join, the sort skips the rest of a package once a version is too old for the page.
+        let listed = SqlBuilder::new(sql!(format!(
+            "FROM registry_versions v WHERE {LISTED} AND v.package_id IN \
+             (SELECT p.id FROM registry_packages p {JOIN_REPOSITORY} WHERE"
+        )))
+        .push(filter.condition(access))
+        .push(sql!(")"))
+        .build();
+        let query = SqlBuilder::new(sql!("SELECT v.id"))
+            .push(listed.clone())
+            .push(sql!(NEWEST_FIRST))
+            .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
+            .build();
+        let ids: Vec<i64> = self.db.fetch_all(query).await?;
+        let total = if let Some(total) = slice.total_if_last(ids.len()) {
+            total
+        } else {
+            let count = SqlBuilder::new(sql!("SELECT count(*)"))
+                .push(listed)
+                .build();
+            self.db.fetch_one::<u64>(count).await?
+        };
         let query = SqlBuilder::new(select_versions())
-            .push(sql!(format!(
-                "JOIN registry_packages p ON p.id = v.package_id {JOIN_REPOSITORY} WHERE {LISTED} AND"
-            )))
-            .push(filter.condition(access))
+            .push_in("WHERE v.id", ids)
             .push(sql!(NEWEST_FIRST))
             .build();
-        let page: Page<Version> = self.db.fetch_page(query, slice).await?;
+        let items: Vec<Version> = self.db.fetch_all(query).await?;
+        let page = Page { items, total };
         let ids = page.items.iter().map(|version| version.package_id);
         let query = SqlBuilder::new(select_packages())
             .push_in("WHERE p.id", ids)

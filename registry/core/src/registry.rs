@@ -26,7 +26,9 @@ pub struct Registry {
 impl Registry {
     /// Creates the service. It reads nothing from storage.
     pub fn new(state: &Arc<AppState>, config: Config) -> Arc<Self> {
-        state.forge.quotas.add_source(crate::quota::USAGE);
+        for source in crate::quota::USAGE {
+            state.forge.quotas.add_source(source);
+        }
         Arc::new(Self {
             state: Arc::clone(state),
             config,

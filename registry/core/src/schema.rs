@@ -11,6 +11,7 @@ pub const SCHEMA: Schema = Schema {
         ("files", FILES),
         ("indexes", INDEXES),
         ("rollouts", ROLLOUTS),
+        ("usage by digest", USAGE_INDEX),
     ],
 };
 
@@ -167,3 +168,6 @@ CREATE TABLE registry_owners (
 
 /// `rollouts` is empty, or a JSON list.
 const ROLLOUTS: &str = "ALTER TABLE registry_packages ADD COLUMN rollouts TEXT NOT NULL DEFAULT ''";
+
+/// Lets usage be measured for one range of digests at a time.
+const USAGE_INDEX: &str = "CREATE INDEX registry_blobs_usage ON registry_blobs (owner_id, sha256)";
