@@ -57,8 +57,10 @@ impl Module for Engine {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.register(self.clone(), advance::advance);
-        registry.register(self.clone(), concurrency::arbitrate);
+        registry.urgent(|registry| {
+            registry.register(self.clone(), advance::advance);
+            registry.register(self.clone(), concurrency::arbitrate);
+        });
         let sweeps = Schedule::every(Duration::from_secs(6 * 60 * 60));
         registry.schedule(sweeps, self.clone(), cleanup::sweep);
     }

@@ -88,8 +88,10 @@ impl Module for Triggers {
         if self.engine.config.enabled {
             self.hint.relay.get_or_init(|| registry.relay_hint());
         }
-        events::register(self, registry);
-        registry.register(self.clone(), schedule::run);
+        registry.urgent(|registry| {
+            events::register(self, registry);
+            registry.register(self.clone(), schedule::run);
+        });
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

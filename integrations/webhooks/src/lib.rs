@@ -77,8 +77,10 @@ impl Module for WebhooksModule {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        subscribers::register(self, registry);
-        registry.register(self.clone(), delivery::deliver);
+        registry.urgent(|registry| {
+            subscribers::register(self, registry);
+            registry.register(self.clone(), delivery::deliver);
+        });
         let sweeps = Schedule::every(SWEEP_INTERVAL);
         registry.schedule(sweeps, self.db.clone(), cleanup::sweep);
     }

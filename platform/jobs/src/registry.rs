@@ -23,8 +23,17 @@ pub(crate) struct Handler {
     pub(crate) timeout: Duration,
     pub(crate) is_scan: bool,
     pub(crate) cron: Option<CronJob>,
+    pub(crate) lane: Lane,
     /// The event that the handler subscribes to.
     event: Option<&'static str>,
+}
+
+/// A part of the queue with workers of its own.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Lane {
+    #[default]
+    Ordinary,
+    Urgent,
 }
 
 pub(crate) struct CronJob {
@@ -40,6 +49,8 @@ pub(crate) struct CronJob {
 pub struct Registry {
     pub(crate) handlers: BTreeMap<String, Handler>,
     relay_hint: RelayHint,
+    /// The lane of the handlers that are registered next.
+    lane: Lane,
 }
 
 impl Registry {
@@ -51,6 +62,14 @@ impl Registry {
     /// Returns the handle that hurries the relay of the worker that runs this registry.
     pub fn relay_hint(&self) -> RelayHint {
         self.relay_hint.clone()
+    }
+
+    /// Runs the handlers that `register` adds on reserved workers, so that no backlog of other jobs
+    /// delays them. It is meant for short jobs that a user waits for.
+    pub fn urgent(&mut self, register: impl FnOnce(&mut Self)) {
+        let outer = std::mem::replace(&mut self.lane, Lane::Urgent);
+        register(self);
+        self.lane = outer;
     }
 
     /// Registers the handler of jobs of type `J`.
@@ -112,6 +131,7 @@ impl Registry {
             timeout: DEFAULT_TIMEOUT,
             is_scan: false,
             cron: None,
+            lane: self.lane,
             event: None,
         })
     }

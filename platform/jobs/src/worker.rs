@@ -15,14 +15,14 @@ use tokio_util::sync::CancellationToken;
 use crate::claim::Claim;
 use crate::limits::{ERROR_PAUSE, LEASE_RENEWAL, POLL_INTERVAL, SHUTDOWN_TIMEOUT};
 use crate::metrics::Metrics;
-use crate::registry::Handler;
+use crate::registry::{Handler, Lane};
 use crate::relay::Relay;
 use crate::{JobError, JobId, Progress, Registry, SCHEMA, TOPIC, error_chain};
 
 /// The settings of a [`Worker`].
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The most jobs that run at once in this process.
+    /// The most ordinary jobs that run at once in this process, and the most urgent ones.
     pub concurrency: usize,
 }
 
@@ -106,9 +106,10 @@ impl Worker {
         self
     }
 
-    /// Returns the names of the jobs that it claims.
-    fn job_names(&self) -> Vec<&String> {
+    /// Returns the names of the jobs that it claims in a lane, or in all lanes.
+    fn job_names(&self, lane: Option<Lane>) -> Vec<&String> {
         let handlers = self.registry.handlers.iter();
+        let handlers = handlers.filter(|(_, it)| lane.is_none_or(|lane| it.lane == lane));
         let claimed = handlers.filter(|(_, handler)| match self.role {
             Role::All => true,
             Role::Scans => handler.is_scan,
@@ -142,7 +143,8 @@ impl Worker {
         };
         if shutdown.run_until_cancelled(install).await.is_some() {
             tokio::join!(
-                self.dispatch(&shutdown),
+                self.dispatch(Lane::Ordinary, &shutdown),
+                self.dispatch(Lane::Urgent, &shutdown),
                 shutdown.run_until_cancelled(self.relay.run()),
                 shutdown.run_until_cancelled(self.report_depth()),
             );
@@ -157,7 +159,7 @@ impl Worker {
         let mut attempts = 0;
         loop {
             while self.relay.pass(false).await? {}
-            let next = self.candidates(1).await?.pop();
+            let next = self.candidates(None, 1).await?.pop();
             let Some(job) = next.filter(|job| job.run_at <= self.db.now()) else {
                 self.metrics.refresh_depth(&self.db).await?;
                 return Ok(attempts);
@@ -169,7 +171,7 @@ impl Worker {
     /// Returns whether no job that this worker handles is due or running, here or elsewhere.
     pub async fn is_idle(&self) -> Result<bool, DbError> {
         let busy = SqlBuilder::new(sql!("SELECT id FROM jobs"))
-            .push_in("WHERE name", self.job_names())
+            .push_in("WHERE name", self.job_names(None))
             .push(sql!(
                 "AND (state = 'running' OR run_at <= $1) LIMIT 1",
                 self.db.now()
@@ -178,7 +180,10 @@ impl Worker {
         Ok(self.db.fetch_optional::<JobId>(busy).await?.is_none())
     }
 
-    async fn dispatch(&self, shutdown: &CancellationToken) {
+    async fn dispatch(&self, lane: Lane, shutdown: &CancellationToken) {
+        if self.job_names(Some(lane)).is_empty() {
+            return;
+        }
         let mut watch = self.db.watch(TOPIC);
         let mut running = FuturesUnordered::new();
         let mut active = BTreeSet::new();
@@ -190,7 +195,7 @@ impl Worker {
                 Some(id) = running.next() => {
                     active.remove(&id);
                 }
-                due = self.wait_for_due(&mut watch, &active), if free > 0 => {
+                due = self.wait_for_due(lane, &mut watch, &active), if free > 0 => {
                     for job in due.into_iter().take(free) {
                         active.insert(job.id);
                         running.push(self.attempt_or_pause(job, shutdown));
@@ -204,10 +209,15 @@ impl Worker {
         }
     }
 
-    /// Waits until some jobs other than the `active` ones are due.
-    async fn wait_for_due(&self, watch: &mut Watch, active: &BTreeSet<JobId>) -> Vec<Candidate> {
+    /// Waits until some jobs of a lane other than the `active` ones are due.
+    async fn wait_for_due(
+        &self,
+        lane: Lane,
+        watch: &mut Watch,
+        active: &BTreeSet<JobId>,
+    ) -> Vec<Candidate> {
         loop {
-            let mut jobs = match self.candidates(self.concurrency).await {
+            let mut jobs = match self.candidates(Some(lane), self.concurrency).await {
                 Ok(jobs) => jobs,
                 Err(error) => {
                     tracing::warn!(%error, "cannot read the job queue, retrying");
@@ -228,9 +238,13 @@ impl Worker {
     }
 
     /// Reads the earliest jobs that this worker has handlers for, due or not.
-    async fn candidates(&self, limit: usize) -> Result<Vec<Candidate>, DbError> {
+    async fn candidates(
+        &self,
+        lane: Option<Lane>,
+        limit: usize,
+    ) -> Result<Vec<Candidate>, DbError> {
         let select = SqlBuilder::new(sql!("SELECT id, name, run_at FROM jobs"))
-            .push_in("WHERE name", self.job_names())
+            .push_in("WHERE name", self.job_names(lane))
             .push(sql!("AND run_at >= 0 ORDER BY run_at LIMIT $1", limit))
             .build();
         self.db.fetch_all(select).await

@@ -97,12 +97,15 @@ impl Job for CopyLfs {
 }
 
 pub(crate) fn register(pulls: &Pulls, registry: &mut Registry) {
-    registry.subscribe("pulls", pulls.clone(), on_push);
-    registry.subscribe("pulls", pulls.clone(), on_issue_change);
-    registry.subscribe("pulls", pulls.clone(), on_fork);
-    registry.register(pulls.clone(), |pulls, job: SyncPull| {
-        sync_pull(pulls, job.issue, None)
+    // A pull request's workflows and webhooks wait for these.
+    registry.urgent(|registry| {
+        registry.subscribe("pulls", pulls.clone(), on_push);
+        registry.subscribe("pulls", pulls.clone(), on_issue_change);
+        registry.register(pulls.clone(), |pulls, job: SyncPull| {
+            sync_pull(pulls, job.issue, None)
+        });
     });
+    registry.subscribe("pulls", pulls.clone(), on_fork);
     registry.register(pulls.clone(), sync_base);
     registry.register(pulls.clone(), copy_lfs);
 }

@@ -1,12 +1,12 @@
 use std::sync::Arc;
 
-use platform_db::{Db, Slice};
+use platform_db::{Batch, Db, Slice};
 use platform_jobs::limits::{ERROR_PAUSE, LEASE};
 use platform_jobs::{Config, DeadJobs, Job, Progress, Registry, Worker};
 use storage_node_memory::MemoryStorage;
 use storage_node_metadata::MemoryMetadata;
 
-use crate::world::{SECOND, Task, World, settle, start};
+use crate::world::{SECOND, Task, World, run_task, settle, start};
 
 #[tokio::test]
 async fn enqueueing_wakes_workers_and_each_job_runs_once() {
@@ -39,6 +39,38 @@ async fn a_worker_runs_no_more_jobs_at_once_than_its_limit() {
     results.remove(0).send(Ok(Progress::Done)).unwrap();
     settle().await;
     assert_eq!(world.script.runs().len(), limit + 1);
+}
+
+#[derive(serde::Serialize, serde::Deserialize)]
+struct UrgentTask(Task);
+
+impl Job for UrgentTask {
+    const NAME: &'static str = "test.urgent";
+}
+
+#[tokio::test]
+async fn an_urgent_job_does_not_wait_for_a_backlog() {
+    let world = World::new().await;
+    let limit = Config::default().concurrency;
+    let _results: Vec<_> = (0..limit).map(|_| world.script.then_wait()).collect();
+    for _ in 0..2 * limit {
+        world.enqueue_now("ordinary").await;
+    }
+    start(&world.worker_with(|registry| {
+        registry.urgent(|registry| {
+            registry.register(world.script.clone(), |script, job: UrgentTask| {
+                run_task(script, job.0)
+            });
+        });
+        registry.register(world.script.clone(), run_task);
+    }));
+    world.pass(SECOND).await;
+    let (text, mut batch) = ("urgent".to_owned(), Batch::new());
+    let job = UrgentTask(Task { text, key: None });
+    job.enqueue(&world.db, &mut batch).unwrap();
+    world.db.execute(batch).await.unwrap();
+    settle().await;
+    assert_eq!(world.script.runs()[limit..], ["urgent"]);
 }
 
 #[tokio::test]
