@@ -20,6 +20,9 @@ const LISTED: &str = "v.deletion IS NULL AND NOT EXISTS (SELECT 1 FROM registry_
      JOIN registry_versions parent ON parent.id = e.parent_id \
      WHERE e.child_id = v.id AND parent.deletion IS NULL)";
 
+/// The most versions after a page's start that the total of an owner's list includes.
+const COUNTED_VERSIONS: u64 = 100_000;
+
 const NEWEST_FIRST: &str = "ORDER BY v.created DESC, v.id DESC";
 
 /// A filter on an owner's packages. Empty fields match everything.
@@ -100,8 +103,12 @@ impl Registry {
         let total = if let Some(total) = slice.total_if_last(ids.len()) {
             total
         } else {
-            let count = SqlBuilder::new(sql!("SELECT count(*)"))
+            let count = SqlBuilder::new(sql!("SELECT count(*) FROM (SELECT v.id"))
                 .push(listed)
+                .push(sql!(
+                    "LIMIT $1) AS counted",
+                    slice.offset.saturating_add(COUNTED_VERSIONS)
+                ))
                 .build();
             self.db.fetch_one::<u64>(count).await?
         };
