@@ -1,5 +1,5 @@
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -51,6 +51,15 @@ impl Reader {
     /// Runs one `SELECT`. Blocks, for as long as
     /// [`MAX_QUERY_OPS`](crate::limits::MAX_QUERY_OPS) instructions take at most.
     pub fn query(&self, statement: &Statement) -> Result<Rows, ReadFailure> {
+        self.query_for(statement, None)
+    }
+
+    /// Like [`query`](Self::query), but fails early once `caller` has no strong reference left.
+    pub fn query_for(
+        &self,
+        statement: &Statement,
+        caller: Option<Weak<()>>,
+    ) -> Result<Rows, ReadFailure> {
         if statement.guard.is_some() {
             let message = "only statements of a batch have guards".to_owned();
             return Err(QueryError::BadStatement { message }.into());
@@ -66,7 +75,8 @@ impl Reader {
             gate.allow_ops(MAX_QUERY_OPS);
             let mode = Mode::Query;
             let bytes_left = MAX_QUERY_RESULT_BYTES;
-            Runner {
+            gate.set_caller(caller);
+            let rows = Runner {
                 connection,
                 gate,
                 mode,
@@ -74,7 +84,9 @@ impl Reader {
                 keep_prepared,
                 bytes_left,
             }
-            .run(statement)
+            .run(statement);
+            gate.set_caller(None);
+            rows
         })?;
         rows.map_err(|stop| match stop {
             Stop::Bad(message) => QueryError::BadStatement { message }.into(),

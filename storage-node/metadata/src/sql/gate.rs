@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use rusqlite::Connection;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
@@ -36,6 +36,8 @@ pub(crate) struct Gate {
     rules: Mutex<Option<&'static Rules>>,
     /// The tables that migrations wrote to, altered or dropped.
     changed: Mutex<BTreeSet<String>>,
+    /// Held by the caller of the running query, if that query may be abandoned.
+    caller: Mutex<Option<Weak<()>>>,
 }
 
 impl Gate {
@@ -56,6 +58,11 @@ impl Gate {
         self.ticks_left
             .store(ops / u64::from(OPS_PER_TICK), Ordering::Relaxed);
         self.exhausted.store(false, Ordering::Relaxed);
+    }
+
+    /// Interrupts the following statements once `caller` has no strong reference left.
+    pub(crate) fn set_caller(&self, caller: Option<Weak<()>>) {
+        *lock(&self.caller) = caller;
     }
 
     /// Runs what follows in `mode` under `rules`, until the guard is dropped.
@@ -94,6 +101,12 @@ impl Gate {
     fn tick(&self) -> bool {
         if self.mode.load(Ordering::Relaxed) == Mode::Internal as u8 {
             return false;
+        }
+        let is_abandoned = lock(&self.caller)
+            .as_ref()
+            .is_some_and(|caller| caller.strong_count() == 0);
+        if is_abandoned {
+            self.ticks_left.store(0, Ordering::Relaxed);
         }
         let left = self.ticks_left.load(Ordering::Relaxed);
         self.ticks_left

@@ -145,8 +145,11 @@ impl Node for StorageNode {
             .await
             .map_err(|_| NodeFailure::Failed(QueryError::Unavailable))?;
         let facts = self.parts.facts.clone();
+        // A client retries a slow query. Its earlier attempts must not keep the few readers busy.
+        let waiting = Arc::new(());
+        let caller = Arc::downgrade(&waiting);
         run_blocking(&*self.parts.runtime.tasks, "query the facts", move || {
-            facts.query(&statement)
+            facts.query_for(&statement, Some(caller))
         })
         .await
         .map_err(|_| NodeFailure::Failed(QueryError::Unavailable))?
