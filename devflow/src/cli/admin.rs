@@ -54,7 +54,7 @@ pub(crate) struct BackupArguments {
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
     /// List the backups in a destination, oldest first
-    List(StoreArguments),
+    List(DestinationArguments),
     /// Delete the backups that no --keep rule retains, and the data that only they use
     ///
     /// The rules apply to each cluster's backups separately.
@@ -64,7 +64,7 @@ pub(crate) enum BackupCommand {
 #[derive(Debug, Args)]
 pub(crate) struct PruneArguments {
     #[command(flatten)]
-    pub(crate) store: StoreArguments,
+    pub(crate) store: DestinationArguments,
     /// Keep the N newest backups
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub(crate) keep: u32,
@@ -93,7 +93,26 @@ pub(crate) struct TakeArguments {
     #[command(flatten)]
     pub(crate) common: ForgeArguments,
     #[command(flatten)]
-    pub(crate) store: StoreArguments,
+    pub(crate) store: DestinationArguments,
+}
+
+/// A destination of backups.
+#[derive(Debug, Args)]
+pub(crate) struct DestinationArguments {
+    #[command(flatten)]
+    store: StoreArguments,
+    /// File with the passphrase of encrypted backups, or - for standard input; the first backup
+    /// decides whether a destination is encrypted
+    #[arg(long, value_name = "FILE")]
+    pub(crate) passphrase_file: Option<PathBuf>,
+}
+
+impl std::ops::Deref for DestinationArguments {
+    type Target = StoreArguments;
+
+    fn deref(&self) -> &StoreArguments {
+        &self.store
+    }
 }
 
 /// The location and options of an object store.
@@ -116,7 +135,7 @@ pub(crate) struct RestoreArguments {
     #[command(flatten)]
     pub(crate) common: ForgeArguments,
     #[command(flatten)]
-    pub(crate) store: StoreArguments,
+    pub(crate) store: DestinationArguments,
     /// Backup id [default: the newest]
     #[arg(long, value_name = "ID")]
     pub(crate) backup: Option<BackupId>,
@@ -128,7 +147,7 @@ pub(crate) struct RestoreArguments {
 #[derive(Debug, Args)]
 pub(crate) struct VerifyBackupArguments {
     #[command(flatten)]
-    pub(crate) store: StoreArguments,
+    pub(crate) store: DestinationArguments,
     /// Backup id [default: the newest]
     #[arg(long, value_name = "ID")]
     pub(crate) backup: Option<BackupId>,

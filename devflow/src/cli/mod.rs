@@ -14,8 +14,9 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 pub(crate) use admin::{
-    AdminCommand, BackupCommand, ColdArguments, LostArguments, PruneArguments, RecoverArguments,
-    RestoreArguments, StoreArguments, TakeArguments, VerifyBackupArguments,
+    AdminCommand, BackupCommand, ColdArguments, DestinationArguments, LostArguments,
+    PruneArguments, RecoverArguments, RestoreArguments, StoreArguments, TakeArguments,
+    VerifyBackupArguments,
 };
 use cluster::share;
 pub(crate) use cluster::{

@@ -16,7 +16,7 @@ fn start(sandbox: &Sandbox, program: &str, data: &str) -> Process {
 }
 
 /// Returns the Ed25519 host key that a server presents.
-fn host_key(server: &Process) -> String {
+pub(crate) fn host_key(server: &Process) -> String {
     let (_, port) = server.listener("ssh").unwrap().rsplit_once(':').unwrap();
     let mut scan = Command::new("ssh-keyscan");
     let output = scan

@@ -52,7 +52,7 @@
 //!
 //! Certificates and node identities (a restored cluster has its own), policies
 //! (they name regions of the old cluster; the manifest keeps them for whoever
-//! wants them, see [`policies`]), encryption of what is written, and taking packs apart when backups are
+//! wants them, see [`policies`]), and taking packs apart when backups are
 //! removed: [`prune`] removes those of which no kept backup has a chunk.
 //!
 //! Memory: one pack while writing, a few while reading, one manifest of a blob,
@@ -77,7 +77,7 @@ mod take;
 mod verify;
 
 pub use backups::{FindError, Summary, generation, list, policies};
-pub use destination::{Destination, Location, LocationError, ObjectError};
+pub use destination::{Destination, Location, LocationError, ObjectError, UnlockError};
 pub use format::{BackupId, Damage, ParseBackupIdError, Totals};
 pub use lost::{Holders, Lost, LostBlob, LostError, lost};
 pub use order::GroupError;

@@ -1,11 +1,11 @@
 //! `devflow admin backup list DESTINATION`.
 
 use super::store::{open, totals, utc};
-use crate::cli::StoreArguments;
+use crate::cli::DestinationArguments;
 
 /// Shows what backups there are. Fails if one of them cannot be read.
-pub(super) async fn show(arguments: &StoreArguments) -> anyhow::Result<()> {
-    let destination = open(arguments)?;
+pub(super) async fn show(arguments: &DestinationArguments) -> anyhow::Result<()> {
+    let destination = open(arguments).await?;
     let mut damaged = 0;
     for (id, summary) in backup::list(&destination).await? {
         match summary {

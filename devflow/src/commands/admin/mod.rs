@@ -24,8 +24,7 @@ pub(crate) fn run(command: &AdminCommand) -> anyhow::Result<()> {
         AdminCommand::Backup(arguments) => match &arguments.command {
             Some(BackupCommand::List(store)) => block_on(list::show(store)),
             Some(BackupCommand::Prune(arguments)) => block_on(prune::prune(arguments)),
-            None => block_on(backup::take(&arguments.take))
-                .inspect(|()| println!("{}", secrets::BACKUP_NOTE)),
+            None => block_on(backup::take(&arguments.take)),
         },
         AdminCommand::Cold(arguments) => block_on(cold::leftovers(arguments)),
         AdminCommand::Recover(arguments) => block_on(recover::recover(arguments)),

@@ -8,7 +8,7 @@ use crate::cli::PruneArguments;
 
 /// Removes backups that no rule keeps, and what only they needed.
 pub(super) async fn prune(arguments: &PruneArguments) -> anyhow::Result<()> {
-    let destination = open(&arguments.store)?;
+    let destination = open(&arguments.store).await?;
     let pruning = Pruning {
         keep: Keep {
             last: arguments.keep,

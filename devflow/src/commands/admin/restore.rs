@@ -26,7 +26,7 @@ use crate::config::Config;
 /// Brings a backup back.
 pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> {
     let config = Config::load_forge(&arguments.common, None)?;
-    let source = open(&arguments.store)?;
+    let source = open(&arguments.store).await?;
     let runtime = Runtime::real();
     if config.data.join("identity").exists() {
         let client_config = config.storage.clone().validate()?;
@@ -37,19 +37,20 @@ pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> 
             client_config,
         ));
         let storage = database::open(&config, storage, &runtime).await?;
-        return bring_back(arguments, &source, storage, links, runtime).await;
+        return bring_back(arguments, &config, &source, storage, links, runtime).await;
     }
     let directory = DataDirectory::open(&config.data)?;
     let mut registry = Registry::default();
     let alone = Alone::start(&config, &directory, runtime.clone(), &mut registry).await?;
     let (storage, links) = (alone.storage.clone(), Arc::clone(&alone.links));
-    let done = bring_back(arguments, &source, storage, links, runtime).await;
+    let done = bring_back(arguments, &config, &source, storage, links, runtime).await;
     alone.node.shutdown().await;
     done
 }
 
 async fn bring_back(
     arguments: &RestoreArguments,
+    config: &Config,
     source: &Destination,
     storage: Arc<dyn Storage>,
     links: Arc<dyn Links>,
@@ -80,7 +81,7 @@ async fn bring_back(
         restored.id,
         totals(&restored.totals)
     );
-    super::secrets::print_needed_key(&forge).await?;
+    super::secrets::restore_keys(&forge, source, &config.data).await?;
     if removed > 0 {
         println!("{removed} repositories that were being made during the backup are not");
     }

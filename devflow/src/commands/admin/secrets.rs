@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
+use backup::Destination;
 use domain::Forge;
 use domain::secrets::{RotateError, SecretError};
 use platform_secrets::{Key, Keyring, append_keys};
@@ -12,10 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::user;
 use crate::cli::SecretsCommand;
-use crate::config::Config;
-
-/// The reminder after a backup.
-pub(super) const BACKUP_NOTE: &str = "a backup does not contain the encryption key, which SSH host keys, two-factor codes and webhook secrets need after a restore: keep a copy of the file that `devflow admin secrets status` names";
+use crate::config::{Config, default_key_file};
 
 /// An operation with the caller's keys, in the form that the admin socket carries.
 #[derive(Serialize, Deserialize)]
@@ -97,9 +95,50 @@ pub(crate) async fn encrypt_standalone(forge: &Forge, config: &Config) -> anyhow
     Ok(())
 }
 
-/// Prints which key a restored backup needs, if it needs one.
-pub(super) async fn print_needed_key(forge: &Forge) -> anyhow::Result<()> {
-    if let Some(id) = forge.secrets.current_key_id().await? {
+async fn read_backed_up_keys(destination: &Destination) -> anyhow::Result<Vec<Key>> {
+    Ok(Key::parse_list(&destination.secrets().await?.join(","))?)
+}
+
+/// Returns a line that says whether an encrypted destination has the forge's current key.
+pub(super) async fn describe_backed_up_key(
+    forge: &Forge,
+    destination: &Destination,
+) -> anyhow::Result<String> {
+    let keys = read_backed_up_keys(destination).await?;
+    Ok(match forge.secrets.current_key_id().await {
+        Ok(Some(id)) if keys.iter().any(|key| key.id() == id) => {
+            format!("it is encrypted, and contains the encryption key {id}")
+        }
+        Ok(Some(id)) => format!(
+            "WARNING: it is encrypted, but lacks the encryption key {id}, which this data directory does not have: take a backup with the directory and settings of a frontend"
+        ),
+        Ok(None) => "it is encrypted; the forge has no encryption key".to_owned(),
+        Err(error) => format!("WARNING: it is encrypted, but may lack the encryption key: {error}"),
+    })
+}
+
+/// Adds the keys of an encrypted backup to a restored data directory. If the current key is not
+/// among them, says that it is needed.
+pub(super) async fn restore_keys(
+    forge: &Forge,
+    source: &Destination,
+    data: &Path,
+) -> anyhow::Result<()> {
+    let current = forge.secrets.current_key_id().await?;
+    let is_current = |key: &Key| Some(key.id()) == current;
+    let mut keys = read_backed_up_keys(source).await?;
+    // The last key of a file counts as the newest.
+    keys.sort_by_key(is_current);
+    let file = default_key_file(data);
+    append_keys(&file, &keys)?;
+    if keys.last().is_some_and(is_current) {
+        println!("the encryption key is restored to {}", file.display());
+        if data.join("identity").exists() {
+            println!(
+                "copy this file to every frontend, and to each directory that issues invitations"
+            );
+        }
+    } else if let Some(id) = &current {
         println!(
             "its secrets need the encryption key {id}: copy the original secrets.key into the data directory (in a cluster, into identity/ of every frontend), or set secrets.key_file"
         );

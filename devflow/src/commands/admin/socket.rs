@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
-use backup::{Location, Progress, Rate};
+use backup::Progress;
 use runtime::Runtime;
 use serde::{Deserialize, Serialize};
 use storage_node_api::Storage;
@@ -19,7 +19,6 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::mpsc;
 
-use super::backup::describe;
 use super::user;
 use crate::commands::collect;
 
@@ -30,14 +29,6 @@ const MAX_ORDER_BYTES: u64 = 64 << 10;
 
 /// Lines that wait to be sent; more are dropped.
 const LINES: usize = 64;
-
-/// A backup that is asked for.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Order {
-    pub(super) destination: String,
-    pub(super) options: Vec<(String, String)>,
-    pub(super) rate: Option<u64>,
-}
 
 /// One line of the answer.
 #[derive(Serialize, Deserialize)]
@@ -80,7 +71,7 @@ pub(crate) struct Tier {
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Request {
-    Backup(Order),
+    Backup(super::backup::Request),
     User(user::Request),
     Collect(collect::Order),
 }
@@ -89,7 +80,7 @@ impl Request {
     async fn execute(self, tier: &Tier, progress: Said) -> anyhow::Result<String> {
         let (storage, runtime) = (Arc::clone(&tier.storage), tier.runtime.clone());
         match self {
-            Self::Backup(order) => take(order, storage, runtime, &progress).await,
+            Self::Backup(request) => request.execute(storage, runtime, &progress).await,
             Self::User(request) => request.execute(storage, runtime).await,
             Self::Collect(order) => {
                 collect::execute(&*tier.links, order, &runtime, &progress).await?;
@@ -136,19 +127,6 @@ async fn serve(stream: UnixStream, tier: &Tier) -> anyhow::Result<()> {
         send(&mut write, &Line::Say(line)).await?;
     }
     send(&mut write, &Line::last(outcome)).await
-}
-
-async fn take(
-    order: Order,
-    storage: Arc<dyn Storage>,
-    runtime: Runtime,
-    progress: &Said,
-) -> anyhow::Result<String> {
-    let location: Location = order.destination.parse()?;
-    let destination = backup::Destination::open(&location, &order.options, true)?;
-    let rate = Arc::new(Rate::new(order.rate, runtime.clone()));
-    let taken = backup::take(storage, runtime, destination, rate, progress).await?;
-    Ok(describe(&taken))
 }
 
 async fn send(to: &mut (impl AsyncWriteExt + Unpin), line: &Line) -> anyhow::Result<()> {

@@ -6,7 +6,8 @@ use anyhow::Context;
 use backup::{Destination, Progress, Rate, Totals};
 use runtime::{Runtime, Timestamp};
 
-use crate::cli::StoreArguments;
+use crate::cli::{DestinationArguments, StoreArguments};
+use crate::config::read_text_or_stdin;
 
 /// The options of a store that the environment has.
 pub(in crate::commands) fn environment() -> Vec<(String, String)> {
@@ -21,10 +22,21 @@ pub(super) fn options(arguments: &StoreArguments) -> Vec<(String, String)> {
 }
 
 /// Opens the destination of a command that does not make one.
-pub(super) fn open(arguments: &StoreArguments) -> anyhow::Result<Destination> {
+pub(super) async fn open(arguments: &DestinationArguments) -> anyhow::Result<Destination> {
     let location = arguments.location()?;
     let opened = Destination::open(&location, &options(arguments), false);
-    opened.with_context(|| format!("open the destination {}", arguments.text()))
+    let opened = opened.with_context(|| format!("open the destination {}", arguments.text()))?;
+    let passphrase = read_passphrase(arguments)?;
+    Ok(opened.unlock(passphrase.as_deref(), false).await?)
+}
+
+/// Reads the passphrase, without the white space around it.
+pub(super) fn read_passphrase(arguments: &DestinationArguments) -> anyhow::Result<Option<String>> {
+    let file = arguments.passphrase_file.as_deref();
+    let text = file.map(read_text_or_stdin).transpose();
+    Ok(text
+        .context("--passphrase-file")?
+        .map(|text| text.trim().to_owned()))
 }
 
 pub(super) fn rate(arguments: &StoreArguments, runtime: &Runtime) -> Arc<Rate> {

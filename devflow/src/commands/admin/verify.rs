@@ -7,9 +7,11 @@ use crate::cli::VerifyBackupArguments;
 
 /// Reads all of a backup. Fails with the name of the first damaged object.
 pub(super) async fn verify(arguments: &VerifyBackupArguments) -> anyhow::Result<()> {
-    let source = open(&arguments.store)?;
+    let source = open(&arguments.store).await?;
     let rate = rate(&arguments.store, &Runtime::real());
     let verified = backup::verify(&source, rate, arguments.backup, &Printed).await?;
+    // Reading the encryption keys verifies them.
+    source.secrets().await?;
     println!(
         "backup {} is whole: {}; {} chunks in {} packs, {} read",
         verified.id,

@@ -16,7 +16,7 @@ pub(super) const SECRET: &str = "classified";
 const DIGEST: &str = "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
 
 pub(super) struct Fixture {
-    address: SocketAddr,
+    pub(super) address: SocketAddr,
     pub(super) tokens: Vec<(Caller, String)>,
     /// The id that follows each of these path segments.
     ids: Vec<(&'static str, Value)>,
@@ -230,7 +230,7 @@ impl Fixture {
     }
 
     /// Sends a REST request that must succeed, and returns its body if there is one.
-    async fn call(&self, token: &str, line: &str, body: Value) -> Value {
+    pub(super) async fn call(&self, token: &str, line: &str, body: Value) -> Value {
         let (method, path) = line.split_once(' ').unwrap();
         let request = Request::new(method, &format!("/api/v1{path}")).json(&body);
         let response = self.send(request, token).await;
@@ -243,7 +243,7 @@ impl Fixture {
         serde_json::from_slice(&response.body).unwrap_or_default()
     }
 
-    async fn token(&self, user: &str, scopes: &str) -> String {
+    pub(super) async fn token(&self, user: &str, scopes: &str) -> String {
         let body = json!({ "name": scopes, "scopes": scopes.split(' ').collect::<Vec<_>>() });
         let request = Request::new("POST", &format!("/api/v1/users/{user}/tokens"));
         let response = self

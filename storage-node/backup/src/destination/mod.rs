@@ -3,6 +3,9 @@
 //! An object appears whole or not at all, and is never changed. In a directory
 //! it is synced before it appears under its name.
 
+mod cipher;
+mod encryption;
+
 use std::fmt;
 use std::sync::Arc;
 
@@ -14,6 +17,8 @@ use objects::{Opened, Patience, is_missing_bucket};
 
 pub use objects::{Location, LocationError};
 
+use self::cipher::{Cipher, OVERHEAD};
+pub use self::encryption::UnlockError;
 use crate::format::Damage;
 
 /// Objects by name.
@@ -21,6 +26,8 @@ use crate::format::Damage;
 pub struct Destination {
     store: Arc<dyn ObjectStore>,
     prefix: Path,
+    /// The key of an encrypted destination.
+    cipher: Option<Arc<Cipher>>,
 }
 
 /// Why an object could not be read or written.
@@ -67,7 +74,11 @@ impl ObjectError {
 impl Destination {
     /// Objects of this store whose names begin with `prefix` and a slash.
     pub fn new(store: Arc<dyn ObjectStore>, prefix: Path) -> Self {
-        Self { store, prefix }
+        Self {
+            store,
+            prefix,
+            cipher: None,
+        }
     }
 
     /// The destination at a location; see [`Location::open`].
@@ -77,7 +88,12 @@ impl Destination {
         make: bool,
     ) -> Result<Self, LocationError> {
         let Opened { store, prefix } = location.open(options, make, Patience::Long)?;
-        Ok(Self { store, prefix })
+        Ok(Self::new(store, prefix))
+    }
+
+    /// Returns the bytes by which a stored object is longer than its content.
+    fn overhead(&self) -> u64 {
+        self.cipher.as_ref().map_or(0, |_| OVERHEAD)
     }
 
     fn path(&self, object: &str) -> Path {
@@ -90,6 +106,10 @@ impl Destination {
     /// Writes an object. One that is there already stays as it is: names of
     /// packs follow from their bytes, and others are drawn.
     pub(crate) async fn put(&self, object: &str, bytes: Bytes) -> Result<(), ObjectError> {
+        let bytes = match &self.cipher {
+            Some(cipher) => cipher.encrypt(object, &bytes).into(),
+            None => bytes,
+        };
         let options = PutOptions::from(PutMode::Overwrite);
         let path = self.path(object);
         let put = self.store.put_opts(&path, bytes.into(), options).await;
@@ -106,11 +126,16 @@ impl Destination {
             }
             Err(error) => return Err(ObjectError::store("read", object)(error)),
         };
-        if found.meta.size > limit {
+        if found.meta.size > limit + self.overhead() {
             return Err(ObjectError::damaged(object, Damage::TooLong));
         }
         let bytes = found.bytes().await;
-        bytes.map_err(ObjectError::store("read", object))
+        let bytes = bytes.map_err(ObjectError::store("read", object))?;
+        let Some(cipher) = &self.cipher else {
+            return Ok(bytes);
+        };
+        let plain = cipher.decrypt(object, bytes.into()).map(Bytes::from);
+        plain.ok_or_else(|| ObjectError::damaged(object, Damage::Hash))
     }
 
     /// Removes an object. One that is not there stays away.
@@ -135,7 +160,7 @@ impl Destination {
             .map_err(ObjectError::store("list", directory))?;
         let names = found.into_iter().filter_map(|meta| {
             let name = meta.location.filename()?.to_owned();
-            Some((name, meta.size))
+            Some((name, meta.size.saturating_sub(self.overhead())))
         });
         let mut names: Vec<_> = names.collect();
         names.sort_unstable();

@@ -94,9 +94,15 @@ pub(crate) async fn read_pack(
     pack: PackId,
 ) -> Result<Bytes, ObjectError> {
     let name = pack_name(pack);
-    let bytes = destination.get(&name, MAX_PACK_BYTES).await?;
-    if PackId::of(&bytes) == pack {
-        return Ok(bytes);
+    match destination.get(&name, MAX_PACK_BYTES).await {
+        Ok(bytes) if PackId::of(&bytes) == pack => return Ok(bytes),
+        // An encrypted pack that was changed fails to decrypt.
+        Ok(_)
+        | Err(ObjectError::Damaged {
+            damage: Damage::Hash,
+            ..
+        }) => {}
+        Err(error) => return Err(error),
     }
     if let Err(error) = destination.put(&damage_name(pack), Bytes::new()).await {
         tracing::warn!(object = name, %error, "a damaged pack cannot be marked: the next backup relies on it");

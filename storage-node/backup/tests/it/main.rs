@@ -5,6 +5,7 @@
 
 mod consistency;
 mod damage;
+mod encryption;
 mod interrupted;
 mod losing;
 mod pruning;
