@@ -59,6 +59,7 @@ fn main() -> ExitCode {
         Command::Scan(arguments) => return commands::scan::run(&arguments),
         Command::Git(command) => return commands::git::run(command),
     };
+    telemetry::flush();
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

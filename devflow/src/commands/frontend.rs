@@ -27,7 +27,7 @@ const LOOK: Duration = Duration::from_millis(100);
 /// Serves until asked to stop, or until the cluster was recovered with loss.
 pub(crate) fn run(arguments: &FrontendArguments) -> anyhow::Result<()> {
     let config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
-    telemetry::start(&config)?;
+    telemetry::start(&config, "frontend")?;
     block_on(connect(config, &arguments.seed))
 }
 
@@ -102,6 +102,7 @@ pub(super) async fn serve(
     config.frontend.mail = config.read_mail()?;
     config.frontend.keyring = config.secrets.open(&config.data)?;
     let checked = config.frontend.clone().validate()?;
+    let storage = telemetry::trace_storage(storage);
     let state = AppState::new(checked, storage, runtime, &mut registry)?;
     let cluster = Arc::new(LinkedCluster::new(&state, links));
     let (features, dispatch) = crate::modules::features(&state, &config, cluster)?;

@@ -30,7 +30,7 @@ const AUTOSCALER_INTERVAL: Duration = Duration::from_secs(2);
 /// Runs jobs until a signal arrives.
 pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
     let mut config = Config::load(&arguments.common, None)?;
-    telemetry::start(&config)?;
+    telemetry::start(&config, "runner")?;
     let own = config.runner;
     config.runner = daemon::Config {
         url: arguments.url.clone().unwrap_or(own.url),

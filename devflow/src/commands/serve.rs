@@ -16,7 +16,7 @@ use crate::telemetry;
 pub(crate) fn run(arguments: &ServeArguments) -> anyhow::Result<()> {
     let mut config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
     config.attached_runner = arguments.runner.then(|| arguments.common.common.clone());
-    telemetry::start(&config)?;
+    telemetry::start(&config, "serve")?;
     block_on(serve(config))
 }
 

@@ -20,7 +20,7 @@ use crate::telemetry;
 /// Runs the node until asked to stop.
 pub(crate) fn run(arguments: &NodeArguments) -> anyhow::Result<()> {
     let config = Config::load(&arguments.common, None)?;
-    telemetry::start(&config)?;
+    telemetry::start(&config, "storage-node")?;
     block_on(serve(config, arguments))
 }
 

@@ -34,7 +34,7 @@ pub(crate) use size::{parse_rate, parse_size};
 pub(crate) use text::{read_text, read_text_or_stdin};
 
 use crate::cli::{Common, ListenArguments};
-use crate::telemetry::LogConfig;
+use crate::telemetry::{LogConfig, TracingConfig};
 
 /// Everything that can be configured.
 #[derive(Clone, Debug, Deserialize)]
@@ -62,6 +62,8 @@ pub(crate) struct Config {
     pub(crate) secrets: SecretsConfig,
     /// Logging.
     pub(crate) log: LogConfig,
+    /// The export of traces.
+    pub(crate) tracing: TracingConfig,
     /// The storage node.
     pub(crate) node: storage_node_server::Config,
     /// Git, REST and pages.
@@ -164,6 +166,7 @@ impl Default for Config {
             import: integrations_import::Config::default(),
             secrets: SecretsConfig::default(),
             log: LogConfig::default(),
+            tracing: TracingConfig::default(),
             node: storage_node_server::Config::default(),
             frontend: frontend::Config::default(),
             sso: frontend_sso::Config::default(),

@@ -12,4 +12,14 @@ impl Config {
             ..self.outbound.clone()
         })?)
     }
+
+    /// Creates a client that also calls private networks. Use it only for addresses that come from
+    /// the configuration.
+    pub(crate) fn operator_http_client(&self) -> anyhow::Result<HttpClient> {
+        Ok(HttpClient::new(&OutboundConfig {
+            allow: "0.0.0.0/0,::/0".parse().map_err(anyhow::Error::msg)?,
+            proxies: Proxies::from_variables(environment()),
+            ..self.outbound.clone()
+        })?)
+    }
 }

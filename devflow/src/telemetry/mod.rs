@@ -1,4 +1,7 @@
-//! Logging. The only place that knows where events go.
+//! Logs and traces. The only place that knows where events and spans go.
+
+mod export;
+mod storage;
 
 use serde::Deserialize;
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -6,6 +9,8 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, fmt};
 
+pub(crate) use self::export::{TracingConfig, flush};
+pub(crate) use self::storage::trace_storage;
 use crate::config::Config;
 
 /// How much is logged, and how.
@@ -64,10 +69,11 @@ fn parse_levels(text: &str) -> anyhow::Result<Targets> {
     directives.join(",").parse().map_err(|_| invalid(text))
 }
 
-/// Starts logging to standard error, for the life of the process.
-pub(crate) fn start(settings: &Config) -> anyhow::Result<()> {
+/// Starts logging to standard error and exporting traces, for the life of the process. `role` names
+/// the process in traces.
+pub(crate) fn start(settings: &Config, role: &str) -> anyhow::Result<()> {
     let config = &settings.log;
-    let given = parse_levels(&config.level)?;
+    let given = parse_levels(&config.level)?.with_target(trace_context::TARGET, LevelFilter::OFF);
     // The Raft library logs every step at info level, so it is quiet unless it is named.
     let targets = if config.level.contains("openraft") {
         given
@@ -86,6 +92,7 @@ pub(crate) fn start(settings: &Config) -> anyhow::Result<()> {
     };
     tracing_subscriber::registry()
         .with(layer.with_filter(targets))
+        .with(export::layer(settings, role)?)
         .try_init()?;
     for name in &settings.ignored_variables {
         tracing::warn!(

@@ -16,6 +16,7 @@ mod security;
 mod serve;
 mod support;
 mod templates;
+mod tracing;
 mod users;
 
 use std::process::Command;
