@@ -15,8 +15,13 @@ const PROBE: &str = "4";
 pub(super) fn needs_http1<B>(request: &Request<B>) -> bool {
     let text = |name| request.headers().get(name)?.to_str().ok();
     request.version() == Version::HTTP_2
-        && text(header::USER_AGENT).is_some_and(|agent| agent.starts_with("git/2."))
+        && text(header::USER_AGENT).is_some_and(is_git)
         && (is_push(request.uri()) || text(header::CONTENT_LENGTH) == Some(PROBE))
+}
+
+/// The client of push mirrors also calls itself `git/2.0`, but has no libcurl and does not retry.
+fn is_git(agent: &str) -> bool {
+    agent.starts_with("git/2.") && !agent.contains("(DevFlow Code ")
 }
 
 fn is_push(uri: &Uri) -> bool {
@@ -42,6 +47,7 @@ mod tests {
             (git, "/a/b.git/git-upload-pack", "900", false),
             (git, "/a/b.git/info/refs?service=git-upload-pack", "", false),
             ("go-git/5.x", pushes, "", false),
+            ("git/2.0 (DevFlow Code 0.1.0)", pushes, "", false),
             ("curl/7.88.1", "/a/b.git/info/lfs/objects/1", "900", false),
         ] {
             let request = |version| {
