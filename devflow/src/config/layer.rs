@@ -11,6 +11,9 @@ use super::{parse_rate, parse_size, read_text};
 
 const PREFIX: &str = "DEVFLOW_";
 
+/// Variables with the prefix that are for the tests and for package clients.
+const UNRELATED: [&str; 2] = ["BINARY", "TOKEN"];
+
 /// Settings whose variables are never parsed as quoted strings, lists or tables.
 const VERBATIM: &[&str] = &[
     "admin.name",
@@ -61,7 +64,10 @@ impl Layer {
             let Some(key) = name.strip_prefix(PREFIX) else {
                 continue;
             };
-            if key == "BINARY" || key.split("__").any(str::is_empty) || is_injected(key, &text) {
+            if UNRELATED.contains(&key)
+                || key.split("__").any(str::is_empty)
+                || is_injected(key, &text)
+            {
                 continue;
             }
             // Injected port variables hold URLs, so this one is not injected.

@@ -122,6 +122,12 @@ fn variables_of_kubernetes_services_and_docker_links_are_ignored() {
 }
 
 #[test]
+fn the_token_of_package_clients_is_no_setting() {
+    let config = load("", &[("DEVFLOW_TOKEN", "dft_0")]).unwrap();
+    assert!(config.ignored_variables.is_empty());
+}
+
+#[test]
 fn errors_name_the_setting_and_its_source() {
     for (name, value) in [
         ("DEVFLOW_HTTP__ADRESS", ":3000"),
