@@ -20,8 +20,14 @@ const SIBLINGS: [&str; 10] = [
     "versions",
 ];
 
-/// Variables that name a whole toolchain.
-const ROOTS: [&str; 4] = ["DOTNET_ROOT", "GOROOT", "JAVA_HOME", "RUSTUP_HOME"];
+/// Variables that name a whole toolchain, or the certificate authorities that its programs trust.
+const ROOTS: [&str; 5] = [
+    "DOTNET_ROOT",
+    "GOROOT",
+    "JAVA_HOME",
+    "RUSTUP_HOME",
+    "SSL_CERT_FILE",
+];
 
 pub(crate) fn variable<'a>(env: &'a [(String, String)], name: &str) -> Option<&'a str> {
     env.iter().rfind(|it| it.0 == name).map(|it| it.1.as_str())

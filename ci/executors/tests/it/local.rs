@@ -139,6 +139,25 @@ async fn sandbox_shows_only_programs_and_the_job() {
 }
 
 #[tokio::test]
+async fn sandbox_shows_the_inherited_certificate_authorities() {
+    let Some(_) = program("bwrap") else { return };
+    let temporary = tempfile::tempdir().unwrap();
+    let root = temporary.path();
+    let file = root.join("ca.pem");
+    std::fs::write(&file, "authority").unwrap();
+    std::fs::write(root.join("key.pem"), "key").unwrap();
+    let settings = Settings {
+        inherited_env: pairs(&[("SSL_CERT_FILE", file.to_str().unwrap())]),
+        ..Settings::default()
+    };
+    let job = Job::start(&Kind::Sandbox, &settings, spec(&root.join("jobs"), "1"));
+    let job = job.await.unwrap();
+    let script = "cat ${SSL_CERT_FILE%/*}/*.pem";
+    assert_eq!(job.sh(script).await.1, "authority");
+    job.stop().await;
+}
+
+#[tokio::test]
 async fn containers_need_an_engine() {
     let root = tempfile::tempdir().unwrap();
     let settings = Settings::default();
