@@ -19,6 +19,7 @@ mod registry;
 mod report;
 mod results;
 mod review;
+mod scale;
 mod space;
 mod stores;
 mod web;
@@ -52,6 +53,10 @@ enum Command {
     Web(web::Options),
     /// An import of issues beside Gitea.
     Import(import::Options),
+    /// The costs of pages, jobs and operations at two sizes.
+    Scale(scale::Options),
+    /// Git, the registry and CI under load at the same time.
+    Mixed(scale::mixed::Options),
     /// The storage tier beside other stores and the bare disk.
     Figures(figures::Options),
     /// What a figure starts beside itself.
@@ -72,6 +77,8 @@ fn main() -> ExitCode {
         Command::Review(options) => review::run(&options),
         Command::Web(options) => web::run(&options),
         Command::Import(options) => import::run(&options),
+        Command::Scale(options) => scale::run(&options),
+        Command::Mixed(options) => scale::mixed::run(&options),
         Command::Figures(options) => figures::run(&options),
         Command::Synchronise(arguments) => figures::synchronise(&arguments),
         Command::Send(arguments) => figures::send(&arguments),

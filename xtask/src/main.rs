@@ -120,7 +120,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "bench",
-        "measure git serving beside git's http-backend (bare repositories; --help), or `registry`, `packages`, `space`, `ci`, `review`, `web` or `import`",
+        "measure git serving beside git's http-backend (bare repositories; --help), or `registry`, `packages`, `space`, `ci`, `review`, `web`, `import`, `scale` or `mixed`",
         programs::bench,
     ),
     (

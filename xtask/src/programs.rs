@@ -168,7 +168,9 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         Some((first, rest)) if first == "ci" => {
             benches("ci", &[&crate::ci_clients::peers()?, rest].concat())
         }
-        Some((first, rest)) if first == "review" => benches("review", rest),
+        Some((first, rest)) if ["review", "scale", "mixed"].contains(&first.as_str()) => {
+            benches(first, rest)
+        }
         Some((first, rest)) if first == "web" || first == "import" => {
             benches(first, &[&tools::gitea()?, rest].concat())
         }

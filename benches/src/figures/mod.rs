@@ -19,7 +19,7 @@ mod rebuild;
 mod regions;
 mod settings;
 mod small_writes;
-mod tier;
+pub(crate) mod tier;
 mod tls;
 mod transfer;
 

@@ -3,7 +3,7 @@
 mod install;
 mod latency;
 mod rates;
-mod site;
+pub(crate) mod site;
 
 use std::path::PathBuf;
 

@@ -28,7 +28,7 @@ pub(super) const ABBREVIATED: &[(&str, &str)] = &[
 ];
 
 /// A version of a public package. The same arguments give the same bytes.
-pub(super) struct Package {
+pub(crate) struct Package {
     /// The tarball's path below a registry.
     path: String,
     tarball: Vec<u8>,
@@ -38,7 +38,7 @@ pub(super) struct Package {
 
 impl Package {
     /// Generates version `1.{minor}.0` of `package-{number}`, which depends on other such packages.
-    pub(super) fn new(number: usize, minor: usize, needs: Range<usize>) -> Result<Self> {
+    pub(crate) fn new(number: usize, minor: usize, needs: Range<usize>) -> Result<Self> {
         let (name, version) = (&format!("package-{number}"), &format!("1.{minor}.0"));
         let needs = Value::from_iter(needs.map(|it| (format!("package-{it}"), "^1.0.0")));
         let mut manifest = json!({ "name": name, "version": version, "dependencies": needs });
@@ -76,12 +76,12 @@ impl Package {
     }
 }
 
-pub(super) struct Site {
-    pub(super) anonymous: Target,
+pub(crate) struct Site {
+    pub(crate) anonymous: Target,
     /// Sends the owner's token.
-    pub(super) owner: Target,
+    pub(crate) owner: Target,
     /// The registry's path.
-    pub(super) path: String,
+    pub(crate) path: String,
 }
 
 impl Site {
@@ -103,7 +103,7 @@ impl Site {
         Ok((process, Self::new(&address, ADMINISTRATOR, PASSWORD)?))
     }
 
-    pub(super) fn publish(&self, connection: &mut Connection, package: &Package) -> Result<()> {
+    pub(crate) fn publish(&self, connection: &mut Connection, package: &Package) -> Result<()> {
         let (name, _) = package.path.split_once('/').context("no name")?;
         let request = Request {
             method: "PUT",
@@ -147,7 +147,7 @@ impl Site {
 }
 
 /// Fetches a path with these headers and discards the body.
-pub(super) fn get(connection: &mut Connection, path: &str, headers: &[(&str, &str)]) -> Result<()> {
+pub(crate) fn get(connection: &mut Connection, path: &str, headers: &[(&str, &str)]) -> Result<()> {
     let mut request = Request::get(path);
     request.headers = headers;
     connection.send(request, |_| Ok(()))

@@ -33,7 +33,7 @@ pub(crate) fn with_token(address: &str, user: &str, password: &str) -> anyhow::R
 }
 
 /// Returns the request body that creates a user.
-pub(super) fn new_user(name: &str) -> Value {
+pub(crate) fn new_user(name: &str) -> Value {
     let email = format!("{name}@example.org");
     json!({ "username": name, "email": email, "password": PASSWORD, "must_change_password": false })
 }
@@ -58,6 +58,6 @@ pub(crate) fn post(
 }
 
 /// Fetches a path and discards the body. Fails unless the status is a success.
-pub(super) fn get(connection: &mut Connection, path: &str) -> anyhow::Result<()> {
+pub(crate) fn get(connection: &mut Connection, path: &str) -> anyhow::Result<()> {
     connection.send(Request::get(path), |_| Ok(()))
 }

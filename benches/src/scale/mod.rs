@@ -1,0 +1,53 @@
+//! A large site: how costs grow with its size, and latency under mixed load.
+
+mod growth;
+pub(crate) mod mixed;
+mod seed;
+mod site;
+
+use anyhow::Result;
+use clap::Args;
+
+use self::growth::{Cost, Costs};
+use self::site::Site;
+use crate::report::{Goal, Report};
+
+/// The two sizes: the issues and the package versions of a site, which has a tenth as many runs.
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// The size to compare with.
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(100..))]
+    small: u64,
+    /// The large size. A million needs about 15 GB in the temporary directory.
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..))]
+    large: u64,
+}
+
+fn measure(size: u64) -> Result<Costs> {
+    let directory = tempfile::tempdir()?;
+    let mut site = Site::start(directory.path(), 1, size)?;
+    growth::measure(&mut site)
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let (small, large) = (measure(options.small)?, measure(options.large)?);
+    let print = |title: &str, figure: fn(&Cost) -> f64| {
+        let mut report = Report::new(
+            title,
+            &options.large.to_string(),
+            &options.small.to_string(),
+        );
+        for ((name, large), (_, small)) in large.iter().zip(&small) {
+            match (large, small) {
+                (Ok(large), Ok(small)) => {
+                    report.against(name, "ms", &[(figure(large), figure(small))], Goal::None);
+                }
+                (Err(error), _) | (_, Err(error)) => report.failure(name, error),
+            }
+        }
+        report.print();
+    };
+    print("CPU time by size", |cost| cost.processor);
+    print("Elapsed time by size", |cost| cost.elapsed);
+    Ok(())
+}

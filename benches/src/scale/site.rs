@@ -1,0 +1,185 @@
+//! A cluster with a few real rows of each kind, and many copies of them.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use jepsen::harness::{ADMINISTRATOR, Cluster, Git, PASSWORD, devflow};
+use platform_db::{Db, sql};
+use serde_json::json;
+use tokio::runtime::Runtime;
+
+use super::seed;
+use crate::figures::tier::Tier;
+use crate::git::child::Daemon;
+use crate::git::http::{Connection, Target};
+use crate::packages::site::{Package, Site as Registry};
+use crate::web::client;
+
+/// The owner of the organisation `team`, who is not a site administrator.
+pub(super) const MEMBER: &str = "member";
+const REPOSITORIES: usize = 10;
+const WORKFLOW: &str = "on: push\njobs: {a: {runs-on: bench, steps: [{run: echo a}]}}\n";
+const TIMEOUT: Duration = Duration::from_secs(1800);
+
+pub(super) struct Site {
+    pub(super) cluster: Cluster,
+    pub(super) directory: PathBuf,
+    pub(super) administrator: Target,
+    pub(super) member: Target,
+    pub(super) db: Db,
+    pub(super) tier: Tier,
+    pub(super) runtime: Runtime,
+}
+
+/// Repeats a check until it passes, and returns its last error if it never does.
+pub(super) fn wait(mut check: impl FnMut() -> Result<()>) -> Result<()> {
+    let start = Instant::now();
+    loop {
+        match check() {
+            Err(_) if start.elapsed() < TIMEOUT => {
+                sleep((start.elapsed() / 10).max(Duration::from_millis(50)));
+            }
+            result => return result,
+        }
+    }
+}
+
+impl Site {
+    /// Starts storage nodes and one frontend, and fills them to `size` issues.
+    pub(super) fn start(directory: &Path, nodes: usize, size: u64) -> Result<Self> {
+        let cluster = Cluster::start(directory, nodes, 1)?;
+        let (base, runtime) = (cluster.base(0)?, Runtime::new()?);
+        let administrator = client::with_token(&base, ADMINISTRATOR, PASSWORD)?;
+        let user = client::new_user(MEMBER);
+        client::post(
+            &mut Connection::open(&administrator)?,
+            "/admin/users",
+            &user,
+        )?;
+        let tier = runtime.block_on(async { Tier::enter(&cluster) })?;
+        let mut site = Self {
+            member: client::with_token(&base, MEMBER, PASSWORD)?,
+            db: Db::new(tier.storage.clone(), tier.runtime.clone()),
+            directory: directory.to_owned(),
+            cluster,
+            administrator,
+            tier,
+            runtime,
+        };
+        site.create_originals()?;
+        // It would index the copies while they are made.
+        site.cluster.frontends[0].stop()?;
+        let start = Instant::now();
+        site.runtime.block_on(seed::fill(&site.db, size))?;
+        println!(
+            "copied {size} issues and versions in {:.0?}",
+            start.elapsed()
+        );
+        site.cluster.frontends[0].restart()?;
+        site.wait_until_serving()?;
+        Ok(site)
+    }
+
+    /// Creates repositories, an issue, a package and a run as users do.
+    fn create_originals(&self) -> Result<()> {
+        let mut connection = Connection::open(&self.member)?;
+        let mut post = |route: &str, body| client::post(&mut connection, route, &body);
+        post("/orgs", json!({ "username": "team" }))?;
+        for number in 0..REPOSITORIES {
+            post("/orgs/team/repos", json!({ "name": format!("r{number}") }))?;
+        }
+        let label = json!({ "name": "bug", "color": "#336699" });
+        let label = post("/repos/team/r0/labels", label)?;
+        let issue = json!({
+            "title": "The service fails", "body": "It began after the last change. The log shows a timeout.",
+            "labels": [label["id"]], "assignees": [MEMBER],
+        });
+        post("/repos/team/r0/issues", issue)?;
+        let registry = Registry {
+            anonymous: client::anonymous(&self.member.address),
+            owner: self.member.clone(),
+            path: "/api/packages/team/npm".to_owned(),
+        };
+        registry.publish(&mut connection, &Package::new(0, 0, 1..2)?)?;
+
+        let _runner = self.start_runner("first-runner")?;
+        let git = Git::init(self.directory.join("work"), false)?;
+        git.commit(".github/workflows/bench.yml", WORKFLOW)?;
+        let url = Git::url(&self.cluster.base(0)?, "team/r0.git");
+        git.run(&["push", "--quiet", &url, "main"])?;
+        self.wait_for_count("ci_runs WHERE conclusion = 'success'", 1)?;
+        self.wait_for_jobs()
+    }
+
+    /// Starts a runner of the whole site with the label `bench`.
+    pub(super) fn start_runner(&self, name: &str) -> Result<Daemon> {
+        let route = "/api/v1/admin/actions/runners/registration-token";
+        let token = self.cluster.http()?.call("POST", route, None)?;
+        let token = token["token"].as_str().context("no token")?;
+        let mut runner = Command::new(devflow()?);
+        runner.args(["runner", "--labels=bench:host", "--token", token]);
+        runner.arg("--url").arg(self.cluster.base(0)?);
+        runner.arg("--data").arg(self.directory.join(name));
+        Daemon::start("devflow runner", runner, &self.member.address)
+    }
+
+    pub(super) fn get(&self, path: &str) -> Result<()> {
+        client::get(&mut Connection::open(&self.member)?, path)
+    }
+
+    pub(super) fn wait_until_serving(&self) -> Result<()> {
+        wait(|| self.get("/api/v1/repos/team/r0/issues/1"))
+    }
+
+    /// Waits until no background job is due or running.
+    pub(super) fn wait_for_jobs(&self) -> Result<()> {
+        let now = self.db.now().millis();
+        self.wait_for_count(
+            &format!("jobs WHERE state = 'running' OR run_at <= {now}"),
+            0,
+        )
+    }
+
+    fn wait_for_count(&self, rows: &str, expected: u64) -> Result<()> {
+        wait(|| {
+            let query = sql!(format!("SELECT count(*) FROM {rows}"));
+            let count: u64 = self.runtime.block_on(self.db.fetch_one(query))?;
+            ensure!(count == expected, "there are {count} {rows}");
+            Ok(())
+        })
+    }
+
+    /// Signs in through the form, and returns the value of the `Cookie` header.
+    pub(super) fn sign_in(&self, user: &str) -> Result<String> {
+        let url = format!("{}/login", self.cluster.base(0)?);
+        let jar = self.directory.join(format!("{user}.cookies"));
+        let curl = |fields: &[String]| -> Result<String> {
+            let mut curl = Command::new("curl");
+            curl.args(["--silent", "--fail", &url]);
+            curl.arg("--cookie").arg(&jar).arg("--cookie-jar").arg(&jar);
+            for field in fields {
+                curl.args(["--data-urlencode", field]);
+            }
+            let output = curl.output()?;
+            ensure!(output.status.success(), "sign in: {}", output.status);
+            Ok(String::from_utf8(output.stdout)?)
+        };
+        let form = curl(&[])?;
+        let rest = form.split("name=\"token\" value=\"").nth(1);
+        let token = rest.and_then(|it| it.split('"').next());
+        curl(&[
+            format!("token={}", token.context("the form has no token")?),
+            format!("name={user}"),
+            format!("password={PASSWORD}"),
+        ])?;
+        let cookie = |line: &str| {
+            let mut fields = line.split('\t').skip(5);
+            Some(format!("{}={}", fields.next()?, fields.next()?))
+        };
+        let jar = std::fs::read_to_string(jar)?;
+        Ok(Vec::from_iter(jar.lines().filter_map(cookie)).join("; "))
+    }
+}
