@@ -17,12 +17,16 @@ const COLLECTORS: [&str; 3] = ["registry.purge", "registry.expire_cache", "blob.
 const FILES_BY_TYPE: &str = "SELECT p.type, count(DISTINCT p.id) AS packages, count(*) AS files, \
      CAST(sum(b.size) AS BIGINT) AS logical, \
      CAST(sum(CASE WHEN v.deletion IS NULL AND p.tombstone = 0 THEN 0 ELSE b.size END) AS BIGINT) AS deleted \
-     FROM registry_files f JOIN registry_blobs b ON b.id = f.blob_id \
-     JOIN registry_versions v ON v.id = f.version_id \
-     JOIN registry_packages p ON p.id = v.package_id GROUP BY p.type";
+     FROM registry_packages p JOIN registry_versions v ON v.package_id = p.id \
+     JOIN registry_files f ON f.version_id = v.id JOIN registry_blobs b ON b.id = f.blob_id \
+     WHERE p.id > $1 AND p.id <= $2 GROUP BY p.type";
 
+/// The packages whose files one query adds up. A query over a million files would exceed its time limit.
+const PACKAGES_PER_QUERY: u32 = 100;
+
+/// The blobs in use whose digests are from `$1` to before `$2`. Naming the owners lets an index find them.
 const USED_BLOBS: &str = "FROM registry_blobs b \
-     WHERE EXISTS (SELECT 1 FROM registry_files f WHERE f.blob_id = b.id)";
+     WHERE b.owner_id IN (SELECT id FROM users) AND b.sha256 >= $1 AND b.sha256 < $2 AND EXISTS (SELECT 1 FROM registry_files f WHERE f.blob_id = b.id)";
 
 const CACHES_BY_TYPE: &str = "SELECT r.type, count(*) AS files, CAST(sum(c.size) AS BIGINT) AS bytes \
      FROM registry_cache c JOIN registry_registries r ON r.id = c.scope GROUP BY r.type";
@@ -111,24 +115,28 @@ impl Storage {
     /// Measures the storage. It reads every file's row.
     pub(crate) async fn stats(&self) -> Result<StorageStats, DbError> {
         let db = &self.state.forge.db;
-        let mut types: BTreeMap<String, TypeStats> = BTreeMap::new();
-        let rows: Vec<(String, u64, u64, u64, u64)> = db.fetch_all(sql!(FILES_BY_TYPE)).await?;
-        for (name, packages, files, logical_bytes, deleted_bytes) in rows {
-            let stats = TypeStats {
-                packages,
-                files,
-                logical_bytes,
-                deleted_bytes,
-                ..TypeStats::default()
-            };
-            types.insert(name, stats);
-        }
+        let mut types = self.files_by_type().await?;
         let by_type = format!(
             "SELECT type, CAST(sum(size) AS BIGINT) AS bytes FROM \
              (SELECT DISTINCT b.type, b.domain, b.sha256, b.size {USED_BLOBS}) AS used GROUP BY type"
         );
-        for (name, bytes) in db.fetch_all::<(String, u64)>(sql!(by_type)).await? {
-            types.entry(name).or_default().stored_bytes = bytes;
+        let stored = format!(
+            "SELECT CAST(coalesce(sum(size), 0) AS BIGINT) FROM \
+             (SELECT DISTINCT b.domain, b.sha256, b.size {USED_BLOBS}) AS used"
+        );
+        let (mut stored_bytes, bounds) = (0, "0123456789abcdefg");
+        for at in 1..bounds.len() {
+            let (from, to) = (&bounds[at - 1..at], &bounds[at..=at]);
+            let rows: Vec<(String, u64)> = db.fetch_all(sql!(by_type.as_str(), from, to)).await?;
+            stored_bytes += match rows.as_slice() {
+                [] => 0,
+                [(_, bytes)] => *bytes,
+                // Types may share content.
+                _ => db.fetch_one::<u64>(sql!(stored.as_str(), from, to)).await?,
+            };
+            for (name, bytes) in rows {
+                types.entry(name).or_default().stored_bytes += bytes;
+            }
         }
         for (name, files, bytes) in db
             .fetch_all::<(String, u64, u64)>(sql!(CACHES_BY_TYPE))
@@ -137,11 +145,6 @@ impl Storage {
             let stats = types.entry(name).or_default();
             (stats.remote_cache_files, stats.remote_cache_bytes) = (files, bytes);
         }
-        let stored = format!(
-            "SELECT CAST(coalesce(sum(size), 0) AS BIGINT) FROM \
-             (SELECT DISTINCT b.domain, b.sha256, b.size {USED_BLOBS}) AS used"
-        );
-        let stored_bytes = db.fetch_one(sql!(stored)).await?;
         let logical_bytes = types.values().map(|stats| stats.logical_bytes).sum();
         let remote_cache_bytes = types.values().map(|stats| stats.remote_cache_bytes).sum();
         Ok(StorageStats {
@@ -152,6 +155,29 @@ impl Storage {
             types,
             site: self.site().await?,
         })
+    }
+
+    async fn files_by_type(&self) -> Result<BTreeMap<String, TypeStats>, DbError> {
+        const LAST: &str = "SELECT max(id) FROM \
+             (SELECT id FROM registry_packages WHERE id > $1 ORDER BY id LIMIT $2) AS page";
+        let (db, mut after) = (&self.state.forge.db, 0_i64);
+        let mut types: BTreeMap<String, TypeStats> = BTreeMap::new();
+        while let Some(last) = db
+            .fetch_one::<Option<i64>>(sql!(LAST, after, PACKAGES_PER_QUERY))
+            .await?
+        {
+            let rows: Vec<(String, u64, u64, u64, u64)> =
+                db.fetch_all(sql!(FILES_BY_TYPE, after, last)).await?;
+            for (name, packages, files, logical_bytes, deleted_bytes) in rows {
+                let stats = types.entry(name).or_default();
+                stats.packages += packages;
+                stats.files += files;
+                stats.logical_bytes += logical_bytes;
+                stats.deleted_bytes += deleted_bytes;
+            }
+            after = last;
+        }
+        Ok(types)
     }
 
     async fn site(&self) -> Result<Option<SiteStats>, DbError> {
