@@ -16,7 +16,7 @@ const LONGEST_RUN_DAYS: u64 = 35;
 /// The condition that a job `j` deployed.
 const JOB_DEPLOYED: &str = "j.environment <> '' AND j.is_call = 0 AND j.conclusion = 'success'";
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = InsightsIssues)]
 pub(crate) struct Issues {
     pub(crate) opened: Counts,
@@ -24,7 +24,7 @@ pub(crate) struct Issues {
     pub(crate) closed: Counts,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = InsightsPulls)]
 pub(crate) struct Pulls {
     pub(crate) opened: Counts,
@@ -38,7 +38,7 @@ pub(crate) struct Pulls {
 }
 
 /// Workflow runs by the result of their latest attempt. Cancelled and skipped ones do not count.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = InsightsBuilds)]
 pub(crate) struct Builds {
     pub(crate) succeeded: Counts,

@@ -6,7 +6,7 @@ use registry_core::query::{JOIN_REPOSITORY, visible_packages};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::limits::LISTED;
+use crate::limits::{LISTED, RANKED_PACKAGES};
 use crate::period::Time;
 use crate::selection::{Counts, Rows, Selection, Target};
 
@@ -37,7 +37,7 @@ impl Selection<'_> {
         let rows = self.may_read(Unit::Packages).then(|| Rows {
             from: "registry_downloads x",
             time: Time::Day("x.day"),
-            condition: self.is_of_visible_package(),
+            condition: self.is_of_visible_package(sql!("")),
         });
         let Some(downloads) = self.aggregate("sum(x.downloads)", rows.as_ref()).await? else {
             return Ok(None);
@@ -50,7 +50,10 @@ impl Selection<'_> {
         let end = "ORDER BY x.downloads DESC, x.id LIMIT $1) ORDER BY v.downloads DESC, k.name, v.version";
         let mut query = SqlBuilder::new(sql!(start));
         query
-            .push(self.is_of_visible_package())
+            .push(self.is_of_visible_package(sql!(
+                "ORDER BY p.downloads DESC, p.id LIMIT $1",
+                RANKED_PACKAGES
+            )))
             .push(sql!(end, LISTED));
         let versions = self.db().fetch_all(query.build()).await?;
         Ok(Some(Packages {
@@ -59,8 +62,9 @@ impl Selection<'_> {
         }))
     }
 
-    /// Returns the condition that `x.package_id` is one of the target's packages that the viewer sees.
-    fn is_of_visible_package(&self) -> Statement {
+    /// Returns the condition that `x.package_id` is one of the target's packages that the viewer sees. `limit` ends
+    /// their query.
+    fn is_of_visible_package(&self, limit: Statement) -> Statement {
         let start = format!(
             "x.package_id IN (SELECT p.id FROM registry_packages p {JOIN_REPOSITORY} WHERE p.tombstone = 0"
         );
@@ -76,6 +80,6 @@ impl Selection<'_> {
         if let Some(viewer) = self.viewer {
             condition.push(sql!("AND")).push(visible_packages(viewer));
         }
-        condition.push(sql!(")")).build()
+        condition.push(limit).push(sql!(")")).build()
     }
 }

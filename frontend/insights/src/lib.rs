@@ -5,6 +5,7 @@
 
 mod activity;
 mod api;
+mod cache;
 mod charts;
 mod code;
 mod day;
@@ -34,6 +35,7 @@ pub use day::DayMetrics;
 pub struct InsightsModule {
     state: Arc<AppState>,
     has_deployments_table: bool,
+    cache: Arc<cache::Cache>,
 }
 
 impl InsightsModule {
@@ -42,6 +44,7 @@ impl InsightsModule {
         Self {
             state: Arc::clone(state),
             has_deployments_table: false,
+            cache: Arc::new(cache::Cache::new(limits::CACHED_REPORTS)),
         }
     }
 

@@ -8,6 +8,14 @@ pub(crate) const MAX_DAYS: u64 = 366;
 pub(crate) const MAX_REPOSITORIES: u64 = 1000;
 /// The most values that medians are computed from. Beyond that they come from an even sample.
 pub(crate) const MEDIAN_SAMPLE: u64 = 10_000;
+/// The issues, pull requests and runs in a period from which their figures are cached.
+pub(crate) const CACHED_FROM: u64 = 10_000;
+/// The time for which they are cached.
+pub(crate) const CACHE_LIFE: Duration = Duration::from_secs(300);
+/// The most reports that a frontend caches.
+pub(crate) const CACHED_REPORTS: usize = 256;
+/// The most downloaded packages, among whose versions the most downloaded are found.
+pub(crate) const RANKED_PACKAGES: u64 = 1000;
 /// The most contributors or package versions that are listed.
 pub(crate) const LISTED: usize = 20;
 /// The most author addresses that are matched with accounts.

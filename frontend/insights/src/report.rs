@@ -36,6 +36,7 @@ pub(crate) struct Report {
 
 impl Selection<'_> {
     pub(crate) async fn report(&self) -> Result<Report, DbError> {
+        let activity = Box::pin(self.activity()).await?;
         Ok(Report {
             since: date(self.period.first),
             until: date(self.period.end - 1),
@@ -43,10 +44,10 @@ impl Selection<'_> {
             dates: self.period.dates(),
             truncated: self.has_too_many_repositories().await?,
             code: Box::pin(self.code()).await?,
-            issues: Box::pin(self.issues()).await?,
-            pulls: Box::pin(self.pulls()).await?,
-            builds: Box::pin(self.builds()).await?,
-            deployments: Box::pin(self.deployments()).await?,
+            issues: activity.issues,
+            pulls: activity.pulls,
+            builds: activity.builds,
+            deployments: activity.deployments,
             packages: Box::pin(self.packages()).await?,
         })
     }

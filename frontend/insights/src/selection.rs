@@ -36,7 +36,7 @@ pub(crate) struct Rows {
 }
 
 /// A count for each interval.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = InsightsCounts)]
 pub(crate) struct Counts {
     pub(crate) total: u64,
@@ -44,7 +44,7 @@ pub(crate) struct Counts {
 }
 
 /// Median durations in seconds, null where there is nothing to measure.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = InsightsMedians)]
 pub(crate) struct Medians {
     /// The median of the whole period.

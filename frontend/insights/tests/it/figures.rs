@@ -159,3 +159,29 @@ async fn a_busy_repository_stays_within_the_limits_of_queries() {
     // A third each of the builds took 10, 20 and 30 seconds, so an even sample has the same median.
     assert_eq!(report["builds"]["seconds"]["median"], 20);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_large_reports_are_cached_and_only_for_five_minutes() {
+    let site = Site::start().await;
+    let opened = async || site.report("").await["issues"]["opened"]["total"].clone();
+    let open = async || {
+        site.send("alice", "POST ~/issues", json!({"title": "a"}))
+            .await
+    };
+    assert_eq!(opened().await, 0);
+    open().await;
+    assert_eq!(opened().await, 1);
+    let copy = "INSERT INTO issues (id, repository_id, number, is_pull, author_id, created, updated, is_draft, title, git_ref) \
+         SELECT i, repository_id, 100 + i, 0, author_id, created, updated, 0, title, git_ref FROM issues CROSS JOIN \
+         (WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000) SELECT i FROM n) AS numbers";
+    site.engine
+        .db
+        .execute(platform_db::sql!(copy))
+        .await
+        .unwrap();
+    assert_eq!(opened().await, 10_001);
+    open().await;
+    assert_eq!(opened().await, 10_001);
+    site.pass(300).await;
+    assert_eq!(opened().await, 10_002);
+}
