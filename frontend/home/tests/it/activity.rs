@@ -144,3 +144,22 @@ async fn a_teams_feed_exists_only_for_members() {
     h.call("alice", &line, 200).await;
     h.call("bob", &line, 404).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_long_feed_counts_a_window_and_looks_past_hidden_activity() {
+    let h = Harness::start().await;
+    h.forge.run_jobs().await;
+    let copy = "INSERT INTO activities (id, kind, actor_id, repository_id, created, ref_name, details) \
+         SELECT i, kind, actor_id, repository_id, created + 60000 + i, ref_name, details FROM activities CROSS JOIN \
+         (WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 3000) SELECT i FROM n) AS numbers \
+         WHERE repository_id = $1";
+    let copy = platform_db::sql!(copy, h.repository("secret").await.key);
+    h.forge.forge.db.execute(copy).await.unwrap();
+    let path = "/users/alice/activities/feeds";
+    assert_eq!(h.list("", path, "op_type").await, ["create_repo"]);
+    let first = h.call("alice", &format!("GET {path}"), 200).await;
+    assert_eq!(first.header("x-total-count"), Some("1031"));
+    let last = h.call("alice", &format!("GET {path}?page=101"), 200).await;
+    assert_eq!(last.header("x-total-count"), Some("3002"));
+    assert_eq!(last.json().as_array().unwrap().len(), 2);
+}

@@ -87,6 +87,18 @@ fn refusal(result: Result<Vec<Rows>, Refusal>) -> String {
 const ENDLESS: &str = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) ";
 
 #[test]
+fn a_query_stops_when_its_caller_is_gone() {
+    let reader = Replica::in_memory().machine.reader();
+    let count = format!("{ENDLESS} SELECT count(*) FROM (SELECT i FROM n LIMIT 5000) AS t");
+    let (count, waiting) = (Statement::new(count, []), std::sync::Arc::new(()));
+    let caller = std::sync::Arc::downgrade(&waiting);
+    assert!(reader.query_for(&count, Some(caller.clone())).is_ok());
+    drop(waiting);
+    assert!(reader.query_for(&count, Some(caller)).is_err());
+    assert!(reader.query(&count).is_ok());
+}
+
+#[test]
 fn a_refused_entry_leaves_the_others_of_its_group() {
     let mut replica = Replica::in_memory();
     let guarded = Statement::new("SELECT id FROM t", []).guarded(Guard::Rows(7));
