@@ -15,6 +15,9 @@ const TOLD_EVERY: Duration = Duration::from_secs(1);
 /// everything is not asked as fast as it can refuse.
 const AFTER_FAILURE: Duration = Duration::from_millis(50);
 
+/// The beginning of the error of an operation that reached its time limit.
+pub const TIMEOUT: &str = "took longer than";
+
 /// What a worker repeats.
 #[async_trait]
 pub trait Operation: fmt::Debug + Send + Sync {
@@ -204,7 +207,7 @@ async fn within(
         }
         late.as_mut()
             .poll(context)
-            .map(|()| Err(format!("took longer than {limit:?}")))
+            .map(|()| Err(format!("{TIMEOUT} {limit:?}")))
     })
     .await
 }

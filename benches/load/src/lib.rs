@@ -21,7 +21,7 @@ mod record;
 mod text;
 
 pub use chart::histogram;
-pub use drive::{Operation, Progress, Stop, drive};
+pub use drive::{Operation, Progress, Stop, TIMEOUT, drive};
 pub use page::{escaped, page};
 pub use plan::{MAX_RATE, MAX_WORKERS, Plan, PlanError};
 pub use record::{Bucket, Figures, MAX_KINDS, Measured};

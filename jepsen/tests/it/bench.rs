@@ -1,15 +1,22 @@
 //! `devflow bench` counts what the server sees, and leaves nothing behind.
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output};
 
-use jepsen::harness::{ADMINISTRATOR, Cluster, Http, PASSWORD, devflow, serve};
+use jepsen::harness::{ADMINISTRATOR, Cluster, Http, PASSWORD, Process, devflow, serve};
 use serde_json::Value;
 
 fn bench(arguments: &[&str], place: &Path, base: &str) -> Value {
+    let output = run_bench(arguments, place, base);
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{errors}");
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+fn run_bench(arguments: &[&str], place: &Path, base: &str) -> Output {
     let password = place.join("password");
     std::fs::write(&password, PASSWORD).unwrap();
-    let output = Command::new(devflow().unwrap())
+    Command::new(devflow().unwrap())
         .arg("bench")
         .args(arguments)
         .args([
@@ -24,22 +31,13 @@ fn bench(arguments: &[&str], place: &Path, base: &str) -> Value {
         .args(["--url", base, "--user", ADMINISTRATOR, "--password-file"])
         .arg(&password)
         .output()
-        .unwrap();
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{errors}");
-    serde_json::from_slice(&output.stdout).unwrap()
+        .unwrap()
 }
 
 /// How often a git service has ended well, by the server's own count.
 fn served(http: &Http, service: &str) -> u64 {
-    let text = http.send("GET", "/metrics", None).unwrap().body;
-    let of = format!("service=\"{service}\"");
-    let lines = text.lines().filter(|line| {
-        line.starts_with("devflow_frontend_git_services_total") && line.contains(&of)
-    });
-    lines
-        .map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap())
-        .sum()
+    let name = "devflow_frontend_git_services_total";
+    metric(http, name, &format!("service=\"{service}\""))
 }
 
 /// Waits until the server has counted this many: it does so after it answered.
@@ -112,6 +110,88 @@ fn a_bench_counts_what_the_server_saw_and_leaves_nothing() {
         let left = http.call("GET", path, None).unwrap();
         assert_eq!(left, Value::Array(Vec::new()), "{path}");
     }
+}
+
+/// Returns the sum of a metric's series that contain `label`.
+fn metric(http: &Http, name: &str, label: &str) -> u64 {
+    let text = http.send("GET", "/metrics", None).unwrap().body;
+    let lines = text.lines();
+    let series = lines.filter(|line| line.starts_with(name) && line.contains(label));
+    series
+        .map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap())
+        .sum()
+}
+
+fn assert_empty(http: &Http, paths: &[&str]) {
+    for path in paths {
+        let left = http.call("GET", &format!("/api/v1/{path}"), None).unwrap();
+        assert_eq!(left, Value::Array(Vec::new()), "{path}");
+    }
+}
+
+#[test]
+#[ignore = "long: real processes"]
+fn registry_loads_publish_download_and_purge() {
+    let place = tempfile::tempdir().unwrap();
+    let server = serve("all", place.path()).unwrap();
+    let base = server.listener("http").unwrap();
+    let http = Http::new(base);
+    let run = |load| {
+        let report = bench(&[load, "--size", "10KiB"], place.path(), base);
+        [0, 1].map(|run| operations(&serde_json::json!({"runs": [report["runs"][run]]})))
+    };
+    let (packages, images) = (run("packages"), run("images"));
+    assert!(!packages.contains(&0) && !images.contains(&0));
+    let published = metric(&http, "devflow_registry_publishes_total", "npm");
+    assert_eq!(published, packages[0]);
+    let packages = format!("packages/{ADMINISTRATOR}");
+    let tokens = format!("users/{ADMINISTRATOR}/tokens");
+    let deleted = format!("{packages}/-/deleted");
+    assert_empty(&http, &[&packages, &deleted, &tokens]);
+
+    let refused = run_bench(&["packages", "--size", "1GiB"], place.path(), base);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("at most 128 MiB"));
+}
+
+#[test]
+#[ignore = "long: real processes"]
+fn the_ci_load_needs_a_runner_and_waits_for_its_jobs() {
+    let place = tempfile::tempdir().unwrap();
+    let server = serve("all", place.path()).unwrap();
+    let base = server.listener("http").unwrap();
+    let http = Http::new(base);
+    for (arguments, part) in [
+        (["--runs-on", "a b"], "give one label"),
+        (["--limit", "0.6"], "has the label self-hosted"),
+    ] {
+        let refused = run_bench(&[&["ci"], &arguments[..]].concat(), place.path(), base);
+        let errors = String::from_utf8_lossy(&refused.stderr);
+        assert!(
+            !refused.status.success() && errors.contains(part),
+            "{errors}"
+        );
+    }
+
+    let path = "/api/v1/admin/actions/runners/registration-token";
+    let token = http.call("POST", path, None).unwrap();
+    let token = [("DEVFLOW_RUNNER__TOKEN", token["token"].as_str().unwrap())];
+    let data = format!("--data={}", place.path().join("runner").display());
+    let arguments = ["runner", "--url", base, &data, "--labels=bench:host"];
+    let _runner = Process::start_with("runner", &arguments, &token, 0, place.path()).unwrap();
+    for trigger in ["push", "dispatch"] {
+        let arguments = ["ci", "--runs-on", "bench", "--trigger", trigger];
+        let report = bench(&arguments, place.path(), base);
+        for (run, point) in [(0, "start"), (1, "end")] {
+            let run = &report["runs"][run];
+            assert_eq!(
+                run["name"],
+                format!("{trigger} to job {point}, 2 at a time")
+            );
+            assert!(run["failed"] == 0 && run["warm_up_failed"] == 0, "{run}");
+            assert!(run["operations"] != 0 || run["warm_up_operations"] != 0);
+        }
+    }
+    assert_empty(&http, &["user/repos"]);
 }
 
 #[test]

@@ -27,6 +27,25 @@ pub(super) trait Place: fmt::Debug + Send + Sync {
     async fn read(&self, worker: usize, name: &str) -> anyhow::Result<u64>;
 }
 
+/// The runs of writes and reads that a command makes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sizes<'a> {
+    pub(super) bytes: &'a [usize],
+    pub(super) write_only: bool,
+    /// The names of the writes and of the reads in the report.
+    pub(super) verbs: [&'static str; 2],
+}
+
+impl<'a> From<&'a BlobsArguments> for Sizes<'a> {
+    fn from(arguments: &'a BlobsArguments) -> Self {
+        Self {
+            bytes: &arguments.size,
+            write_only: arguments.write_only,
+            verbs: ["writes", "reads"],
+        }
+    }
+}
+
 /// Writes, which are remembered.
 #[derive(Debug)]
 struct Writes {
@@ -57,7 +76,7 @@ pub(super) async fn run(arguments: &BlobsArguments) -> anyhow::Result<()> {
 
 async fn at_nodes(runs: &mut Runs, data: &Path, arguments: &BlobsArguments) -> anyhow::Result<()> {
     let tier = Arc::new(Tier::enter(data, &runs.runtime).await?);
-    let result = all(runs, Arc::clone(&tier) as Arc<dyn Place>, arguments).await;
+    let result = write_and_read(runs, Arc::clone(&tier) as Arc<dyn Place>, arguments.into()).await;
     let left = tier.leave().await;
     result.and(left)
 }
@@ -75,7 +94,7 @@ async fn by_pushes(
         Ok(repository) => {
             let most = runs.plans.iter().map(|plan| plan.workers).max();
             let place = OverHttp::new(&forge.site, repository, most.unwrap_or(1));
-            all(runs, Arc::new(place), arguments).await
+            write_and_read(runs, Arc::new(place), arguments.into()).await
         }
         Err(error) => Err(error),
     };
@@ -83,12 +102,14 @@ async fn by_pushes(
     result.and(left)
 }
 
-async fn all(
+/// Runs the writes and then the reads, for each size and concurrency.
+pub(super) async fn write_and_read(
     runs: &mut Runs,
     place: Arc<dyn Place>,
-    arguments: &BlobsArguments,
+    sizes: Sizes<'_>,
 ) -> anyhow::Result<()> {
-    for &size in &arguments.size {
+    let [writing, reading] = sizes.verbs;
+    for &size in sizes.bytes {
         for plan in runs.plans.clone() {
             let of = format!("of {}, {} at a time", bytes(size as f64), plan.workers);
             let writes = Arc::new(Writes {
@@ -98,10 +119,10 @@ async fn all(
                 written: Mutex::default(),
             });
             let operation = Arc::clone(&writes) as Arc<dyn Operation>;
-            runs.run(format!("writes {of}"), operation, plan.clone())
+            runs.run(format!("{writing} {of}"), operation, plan.clone())
                 .await?;
             let written = std::mem::take(&mut *writes.written());
-            if arguments.write_only || written.is_empty() {
+            if sizes.write_only || written.is_empty() {
                 continue;
             }
             let reads = Arc::new(Reads {
@@ -110,7 +131,7 @@ async fn all(
                 next: AtomicU64::new(0),
                 size,
             });
-            runs.run(format!("reads {of}"), reads, plan).await?;
+            runs.run(format!("{reading} {of}"), reads, plan).await?;
         }
     }
     Ok(())

@@ -8,7 +8,7 @@ use super::http::{Body, Connection, Site};
 use super::options::Target;
 
 /// What the names of everything that a run makes begin with.
-const PREFIX: &str = "devflow-bench-";
+pub(super) const PREFIX: &str = "devflow-bench-";
 
 /// A server that was found to run and to let us in, and what was made there.
 #[derive(Debug)]
@@ -16,6 +16,8 @@ pub(super) struct Forge {
     pub(super) site: Site,
     pub(super) owner: String,
     repositories: Vec<String>,
+    /// Types and names.
+    packages: Vec<(&'static str, String)>,
     /// A token of our own, and who may revoke it.
     token: Option<(String, Site)>,
 }
@@ -24,6 +26,15 @@ impl Forge {
     /// Finds out who we are there. With a password, makes a token for the run:
     /// checking a password is slow on purpose.
     pub(super) async fn enter(target: &Target, runtime: &Runtime) -> anyhow::Result<Self> {
+        Self::enter_with(target, runtime, "write:repository").await
+    }
+
+    /// The same, with another scope for the token.
+    pub(super) async fn enter_with(
+        target: &Target,
+        runtime: &Runtime,
+        scope: &str,
+    ) -> anyhow::Result<Self> {
         let url = target.url.as_deref().context("--url is needed")?;
         let site = Site::of(url)?;
         let mut anonymous = site.connection();
@@ -41,7 +52,7 @@ impl Forge {
                 let by_password = site.with_password(&user, &password)?;
                 let name = format!("{PREFIX}{:016x}", runtime.random.u64());
                 let path = format!("/api/v1/users/{user}/tokens");
-                let asked = json!({"name": name, "scopes": ["write:repository", "write:user"]});
+                let asked = json!({"name": name, "scopes": [scope, "write:user"]});
                 let made = call(
                     &mut by_password.connection(),
                     Method::POST,
@@ -62,6 +73,7 @@ impl Forge {
             site,
             owner: String::new(),
             repositories: Vec::new(),
+            packages: Vec::new(),
             token,
         };
         match call(
@@ -98,6 +110,36 @@ impl Forge {
         Ok(format!("/{}/{name}", self.owner))
     }
 
+    /// Has [`leave`](Self::leave) delete and purge a package, if it exists.
+    pub(super) fn adopt_package(&mut self, package_type: &'static str, name: String) {
+        self.packages.push((package_type, name));
+    }
+
+    async fn purge_package(&self, package_type: &str, name: &str) -> anyhow::Result<()> {
+        let connection = &mut self.site.connection();
+        let packages = format!("/api/v1/packages/{}", self.owner);
+        let path = format!("{packages}/{package_type}/{name}");
+        let (status, _) = (connection.call(Method::DELETE, &path, Body::default())).await?;
+        if status == StatusCode::NOT_FOUND {
+            return Ok(());
+        }
+        ensure!(status.is_success(), "{status}");
+        for page in 1_u32.. {
+            let path = format!("{packages}/-/deleted?limit=50&page={page}");
+            let listed = call(connection, Method::GET, &path, None).await?;
+            let Some(listed) = listed.as_array().filter(|it| !it.is_empty()) else {
+                break;
+            };
+            if let Some(package) = listed.iter().find(|it| it["name"] == name) {
+                let path = format!("{packages}/-/deleted/{}", package["id"]);
+                return call(connection, Method::DELETE, &path, None)
+                    .await
+                    .map(drop);
+            }
+        }
+        Ok(())
+    }
+
     /// Deletes what was made. Tries all of it, whatever fails.
     pub(super) async fn leave(&mut self) -> anyhow::Result<()> {
         let mut connection = self.site.connection();
@@ -106,6 +148,11 @@ impl Forge {
             let path = format!("/api/v1/repos/{}/{name}", self.owner);
             if let Err(error) = call(&mut connection, Method::DELETE, &path, None).await {
                 left.push(format!("{}/{name} ({error:#})", self.owner));
+            }
+        }
+        for (package_type, name) in std::mem::take(&mut self.packages) {
+            if let Err(error) = self.purge_package(package_type, &name).await {
+                left.push(format!("the {package_type} package {name} ({error:#})"));
             }
         }
         if let Some((path, site)) = self.token.take()
@@ -122,7 +169,8 @@ impl Forge {
     }
 }
 
-async fn call(
+/// Sends a REST request that must succeed, and returns its JSON.
+pub(super) async fn call(
     connection: &mut Connection,
     method: Method,
     path: &str,

@@ -3,6 +3,7 @@
 //! The loops and figures are `benches-load`'s; here is what is asked of whom.
 
 mod blobs;
+mod ci;
 mod clones;
 mod content;
 mod forge;
@@ -12,9 +13,11 @@ mod options;
 mod over_http;
 mod pack;
 mod refs;
+mod registry;
 mod runs;
 mod tier;
 
+use self::registry::PackageType;
 use super::block_on;
 
 pub(crate) use options::BenchCommand;
@@ -25,5 +28,10 @@ pub(crate) fn run(command: &BenchCommand) -> anyhow::Result<()> {
         BenchCommand::Blobs(arguments) => block_on(blobs::run(arguments)),
         BenchCommand::Refs(arguments) => block_on(refs::run(arguments)),
         BenchCommand::Clones(arguments) => block_on(clones::run(arguments)),
+        BenchCommand::Packages(arguments) => block_on(registry::run(PackageType::Npm, arguments)),
+        BenchCommand::Images(arguments) => {
+            block_on(registry::run(PackageType::Container, arguments))
+        }
+        BenchCommand::Ci(arguments) => block_on(ci::run(arguments)),
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use benches_load::Plan;
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 use crate::config::{parse_size, read_text_or_stdin};
 
@@ -18,6 +18,12 @@ pub(crate) enum BenchCommand {
     Refs(RefsArguments),
     /// Run concurrent full clones, each on a new connection
     Clones(ClonesArguments),
+    /// Publish and download npm packages
+    Packages(RegistryArguments),
+    /// Push and pull container images of one layer
+    Images(RegistryArguments),
+    /// Run CI jobs on the forge's runners: the time to a job's start, and jobs per second
+    Ci(CiArguments),
 }
 
 /// The server under test and its credentials.
@@ -32,7 +38,7 @@ pub(crate) struct Target {
     /// File with the user's password, or `-` for standard input
     #[arg(long, value_name = "FILE", requires = "user")]
     pub(crate) password_file: Option<PathBuf>,
-    /// File with an access token that can write repositories, or `-` for standard input
+    /// File with an access token that can write repositories or packages, or `-` for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "user")]
     pub(crate) token_file: Option<PathBuf>,
 }
@@ -106,6 +112,43 @@ pub(crate) struct ClonesArguments {
     pub(crate) size: usize,
     #[command(flatten)]
     pub(crate) load: Load,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RegistryArguments {
+    #[command(flatten)]
+    pub(crate) target: Target,
+    /// Sizes of a package's content or an image's layer; each value is a separate run
+    #[arg(long, value_name = "SIZE,…", value_delimiter = ',', default_value = "64KiB", value_parser = size)]
+    pub(crate) size: Vec<usize>,
+    /// Skip the downloads
+    #[arg(long)]
+    pub(crate) write_only: bool,
+    #[command(flatten)]
+    pub(crate) load: Load,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct CiArguments {
+    #[command(flatten)]
+    pub(crate) target: Target,
+    /// Label of the runners that take the jobs
+    #[arg(long, value_name = "LABEL", default_value = "self-hosted")]
+    pub(crate) runs_on: String,
+    /// Event that starts each run
+    #[arg(long, value_enum, default_value_t = Trigger::Push)]
+    pub(crate) trigger: Trigger,
+    #[command(flatten)]
+    pub(crate) load: Load,
+}
+
+/// The event that starts a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Trigger {
+    /// A push of a new branch
+    Push,
+    /// A `workflow_dispatch` request
+    Dispatch,
 }
 
 /// The largest file or blob that is made, and the largest repository.

@@ -59,6 +59,12 @@ impl PackWriter {
         self.object(Kind::Tree, "tree", &content)
     }
 
+    /// Adds a directory that holds only another one.
+    pub(super) fn parent_tree(&mut self, name: &str, child: Id) -> Id {
+        let content = [format!("40000 {name}\0").as_bytes(), &child.0].concat();
+        self.object(Kind::Tree, "tree", &content)
+    }
+
     /// Adds a commit, whose second of time is its number.
     pub(super) fn commit(&mut self, tree: Id, parent: Option<Id>, number: u64, nonce: &str) -> Id {
         let parent = parent.map_or(String::new(), |id| format!("parent {id}\n"));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use benches_load::{Measured, Operation, Plan, Progress, Stop, drive};
+use benches_load::{Measured, Operation, Plan, Progress, Stop, TIMEOUT, drive};
 use runtime::Runtime;
 use serde_json::{Value, json};
 
@@ -88,6 +88,17 @@ impl Runs {
         }
         self.done.push((name, measured));
         Ok(())
+    }
+
+    /// Whether every operation of the last run reached the time limit.
+    pub(super) fn has_only_timeouts(&self) -> bool {
+        self.done.last().is_some_and(|(_, run)| {
+            let is_timeout = |error: &String| error.starts_with(TIMEOUT);
+            let successes = run.operations + run.warm_up - run.warm_up_failed;
+            successes == 0
+                && run.failed + run.warm_up_failed > 0
+                && run.errors.keys().all(is_timeout)
+        })
     }
 
     /// Prints and writes what is still to be. Fails if a run had no success.
