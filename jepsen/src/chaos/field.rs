@@ -10,7 +10,8 @@ use rand::rngs::StdRng;
 use rustix::process::Signal;
 
 use super::images::{FRONTEND_SETTINGS, NODE_SETTINGS};
-use crate::harness::{Cluster, Layout, Process};
+use super::modules::allow_webhooks;
+use crate::harness::{Cluster, Layout, Postgres, Process, free_address};
 use crate::network::{Host, Link, Network};
 use crate::shim::Shim;
 
@@ -20,6 +21,8 @@ pub(super) const NODES: usize = 3;
 pub(super) const SMALL_DISK: usize = 2;
 /// And its size: more than the 1 GiB below which a node takes no chunks.
 const SMALL_DISK_BYTES: u64 = 3 << 29;
+/// The room that it gets in addition for each second of a run.
+const SMALL_DISK_BYTES_PER_SECOND: u64 = 1 << 20;
 
 /// Where nodes and frontends are, if there are regions; the last has no frontend
 /// and one node, so that each of the others can be lost.
@@ -36,6 +39,8 @@ pub(super) struct Field {
     pub(super) network: Option<Network>,
     /// The address at which the cluster reaches its clients.
     pub(super) client_address: Ipv4Addr,
+    /// The database of the frontends, unless they use SQLite. It runs on the clients' host.
+    pub(super) postgres: Option<Postgres>,
     /// For each node.
     pub(super) shims: Vec<Shim>,
     /// The region of each host, in their order; none if there are no regions.
@@ -48,16 +53,19 @@ pub(super) struct Needs {
     pub(super) network: bool,
     pub(super) shims: bool,
     pub(super) small_disk: bool,
+    /// The length of the run, whose data must fit on the small disk.
+    pub(super) length: Duration,
     /// Five nodes in three regions that are apart, of which one may be lost.
     pub(super) regions: bool,
     /// Nodes by the timing for fast disks.
     pub(super) fast_disk: bool,
     /// How long nothing must be asked of a group before it sleeps; as nodes have it if it is not said.
     pub(super) hibernate_after: Option<Duration>,
-    /// The settings of the image workload: collection every few seconds.
-    pub(super) images: bool,
-    /// The setting of the merge workload: webhooks may go to the clients' address.
-    pub(super) merges: bool,
+    /// The settings of the modules' workloads: collection every few seconds, and webhooks to the
+    /// clients' address.
+    pub(super) modules: bool,
+    /// Metadata in a PostgreSQL server.
+    pub(super) postgres: bool,
 }
 
 impl Field {
@@ -99,12 +107,17 @@ impl Field {
             }
             network.host(nodes + frontends)?.enter()?;
         }
-        for own in layout.variables[nodes..]
-            .iter_mut()
-            .filter(|_| needs.merges)
-        {
-            let allowed = format!("{client_address}/32");
-            own.push(("DEVFLOW_OUTBOUND__ALLOW".to_owned(), allowed));
+        let postgres = match needs.postgres {
+            true => {
+                let address = (client_address, free_address()?.port());
+                Some(Postgres::start(address.into(), directory)?)
+            }
+            false => None,
+        };
+        for own in &mut layout.variables[nodes..] {
+            own.extend(needs.modules.then(|| allow_webhooks(client_address)));
+            let database = |server: &Postgres| ("DEVFLOW_DATABASE".to_owned(), server.url());
+            own.extend(postgres.as_ref().map(database));
         }
         let shims = match needs.shims {
             true => prepare_shims(directory, &mut layout.variables[..nodes])?,
@@ -117,12 +130,14 @@ impl Field {
                 .hosts
                 .get(SMALL_DISK)
                 .context("a disk of its own needs a host")?;
-            host.mount(&data, SMALL_DISK_BYTES)?;
+            let room = needs.length.as_secs() * SMALL_DISK_BYTES_PER_SECOND;
+            host.mount(&data, SMALL_DISK_BYTES + room)?;
         }
         let field = Self {
             cluster: Cluster::start_as(directory, nodes, frontends, layout)?,
             network,
             client_address,
+            postgres,
             shims,
             regions,
         };
@@ -333,7 +348,7 @@ fn variables(nodes: usize, frontends: usize, needs: Needs, regions: &[&str]) -> 
             own.push((key.to_owned(), format!("{value}ms")));
         }
     }
-    if needs.images {
+    if needs.modules {
         for (number, own) in variables.iter_mut().enumerate() {
             let settings = if number < nodes {
                 NODE_SETTINGS

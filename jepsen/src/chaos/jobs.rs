@@ -21,7 +21,10 @@ const REPOSITORY: &str = "jobs";
 /// The numbered lines that each job prints.
 const LINES: usize = 300;
 
-/// The time between a client's commits, in which the runners keep up.
+/// The unfinished runs at which clients wait, so that a long test builds up no backlog.
+const MAX_WAITING_RUNS: usize = 10;
+
+/// The time between a client's commits.
 const PAUSE: Duration = Duration::from_secs(3);
 
 /// Each job appends its commit and name to the file `$LEDGER`.
@@ -90,8 +93,11 @@ impl Jobs {
     /// Runs the clients until `work` returns.
     pub(super) fn run_during<T>(&self, work: impl FnOnce() -> T) -> T {
         let round = || {
-            // Faults make any request fail. Such a commit may or may not get a run.
-            drop(self.commit());
+            let executed = fs::read_to_string(&self.ledger).unwrap_or_default();
+            if lock(&self.acknowledged).len() < executed.lines().count() / 2 + MAX_WAITING_RUNS {
+                // Faults make any request fail. Such a commit may or may not get a run.
+                drop(self.commit());
+            }
             thread::sleep(PAUSE);
         };
         repeat_during(round, work)

@@ -18,6 +18,7 @@
 //! | `images` | every acknowledged image that was not deleted is pulled whole through every frontend; deleted ones are absent |
 //! | `manifests` | no manifest was ever visible with a missing or wrong blob |
 //! | `collection` | unreferenced blobs (layers and parts of uploads) were removed, and the nodes completed a collection |
+//! | `packages` | every acknowledged version is listed and has the right bytes through every frontend; others are whole or absent |
 //! | `merges` | every acknowledged merge is on the base branch exactly once, and pull requests agree with the branch |
 //! | `webhooks` | the opening and the merge of every pull request were delivered, and no merge that did not happen |
 //! | `jobs` | every acknowledged commit has one run, whose jobs each ran once and have whole logs |
@@ -34,8 +35,10 @@ mod foreign;
 mod images;
 mod jobs;
 mod merges;
+mod modules;
 mod nemesis;
 mod options;
+mod packages;
 mod page;
 mod report;
 mod run;

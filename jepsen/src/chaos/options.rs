@@ -10,8 +10,9 @@ use super::Bug;
 pub struct Options {
     /// Which faults (all that this machine allows but `region`, unless given): kill, pause,
     /// partition, one-way, bridge, region, slow-link, slow-disk, clock, power, full-disk,
-    /// corruption, rot, replace, transfer, slots, collect. Of a cluster of your own: transfer,
-    /// slots and collect, with --data, and whatever names your --hook knows.
+    /// corruption, rot, replace, transfer, slots, collect; with --postgres also database.
+    /// Of a cluster of your own: transfer, slots and collect,
+    /// with --data, and whatever names your --hook knows.
     #[arg(long, value_delimiter = ',', value_name = "FAULT,…")]
     pub faults: Vec<String>,
     /// For how long, such as 60s or 10m.
@@ -63,9 +64,15 @@ pub struct Options {
     /// Where a page with the chart and the verdict is written.
     #[arg(long, value_name = "FILE")]
     pub page: Option<PathBuf>,
-    /// Also run CI jobs, on one runner per frontend.
-    #[arg(long, conflicts_with_all = ["cluster", "bug"])]
+    /// Leave out the CI jobs, which run on one runner per frontend.
+    #[arg(long = "no-jobs", action = clap::ArgAction::SetFalse)]
     pub jobs: bool,
+    /// Keep the metadata in a PostgreSQL server that the run starts, instead of SQLite.
+    #[arg(long, conflicts_with_all = ["cluster", "bug"])]
+    pub postgres: bool,
+    /// Keep the directory with the logs and data of the run's processes, and print its path.
+    #[arg(long)]
+    pub keep: bool,
     /// A bug put back, to see that a checker sees it.
     #[arg(long, value_enum)]
     pub bug: Option<Bug>,
@@ -86,7 +93,9 @@ impl Default for Options {
             nodes: Vec::new(),
             history: PathBuf::from("chaos-history.jsonl"),
             page: None,
-            jobs: false,
+            jobs: true,
+            postgres: false,
+            keep: false,
             bug: None,
         }
     }

@@ -9,9 +9,7 @@ use anyhow::ensure;
 use super::bug::STALE_FOR;
 use super::field::{Field, NODES, Needs};
 use super::foreign::{self, Foreign};
-use super::images::Images;
-use super::jobs::Jobs;
-use super::merges::Merges;
+use super::modules::Modules;
 use super::nemesis::{self, KINDS, Kind};
 use super::schedule::{self, Hand};
 use super::trial::Trial;
@@ -69,7 +67,11 @@ pub fn judge(options: &Options) -> anyhow::Result<Report> {
 }
 
 fn judge_here(options: &Options) -> anyhow::Result<Report> {
-    let place = tempfile::tempdir()?;
+    let mut place = tempfile::tempdir()?;
+    if options.keep {
+        place.disable_cleanup(true);
+        println!("logs and data: {}", place.path().display());
+    }
     if !options.cluster.is_empty() {
         return judge_foreign(options, place.path());
     }
@@ -88,20 +90,12 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
             held: Arc::new(Mutex::default()),
         });
     }
-    announce(&field.cluster, options.seed, &kinds);
+    announce(&field, options.seed, &kinds);
     let clients = field.clients()?;
     let loses_regions = kinds.iter().any(|kind| kind.name == REGION);
-    let workloads = match needs.images && needs.merges {
-        true => Some((
-            Images::connect(doors.clone())?,
-            Merges::connect(doors.clone(), field.client_address)?,
-        )),
-        false => None,
-    };
-    let jobs = options
-        .jobs
-        .then(|| Jobs::connect(doors.clone(), place.path()))
-        .transpose()?;
+    let runners = options.jobs.then_some(place.path());
+    let connect = || Modules::connect(&doors, field.client_address, runners);
+    let modules = needs.modules.then(connect).transpose()?;
     let mut hand = Hand::Field(&mut field, kinds);
     let run_trial = || {
         Trial::run(options, place.path(), doors, clients, |recorder| {
@@ -112,12 +106,9 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
             schedule::run(&mut hand, recorder, options.length, options.seed)
         })
     };
-    let mut trial = match (&workloads, &jobs) {
-        (Some((images, merges)), Some(jobs)) => {
-            images.run_during(|| merges.run_during(|| jobs.run_during(run_trial)))
-        }
-        (Some((images, merges)), None) => images.run_during(|| merges.run_during(run_trial)),
-        (None, _) => run_trial(),
+    let mut trial = match &modules {
+        Some(modules) => modules.run_during(run_trial),
+        None => run_trial(),
     }?;
     let report = &mut trial.report;
     if loses_regions {
@@ -127,14 +118,10 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
         true => PATIENCE,
         false => NO_PATIENCE,
     };
-    if let Some((images, merges)) = &workloads {
+    if let Some(modules) = modules {
         let operator = field.cluster.operator();
-        report.verdicts.extend(images.judge(&operator, patience));
-        report.verdicts.extend(merges.judge(patience));
+        report.verdicts.extend(modules.judge(&operator, patience));
     }
-    report
-        .verdicts
-        .extend(jobs.map(|jobs| jobs.judge(patience)));
     judge_storage(&field, report, patience);
     trial.finish()
 }
@@ -155,22 +142,24 @@ fn judge_region_loss(report: &mut Report) {
 }
 
 /// Prints what the run consists of.
-fn announce(cluster: &Cluster, seed: u64, kinds: &[Kind]) {
+fn announce(field: &Field, seed: u64, kinds: &[Kind]) {
     let names: Vec<&str> = kinds.iter().map(|kind| kind.name).collect();
     println!(
-        "{} nodes, {} frontends; seed {seed}; faults: {}",
-        cluster.nodes.len(),
-        cluster.frontends.len(),
+        "{} nodes, {} frontends, {}; seed {seed}; faults: {}",
+        field.cluster.nodes.len(),
+        field.cluster.frontends.len(),
+        field.postgres.as_ref().map_or("SQLite", |_| "PostgreSQL"),
         names.join(", ")
     );
 }
 
-/// Returns the requirements of the faults and of the image and merge workloads.
+/// Returns the requirements of the faults and of the modules' workloads.
 fn combine_needs(options: &Options, kinds: &[Kind]) -> Needs {
     // A planted bug is aimed at the other checkers.
     let base = Needs {
-        images: options.bug.is_none(),
-        merges: options.bug.is_none(),
+        modules: options.bug.is_none(),
+        postgres: options.postgres,
+        length: options.length,
         ..Needs::default()
     };
     kinds.iter().fold(base, |all, kind| all.and(kind.needs))
@@ -230,7 +219,7 @@ fn choose(options: &Options) -> anyhow::Result<Vec<Kind>> {
         true => KINDS
             .iter()
             .copied()
-            .filter(|kind| !kind.needs.regions)
+            .filter(|kind| !kind.needs.regions && (options.postgres || !kind.needs.postgres))
             .collect(),
         false => nemesis::find(&options.faults)?,
     };

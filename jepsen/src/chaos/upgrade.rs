@@ -2,18 +2,22 @@
 //! present one, one at a time, and cannot be taken back once the cluster has risen.
 
 use std::fs;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use serde_json::json;
 
+use super::images::FRONTEND_SETTINGS;
+use super::modules::{Modules, allow_webhooks};
 use super::run::{conclude, doors_of};
 use super::trial::Trial;
 use super::{Options as Chaos, Report};
 use crate::checkers::{Verdict, check_progress};
-use crate::harness::{Cluster, Layout, Status};
+use crate::harness::{ADMINISTRATOR, Cluster, Git, Http, Layout, Status};
 use crate::history::{Event, Recorder};
 
 /// The cluster.
@@ -33,6 +37,12 @@ const LONGEST_STOP: Duration = Duration::from_secs(10);
 const PATIENCE: Duration = Duration::from_secs(120);
 /// How often it is looked whether it has.
 const LOOK: Duration = Duration::from_millis(200);
+/// How long the newer modules are used on the upgraded cluster.
+const MODULES_FOR: Duration = Duration::from_secs(10);
+/// The time for their background jobs, which follow those of all the pushes before.
+const MODULES_TIMEOUT: Duration = Duration::from_secs(600);
+/// A repository that the earlier release creates.
+const EARLIER_REPOSITORY: &str = "earlier";
 /// What a refused start leaves as it was: who the node is, and the format of its data.
 const UNTOUCHED: [&str; 2] = ["node", "format"];
 
@@ -80,7 +90,8 @@ pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
         old.display()
     );
     let doors = doors_of(&cluster, "frontend")?;
-    let mut trial = Trial::run(options, place.path(), doors, None, |recorder| {
+    push_earlier_repository(&cluster, place.path())?;
+    let mut trial = Trial::run(options, place.path(), doors.clone(), None, |recorder| {
         roll(&mut cluster, recorder)
     })?;
     let report = &mut trial.report;
@@ -88,6 +99,13 @@ pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
     report.verdicts.push(Verdict::of("progress", progress));
     let refused = refuse_downgrade(&mut cluster, &old);
     report.verdicts.push(Verdict::of("downgrade", refused));
+    let features = use_earlier_repository(&cluster);
+    report.verdicts.push(Verdict::of("features", features));
+    let modules = Modules::connect(&doors, Ipv4Addr::LOCALHOST, Some(place.path()))?;
+    modules.run_during(|| thread::sleep(MODULES_FOR));
+    let verdicts = modules.judge(&cluster.operator(), MODULES_TIMEOUT);
+    report.verdicts.extend(verdicts);
+    drop(modules);
     let settled = cluster.wait_until_settled(PATIENCE);
     let settled = settled.map(|status| {
         let groups = status.count_groups();
@@ -119,6 +137,12 @@ fn roll(cluster: &mut Cluster, recorder: &Recorder) -> anyhow::Result<()> {
         let name = process.name().to_owned();
         process.stop()?;
         process.set_program(None);
+        if place >= NODES {
+            // The earlier release does not know these settings.
+            let settings = FRONTEND_SETTINGS.iter();
+            process.add_variables(settings.map(|&(key, value)| (key.into(), value.into())));
+            process.add_variables([allow_webhooks(Ipv4Addr::LOCALHOST)]);
+        }
         process.restart()?;
         wait(cluster, |status| {
             status.nodes.iter().all(|node| node.reachable)
@@ -137,6 +161,44 @@ fn roll(cluster: &mut Cluster, recorder: &Recorder) -> anyhow::Result<()> {
     wait(cluster, risen).context("the machine version does not rise")?;
     println!("  machine version {before} rose to {}", version(cluster)?);
     Ok(())
+}
+
+fn push_earlier_repository(cluster: &Cluster, directory: &Path) -> anyhow::Result<()> {
+    let repository = json!({"name": EARLIER_REPOSITORY});
+    (cluster.http()?).call("POST", "/api/v1/user/repos", Some(&repository))?;
+    let git = Git::init(directory.join(EARLIER_REPOSITORY), false)?;
+    git.commit("README.md", "earlier")?;
+    let path = format!("{ADMINISTRATOR}/{EARLIER_REPOSITORY}.git");
+    let url = Git::url(&cluster.base(0)?, &path);
+    git.run(&["push", "--quiet", &url, "main"]).map(drop)
+}
+
+/// Uses newer features on the earlier release's repository, and reads through another frontend.
+fn use_earlier_repository(cluster: &Cluster) -> anyhow::Result<String> {
+    let (writer, reader) = (cluster.http()?, Http::new(&cluster.base(1)?));
+    let path = |route| format!("/api/v1/repos/{ADMINISTRATOR}/{EARLIER_REPOSITORY}/{route}");
+    let name = "upgraded";
+    let file = json!({"content": "eAo=", "message": name, "new_branch": "change"});
+    let pull = json!({"title": name, "head": "change", "base": "main"});
+    let release = json!({"name": name, "tag_name": "v1", "target_commitish": "main"});
+    let page = json!({"title": name, "content_base64": "eAo="});
+    for (create, body, read, field) in [
+        ("issues", json!({"title": name}), "issues/1", "title"),
+        (
+            "contents/upgraded",
+            file,
+            "contents/upgraded?ref=change",
+            "name",
+        ),
+        ("pulls", pull, "pulls/2", "title"),
+        ("releases", release, "releases/tags/v1", "name"),
+        ("wiki/new", page, "wiki/page/upgraded", "title"),
+    ] {
+        writer.call("POST", &path(create), Some(&body))?;
+        let found = reader.call("GET", &path(read), None)?;
+        ensure!(found[field] == name, "{read} is {found}");
+    }
+    Ok("an earlier repository got an issue, a commit, a pull request, a release and a wiki".into())
 }
 
 /// What a cluster of the present release rises to.

@@ -4,6 +4,7 @@ mod cluster;
 mod git;
 mod http;
 mod operator;
+mod postgres;
 mod process;
 mod replace;
 
@@ -11,6 +12,7 @@ pub use cluster::{Cluster, Layout, serve};
 pub use git::{Git, Summary};
 pub use http::{Answer, Http};
 pub use operator::{GroupStatus, NodeStatus, Operator, Status, run};
+pub use postgres::Postgres;
 pub use process::{Process, devflow, free_address};
 
 /// The administrator that every test cluster starts with.

@@ -121,6 +121,11 @@ impl Process {
         self.program = program;
     }
 
+    /// Adds environment variables for its later starts.
+    pub fn add_variables(&mut self, variables: impl IntoIterator<Item = (String, String)>) {
+        self.variables.extend(variables);
+    }
+
     /// What it says it listens on, such as `http://127.0.0.1:3000`.
     pub fn listener(&self, scheme: &str) -> anyhow::Result<&str> {
         let found = self

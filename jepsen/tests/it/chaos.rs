@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use jepsen::chaos::{self, Bug, Options, Report};
-use jepsen::harness::{ADMINISTRATOR, Cluster, PASSWORD};
+use jepsen::harness::{ADMINISTRATOR, Cluster, PASSWORD, Postgres};
 use jepsen::history::Action;
 
 /// A run of these faults.
@@ -22,6 +22,7 @@ pub(crate) fn judge_seed(seed: u64, faults: &[&str], length: Duration, bug: Opti
         seed,
         history: place.path().join("history.jsonl"),
         bug,
+        jobs: false,
         ..Options::default()
     };
     let report = chaos::judge(&options).unwrap();
@@ -34,7 +35,14 @@ pub(crate) fn judge_seed(seed: u64, faults: &[&str], length: Duration, bug: Opti
 fn promises_are_kept_while_processes_are_killed() {
     let report = judge(&["kill"], Duration::from_secs(8), None);
     assert!(report.is_kept());
-    for checker in ["images", "manifests", "collection", "merges", "webhooks"] {
+    for checker in [
+        "images",
+        "manifests",
+        "collection",
+        "packages",
+        "merges",
+        "webhooks",
+    ] {
         assert!(report.verdict(checker).is_some(), "{checker}");
     }
 }
@@ -42,12 +50,25 @@ fn promises_are_kept_while_processes_are_killed() {
 #[test]
 #[ignore = "long: real processes"]
 fn ci_jobs_run_once_while_processes_are_killed() {
+    keeps_promises_with_jobs(&["kill", "pause"], false);
+}
+
+#[test]
+#[ignore = "long: real processes"]
+fn promises_are_kept_while_postgresql_crashes() {
+    if Postgres::find_programs().is_none() {
+        return println!("SKIPPED: there is no PostgreSQL server in /usr/lib/postgresql");
+    }
+    keeps_promises_with_jobs(&["database", "kill"], true);
+}
+
+fn keeps_promises_with_jobs(faults: &[&str], postgres: bool) {
     let place = tempfile::tempdir().unwrap();
     let options = Options {
-        faults: vec!["kill".to_owned(), "pause".to_owned()],
+        faults: faults.iter().map(|&fault| fault.to_owned()).collect(),
         length: Duration::from_secs(30),
         history: place.path().join("history.jsonl"),
-        jobs: true,
+        postgres,
         ..Options::default()
     };
     let report = chaos::judge(&options).unwrap();

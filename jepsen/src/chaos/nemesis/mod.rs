@@ -9,6 +9,7 @@ mod bridge;
 mod clock;
 mod collect;
 mod corruption;
+mod database;
 mod full_disk;
 mod kill;
 mod one_way;
@@ -71,11 +72,12 @@ const NOTHING: Needs = Needs {
     network: false,
     shims: false,
     small_disk: false,
+    length: Duration::ZERO,
     regions: false,
     fast_disk: false,
     hibernate_after: None,
-    images: false,
-    merges: false,
+    modules: false,
+    postgres: false,
 };
 const NETWORK: Needs = Needs {
     network: true,
@@ -93,6 +95,10 @@ const REGIONS: Needs = Needs {
 const SMALL_DISK: Needs = Needs {
     network: true,
     small_disk: true,
+    ..NOTHING
+};
+const POSTGRES: Needs = Needs {
+    postgres: true,
     ..NOTHING
 };
 
@@ -183,6 +189,12 @@ pub(super) const KINDS: &[Kind] = &[
         how: How::Ours(|| Box::new(replace::Replace::default())),
     },
     Kind {
+        name: "database",
+        what: "the PostgreSQL server crashes, and starts again",
+        needs: POSTGRES,
+        how: How::Ours(|| Box::new(database::Database)),
+    },
+    Kind {
         name: "transfer",
         what: "leaders of groups are moved",
         needs: NOTHING,
@@ -244,11 +256,12 @@ impl Needs {
             network: self.network || other.network,
             shims: self.shims || other.shims,
             small_disk: self.small_disk || other.small_disk,
+            length: self.length.max(other.length),
             regions: self.regions || other.regions,
             fast_disk: self.fast_disk || other.fast_disk,
             hibernate_after: self.hibernate_after.or(other.hibernate_after),
-            images: self.images || other.images,
-            merges: self.merges || other.merges,
+            modules: self.modules || other.modules,
+            postgres: self.postgres || other.postgres,
         }
     }
 }
