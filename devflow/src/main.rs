@@ -50,6 +50,7 @@ fn main() -> ExitCode {
         Command::Runner(arguments) => commands::runner::run(&arguments),
         Command::Cluster(command) => commands::cluster::run(&command),
         Command::Admin(command) => commands::admin::run(&command),
+        Command::Doctor(arguments) => commands::doctor::run(&arguments),
         Command::Import(arguments) => commands::import::run(&arguments),
         Command::Bench(command) => commands::bench::run(&command),
         Command::Completions { shell } => commands::manuals::print_completions(shell),

@@ -1,4 +1,4 @@
-//! `./dev clients insights`, `mcp` and `neo4j`: each installs a program and runs all tests of one crate with it.
+//! `./dev clients insights`, `mcp`, `monitoring` and `neo4j`: each installs a program and runs the tests that need it.
 
 use std::process::Command;
 
@@ -14,6 +14,7 @@ pub(crate) fn run(arguments: &[String]) -> Option<Result<(), String>> {
     match name.as_str() {
         "insights" => Some(insights()),
         "mcp" => Some(mcp()),
+        "monitoring" => Some(monitoring()),
         "neo4j" => Some(neo4j()),
         _ => None,
     }
@@ -37,6 +38,11 @@ fn mcp() -> Result<(), String> {
     let venv = tools::directory("mcp")?;
     tools::python(&venv, &[MCP_SDK])?;
     tools::install(tests_of("integrations-mcp")?.env("MCP_PYTHON", venv.join("bin/python")))
+}
+
+fn monitoring() -> Result<(), String> {
+    setup::packages(&[("prometheus", "/usr/bin/promtool")])?;
+    tools::install(tests_of("devflow")?.arg("monitoring::"))
 }
 
 fn neo4j() -> Result<(), String> {

@@ -57,6 +57,11 @@ pub(crate) enum Command {
     /// Back up, restore and administer a forge
     #[command(subcommand)]
     Admin(AdminCommand),
+    /// Check the configuration, disk, clocks, certificates, peers, database and encryption key
+    ///
+    /// Run it as the server's user, with the server's --data, --config and environment. The server may
+    /// be running or stopped, and nothing is changed. The exit code is 1 if a check fails.
+    Doctor(crate::commands::doctor::DoctorArguments),
     /// Import repositories from GitHub, GitLab, Bitbucket, Gitea or a git address into a forge
     ///
     /// The imports run on the forge, and continue if this command is interrupted. Run it again to

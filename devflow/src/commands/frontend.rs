@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use frontend::{AppState, Frontend};
+use frontend_monitoring::MeasuredStorage;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::Storage;
@@ -14,6 +15,7 @@ use storage_node_server::directory::DataDirectory;
 use super::admin::secrets::encrypt_standalone;
 use super::cluster::{routed, warn_if_unresolved};
 use super::cluster_source::LinkedCluster;
+use super::gauges;
 use super::identity::follow_nodes;
 use super::sockets::Sockets;
 use super::{block_on, database, runner, stop_signal};
@@ -103,12 +105,16 @@ pub(super) async fn serve(
     config.frontend.keyring = config.secrets.open(&config.data)?;
     let checked = config.frontend.clone().validate()?;
     let storage = telemetry::trace_storage(storage);
+    gauges::watch_directory(&config, &runtime, &mut registry)?;
+    let storage = Arc::new(MeasuredStorage::new(storage, &runtime.clock, &mut registry));
     let state = AppState::new(checked, storage, runtime, &mut registry)?;
+    let gauges = Box::pin(gauges::from_database(&state, &config, &mut registry)?);
     let cluster = Arc::new(LinkedCluster::new(&state, links));
     let (features, dispatch) = crate::modules::features(&state, &config, cluster)?;
     let frontend =
         Frontend::with_metrics_access(state, features, registry, sockets.metrics_access());
     frontend.migrate().await?;
+    frontend.state().runtime.tasks.spawn("gauges", gauges);
     encrypt_standalone(frontend.forge(), &config).await?;
     make_administrator(&frontend, &config.admin).await?;
     let stop = stop_signal()?;

@@ -155,6 +155,20 @@ pub(super) fn check_certificate(identity: &Identity, now: Timestamp) -> anyhow::
     Ok(())
 }
 
+/// Returns when a certificate that is valid `now` expires, or its authority if that is earlier.
+pub(super) fn expiry(identity: &Identity, now: Timestamp) -> anyhow::Result<Timestamp> {
+    const CENTURY_SECONDS: u64 = 100 * 365 * 24 * 60 * 60;
+    let (mut valid, mut expired) = (now.seconds(), now.seconds() + CENTURY_SECONDS);
+    while expired - valid > 1 {
+        let middle = valid.midpoint(expired);
+        match identity.is_good_at(Timestamp(middle * 1000))? {
+            true => valid = middle,
+            false => expired = middle,
+        }
+    }
+    Ok(Timestamp(valid * 1000))
+}
+
 /// Keeps the addresses of the cluster's nodes for later starts, for as long as the process runs. `newest`
 /// gives the map as it is now.
 pub(super) async fn follow_nodes<F>(data: PathBuf, clock: Arc<dyn Clock>, newest: impl Fn() -> F)

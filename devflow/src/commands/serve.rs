@@ -6,6 +6,7 @@ use storage_node_server::directory::DataDirectory;
 
 use super::admin::socket;
 use super::alone::Alone;
+use super::gauges::watch_node;
 use super::sockets::Sockets;
 use super::{block_on, database, frontend};
 use crate::cli::ServeArguments;
@@ -26,6 +27,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     let runtime = Runtime::real();
     let mut registry = Registry::default();
     let alone = Alone::start(&config, &directory, runtime.clone(), &mut registry).await?;
+    watch_node(&alone.node, &config, &runtime, &mut registry);
     let orders = socket::listen(directory.path())?;
     let tier = socket::Tier {
         storage: alone.storage.clone(),

@@ -11,6 +11,7 @@ use storage_node_server::member::{self, Member};
 
 use super::alone::stores;
 use super::cluster::warn_if_unresolved;
+use super::gauges::{watch_directory, watch_node};
 use super::sockets::bind_optional;
 use super::{block_on, identity, probes, rebuild, stop_signal};
 use crate::cli::NodeArguments;
@@ -58,6 +59,8 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
         addresses.control
     );
     announce!("listening on tls://{} for bulk", addresses.bulk);
+    watch_directory(&config, &runtime, &mut registry)?;
+    watch_node(&node, &config, &runtime, &mut registry);
     let mut metrics_routes = MetricsAccess::from(token.as_deref()).routes(Arc::new(registry));
     if let Some(listener) = http {
         announce!("listening on http://{}", listener.local_addr()?);

@@ -69,6 +69,12 @@ fn parse_levels(text: &str) -> anyhow::Result<Targets> {
     directives.join(",").parse().map_err(|_| invalid(text))
 }
 
+/// Checks the settings without starting anything.
+pub(crate) fn validate(settings: &Config) -> anyhow::Result<()> {
+    parse_levels(&settings.log.level)?;
+    settings.tracing.url().map(drop)
+}
+
 /// Starts logging to standard error and exporting traces, for the life of the process. `role` names
 /// the process in traces.
 pub(crate) fn start(settings: &Config, role: &str) -> anyhow::Result<()> {

@@ -62,6 +62,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("frontend-admin", &[]),
     ("frontend-code", &["frontend-accounts", "frontend-ssh"]),
     ("frontend-home", &[]),
+    ("frontend-monitoring", &["registry-core"]),
     (
         "frontend-insights",
         &[
