@@ -5,13 +5,13 @@ use std::process::Command;
 
 use crate::{setup, tidy, tools};
 
-const DEBIAN: &[(&str, &str)] = &[
+pub(crate) const DEBIAN: &[(&str, &str)] = &[
     ("aardvark-dns", "/usr/lib/podman/aardvark-dns"),
     ("busybox-static", "/bin/busybox"),
     ("iptables", "/usr/sbin/iptables"),
 ];
 
-const CONDA: &[&str] = &[
+pub(crate) const CONDA: &[&str] = &[
     "podman=5.8.2",
     "runc=1.4.1",
     "etcd=3.4.16",

@@ -10,6 +10,7 @@ mod backport;
 mod cargo;
 mod ci_clients;
 mod conformance;
+mod deploy_clients;
 mod earlier;
 mod edges;
 mod features;
@@ -65,7 +66,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "clients",
-        "real git against one node, and against three nodes and two frontends (`oci`, `ci`, `import`, `insights`, `mcp`, `monitoring`, `neo4j`, `packages` or a type: their clients; `model FILE`: llama.cpp; `mirrors`: Gitea and OpenSSH; `sso`: Keycloak and slapd; `web`: browser and REST)",
+        "real git against one node, and against three nodes and two frontends (`oci`, `ci`, `deploy`, `import`, `insights`, `mcp`, `monitoring`, `neo4j`, `packages` or a type: their clients; `model FILE`: llama.cpp; `mirrors`: Gitea and OpenSSH; `sso`: Keycloak and slapd; `web`: browser and REST)",
         programs::clients,
     ),
     (

@@ -34,6 +34,12 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if let Some(result) = crate::integration_clients::run(arguments) {
         return result;
     }
+    if let Some((_, names)) = arguments
+        .split_first()
+        .filter(|(first, _)| *first == "deploy")
+    {
+        return crate::deploy_clients::run(names);
+    }
     if arguments == ["mirrors"] {
         return with_gitea("-p git-client -p integrations-mirrors");
     }

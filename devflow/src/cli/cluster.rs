@@ -9,6 +9,10 @@ use crate::config::{Address, parse_host};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
+    /// Run three storage nodes and two frontends on this machine, until Ctrl-C
+    ///
+    /// A later run with the same directory continues with its data.
+    Demo(DemoArguments),
     /// Create a cluster: its certificate authority and the data directory of its first node
     Init(InitArguments),
     /// Create an invitation, a secret that lets one node or frontend join
@@ -48,6 +52,22 @@ pub(crate) enum ClusterCommand {
     Scrub(ScrubArguments),
     /// Run garbage collection now
     Collect(CollectArguments),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DemoArguments {
+    /// Directory for the configuration, data and logs of all processes
+    #[arg(long, value_name = "DIR", default_value = "./devflow-demo")]
+    pub(crate) data: PathBuf,
+    /// First of the frontends' two HTTP ports; 0 picks free ports
+    #[arg(long, value_name = "PORT", default_value_t = 3000, value_parser = clap::value_parser!(u16).range(..65535))]
+    pub(crate) http_port: u16,
+    /// First of the frontends' two SSH ports; 0 picks free ports
+    #[arg(long, value_name = "PORT", default_value_t = 2222, value_parser = clap::value_parser!(u16).range(..65535))]
+    pub(crate) ssh_port: u16,
+    /// First of the nodes' six ports, the same in every run
+    #[arg(long, value_name = "PORT", default_value_t = 7000, value_parser = clap::value_parser!(u16).range(1..=65530))]
+    pub(crate) node_port: u16,
 }
 
 /// The addresses of a new storage node.

@@ -20,9 +20,9 @@ pub(crate) use admin::{
 };
 use cluster::share;
 pub(crate) use cluster::{
-    ChangeMap, ClusterCommand, InitArguments, InviteArguments, JoinArguments, NodeAddresses,
-    NodeCommand, PolicyCommand, RebuildArguments, Role, ShowPolicyArguments, Survive,
-    TransferArguments,
+    ChangeMap, ClusterCommand, DemoArguments, InitArguments, InviteArguments, JoinArguments,
+    NodeAddresses, NodeCommand, PolicyCommand, RebuildArguments, Role, ShowPolicyArguments,
+    Survive, TransferArguments,
 };
 pub(crate) use database::{ForgeArguments, MigrateDatabaseArguments};
 pub(crate) use order::OrderCommand;
@@ -110,7 +110,8 @@ pub(crate) struct Common {
     /// Data directory [default: ./devflow-data]
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
-    /// Configuration file (TOML); DEVFLOW_SECTION__KEY variables and flags override it
+    /// Configuration file (TOML); DEVFLOW_SECTION__KEY variables and flags override it [default:
+    /// $DEVFLOW_CONFIG]
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
 }
@@ -151,6 +152,9 @@ pub(crate) struct FrontendArguments {
     /// Control address of a running node, in addition to the known nodes (repeatable)
     #[arg(long, value_name = "ADDR", value_parser = Address::parse_peer)]
     pub(crate) seed: Vec<Address>,
+    /// Shut down when standard input ends, as the processes of `cluster demo` do
+    #[arg(long, hide = true)]
+    pub(crate) attached: bool,
 }
 
 #[derive(Debug, Args)]
@@ -170,6 +174,13 @@ pub(crate) struct NodeArguments {
     /// Control address of a running node, in addition to the known nodes (repeatable)
     #[arg(long, value_name = "ADDR", value_parser = Address::parse_peer)]
     pub(crate) seed: Vec<Address>,
+    /// This node's entry in the setting cluster.nodes, as HOST or HOST:PORT [default: the entry
+    /// with this machine's name or IP address]
+    #[arg(long, value_name = "HOST")]
+    pub(crate) advertise: Option<String>,
+    /// Shut down when standard input ends, as the processes of `cluster demo` do
+    #[arg(long, hide = true)]
+    pub(crate) attached: bool,
 }
 
 #[derive(Debug, Subcommand)]

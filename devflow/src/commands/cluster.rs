@@ -21,7 +21,9 @@ use super::admin::secrets::generate_key;
 use super::identity::{
     INVITATION, Invitation, Place, check_certificate, directory, load, renew, save,
 };
-use super::{block_on, collect, node, policy, progress, scrub, slots, status, verify};
+use super::{
+    block_on, collect, demo, formation, node, policy, progress, scrub, slots, status, verify,
+};
 use crate::cli::{
     ClusterCommand, InitArguments, InviteArguments, JoinArguments, NodeAddresses, Role,
 };
@@ -33,6 +35,7 @@ const MAP_PATIENCE: Duration = Duration::from_secs(3);
 /// Runs one of the commands.
 pub(crate) fn run(command: &ClusterCommand) -> anyhow::Result<()> {
     match command {
+        ClusterCommand::Demo(arguments) => block_on(demo::run(arguments)),
         ClusterCommand::Init(arguments) => init(arguments),
         ClusterCommand::Invite(arguments) => invite(arguments),
         ClusterCommand::Join(arguments) => join(arguments),
@@ -108,6 +111,7 @@ fn node_place(
         listen: Some(addresses.listen.to_string()),
         bulk: Some(addresses.bulk.to_string()),
         advertise: addresses.advertise.clone(),
+        formation: None,
     })
 }
 
@@ -152,19 +156,23 @@ fn init(arguments: &InitArguments) -> anyhow::Result<()> {
 }
 
 fn invite(arguments: &InviteArguments) -> anyhow::Result<()> {
-    let data = Config::load(&arguments.common, None)?.data;
+    let config = Config::load(&arguments.common, None)?;
+    let data = config.data.clone();
     let (_, place) = load(&data)?;
     for seed in &arguments.seed {
         seed.resolve().context("--seed")?;
     }
     let keys = directory(&data).join("authority");
     ensure!(
-        keys.exists(),
+        keys.exists() || place.formation.is_some(),
         "{} does not hold the cluster's certificate authority: invite from the directory of `devflow cluster init`",
         data.display()
     );
-    let authority = Authority::load(&keys)?;
     let runtime = Runtime::real();
+    let authority = match &place.formation {
+        Some(formed) => formation::authority(&config, formed, &runtime)?,
+        None => Authority::load(&keys)?,
+    };
     let (party, role) = match arguments.role {
         Role::Node => (Party::Node, "node"),
         Role::Frontend => (Party::Frontend, "frontend"),
@@ -240,6 +248,7 @@ fn join(arguments: &JoinArguments) -> anyhow::Result<()> {
             listen: None,
             bulk: None,
             advertise: None,
+            formation: None,
         },
     };
     save(&data, &identity, &place)?;
@@ -314,6 +323,6 @@ fn write_secret(path: &Path, text: &str) -> io::Result<()> {
 }
 
 /// A name that no other party has, of twelve random digits.
-fn party_name(runtime: &Runtime) -> String {
+pub(super) fn party_name(runtime: &Runtime) -> String {
     format!("p{:012}", runtime.random.below(1_000_000_000_000))
 }

@@ -1,6 +1,5 @@
 //! `devflow frontend`: stateless, in front of a cluster's storage nodes.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use runtime::Runtime;
 use storage_node_api::Storage;
 use storage_node_client::tier::{Client, Links};
 use storage_node_server::directory::DataDirectory;
+use tokio_util::sync::CancellationToken;
 
 use super::admin::secrets::encrypt_standalone;
 use super::cluster::{routed, warn_if_unresolved};
@@ -18,9 +18,9 @@ use super::cluster_source::LinkedCluster;
 use super::gauges;
 use super::identity::follow_nodes;
 use super::sockets::Sockets;
-use super::{block_on, database, runner, stop_signal};
+use super::{block_on, database, formation, runner};
 use crate::cli::FrontendArguments;
-use crate::config::{Address, AdminConfig, Config};
+use crate::config::{AdminConfig, Config};
 use crate::telemetry;
 
 /// How often the map is looked at for a recovery.
@@ -30,13 +30,22 @@ const LOOK: Duration = Duration::from_millis(100);
 pub(crate) fn run(arguments: &FrontendArguments) -> anyhow::Result<()> {
     let config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
     telemetry::start(&config, "frontend")?;
-    block_on(connect(config, &arguments.seed))
+    block_on(connect(config, arguments))
 }
 
-async fn connect(config: Config, seeds: &[Address]) -> anyhow::Result<()> {
+async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::Result<()> {
+    let seeds = &arguments.seed;
     warn_if_unresolved(seeds);
     let client_config = config.storage.clone().validate()?;
     let runtime = Runtime::real();
+    let shutdown = runner::shutdown_token(arguments.attached)?;
+    if config.cluster.is_set() {
+        let _lock = DataDirectory::open(&config.data)?;
+        let prepare = Box::pin(formation::prepare_frontend(&config, &runtime));
+        let Some(()) = shutdown.run_until_cancelled(prepare).await.transpose()? else {
+            return Ok(());
+        };
+    }
     let mut registry = Registry::default();
     let route = (config.storage.bulk, config.storage.region.clone());
     let links = routed(&config.data, &runtime, route, seeds, &mut registry)?;
@@ -45,7 +54,7 @@ async fn connect(config: Config, seeds: &[Address]) -> anyhow::Result<()> {
     let storage = Arc::new(Client::new(links.clone(), runtime.clone(), client_config));
     let storage = database::open(&config, storage, &runtime).await?;
     storage.share().await;
-    let cache = directory.below("cache")?;
+    config.frontend.cache_directory = directory.below("cache")?;
     let (data, clock) = (config.data.clone(), runtime.clock.clone());
     let known: Arc<dyn Storage> = storage.clone();
     let newest = move || {
@@ -58,7 +67,7 @@ async fn connect(config: Config, seeds: &[Address]) -> anyhow::Result<()> {
         .spawn("note the cluster's nodes", Box::pin(follow));
     let served = serve(
         config,
-        cache,
+        shutdown,
         storage.clone(),
         links,
         runtime.clone(),
@@ -93,14 +102,13 @@ async fn recovered(storage: &dyn Storage, runtime: &Runtime) {
 /// until asked to stop.
 pub(super) async fn serve(
     mut config: Config,
-    cache: PathBuf,
+    shutdown: CancellationToken,
     storage: Arc<dyn Storage>,
     links: Arc<dyn Links>,
     runtime: Runtime,
     mut registry: Registry,
     sockets: Sockets,
 ) -> anyhow::Result<()> {
-    config.frontend.cache_directory = cache;
     config.frontend.mail = config.read_mail()?;
     config.frontend.keyring = config.secrets.open(&config.data)?;
     let checked = config.frontend.clone().validate()?;
@@ -117,11 +125,10 @@ pub(super) async fn serve(
     frontend.state().runtime.tasks.spawn("gauges", gauges);
     encrypt_standalone(frontend.forge(), &config).await?;
     make_administrator(&frontend, &config.admin).await?;
-    let stop = stop_signal()?;
     let listeners = sockets.open(&frontend).await?;
     let mut runner = runner::start_attached(&config, &listeners, &dispatch).await?;
     let stop = async {
-        stop.await;
+        shutdown.cancelled().await;
         if let Some(runner) = &mut runner {
             runner::stop_attached(runner).await;
         }

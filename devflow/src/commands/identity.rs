@@ -1,7 +1,8 @@
 //! What `cluster init` and `cluster join` leave in a data directory, and what an
 //! invitation holds.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,6 +32,18 @@ pub(super) struct Place {
     /// The host at which others reach a node, if it differs from those it listens on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) advertise: Option<String>,
+    /// Set if the process joined with a join secret, and not with an invitation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) formation: Option<Formation>,
+}
+
+/// The cluster that a process joined with a join secret.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Formation {
+    /// The cluster's id, in hexadecimal.
+    pub(super) cluster: String,
+    /// A value that derives from the secret and the id.
+    pub(super) secret_fingerprint: String,
 }
 
 impl Place {
@@ -102,29 +115,55 @@ pub(super) fn save(data: &Path, identity: &Identity, place: &Place) -> anyhow::R
     );
     fs::create_dir_all(&directory)?;
     identity.save(&directory)?;
-    fs::write(
-        directory.join("place.json"),
-        serde_json::to_string_pretty(place)?,
-    )?;
-    Ok(())
+    save_place(data, place)
+}
+
+/// Durably replaces the record of the process's part.
+pub(super) fn save_place(data: &Path, place: &Place) -> anyhow::Result<()> {
+    let text = serde_json::to_string_pretty(place)?;
+    write_atomically(&directory(data).join("place.json"), &text)?;
+    Ok(File::open(data)?.sync_all()?)
+}
+
+/// Reads that record, if there is one.
+pub(super) fn load_place(data: &Path) -> anyhow::Result<Option<Place>> {
+    match fs::read_to_string(directory(data).join("place.json")) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        text => text
+            .and_then(|text| Ok(serde_json::from_str(&text)?))
+            .context("read identity/place.json"),
+    }
+}
+
+/// Replaces a file so that a crash leaves the old content or the new.
+pub(super) fn write_atomically(path: &Path, text: &str) -> io::Result<()> {
+    let mut aside = path.as_os_str().to_owned();
+    aside.push(".new");
+    let mut file = File::create(&aside)?;
+    file.write_all(text.as_bytes())?;
+    file.sync_all()?;
+    fs::rename(&aside, path)?;
+    File::open(path.parent().unwrap_or(path))?.sync_all()
 }
 
 /// Reads who the process is.
 pub(super) fn load(data: &Path) -> anyhow::Result<(Identity, Place)> {
     let directory = directory(data);
-    if !directory.exists() {
+    let Some(mut place) = load_place(data)? else {
         bail!(
-            "{} is not part of a cluster: run `devflow cluster init` or `devflow cluster join` first",
+            "{} is not part of a cluster: start its process with cluster.nodes set, or run `devflow cluster init` or `devflow cluster join` first",
             data.display()
         );
-    }
-    let text =
-        fs::read_to_string(directory.join("place.json")).context("read identity/place.json")?;
-    let mut place: Place = serde_json::from_str(&text).context("read identity/place.json")?;
+    };
     let heard_of = fs::read_to_string(directory.join(NODES)).ok();
     let heard_of = heard_of.and_then(|text| serde_json::from_str::<Vec<String>>(&text).ok());
     place.seeds.extend(heard_of.unwrap_or_default());
     Ok((Identity::load(&directory)?, place))
+}
+
+/// Reports whether a data directory joined its cluster with a join secret.
+pub(super) fn has_join_secret(data: &Path) -> anyhow::Result<bool> {
+    Ok(load_place(data)?.is_some_and(|place| place.formation.is_some()))
 }
 
 /// Puts another certificate in the place of the one that a data directory has, for the same cluster and part.

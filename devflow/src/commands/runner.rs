@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{block_on, stop_signal};
 use crate::cli::RunnerArguments;
-use crate::config::{Config, environment};
+use crate::config::{Config, config_file, environment};
 use crate::telemetry;
 
 /// The labels of the runner of `serve --runner`, after the first, unless `runner.labels` is set.
@@ -53,7 +53,7 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
             return Ok(kubernetes::run(autoscaler(arguments, config.runner)?, shutdown).await?);
         }
         let secrets = [
-            arguments.common.config.clone(),
+            config_file(&arguments.common),
             Some(config.secrets.file(&config.data)),
         ];
         let hidden = secrets
@@ -78,7 +78,9 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
     })
 }
 
-fn shutdown_token(is_attached: bool) -> anyhow::Result<CancellationToken> {
+/// Returns a token that is cancelled by SIGTERM or SIGINT, and in an attached process also by the end
+/// of standard input.
+pub(super) fn shutdown_token(is_attached: bool) -> anyhow::Result<CancellationToken> {
     let (shutdown, signal) = (CancellationToken::new(), stop_signal()?);
     let guard = shutdown.clone().drop_guard();
     tokio::spawn(async move {

@@ -8,7 +8,7 @@ use super::admin::socket;
 use super::alone::Alone;
 use super::gauges::watch_node;
 use super::sockets::Sockets;
-use super::{block_on, database, frontend};
+use super::{block_on, database, frontend, runner};
 use crate::cli::ServeArguments;
 use crate::config::Config;
 use crate::telemetry;
@@ -16,12 +16,16 @@ use crate::telemetry;
 /// Serves until asked to stop.
 pub(crate) fn run(arguments: &ServeArguments) -> anyhow::Result<()> {
     let mut config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
+    anyhow::ensure!(
+        !config.cluster.is_set(),
+        "the configuration has a [cluster] section: use `devflow storage-node` or `devflow frontend`"
+    );
     config.attached_runner = arguments.runner.then(|| arguments.common.common.clone());
     telemetry::start(&config, "serve")?;
     block_on(serve(config))
 }
 
-async fn serve(config: Config) -> anyhow::Result<()> {
+async fn serve(mut config: Config) -> anyhow::Result<()> {
     let directory = DataDirectory::open(&config.data)?;
     let sockets = Sockets::bind(&config).await?;
     let runtime = Runtime::real();
@@ -35,13 +39,13 @@ async fn serve(config: Config) -> anyhow::Result<()> {
         runtime: runtime.clone(),
     };
     let answering = socket::answer(orders, tier);
-    let cache = directory.below("cache")?;
+    config.frontend.cache_directory = directory.below("cache")?;
     // The directory's lock keeps other processes from SQLite, but not from PostgreSQL.
     let is_shared = alone.storage.is_on_postgres();
     let served = tokio::select! {
         served = frontend::serve(
             config,
-            cache,
+            runner::shutdown_token(false)?,
             alone.storage.clone(),
             alone.links.clone(),
             runtime,

@@ -7,35 +7,56 @@ use frontend::MetricsAccess;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_server::directory::DataDirectory;
-use storage_node_server::member::{self, Member};
+use storage_node_server::member::{self, Member, Part};
 
 use super::alone::stores;
 use super::cluster::warn_if_unresolved;
 use super::gauges::{watch_directory, watch_node};
+use super::runner::shutdown_token;
 use super::sockets::bind_optional;
-use super::{block_on, identity, probes, rebuild, stop_signal};
+use super::{block_on, formation, identity, probes, rebuild};
 use crate::cli::NodeArguments;
 use crate::config::Config;
 use crate::telemetry;
 
 /// Runs the node until asked to stop.
 pub(crate) fn run(arguments: &NodeArguments) -> anyhow::Result<()> {
-    let config = Config::load(&arguments.common, None)?;
+    let mut config = Config::load(&arguments.common, None)?;
+    config.cluster.advertise = arguments.advertise.clone().or(config.cluster.advertise);
     telemetry::start(&config, "storage-node")?;
     block_on(serve(config, arguments))
 }
 
-async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> {
-    let node_config = config.node.clone().validate()?;
-    let mut part = identity::node_part(&config.data)?;
+/// Locks the data directory and returns the node's part in the cluster, for which it may have to wait.
+async fn enter(
+    config: &Config,
+    arguments: &NodeArguments,
+    runtime: &Runtime,
+) -> anyhow::Result<(DataDirectory, Part)> {
+    let (directory, mut part) = if config.cluster.is_set() {
+        let directory = DataDirectory::open(&config.data)?;
+        (directory, formation::prepare_node(config, runtime).await?)
+    } else {
+        let part = identity::node_part(&config.data)?;
+        (DataDirectory::open(&config.data)?, part)
+    };
     warn_if_unresolved(&arguments.seed);
     part.choice = config.storage.bulk;
     part.seeds
         .extend(arguments.seed.iter().map(ToString::to_string));
-    let directory = DataDirectory::open(&config.data)?;
     if arguments.rebuild {
         rebuild::set_aside(&directory)?;
     }
+    Ok((directory, part))
+}
+
+async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> {
+    let node_config = config.node.clone().validate()?;
+    let (runtime, shutdown) = (Runtime::real(), shutdown_token(arguments.attached)?);
+    let entered = Box::pin(enter(&config, arguments, &runtime));
+    let Some((directory, part)) = shutdown.run_until_cancelled(entered).await.transpose()? else {
+        return Ok(());
+    };
     let token = config.metrics.read_token()?;
     let http = bind_optional(arguments.http.as_ref(), "HTTP").await?;
     let metrics = arguments
@@ -43,17 +64,18 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
         .as_ref()
         .or(config.metrics.address.as_ref());
     let metrics = bind_optional(metrics, "metrics").await?;
-    let runtime = Runtime::real();
     identity::check_certificate(&part.identity, runtime.clock.now())?;
     let mut registry = Registry::default();
     let stores = stores(&config, &directory)?;
-    let member = member::run(&part, stores, &node_config, runtime.clone(), &mut registry).await?;
+    let member = member::run(&part, stores, &node_config, runtime.clone(), &mut registry);
+    let Some(member) = shutdown.run_until_cancelled(Box::pin(member)).await else {
+        return Ok(());
+    };
     let Member {
         node,
         service,
         addresses,
-    } = member;
-    let stop = stop_signal()?;
+    } = member?;
     announce!(
         "listening on https://{} for control and raft",
         addresses.control
@@ -82,7 +104,7 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
         .tasks
         .spawn("note the cluster's nodes", Box::pin(follow));
     let ended = tokio::select! {
-        () = stop => None,
+        () = shutdown.cancelled() => None,
         reason = node.ended() => Some(reason),
     };
     service.stop(&runtime).await;

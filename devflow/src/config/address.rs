@@ -41,6 +41,26 @@ impl Address {
         Self { host, port }
     }
 
+    /// Returns another port on the same host.
+    pub(crate) fn with_port(&self, port: u16) -> Self {
+        let host = self.host.clone();
+        Self { host, port }
+    }
+
+    pub(crate) fn host(&self) -> &str {
+        &self.host
+    }
+
+    pub(crate) fn port(&self) -> u16 {
+        self.port
+    }
+
+    /// Returns the host, if it is an IP address.
+    pub(crate) fn ip(&self) -> Option<IpAddr> {
+        let literal = self.to_string().parse::<SocketAddr>();
+        literal.ok().map(|address| address.ip())
+    }
+
     /// Reports whether the host is `0.0.0.0` or `[::]`.
     pub(crate) fn is_unspecified(&self) -> bool {
         let literal = self.to_string().parse::<SocketAddr>();

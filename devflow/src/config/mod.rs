@@ -2,6 +2,7 @@
 //! variables, then flags.
 
 mod address;
+mod cluster;
 mod database;
 mod import;
 mod layer;
@@ -25,6 +26,7 @@ use runtime::Timestamp;
 use serde::Deserialize;
 
 pub(crate) use address::{Address, parse_host};
+pub(crate) use cluster::{ClusterConfig, bulk_address};
 use database::DatabaseConfig;
 pub(crate) use database::SecretUrl;
 use layer::Layer;
@@ -42,6 +44,8 @@ use crate::telemetry::{LogConfig, TracingConfig};
 pub(crate) struct Config {
     /// Where all data is kept.
     pub(crate) data: PathBuf,
+    /// The nodes and the join secret of a cluster that forms by itself.
+    pub(crate) cluster: ClusterConfig,
     /// The metadata database.
     pub(crate) database: DatabaseConfig,
     /// The HTTP listener.
@@ -156,6 +160,7 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             data: PathBuf::from("./devflow-data"),
+            cluster: ClusterConfig::default(),
             database: DatabaseConfig::default(),
             http: HttpConfig::default(),
             ssh: SshConfig::default(),
@@ -265,7 +270,7 @@ impl std::fmt::Debug for MetricsConfig {
 impl Config {
     /// Merges the file, the environment and the flags.
     pub(crate) fn load(common: &Common, listen: Option<&ListenArguments>) -> anyhow::Result<Self> {
-        let config = Self::from_layers(common.config.as_deref(), environment());
+        let config = Self::from_layers(config_file(common).as_deref(), environment());
         let mut config = config.context("read the configuration")?;
         config.data = common.data.clone().unwrap_or(config.data);
         if let Some(listen) = listen.cloned() {
@@ -292,6 +297,12 @@ impl Config {
             ..figment.extract_lossy()?
         })
     }
+}
+
+/// Returns the file that `--config` or `DEVFLOW_CONFIG` names.
+pub(crate) fn config_file(common: &Common) -> Option<PathBuf> {
+    let named = environment().find(|(name, file)| name == "DEVFLOW_CONFIG" && !file.is_empty());
+    common.config.clone().or(named.map(|(_, file)| file.into()))
 }
 
 /// Returns the environment. Unlike `std::env::vars`, it does not panic on invalid UTF-8.

@@ -8,6 +8,7 @@ mod cluster;
 mod collect;
 mod database;
 mod doctor;
+mod formation;
 mod import;
 mod manuals;
 mod monitoring;

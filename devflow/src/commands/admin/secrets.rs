@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::user;
 use crate::cli::SecretsCommand;
+use crate::commands::identity::has_join_secret;
 use crate::config::{Config, default_key_file};
 
 /// An operation with the caller's keys, in the form that the admin socket carries.
@@ -53,6 +54,10 @@ fn new_key(config: &Config) -> anyhow::Result<()> {
     ensure!(
         config.secrets.key.is_none(),
         "secrets.key is set: append a comma and the output of `openssl rand -base64 32` to it instead"
+    );
+    ensure!(
+        config.secrets.key_file.is_some() || !has_join_secret(&config.data)?,
+        "frontends that join with a secret may lose their directories: set secrets.key_file to a file that all of them read"
     );
     let is_member = config.data.join("identity").exists();
     ensure!(
