@@ -115,7 +115,7 @@ class Installation(unittest.TestCase):
         wait_for("the replacement", lambda: self.execute("devflow-storage-1", "cluster node replace 1 --by 4"))
         self.wait_until_healthy()
 
-        run("helm", "uninstall", "devflow", "--wait", "--cascade=foreground")
+        run("helm", "uninstall", "devflow")
         wait_for("the Pods' end", lambda: not self.pods("storage") and not self.pods("frontend"))
         self.helm()
         self.assertEqual(self.forge().read("kept", "file"), "content")
