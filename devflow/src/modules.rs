@@ -22,6 +22,7 @@ use frontend_releases::ReleasesModule;
 use frontend_sso::SsoModule;
 use frontend_wiki::WikiModule;
 use integrations_devflow::{Platform, RolloutsModule};
+use integrations_gitea::GiteaModule;
 use integrations_import::ImportModule;
 use integrations_mcp::McpModule;
 use integrations_mirrors::MirrorsModule;
@@ -52,6 +53,7 @@ use tracker_boards::BoardsModule;
 use tracker_core::Tracker;
 use tracker_notifications::NotificationsModule;
 use tracker_pages::IssuePagesModule;
+use tracker_time::TimeModule;
 
 use crate::config::Config;
 
@@ -122,9 +124,11 @@ pub(crate) fn features(
         Box::new(IssueApiModule::new(&tracker)),
         Box::new(IssuePagesModule::new(&tracker)),
         Box::new(BoardsModule::new(&tracker)),
+        Box::new(TimeModule::new(&tracker)),
         Box::new(NotificationsModule::new(&tracker)),
-        Box::new(protection),
-        Box::new(pulls),
+        Box::new(protection.clone()),
+        Box::new(pulls.clone()),
+        Box::new(GiteaModule::new(&pulls, &protection)),
         Box::new(reviews.clone()),
         Box::new(merger.clone()),
         Box::new(PullPagesModule::new(&merger).with_analysis(&analyzer)),

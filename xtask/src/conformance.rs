@@ -8,6 +8,8 @@ use crate::{cargo, setup, tools};
 const USAGE: &str = "usage: ./dev conformance actions PATH [WORKFLOWS]
   PATH       a checkout of github.com/actions/languageservices
   WORKFLOWS  a directory with the workflow files of real repositories, one directory each
+usage: ./dev conformance gitea PATH
+  PATH       Gitea's swagger file: templates/swagger/v1_json.tmpl in its source
 usage: ./dev conformance pipelines PATH [OUT]
   PATH       a directory with checkouts of repositories that use GitLab CI or Bitbucket Pipelines
   OUT        an existing directory that keeps the converted workflows and the reports";
@@ -19,16 +21,22 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
         _ => return Err(USAGE.to_owned()),
     };
     let mut command = Command::new("cargo");
-    let (package, variables) = match suite {
+    let (package, test, variables): (_, _, &[&str]) = match suite {
         "actions" => (
             "ci-workflow",
-            ["ACTIONS_TEST_DATA", "ACTIONS_REAL_WORKFLOWS"],
+            "it",
+            &["ACTIONS_TEST_DATA", "ACTIONS_REAL_WORKFLOWS"],
         ),
+        "gitea" if directories.len() == 1 => ("devflow", "cli", &["GITEA_SWAGGER"]),
         "pipelines" => {
             let prefix = tools::directory("actionlint")?;
             tools::conda(&prefix, &["actionlint=1.7.12"])?;
             command.env("ACTIONLINT", prefix.join("bin/actionlint"));
-            ("integrations-convert", ["PIPELINES", "PIPELINES_OUT"])
+            (
+                "integrations-convert",
+                "it",
+                &["PIPELINES", "PIPELINES_OUT"],
+            )
         }
         _ => return Err(USAGE.to_owned()),
     };
@@ -39,7 +47,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     }
     setup::for_building()?;
     let error = command
-        .args(["test", "--frozen", "--package", package, "--test=it"])
+        .args(["test", "--frozen", "--package", package, "--test", test])
         .args(cargo::ALL_FEATURES)
         .args([
             "--",

@@ -71,7 +71,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "conformance",
-        "GitHub's test data against the workflow language (`actions PATH [WORKFLOWS]`), or real pipeline files against the converter and actionlint (`pipelines PATH [OUT]`)",
+        "GitHub's test data against the workflow language (`actions PATH [WORKFLOWS]`), Gitea's swagger file against the REST API (`gitea PATH`), or real pipeline files against the converter and actionlint (`pipelines PATH [OUT]`)",
         conformance::run,
     ),
     (

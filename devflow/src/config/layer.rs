@@ -11,8 +11,8 @@ use super::{parse_rate, parse_size, read_text};
 
 const PREFIX: &str = "DEVFLOW_";
 
-/// Variables with the prefix that are for the tests and for package clients.
-const UNRELATED: [&str; 2] = ["BINARY", "TOKEN"];
+/// Variables with the prefix that are not settings.
+const UNRELATED: [&str; 3] = ["BINARY", "CONFIG", "TOKEN"];
 
 /// Settings whose variables are never parsed as quoted strings, lists or tables.
 const VERBATIM: &[&str] = &[

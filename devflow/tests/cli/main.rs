@@ -6,6 +6,7 @@ mod administration;
 mod ci;
 mod cluster;
 mod collect;
+mod conformance;
 mod database;
 mod doctor;
 mod formation;

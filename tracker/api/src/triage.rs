@@ -25,6 +25,7 @@ pub(crate) fn routes() -> Vec<Route> {
         routes!(remove_label),
         routes!(add_assignees, remove_assignees),
         routes!(check_assignee),
+        routes!(check_repository_assignee),
         routes!(set_deadline),
         routes!(lock, unlock),
         routes!(pin, unpin),
@@ -193,19 +194,37 @@ async fn remove_assignees(
     responses((status = 204)),
 )]
 async fn check_assignee(cx: Target<Read>, Path((.., name)): Last<String>) -> ApiResult<StatusCode> {
-    cx.viewer.user().ok_or(TrackerError::SignIn)?;
-    if !is_insider(&cx.viewer, &cx.repo) {
-        return Err(ApiError::forbidden(Reason::NotPermitted));
+    cx.check_assignable(&name, &[cx.issue().kind()]).await
+}
+
+/// Checks whether a user can be assigned in a repository. You must have been granted access.
+#[utoipa::path(
+    get, path = "/repos/{owner}/{repo}/assignees/{user}", tag = "repository",
+    operation_id = "repoCheckAssignee", responses((status = 204)),
+)]
+async fn check_repository_assignee(
+    cx: Context<Read>,
+    Path((.., name)): Path<(String, String, String)>,
+) -> ApiResult<StatusCode> {
+    cx.check_assignable(&name, &Kind::ALL).await
+}
+
+impl<N, S> Context<N, S> {
+    /// Responds with 204 if a user can be assigned to one of the kinds, and otherwise with 404.
+    async fn check_assignable(&self, name: &str, kinds: &[Kind]) -> ApiResult<StatusCode> {
+        self.viewer.user().ok_or(TrackerError::SignIn)?;
+        if !is_insider(&self.viewer, &self.repo) {
+            return Err(ApiError::forbidden(Reason::NotPermitted));
+        }
+        let user = find_user(&self.tracker, &self.viewer, Some(&self.repo), name).await?;
+        let user = user.ok_or_else(ApiError::not_found)?;
+        for kind in kinds {
+            if self.tracker.is_assignable(&self.repo, *kind, user).await? {
+                return Ok(StatusCode::NO_CONTENT);
+            }
+        }
+        Err(ApiError::not_found())
     }
-    let user = find_user(&cx.tracker, &cx.viewer, Some(&cx.repo), &name).await?;
-    let user = user.ok_or_else(ApiError::not_found)?;
-    let is_assignable = cx
-        .tracker
-        .is_assignable(&cx.repo, cx.issue().kind(), user)
-        .await?;
-    is_assignable
-        .then_some(StatusCode::NO_CONTENT)
-        .ok_or_else(ApiError::not_found)
 }
 
 /// Sets or removes an issue's due date.

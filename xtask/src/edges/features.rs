@@ -96,6 +96,10 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("integrations-mirrors", &["git-client"]),
     (
+        "integrations-gitea",
+        &["frontend-code", "review-protection", "review-pulls"],
+    ),
+    (
         "integrations-import",
         &[
             "git-client",
@@ -259,6 +263,10 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("tracker-notifications", &["tracker-core"]),
     ("tracker-pages", &["tracker-core", "tracker-templates"]),
     ("tracker-templates", &[]),
+    (
+        "tracker-time",
+        &["tracker-api", "tracker-core", "tracker-pages"],
+    ),
 ];
 
 /// The allowed dependencies of a crate of package types.

@@ -18,8 +18,9 @@ const CHANGES_BY_READERS: [&str; 4] = ["/forks", "/generate", "/subscription", "
 
 /// The operations below a repository by which its readers take part. They may not change what others
 /// wrote, so no operation on the fixture's own texts is listed.
-const PARTICIPATION: [(&str, &str); 13] = [
+const PARTICIPATION: [(&str, &str); 14] = [
     ("post", "/actions/runs/{run}/pending_deployments"),
+    ("post", "/file-contents"),
     ("post", "/issues"),
     ("post", "/issues/{index}/comments"),
     ("post", "/issues/{index}/reactions"),
@@ -108,6 +109,8 @@ fn expected(caller: Caller, operation: &Operation<'_>) -> Expected {
             .iter()
             .any(|part| path.contains(part) && !path.contains("/issues/"));
     match caller {
+        // It would revoke the token that the rest of the walk needs.
+        _ if (operation.method, path) == ("delete", "/token") => Expected::Permitted,
         _ if is_public => Expected::NoSecret,
         Caller::WrongScope if PUBLIC_PROFILES.contains(&path) && !is_change => Expected::NoSecret,
         Caller::WrongScope => Expected::Forbidden,

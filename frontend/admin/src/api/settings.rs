@@ -34,7 +34,7 @@ pub(super) async fn repository() -> Json<GeneralRepoSettings> {
         http_git_disabled: false,
         migrations_disabled: false,
         stars_disabled: false,
-        time_tracking_disabled: true,
+        time_tracking_disabled: false,
         lfs_disabled: false,
     })
 }

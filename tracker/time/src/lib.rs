@@ -1,0 +1,69 @@
+//! Time tracking on issues and pull requests: entries, stopwatches, Gitea's routes for both, and a
+//! section of the side bar.
+
+mod api;
+mod cleanup;
+mod error;
+mod limits;
+mod pages;
+mod stopwatch;
+mod times;
+
+use std::sync::Arc;
+
+use axum::routing::post;
+use axum::{Extension, Router};
+use domain::accounts::OwnedData;
+use domain::repositories::PurgeStep;
+use frontend_core::{AppState, Module};
+use platform_db::Schema;
+use platform_jobs::Registry;
+use tracker_core::Tracker;
+use tracker_pages::TimeTracking;
+use utoipa_axum::router::OpenApiRouter;
+
+/// An account has at most one stopwatch. Its `id` guards against stopping it twice.
+const SCHEMA: Schema = Schema {
+    module: "time",
+    migrations: &[("tracked times and stopwatches", include_str!("schema.sql"))],
+};
+
+/// Time tracking: its tables, REST routes and forms.
+#[derive(Clone, Debug)]
+pub struct TimeModule(Tracker);
+
+impl TimeModule {
+    /// Creates the module, and adds its section to the side bar of issues and pull requests.
+    pub fn new(tracker: &Tracker) -> Self {
+        tracker.add_extension(TimeTracking(Arc::new(pages::SideBar)));
+        Self(tracker.clone())
+    }
+}
+
+impl Module for TimeModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(SCHEMA)
+    }
+
+    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+        api::routes().layer(Extension(self.0.clone()))
+    }
+
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        Router::new()
+            .route("/{owner}/{repo}/issues/{index}/time", post(pages::submit))
+            .layer(Extension(self.0.clone()))
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.subscribe("time", self.0.db.clone(), cleanup::on_change);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(cleanup::Purge(self.0.state.forge.clone()))]
+    }
+
+    fn owned_data(&self) -> Vec<OwnedData> {
+        vec![cleanup::OWNED_DATA]
+    }
+}
