@@ -17,7 +17,7 @@ use git_store::View;
 use http::StatusCode;
 use http::request::Parts;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 use crate::limits::{FILES, FILES_BYTES};
 
@@ -42,7 +42,7 @@ impl FromRequestParts<Arc<AppState>> for Code {
     }
 }
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct RefQuery {
     /// The branch, tag or commit; by default the default branch.
@@ -50,7 +50,7 @@ pub(crate) struct RefQuery {
     pub(crate) revision: String,
 }
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct IncludesQuery {
     /// Any of `file_content`, `lfs_metadata`, `commit_metadata` and `commit_message`, with commas.
@@ -98,7 +98,7 @@ pub(crate) struct GetFilesOptions {
     files: Vec<String>,
 }
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct BodyQuery {
     /// The paths as JSON, such as `{"files": ["README.md"]}`.
@@ -225,7 +225,7 @@ pub(crate) async fn get_files(
 
 /// Gets several files, named in the body.
 ///
-/// As in Gitea, a token needs the scope `write:repository` for this method.
+/// This method needs credentials and, as in Gitea, the scope `write:repository`.
 #[utoipa::path(
     post,
     path = "/repos/{owner}/{repo}/file-contents",
@@ -241,8 +241,6 @@ pub(crate) async fn post_files(
     Query(query): Query<RefQuery>,
     Body(options): Body<GetFilesOptions>,
 ) -> Result<Json<Vec<Option<Contents>>>, ApiError> {
-    if viewer.user().is_some() {
-        signed_in(&viewer, Level::Write, Category::Repository)?;
-    }
+    signed_in(&viewer, Level::Write, Category::Repository)?;
     code.files(&query.revision, &options.files).await
 }

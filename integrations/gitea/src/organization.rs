@@ -55,10 +55,14 @@ pub(crate) async fn delete_some(
         };
         match actor
             .clone()
-            .scope(repositories.remove(&repository, window))
+            .scope(repositories.remove_by_policy(&repository, window))
             .await
         {
-            Ok(()) | Err(DeleteRepositoryError::NotFound) => {}
+            Ok(_) | Err(DeleteRepositoryError::NotFound) => {}
+            Err(DeleteRepositoryError::Refused(reason)) => {
+                let repository = repository.full_name();
+                tracing::warn!(%repository, %reason, "the deletion policy keeps a repository");
+            }
             Err(DeleteRepositoryError::Db(error)) => return Err(error.into()),
         }
     }
@@ -95,7 +99,7 @@ async fn deletable(
 
 /// Deletes all repositories of an organization, in the background.
 ///
-/// Each can be restored until the undelete window ends.
+/// Each can be restored until the undelete window ends. Those that a policy protects are kept.
 #[utoipa::path(
     delete,
     path = "/orgs/{org}/repos",

@@ -64,6 +64,6 @@ impl Module for IssueApiModule {
             templates::routes(),
             triage::routes(),
         ];
-        routing::router(groups.into_iter().flatten()).layer(Extension(self.tracker.clone()))
+        router(groups.into_iter().flatten()).layer(Extension(self.tracker.clone()))
     }
 }

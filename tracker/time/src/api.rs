@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use tracker_api::{Caller, Context, Participate, PeriodQuery, Target, find_user};
 use tracker_core::query::{concat, distinct};
 use tracker_core::{Kind, TrackerError, authorize, models};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -87,7 +87,7 @@ struct StopWatch {
     repo_name: String,
 }
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct UserQuery {
     /// Only the time of this user. Without write access, only one's own is listed.

@@ -27,11 +27,11 @@ async fn several_files_are_read_at_once() {
     project.commit("topic", &[("docs/a.txt", "a\n")]).await;
     let reading = token(&project, &["read:repository"]).await;
     let script = r#"
-        - POST ~/file-contents?ref=topic {"files":["docs/a.txt","missing","docs","","README.md"]} => 200 /content=YQo=,null,null,null,IyBQcm9qZWN0Cg==
+        carol POST ~/file-contents?ref=topic {"files":["docs/a.txt","missing","docs","","README.md"]} => 200 /content=YQo=,null,null,null,IyBQcm9qZWN0Cg==
         $reading GET ~/file-contents?body=%7B%22files%22:%5B%22README.md%22%5D%7D => 200 /path=README.md
         $reading POST ~/file-contents {"files":["README.md"]} => 403 write:repository
-        - POST ~/file-contents {"files":[]} => 200 []
-        - POST ~/file-contents?ref=missing {"files":[]} => 404
+        carol POST ~/file-contents {"files":[]} => 200 []
+        carol POST ~/file-contents?ref=missing {"files":[]} => 404
         - GET ~/file-contents => 400 `body`"#;
     let project = run(project, &[("reading", &reading)], script).await;
     let many = json!({ "files": vec!["README.md"; 31] });

@@ -181,17 +181,12 @@ async fn rows_go_with_their_issue_user_and_repository() {
         alice GET ~/times => 200 /user_name=Ghost";
     script.run(delete).await;
     assert_eq!(rows(&script).await, (1, 1));
-    let repositories = &script.forge.forge.repositories;
-    let repository = repositories
-        .find("alice", "project")
-        .await
-        .unwrap()
-        .unwrap();
-    repositories
-        .remove(&repository, Duration::ZERO)
-        .await
-        .unwrap();
-    script.run("jobs").await;
+    let purge = "
+        alice GET ~ => 200 as project
+        alice DELETE ~ => 204
+        root DELETE /deleted/repos/$project => 204
+        jobs";
+    script.run(purge).await;
     assert_eq!(rows(&script).await, (0, 0));
 }
 
