@@ -11,7 +11,7 @@ use ci_settings::Settings;
 use ci_triggers::Triggers;
 use ci_web::RunsModule;
 use frontend::{AppState, Module};
-use frontend_admin::{AdminModule, ClusterSource};
+use frontend_admin::{AdminModule, ClusterSource, RepositoryPolicies};
 use frontend_code::LicenseModule;
 use frontend_home::ActivityModule;
 use frontend_insights::InsightsModule;
@@ -47,7 +47,7 @@ use review_protection::Protection;
 use review_pulls::Pulls;
 use review_reviews::Reviews;
 use review_sarif::SarifModule;
-use review_security::SecurityModule;
+use review_security::{GateModule, SecurityModule};
 use tracker_api::IssueApiModule;
 use tracker_boards::BoardsModule;
 use tracker_core::Tracker;
@@ -91,8 +91,9 @@ pub(crate) fn features(
     let reviews = Reviews::new(&pulls);
     let findings = Findings::new(state, config.security.clone());
     let merger = Merger::new(&reviews, &protection).with_findings(&findings);
-    let (analyzer, images, scanning) = scanning(&findings, &reviews, &registry, config, &http)?;
     let engine = Engine::new(state, config.ci.clone());
+    let (analyzer, images, scanning) =
+        scanning(&findings, &reviews, &registry, &engine, config, &http)?;
     let (logs, artifacts) = (Logs::new(&engine, http.clone()), Artifacts::new(&engine));
     let dispatch = Dispatch::new(&engine, &logs);
     let triggers = Triggers::new(&engine, &reviews);
@@ -137,7 +138,6 @@ pub(crate) fn features(
         Box::new(mirrors),
         Box::new(runs),
         Box::new(triggers),
-        Box::new(ActionsModule::new(&engine, http)),
         Box::new(Settings::new(&engine)),
         Box::new(engine),
         Box::new(logs),
@@ -165,6 +165,7 @@ fn integrations(
         Box::new(McpModule::new(&engine.state)),
         Box::new(platform.map_err(anyhow::Error::msg)?),
         Box::new(RolloutsModule::new(registry)),
+        Box::new(RepositoryPolicies::new(&engine.state)),
     ])
 }
 
@@ -173,6 +174,7 @@ fn scanning(
     findings: &Findings,
     reviews: &Reviews,
     registry: &Arc<Registry>,
+    engine: &Engine,
     config: &Config,
     http: &HttpClient,
 ) -> anyhow::Result<(Analyzer, ImageScanner, Modules)> {
@@ -191,6 +193,8 @@ fn scanning(
     let mut modules: Modules = vec![
         Box::new(ScanModule::new(findings, pulls, scanners.concat())),
         Box::new(security),
+        Box::new(GateModule::new(engine, findings, scanners[1..].concat())),
+        Box::new(ActionsModule::new(engine, http.clone()).with_advisories(&advisories)),
         Box::new(advisories),
         Box::new(images.clone()),
         Box::new(SarifModule::new(findings, pulls)),

@@ -4,7 +4,7 @@ use axum::Extension;
 use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Response};
 use ci_protocol::extension::ACTION_COMMIT_HEADER;
-use domain::{Repository, Viewer};
+use domain::{Repository, RepositoryKey, Viewer};
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::error::error_chain;
 use frontend_core::limits::{ARCHIVE_LEVEL, ARCHIVE_PIECES};
@@ -18,6 +18,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::ActionsModule;
 use crate::error::{Error, Result};
+use crate::usage::Download;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -51,26 +52,35 @@ pub(crate) async fn download(
     }
     let provider = engine.state.forge.repositories.find(&owner, &name).await?;
     let is_local = is_here && (source.server.is_some() || !engine.config.is_upstream_owner(&owner));
-    let (commit, response) = match provider.filter(|_| is_local) {
+    let full_name = format!("{owner}/{name}").to_ascii_lowercase();
+    let (key, (commit, response)) = match provider.filter(|_| is_local) {
         Some(provider) if engine.may_use(&job.repository, &provider).await? => {
             let peer = Peer::of(&request.extensions);
             let served = Box::pin(module.serve_local(&provider, &source.reference, peer)).await?;
             module.uses.add(provider.key, 1);
-            served
+            (provider.key, served)
         }
         None if is_named(&upstream.url) => {
-            let archive =
-                Box::pin(upstream.archive(&format!("{owner}/{name}"), &source.reference)).await?;
+            let archive = Box::pin(upstream.archive(&full_name, &source.reference)).await?;
             let response = engine
                 .state
                 .forge
                 .blobs
                 .serve(&archive.blob, &request.method, &request.headers)
                 .await?;
-            (archive.commit, response.into_response())
+            (RepositoryKey(0), (archive.commit, response.into_response()))
         }
         _ => return Err(Error::no_repository()),
     };
+    module.downloads.add(Download {
+        repository: job.repository.key,
+        name: format!("{full_name}@{}", source.reference),
+        address: match key.0 {
+            0 => format!("{}/{full_name}@{commit}", upstream.url),
+            key => format!("{key}@{commit}"),
+        },
+        provider: key,
+    });
     let headers = [
         (ACTION_COMMIT_HEADER, commit.as_str()),
         (header::CONTENT_TYPE.as_str(), Format::TarGz.media_type()),

@@ -7,6 +7,7 @@ mod limits;
 mod marketplace;
 mod oidc;
 mod upstream;
+mod usage;
 
 use std::sync::Arc;
 
@@ -22,10 +23,13 @@ use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
 use platform_outbound::HttpClient;
+use review_dependencies::Advisories;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::marketplace::{PendingUses, index};
 use crate::upstream::Upstream;
+use crate::usage::PendingDownloads;
+pub use crate::usage::{ActionFinding, ActionScan, ActionUsage, UsageScope, list_usage};
 
 /// The module of actions and ID tokens. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -33,6 +37,8 @@ pub struct ActionsModule {
     engine: Engine,
     upstream: Upstream,
     uses: Arc<PendingUses>,
+    downloads: Arc<PendingDownloads>,
+    advisories: Option<Advisories>,
     signer: IdTokenSigner,
 }
 
@@ -45,8 +51,17 @@ impl ActionsModule {
             engine: engine.clone(),
             upstream,
             uses: Arc::default(),
+            downloads: Arc::default(),
+            advisories: None,
             signer: IdTokenSigner::new(oidc::KEY_KIND),
         }
+    }
+
+    /// Lets the scans of actions check their dependencies.
+    #[must_use]
+    pub fn with_advisories(mut self, advisories: &Advisories) -> Self {
+        self.advisories = Some(advisories.clone());
+        self
     }
 }
 
@@ -55,7 +70,10 @@ impl Module for ActionsModule {
     fn schema(&self) -> Option<Schema> {
         Some(Schema {
             module: "ci_actions",
-            migrations: &[("cache and marketplace", include_str!("schema.sql"))],
+            migrations: &[
+                ("cache and marketplace", include_str!("schema.sql")),
+                ("usage and scans", include_str!("usage/schema.sql")),
+            ],
         })
     }
 
@@ -84,6 +102,7 @@ impl Module for ActionsModule {
             Arc::clone(&self.engine.state),
             index::on_change,
         );
+        registry.register(self.clone(), Self::scan_action);
         registry.schedule(
             Schedule::every(limits::SWEEP_INTERVAL),
             self.upstream.clone(),
@@ -115,5 +134,8 @@ impl Module for ActionsModule {
 
     async fn flush(&self) {
         self.uses.flush(&self.engine.db).await;
+        if let Err(error) = self.downloads.flush(&self.engine.db).await {
+            tracing::warn!(%error, "cannot write the usage of actions");
+        }
     }
 }

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
+use ci_actions::{ActionUsage, UsageScope};
 use ci_dispatch::runners::Runners;
 use ci_engine::{Engine, Environment, Error, Result};
 use domain::audit::Event;
@@ -16,7 +17,7 @@ use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::permission::{Actions, Administer, Org, Owners, Repo, path_parameters};
 use frontend_core::request::BaseUrl;
 use http::request::Parts;
-use platform_db::Batch;
+use platform_db::{Batch, Page, Slice};
 use serde::Deserialize;
 
 use crate::Settings;
@@ -164,6 +165,16 @@ impl Context {
             Scope::Environment(_, environment) => Ok(environment),
             _ => Err(Error::NotFound("environment")),
         }
+    }
+
+    /// Lists the actions that the scope's jobs have used.
+    pub(crate) async fn action_usage(&self, slice: Slice) -> Result<Page<ActionUsage>> {
+        let scope = match &self.scope {
+            Scope::Site => UsageScope::Site,
+            Scope::Owner(it) => UsageScope::Owner(it.owner.id),
+            Scope::Repository(it) | Scope::Environment(it, _) => UsageScope::Repository(it.key),
+        };
+        Ok(ci_actions::list_usage(&self.engine.db, scope, slice).await?)
     }
 
     /// Starts the batch of a change with its audit event.

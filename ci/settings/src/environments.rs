@@ -9,6 +9,7 @@ use ci_workflow::filter::Filter;
 use domain::RepositoryKey;
 use platform_db::{Batch, Guard, Page, Slice, SqlBuilder, sql};
 use platform_jobs::{Job as _, JobError, Progress};
+use scan_core::Severity;
 use serde::{Deserialize, Serialize};
 
 use crate::context::{Context, in_range, on_guard};
@@ -53,6 +54,17 @@ pub(crate) async fn wake_runs(
 /// Checks the minutes of a wait timer.
 pub(crate) fn wait_minutes(minutes: Option<i64>) -> Result<Option<u32>> {
     in_range("the wait timer's minutes", minutes, 0..=WAIT_MINUTES)
+}
+
+/// Checks the severity from which findings refuse a deployment. An empty text means no such rule.
+pub(crate) fn severity(text: &str) -> Result<Option<String>> {
+    match Severity::parse(text) {
+        Some(severity) => Ok(Some(severity.as_str().to_owned())),
+        None if text.trim().is_empty() => Ok(None),
+        None => Err(Error::Invalid(
+            "block_on_findings must be info, low, medium, high or critical".to_owned(),
+        )),
+    }
 }
 
 fn check(name: &str, rules: &EnvironmentRules) -> Result<()> {

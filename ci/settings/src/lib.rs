@@ -6,6 +6,7 @@
 mod api;
 mod context;
 mod environments;
+mod interrupted;
 mod limits;
 mod pages;
 mod policy;
@@ -22,7 +23,7 @@ use frontend_core::{AppState, Module, NavigationEntry};
 use platform_jobs::Registry;
 use utoipa_axum::router::OpenApiRouter;
 
-/// The module of CI settings. It needs the modules of the engine and of `ci-dispatch`. Cheap to clone.
+/// The module of CI settings. It needs the modules of the engine, `ci-dispatch` and `ci-actions`. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Settings {
     engine: Engine,
@@ -54,5 +55,6 @@ impl Module for Settings {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.engine.clone(), environments::wake_runs);
+        registry.subscribe("ci.interrupted", self.engine.clone(), interrupted::rerun);
     }
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::context::{Context, Scope, in_range, on_guard};
-use crate::limits::{MONTHLY_MINUTES, PRIORITY};
+use crate::limits::{MONTHLY_MINUTES, PRIORITY, RUNNING_JOBS};
 
 /// The part of a policy that its owner or repository sets. A null or absent value is inherited.
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -23,6 +23,8 @@ pub(crate) struct Options {
     pub(crate) retention_days: Option<i64>,
     /// Whether the owner's other non-public repositories may use the actions and workflows.
     pub(crate) is_shared: Option<bool>,
+    /// Whether jobs are run again after their runner was lost or shut down.
+    pub(crate) rerun_interrupted: Option<bool>,
 }
 
 /// The part of a policy that site administrators set. A null or absent value is inherited.
@@ -34,6 +36,8 @@ pub(crate) struct Limits {
     pub(crate) priority: Option<i64>,
     /// An owner's minutes per month; 0 for no limit.
     pub(crate) monthly_minutes: Option<i64>,
+    /// An owner's jobs that run at once; 0 for no limit.
+    pub(crate) max_running_jobs: Option<i64>,
 }
 
 /// The policy of an owner or a repository.
@@ -65,10 +69,12 @@ fn split(policy: &Policy) -> (Options, Limits) {
             fork_approval,
             retention_days,
             is_shared,
+            rerun_interrupted: policy.rerun_interrupted,
         },
         Limits {
             priority,
             monthly_minutes,
+            max_running_jobs: policy.max_running_jobs.map(i64::from),
         },
     )
 }
@@ -101,7 +107,8 @@ impl Context {
             is_shared: outer.is_shared.or(Some(false)),
             priority: outer.priority.or(Some(0)),
             monthly_minutes: used_minutes.map(|_| config.monthly_minutes),
-            ..Policy::default()
+            max_running_jobs: used_minutes.map(|_| config.max_running_jobs),
+            rerun_interrupted: outer.rerun_interrupted.or(Some(false)),
         });
         Ok(ActionPolicy {
             options,
@@ -118,6 +125,7 @@ impl Context {
             fork_approval,
             retention_days,
             is_shared,
+            rerun_interrupted,
         } = options;
         let retention_days = in_range(
             "the days of retention",
@@ -129,6 +137,7 @@ impl Context {
             fork_approval,
             retention_days,
             is_shared,
+            rerun_interrupted,
             ..old
         })
         .await
@@ -141,14 +150,22 @@ impl Context {
             limits.monthly_minutes,
             0..=MONTHLY_MINUTES,
         )?;
-        if monthly_minutes.is_some() && !matches!(self.scope, Scope::Owner(_)) {
+        let max_running_jobs = in_range(
+            "the running jobs",
+            limits.max_running_jobs,
+            0..=RUNNING_JOBS,
+        )?;
+        let is_for_owner = monthly_minutes.is_some() || max_running_jobs.is_some();
+        if is_for_owner && !matches!(self.scope, Scope::Owner(_)) {
             return Err(Error::Invalid(
-                "only a user or an organisation has minutes per month".to_owned(),
+                "only a user or an organisation has minutes per month and a limit on running jobs"
+                    .to_owned(),
             ));
         }
         self.change_policy(|old| Policy {
             priority,
             monthly_minutes,
+            max_running_jobs,
             ..old
         })
         .await

@@ -7,6 +7,7 @@ mod cluster;
 mod limits;
 mod module;
 mod pages;
+mod policies;
 mod quotas;
 mod reference;
 mod schema;
@@ -14,3 +15,4 @@ mod storage;
 
 pub use cluster::{ClusterError, ClusterReport, ClusterSource, Group, Health, Node, NodeUsage};
 pub use module::AdminModule;
+pub use policies::RepositoryPolicies;

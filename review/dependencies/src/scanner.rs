@@ -12,14 +12,14 @@ use platform_jobs::JobError;
 use review_findings::{FileWalk, Policy, Report, Scanner, Scope, Selection, Target, walk_changes};
 use scan_core::{Category, Finding, Severity, SkipReason, Skipped, TextFile, is_vendored_path};
 use scan_dependencies::{
-    MAX_LOCKFILE_BYTES, Package, is_license_permitted, is_lockfile, parse_graph,
+    MAX_LOCKFILE_BYTES, Package, is_license_permitted, is_lockfile, parse_graph, supply_chain_risks,
 };
 
 use crate::Advisories;
 use crate::registries::Item;
 
 /// Changes when the same lockfiles and advisories can give other findings.
-const RULES_VERSION: u32 = 1;
+const RULES_VERSION: u32 = 2;
 /// The most packages that are read from one commit.
 const PACKAGES_PER_SCAN: usize = 200_000;
 /// The time for reading lockfiles.
@@ -28,6 +28,11 @@ const READ_TIMEOUT: Duration = Duration::from_secs(120);
 const LOOKUP_TIME: Duration = Duration::from_secs(60);
 /// The same for each side of a pull request.
 const PULL_LOOKUP_TIME: Duration = Duration::from_secs(10);
+
+const LOCKFILES: Selection = Selection {
+    wanted: |path| is_lockfile(path) && !is_vendored_path(path),
+    max_bytes: MAX_LOCKFILE_BYTES,
+};
 
 /// The dependencies in the lockfiles that differ between two commits, file by file.
 #[derive(Default)]
@@ -58,13 +63,9 @@ impl Inventory {
         view: &View,
         commits: (Option<ObjectId>, ObjectId),
     ) -> Result<Self, ViewError> {
-        let selection = Selection {
-            wanted: |path| is_lockfile(path) && !is_vendored_path(path),
-            max_bytes: MAX_LOCKFILE_BYTES,
-        };
         let read = view.run_with_timeout(READ_TIMEOUT, move |services| {
             let (mut all, mut skipped) = (Self::default(), Vec::new());
-            all.walk = walk_changes(services, commits, selection, |change| {
+            all.walk = walk_changes(services, commits, LOCKFILES, |change| {
                 let path = change.new.as_ref().map_or("", |file| &file.path);
                 // If the old file is unparsable, everything is new.
                 _ = change
@@ -105,6 +106,22 @@ impl Inventory {
         self.old
             .retain(|it| names.contains(&it.dependency.package.key()));
     }
+}
+
+/// Returns the risks of the supply chain that the target's lockfiles have and its base's lack.
+async fn added_risks(target: &Target) -> Result<Vec<Finding>, ViewError> {
+    let commits = (target.base, target.commit);
+    let read = target.view.run_with_timeout(READ_TIMEOUT, move |services| {
+        let mut added = Vec::new();
+        walk_changes(services, commits, LOCKFILES, |change| {
+            let old = change.old.iter().flat_map(supply_chain_risks);
+            let old: HashSet<_> = old.map(|it| (it.rule, it.anchor)).collect();
+            let new = change.new.iter().flat_map(supply_chain_risks);
+            added.extend(new.filter(|it| !old.contains(&(it.rule.clone(), it.anchor.clone()))));
+        })?;
+        Ok(added)
+    });
+    read.await
 }
 
 pub(crate) fn packages(items: &[Item]) -> Vec<Package> {
@@ -264,6 +281,7 @@ impl Scanner for Advisories {
                 report.findings.push(finding);
             }
         }
+        report.findings.extend(added_risks(&target).await?);
         all.walk.finish(&target, &mut report);
         Ok(report)
     }

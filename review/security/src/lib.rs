@@ -1,6 +1,7 @@
-//! Secrets in pushes and in history, and the scans of source code.
+//! Secrets in pushes and in history, the scans of source code, and the gate before deployments.
 
 mod commits;
+mod gate;
 mod history;
 pub mod local;
 mod push;
@@ -13,6 +14,8 @@ use frontend_core::Module;
 use git_store::PushCheck;
 use platform_jobs::Registry;
 use review_findings::{Findings, Scanner};
+
+pub use gate::GateModule;
 
 /// Push protection, and the jobs that search branches and tags for secrets. It needs
 /// [`ScanModule`](review_findings::ScanModule).

@@ -12,7 +12,9 @@ use serde::{Deserialize, Serialize};
 
 pub use ecosystem::compare_versions;
 pub use license::{is_license_permitted, normalize_license};
-pub use lockfiles::{MAX_LOCKFILE_BYTES, is_lockfile, parse_graph, parse_lockfile};
+pub use lockfiles::{
+    MAX_LOCKFILE_BYTES, is_lockfile, parse_graph, parse_lockfile, supply_chain_risks,
+};
 pub use matching::{Advisory, vulnerabilities};
 pub use osv::{Affected, Record};
 pub use sbom::cyclonedx;

@@ -25,7 +25,19 @@ pub(super) const FEATURE_BASE: &[&str] = &[
 
 /// Feature crates, and what each may use besides [`FEATURE_BASE`].
 pub(super) const FEATURES: &[(&str, &[&str])] = &[
-    ("ci-actions", &["ci-engine", "ci-protocol", "ci-workflow"]),
+    (
+        "ci-actions",
+        &[
+            "ci-engine",
+            "ci-protocol",
+            "ci-workflow",
+            "review-dependencies",
+            "review-findings",
+            "scan-core",
+            "scan-dependencies",
+            "scan-sast",
+        ],
+    ),
     ("ci-artifacts", &["ci-engine"]),
     (
         "ci-dispatch",
@@ -33,7 +45,17 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("ci-engine", &["ci-protocol", "ci-workflow"]),
     ("ci-logs", &["ci-engine", "ci-protocol"]),
-    ("ci-settings", &["ci-dispatch", "ci-engine", "ci-workflow"]),
+    (
+        "ci-settings",
+        &[
+            "ci-actions",
+            "ci-dispatch",
+            "ci-engine",
+            "ci-workflow",
+            "review-dashboard",
+            "scan-core",
+        ],
+    ),
     (
         "ci-triggers",
         &[
@@ -91,6 +113,8 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "review-findings",
             "review-pulls",
             "review-reviews",
+            "scan-core",
+            "scan-secrets",
             "tracker-core",
         ],
     ),
@@ -250,7 +274,9 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "review-security",
         &[
+            "ci-engine",
             "frontend-code",
+            "review-dashboard",
             "review-findings",
             "scan-core",
             "scan-sast",

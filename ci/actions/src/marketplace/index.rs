@@ -129,7 +129,11 @@ impl PurgeStep for Purge {
                 )
             };
             self.1
-                .execute(vec![delete("ci_marketplace"), delete("ci_action_uses")])
+                .execute(vec![
+                    delete("ci_marketplace"),
+                    delete("ci_action_uses"),
+                    delete("ci_action_usage"),
+                ])
                 .await?;
         }
         Ok(Progress::Done)

@@ -51,7 +51,7 @@ fn one_line(text: &str) -> String {
         .collect()
 }
 
-fn today(db: &Db) -> u64 {
+pub(crate) fn today(db: &Db) -> u64 {
     db.now().seconds() / DAY.as_secs()
 }
 
@@ -206,5 +206,8 @@ pub(crate) async fn expire_uses(db: Db, _: ExpireUses) -> Result<Progress, JobEr
             BATCH_ROWS
         ))
         .await?;
-    Ok(Progress::more_if(results.changed(0) >= BATCH_ROWS as u64))
+    let has_more = crate::usage::expire(&db).await?;
+    Ok(Progress::more_if(
+        has_more || results.changed(0) >= BATCH_ROWS as u64,
+    ))
 }

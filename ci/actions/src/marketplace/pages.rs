@@ -27,6 +27,7 @@ use super::index::read_action;
 use super::{Listing, Sharing};
 use crate::ActionsModule;
 use crate::limits::USAGE_DAYS;
+use crate::usage::uses_by_reference;
 
 pub(crate) const EXPLORE: &str = "/explore/actions";
 const PACKAGES: &str = "/explore/packages";
@@ -154,9 +155,10 @@ async fn show(
 ) -> Result<Response, PageError> {
     let view = View::open(&visitor.state().git, &repository).await?;
     let action = read_action(&view).await?.ok_or_else(PageError::not_found)?;
-    let (sharing, uses) = tokio::try_join!(
+    let (sharing, uses, by_tag) = tokio::try_join!(
         module.sharing(&repository),
-        module.count_uses(repository.key)
+        module.count_uses(repository.key),
+        uses_by_reference(&module.engine.db, repository.key)
     )?;
     let (full_name, versions, pager) = (
         repository.full_name(),
@@ -207,7 +209,7 @@ async fn show(
                 (Heading::section("Versions"))
                 @if versions.is_empty() { p.faint { "Push a tag such as v1 to release a version." } } @else {
                     div.card { ul.list { @for tag in shown {
-                        li { a.mono.wrap href={ "/" (full_name) "/src/tag/" (encode_path(tag)) } { (tag) } }
+                        li { (version_row(&full_name, tag, by_tag.get(*tag).copied())) }
                     } } }
                 }
                 (pager.links(versions.len() as u64))
@@ -215,6 +217,13 @@ async fn show(
         }
     };
     Ok(Page { title, content }.render(&visitor))
+}
+
+fn version_row(repository: &str, tag: &str, uses: Option<u64>) -> Markup {
+    html! {
+        a.mono.wrap href={ "/" (repository) "/src/tag/" (encode_path(tag)) } { (tag) }
+        @if let Some(uses) = uses { " " span.faint.small { (plural(uses, "use", "uses")) } }
+    }
 }
 
 fn kind(runs: &Runs) -> String {

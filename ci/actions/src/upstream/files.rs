@@ -7,14 +7,14 @@ use async_trait::async_trait;
 use bytes::{Buf, Bytes};
 use ci_engine::UpstreamFiles;
 use ci_workflow::MAX_FILE_BYTES;
-use platform_blobs::BlobReader;
+use platform_blobs::{Blob, BlobReader, Reference};
 use tokio::runtime::Handle;
 
-use super::Upstream;
+use super::{BLOB_KIND, Upstream};
 use crate::limits::UNPACKED_BYTES;
 
 /// A blob for a blocking thread.
-struct BlockingReader {
+pub(crate) struct BlockingReader {
     blob: BlobReader,
     runtime: Handle,
     block: Bytes,
@@ -53,6 +53,23 @@ fn extract(archive: impl Read, path: &Path) -> io::Result<Vec<u8>> {
     ))
 }
 
+impl Upstream {
+    fn reader(&self, blob: &Blob) -> BlockingReader {
+        BlockingReader {
+            blob: self.blobs.read(blob, 0..blob.size),
+            runtime: Handle::current(),
+            block: Bytes::new(),
+        }
+    }
+
+    /// Opens the archive with an address, if it is cached. That does not count as a use.
+    pub(crate) async fn open(&self, address: &str) -> crate::error::Result<Option<BlockingReader>> {
+        let reference = Reference::new(BLOB_KIND, address);
+        let blob = self.blobs.find_referenced(&reference).await?;
+        Ok(blob.map(|blob| self.reader(&blob)))
+    }
+}
+
 #[async_trait]
 impl UpstreamFiles for Upstream {
     async fn read(
@@ -64,15 +81,7 @@ impl UpstreamFiles for Upstream {
         let archive = Box::pin(self.archive(repository, reference))
             .await
             .map_err(|error| error.message)?;
-        let blob = self.blobs.read(&archive.blob, 0..archive.blob.size);
-        let (reader, path) = (
-            BlockingReader {
-                blob,
-                runtime: Handle::current(),
-                block: Bytes::new(),
-            },
-            path.to_owned(),
-        );
+        let (reader, path) = (self.reader(&archive.blob), path.to_owned());
         let read = move || extract(reader, Path::new(&path));
         let content =
             runtime::run_blocking(&*self.db.runtime().tasks, "read a workflow", read).await;

@@ -8,3 +8,4 @@ mod marketplace;
 mod oidc;
 mod publish;
 mod support;
+mod usage;

@@ -282,3 +282,39 @@ async fn some_jobs_run_once_each() {
 async fn a_thousand_jobs_run_once_each() {
     Box::pin(each_job_runs_once(100, 20, 50)).await;
 }
+
+#[tokio::test]
+async fn an_owner_at_its_limit_of_running_jobs_does_not_hold_up_others() {
+    let f = Fixture::start(|config| config.max_running_jobs = 2).await;
+    let run = f.h.run(&workflow("linux", 3)).await;
+    let other = ci_testkit::create_repository(&f.h.forge, &f.h.bob, "other", true).await;
+    let later =
+        f.h.engine
+            .start_run(&other, f.h.new_run(&workflow("linux", 1)));
+    Box::pin(later).await.unwrap();
+    f.h.forge.run_jobs().await;
+    let runner = f.runner("linux").await;
+    let mut tasks = Vec::new();
+    for repository in ["alice/app", "alice/app", "bob/other"] {
+        let task = runner.poll().await.unwrap();
+        assert_eq!(context(&task, "repository"), repository);
+        tasks.push(task);
+    }
+    assert_eq!(runner.poll().await, None);
+
+    // The claim itself is guarded, in case another frontend has read the queue earlier.
+    let jobs = f.h.jobs(&run).await;
+    let queued = jobs.iter().find(|job| job.status == Status::Queued);
+    let assignee = ci_engine::Assignee {
+        id: 1,
+        name: "late",
+        server_url: "http://forge.example",
+    };
+    let claim = f.h.engine.assign(queued.unwrap(), assignee, Batch::new());
+    assert_eq!(Box::pin(claim).await.unwrap(), None);
+    runner.update(&tasks[0], TaskResult::Success).await.unwrap();
+    assert_eq!(
+        context(&runner.poll().await.unwrap(), "repository"),
+        "alice/app"
+    );
+}

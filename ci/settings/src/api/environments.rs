@@ -15,7 +15,7 @@ use utoipa_axum::routes;
 
 use super::Routes;
 use crate::context::Context;
-use crate::environments::wait_minutes;
+use crate::environments::{severity, wait_minutes};
 use crate::pages::{environment_path, environment_segment};
 use crate::reviewers::Reviewer;
 
@@ -45,6 +45,8 @@ struct EnvironmentModel {
     protection_rules: Vec<EnvironmentRule>,
     /// Null if any branch or tag may deploy.
     deployment_branch_policy: Option<EnvironmentBranchPolicy>,
+    /// The least severity of the security findings that refuse a deployment; null for no such rule.
+    block_on_findings: Option<String>,
 }
 
 /// A condition for deployments.
@@ -94,6 +96,8 @@ struct EnvironmentOption {
     reviewers: Option<Vec<EnvironmentReviewerOption>>,
     /// Null for any branch or tag.
     deployment_branch_policy: Option<EnvironmentBranchPolicy>,
+    /// From `info` to `critical`; null for no such rule. GitHub has no such field.
+    block_on_findings: Option<String>,
     can_admins_bypass: Unsupported,
 }
 
@@ -169,6 +173,7 @@ async fn model(context: &Context, environment: Environment) -> Result<Environmen
         updated_at: rfc3339(updated),
         protection_rules: protection_rules.into_iter().flatten().collect(),
         deployment_branch_policy: has_patterns.then_some(policy),
+        block_on_findings: rules.0.block_on_findings,
     })
 }
 
@@ -227,6 +232,12 @@ async fn put(
     rules.prevent_self_review = body
         .prevent_self_review
         .unwrap_or(rules.prevent_self_review);
+    if let Some(text) = body
+        .block_on_findings
+        .or(is_null("block_on_findings").then(String::new))
+    {
+        rules.block_on_findings = severity(&text)?;
+    }
     if let Some(reviewers) = body.reviewers.or(is_null("reviewers").then(Vec::new)) {
         let reviewers = Vec::from_iter(reviewers.iter().map(|it| match it.kind {
             ReviewerType::User => Reviewer::UserId(it.id),

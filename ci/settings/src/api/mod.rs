@@ -1,5 +1,6 @@
 //! REST routes, mounted once for each scope.
 
+mod actions;
 mod environments;
 mod groups;
 mod policy;
@@ -24,6 +25,7 @@ pub(crate) fn routes() -> Routes {
         variables::routes()
             .merge(runners::routes())
             .merge(policy::routes())
+            .merge(actions::routes())
     };
     let of_owner = || of_repository().merge(groups::routes());
     let environment = "/repos/{owner}/{repo}/environments/{environment_name}";
@@ -31,7 +33,9 @@ pub(crate) fn routes() -> Routes {
         (
             ScopeKind::Site,
             "/admin/actions",
-            runners::routes().merge(groups::routes()),
+            runners::routes()
+                .merge(groups::routes())
+                .merge(actions::routes()),
         ),
         (
             ScopeKind::Account,

@@ -17,7 +17,7 @@ use serde::Deserialize;
 use super::{
     LongForm, PageContext, PageResult, Routes, SETTINGS_PATH, environment_path, lines, number,
 };
-use crate::environments::wait_minutes;
+use crate::environments::{severity, wait_minutes};
 use crate::reviewers::Reviewer;
 
 /// Returns the routes below a repository's settings.
@@ -47,6 +47,7 @@ struct RulesForm {
     wait_minutes: String,
     branches: String,
     tags: String,
+    block_on_findings: String,
 }
 
 async fn list(page: PageContext) -> PageResult {
@@ -89,6 +90,7 @@ async fn render_list(page: &PageContext, name: &str, errors: &Errors) -> PageRes
                         @if rules.wait_minutes > 0 {
                             span { "Waits " (plural(rules.wait_minutes.into(), "minute", "minutes")) }
                         }
+                        @if let Some(least) = &rules.block_on_findings { span { "Refuses findings from " (least) } }
                         span { @if patterns == 0 { "Any branch or tag" } @else { "Selected branches and tags" } }
                     }
                 }
@@ -116,6 +118,7 @@ async fn show(page: PageContext) -> PageResult {
         wait_minutes: rules.wait_minutes.to_string(),
         branches: rules.branches.join("\n"),
         tags: rules.tags.join("\n"),
+        block_on_findings: rules.block_on_findings.clone().unwrap_or_default(),
     };
     let notice = html! {
         @if is_incomplete {
@@ -137,6 +140,7 @@ async fn store(page: &PageContext, form: &RulesForm) -> Result<()> {
         wait_minutes: wait_minutes(number("the wait timer", &form.wait_minutes)?)?.unwrap_or(0),
         branches: lines(&form.branches).map(str::to_owned).collect(),
         tags: lines(&form.tags).map(str::to_owned).collect(),
+        block_on_findings: severity(&form.block_on_findings)?,
         ..EnvironmentRules::default()
     };
     let reviewers = Vec::from_iter(
@@ -159,6 +163,20 @@ async fn save(page: PageContext, CsrfForm(form): LongForm<RulesForm>) -> PageRes
         ),
         Err(error) => render_rules(&page, form, html! {}, &Errors::from_failure("", &error)).await,
     }
+}
+
+fn gate_field(value: String) -> Field {
+    let choices = [
+        ("", "No security gate"),
+        ("critical", "Refuse critical findings"),
+        ("high", "Refuse high findings and above"),
+        ("medium", "Refuse medium findings and above"),
+        ("low", "Refuse low findings and above"),
+        ("info", "Refuse all findings"),
+    ];
+    Field::select("block_on_findings", "Security gate", choices)
+        .value(value)
+        .hint("The commit is scanned before it is deployed. Dismissed findings do not count.")
 }
 
 async fn render_rules(
@@ -206,6 +224,7 @@ async fn render_rules(
                 .monospace()
                 .hint("If both lists are empty, any branch, tag or pull request may deploy."),
         )
+        .field(gate_field(input.block_on_findings))
         .submit("Save rules");
     let consequence = "Its secrets and variables are deleted, and the jobs that wait for it fail.";
     let danger = DangerZone::new().row(

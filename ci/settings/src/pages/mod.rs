@@ -1,5 +1,6 @@
 //! The settings pages, mounted once for each scope.
 
+mod actions;
 mod environments;
 mod groups;
 mod policy;
@@ -43,6 +44,7 @@ pub(crate) fn routes() -> Routes {
         policy::routes()
             .merge(variables::routes())
             .merge(runners::routes())
+            .merge(actions::routes())
     };
     let environment = "/{owner}/{repo}/settings/actions/environments/{environment_name}";
     let scopes = [
@@ -51,7 +53,8 @@ pub(crate) fn routes() -> Routes {
             SITE_PATH,
             usage::routes()
                 .merge(runners::routes())
-                .merge(groups::routes()),
+                .merge(groups::routes())
+                .merge(actions::routes()),
         ),
         (
             ScopeKind::Account,
@@ -186,13 +189,14 @@ impl PageContext {
 
     fn header(&self) -> Markup {
         let (secrets, variables) = (("Secrets", "/secrets"), ("Variables", "/variables"));
-        let (general, runners, groups) = (
-            ("General", ""),
-            ("Runners", "/runners"),
-            ("Runner groups", "/runner-groups"),
-        );
+        let (runners, groups) = (("Runners", "/runners"), ("Runner groups", "/runner-groups"));
+        let (general, usage) = (("General", ""), ("Usage", "/usage"));
         let (parent, title, entries) = match &self.scope {
-            Scope::Site => (None, "Actions", vec![("Minutes", ""), runners, groups]),
+            Scope::Site => (
+                None,
+                "Actions",
+                vec![("Minutes", ""), runners, groups, usage],
+            ),
             Scope::Owner(it) if self.kind == ScopeKind::Account => (
                 Some(Link::new("Actions", SITE_PATH)),
                 &*it.owner.name,
@@ -201,7 +205,7 @@ impl PageContext {
             Scope::Owner(_) => (
                 None,
                 "Actions",
-                vec![general, secrets, variables, runners, groups],
+                vec![general, secrets, variables, runners, groups, usage],
             ),
             Scope::Repository(_) => (
                 None,
@@ -212,6 +216,7 @@ impl PageContext {
                     variables,
                     ("Environments", "/environments"),
                     runners,
+                    usage,
                 ],
             ),
             Scope::Environment(repository, it) => {

@@ -25,6 +25,10 @@ const SHARING: &Choices<bool> = &[
     (false, "false", "Not shared"),
     (true, "true", "Shared within the account"),
 ];
+const RERUN: &Choices<bool> = &[
+    (false, "false", "Leave them failed"),
+    (true, "true", "Run them again"),
+];
 const APPROVAL: &Choices<ForkApproval> = &[
     (
         ForkApproval::Outsiders,
@@ -53,6 +57,7 @@ struct OptionsForm {
     fork_approval: Option<ForkApproval>,
     retention_days: String,
     is_shared: Option<bool>,
+    rerun_interrupted: Option<bool>,
 }
 
 #[derive(Default, Deserialize)]
@@ -60,6 +65,7 @@ struct OptionsForm {
 struct LimitsForm {
     priority: String,
     monthly_minutes: String,
+    max_running_jobs: String,
 }
 
 /// The form whose input was refused.
@@ -97,6 +103,7 @@ async fn store_options(page: &PageContext, form: &OptionsForm) -> Result<()> {
         fork_approval,
         retention_days,
         is_shared,
+        rerun_interrupted: form.rerun_interrupted,
     })
     .await
 }
@@ -123,6 +130,7 @@ async fn store_limits(page: &PageContext, admin: SiteAdmin, form: &LimitsForm) -
         Limits {
             priority,
             monthly_minutes,
+            max_running_jobs: number("the running jobs", &form.max_running_jobs)?,
         },
     )
     .await
@@ -194,6 +202,13 @@ fn options_form(
         input.is_shared,
         inherited.is_shared,
     );
+    let rerun = select(
+        "rerun_interrupted",
+        "Interrupted jobs",
+        RERUN,
+        input.rerun_interrupted,
+        inherited.rerun_interrupted,
+    );
     let most = page.engine.config.retention_days;
     let days = Field::input(
         "number",
@@ -213,6 +228,11 @@ fn options_form(
                 "Sharing lets the account's other non-public repositories use and read them.",
             ),
         )
+        .field(
+            rerun.hint(
+                "For jobs whose runner was lost or shut down. Deployments are never repeated.",
+            ),
+        )
         .submit("Save policy")
 }
 
@@ -228,6 +248,13 @@ fn limits_form(page: &PageContext, input: LimitsForm, inherited: &Limits, errors
     let minutes = Field::input("number", "monthly_minutes", "Minutes per month")
         .value(input.monthly_minutes)
         .hint(minutes);
+    let running = format!(
+        "0 means no limit. Leave it empty to inherit {}.",
+        text(inherited.max_running_jobs)
+    );
+    let running = Field::input("number", "max_running_jobs", "Jobs that run at once")
+        .value(input.max_running_jobs)
+        .hint(running);
     page.form("/limits", errors)
         .field(
             Field::input("number", "priority", "Priority")
@@ -235,6 +262,7 @@ fn limits_form(page: &PageContext, input: LimitsForm, inherited: &Limits, errors
                 .hint(priority),
         )
         .field_if(page.kind != ScopeKind::Repository, minutes)
+        .field_if(page.kind != ScopeKind::Repository, running)
         .submit("Save limits")
 }
 
@@ -260,6 +288,9 @@ fn figures(
             @if let Some(used) = *used_minutes {
                 (Stat::new("Minutes this month", frontend_ui::format::number(used)).note(quota(used, most)))
             }
+            @if let Some(jobs @ 1..) = limits.max_running_jobs.or(inherited_limits.max_running_jobs) {
+                (Stat::new("Jobs that run at once", jobs.to_string()).note("Further jobs stay queued"))
+            }
             (priority.note(limits.priority.map_or("Inherited", |_| "Set here")))
         }
     }
@@ -272,6 +303,7 @@ async fn render(page: &PageContext, refused: Refused, errors: &Errors) -> PageRe
         fork_approval,
         retention_days,
         is_shared,
+        rerun_interrupted,
     } = policy.options;
     let mut options = (
         OptionsForm {
@@ -279,6 +311,7 @@ async fn render(page: &PageContext, refused: Refused, errors: &Errors) -> PageRe
             fork_approval,
             retention_days: text(retention_days),
             is_shared,
+            rerun_interrupted,
         },
         &none,
     );
@@ -286,6 +319,7 @@ async fn render(page: &PageContext, refused: Refused, errors: &Errors) -> PageRe
         LimitsForm {
             priority: text(policy.limits.priority),
             monthly_minutes: text(policy.limits.monthly_minutes),
+            max_running_jobs: text(policy.limits.max_running_jobs),
         },
         &none,
     );

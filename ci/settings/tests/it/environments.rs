@@ -137,3 +137,24 @@ async fn waiting_jobs_follow_changed_rules_and_fail_with_their_environment() {
     assert_eq!(w.count("ci_variables").await, 0);
     assert_eq!(w.count("module_secrets WHERE kind = 'ci.secret'").await, 0);
 }
+
+#[tokio::test]
+async fn the_security_gate_is_a_rule_of_an_environment() {
+    let w = World::start().await;
+    let script = r#"
+        PUT /repos/alice/app/environments/live {"block_on_findings":"severe"} -> 422 high or critical
+        PUT /repos/alice/app/environments/live {"block_on_findings":"High"} -> 200 "block_on_findings":"high"
+        PUT /repos/alice/app/environments/live {"wait_timer":0} -> 200 "block_on_findings":"high""#;
+    w.call(script).await;
+    let run = w.run(&workflow("environment: live")).await;
+    w.clock.advance(std::time::Duration::from_secs(6));
+    assert_has(&w.job(&run, "build").await.message, "no security scanner");
+
+    let page = format!("{PAGES}/environments/live");
+    w.page(&page, r#"value="high" selected"#).await;
+    w.save(&page, "", "block_on_findings=critical").await;
+    let script = r#"
+        GET /repos/alice/app/environments/live -> 200 "block_on_findings":"critical"
+        PUT /repos/alice/app/environments/live {"block_on_findings":null} -> 200 "block_on_findings":null"#;
+    w.call(script).await;
+}

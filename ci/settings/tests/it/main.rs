@@ -2,7 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+mod actions;
 mod environments;
+mod interrupted;
 mod permissions;
 mod policy;
 mod runners;
@@ -10,6 +12,7 @@ mod variables;
 
 use std::ops::Deref;
 
+use ci_actions::ActionsModule;
 use ci_dispatch::Dispatch;
 use ci_engine::Engine;
 use ci_logs::Logs;
@@ -41,8 +44,10 @@ impl Deref for World {
 }
 
 fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
-    let logs = Logs::new(engine, HttpClient::new(&OutboundConfig::default()).unwrap());
+    let http = HttpClient::new(&OutboundConfig::default()).unwrap();
+    let logs = Logs::new(engine, http.clone());
     vec![
+        Box::new(ActionsModule::new(engine, http)),
         Box::new(OrgsModule::new(&engine.state)),
         Box::new(Dispatch::new(engine, &logs)),
         Box::new(logs),

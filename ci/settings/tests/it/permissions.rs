@@ -20,7 +20,8 @@ async fn every_route_refuses_writers_and_restricted_tokens() {
     let public = w.forge.token(&w.alice, &["all", "public-only"]).await;
     let (description, mut sent) = (openapi::description(&w.forge).await, 0);
     for (path, item) in description["paths"].as_object().unwrap() {
-        if !path.contains("/actions/") && !path.contains("/environments") {
+        let is_setting = path.contains("/actions/") || path.contains("/environments");
+        if !is_setting || path == "/actions/marketplace" {
             continue;
         }
         let url = path.replace("{owner}/{repo}", "alice/app");

@@ -24,7 +24,7 @@ async fn a_repository_inherits_and_only_administrators_set_limits() {
         PUT /admin/users/alice/actions/policy/limits {"priority":3,"monthly_minutes":1200} -> 200
         PUT /user/actions/policy/options {"token_can_write":true,"retention_days":30} -> 200 "priority":3
         GET /repos/alice/app/actions/policy -> 200 "inherited_limits":{"priority":3"#;
-    let inherited = json!({ "token_can_write": true, "fork_approval": "outsiders", "retention_days": 30, "is_shared": false });
+    let inherited = json!({ "token_can_write": true, "fork_approval": "outsiders", "retention_days": 30, "is_shared": false, "rerun_interrupted": false });
     assert_eq!(w.call(script).await["inherited_options"], inherited);
 
     let (limits, fields) = (format!("{PAGES}/limits"), [("priority", "-2")]);
@@ -63,4 +63,32 @@ async fn a_repository_inherits_and_only_administrators_set_limits() {
     let policy = w.get("/orgs/acme/actions/policy").await;
     assert_eq!(policy["limits"]["monthly_minutes"], 7);
     assert_eq!(w.audited().await, "policy.edit");
+}
+
+#[tokio::test]
+async fn only_owners_have_a_limit_on_running_jobs() {
+    let w = World::start().await;
+    let script = r#"
+        PUT /admin/users/alice/actions/policy/limits {"max_running_jobs":-1} -> 422 from 0
+        PUT /admin/users/alice/actions/policy/limits {"max_running_jobs":2} -> 200 "max_running_jobs":2"#;
+    w.call(script).await;
+    let line = "PUT /repos/alice/app/actions/policy/limits";
+    api::send(
+        &w.forge,
+        "carol",
+        line,
+        json!({ "max_running_jobs": 5 }),
+        422,
+    )
+    .await;
+    w.page("/user/settings/actions", "Jobs that run at once")
+        .await;
+    w.save(
+        "/-/admin/actions/owners/alice",
+        "/limits",
+        "max_running_jobs=3",
+    )
+    .await;
+    let policy = w.engine.policy(&w.repository).await.unwrap();
+    assert_eq!(policy.max_running_jobs, Some(3));
 }

@@ -6,5 +6,6 @@ mod audit;
 mod events;
 mod harness;
 mod pages;
+mod policies;
 mod quotas;
 mod rest;

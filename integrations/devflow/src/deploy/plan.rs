@@ -1,5 +1,6 @@
 //! The job that compares a repository with its deployment file, and starts what is due.
 
+use ci_engine::Verdict;
 use domain::statuses::Status;
 use domain::{DbError, Repository, RepositoryKey};
 use git_store::View;
@@ -13,7 +14,7 @@ use super::report::CONTEXT_PREFIX;
 use super::store::{Cause, Deployment, NewDeployment, State, select};
 use crate::client::Service;
 use crate::error::{DONE, Error, JobResult, Result};
-use crate::limits::{MESSAGE_CHARS, WAIT_TIME, WAITING_DEPLOYMENTS};
+use crate::limits::{MESSAGE_CHARS, SETTLE_TIME, WAIT_TIME, WAITING_DEPLOYMENTS};
 use crate::outbox::NewDelivery;
 use crate::{Platform, shorten};
 
@@ -73,7 +74,7 @@ pub(super) async fn plan(platform: Platform, job: Plan) -> JobResult {
     let waiting = select(sql!(waiting, repository.key, WAITING_DEPLOYMENTS));
     let waiting: Vec<Deployment> = platform.db.fetch_all(waiting).await?;
     for row in waiting.iter().rev() {
-        let (state, reason) = Box::pin(platform.decide(&view, &targets, row)).await?;
+        let (state, reason) = Box::pin(platform.decide(&repository, &view, &targets, row)).await?;
         if state == State::Queued {
             platform.start_deployment(&repository, row).await?;
         } else if (state, &reason) != (row.state, &row.description) {
@@ -197,6 +198,7 @@ impl Platform {
     /// Returns the next state of a waiting deployment, and the reason for it.
     async fn decide(
         &self,
+        repository: &Repository,
         view: &View,
         targets: &[Target],
         row: &Deployment,
@@ -246,9 +248,38 @@ impl Platform {
             Some(rules) if rules.has_reviewers() || rules.wait_minutes > 0 => {
                 "the environment has reviewers or a wait timer, so deploy from a job with devflow/runtime-deploy"
             }
-            _ => return Ok((State::Queued, String::new())),
+            rules => {
+                let severity = rules.and_then(|it| it.block_on_findings.as_deref());
+                return self.pass_gate(repository, row, severity).await;
+            }
         };
         Ok((State::Failure, reason.to_owned()))
+    }
+
+    /// Applies the security gate of a deployment's environment, if it has one.
+    async fn pass_gate(
+        &self,
+        repository: &Repository,
+        row: &Deployment,
+        severity: Option<&str>,
+    ) -> Result<(State, String)> {
+        let Some(severity) = severity else {
+            return Ok((State::Queued, String::new()));
+        };
+        let verdict = self
+            .engine
+            .check_deployment(repository, &row.commit_id, severity)
+            .await;
+        match verdict.map_err(|error| Error::Unavailable(error.to_string()))? {
+            Verdict::Clear => Ok((State::Queued, String::new())),
+            Verdict::Refused(reason) => Ok((State::Failure, reason)),
+            Verdict::Pending => {
+                let (repository, mut batch) = (repository.key, Batch::new());
+                Plan { repository }.enqueue_after(&self.db, &mut batch, SETTLE_TIME)?;
+                self.db.execute(batch).await?;
+                Ok((State::Waiting, "Waiting for the security scan".to_owned()))
+            }
+        }
     }
 }
 

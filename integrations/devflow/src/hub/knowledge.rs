@@ -19,13 +19,13 @@ const PATH: &str = "knowledge/documents";
 
 /// A piece of knowledge. It replaces an earlier one with its id.
 #[derive(Serialize)]
-struct Document {
-    id: String,
-    kind: &'static str,
-    title: String,
-    content: String,
-    url: String,
-    metadata: Value,
+pub(super) struct Document {
+    pub(super) id: String,
+    pub(super) kind: &'static str,
+    pub(super) title: String,
+    pub(super) content: String,
+    pub(super) url: String,
+    pub(super) metadata: Value,
 }
 
 fn delivery(key: String, documents: &[Document]) -> NewDelivery {
@@ -129,7 +129,7 @@ pub(super) async fn on_run(platform: Platform, event: RunChanged) -> JobResult {
 }
 
 impl Platform {
-    async fn send_documents(
+    pub(super) async fn send_documents(
         &self,
         repository: &Repository,
         key: &str,

@@ -1,6 +1,7 @@
 //! DevFlow Hub: workflows, tasks and knowledge.
 
 pub(crate) mod knowledge;
+mod patterns;
 pub(crate) mod tasks;
 mod workflows;
 
@@ -29,6 +30,9 @@ async fn on_issue(platform: Platform, event: IssueChanged) -> JobResult {
         Box::pin(platform.send_review(&repository, review)).await?;
     } else if event.is_pull {
         Box::pin(platform.trigger_for_pull(&repository, &event)).await?;
+        if matches!(event.change, Change::Merged { .. }) {
+            Box::pin(platform.send_patterns(&repository, &event)).await?;
+        }
     } else {
         Box::pin(platform.follow_issue(&repository, &event)).await?;
     }

@@ -1,6 +1,8 @@
 //! Deployments by `.devflow/deploy.yml`.
 
-use ci_engine::Conclusion;
+use std::sync::{Arc, Mutex};
+
+use ci_engine::{Conclusion, DeploymentGate, Verdict};
 use platform_db::sql;
 use platform_testkit::api;
 use serde_json::{Value, json};
@@ -363,4 +365,44 @@ async fn a_late_report_does_not_hide_a_newer_deployment_of_the_commit() {
         w.set_state(&delivery, json!({ "state": state }), 200).await;
     }
     assert_eq!(w.shown(&commit).await[0][1], "success");
+}
+
+/// A gate whose verdict the test sets.
+#[derive(Clone, Debug)]
+struct Gate(Arc<Mutex<Verdict>>);
+
+#[async_trait::async_trait]
+impl DeploymentGate for Gate {
+    async fn check(
+        &self,
+        _: &domain::Repository,
+        _: &str,
+        severity: &str,
+    ) -> ci_engine::Result<Verdict> {
+        assert_eq!(severity, "high");
+        Ok(self.0.lock().unwrap().clone())
+    }
+}
+
+#[tokio::test]
+async fn a_deployment_passes_the_security_gate_of_its_environment() {
+    let w = World::start(&["runtime"]).await;
+    let gate = Gate(Arc::new(Mutex::new(Verdict::Pending)));
+    w.engine.set_deployment_gate(gate.clone());
+    w.create_environment("live", json!({ "block_on_findings": "high" }))
+        .await;
+    let file = "deploy: {live: {branch: main, runtime_app: shop}}";
+    let commit = w.push("alice/app", "main", &[(FILE, file)]).await;
+    assert_eq!(w.deployed().await, json!([]));
+    assert_eq!(
+        w.states().await,
+        json!([["waiting", "Waiting for the security scan"]])
+    );
+    *gate.0.lock().unwrap() = Verdict::Clear;
+    assert_eq!(w.deployed().await, json!([["live", commit]]));
+
+    *gate.0.lock().unwrap() = Verdict::Refused("it has findings".to_owned());
+    w.push("alice/app", "main", &[("a", "")]).await;
+    assert_eq!(w.deployed().await, json!([]));
+    assert_eq!(w.states().await[0], json!(["failure", "it has findings"]));
 }

@@ -270,3 +270,45 @@ async fn hub_cannot_overwrite_an_edit_whose_job_has_not_run() {
     let sent = pick(&w.received("hub/tasks").await, &TASK);
     assert_eq!(sent, json!([[1, "Crash", "open"], [2, "Edited", "open"]]));
 }
+
+#[tokio::test]
+async fn approved_code_becomes_knowledge_without_its_secrets() {
+    let w = World::start(&["hub"]).await;
+    w.push("alice/app", "main", &[("a.txt", "a\n")]).await;
+    let url = format!("postgres://app:{}@db.shop-internal.net/app", "Zq81xkTw7p");
+    let code = format!("def connect():\n    url = '{url}'\n    a = 1\n    b = 2\n    return url\n");
+    for (number, name) in [(1, "unreviewed"), (2, "approved")] {
+        let (source, text) = (format!("{name}.py"), format!("{name}.txt"));
+        let files = [(&*source, &*code), (&*text, &*code)];
+        w.push("alice/app", name, &files).await;
+        let pull = json!({ "title": name, "head": name, "base": "main" });
+        w.send("bob", "POST /pulls", pull, 201).await;
+        w.pass(6).await;
+        if name == "approved" {
+            w.send(
+                "alice",
+                "POST /pulls/2/reviews",
+                json!({ "event": "APPROVED" }),
+                200,
+            )
+            .await;
+        }
+        w.send(
+            "alice",
+            &format!("POST /pulls/{number}/merge"),
+            json!({ "Do": "merge" }),
+            200,
+        )
+        .await;
+        w.pass(6).await;
+    }
+    let knowledge = w.received("hub/knowledge/documents").await;
+    assert_eq!(knowledge.len(), 1);
+    let documents = knowledge[0]["documents"].as_array().unwrap();
+    let content = code.trim_end().replace("Zq81xkTw7p", "[REDACTED]");
+    let fields = ["/kind", "/metadata/path", "/content"];
+    assert_eq!(
+        pick(documents, &fields),
+        json!([["pattern", "approved.py", content]])
+    );
+}

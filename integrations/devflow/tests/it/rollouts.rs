@@ -349,3 +349,41 @@ async fn a_client_that_pushes_sees_the_stored_tag() {
         assert_eq!(response.header("docker-content-digest"), Some(&**digest));
     }
 }
+
+#[tokio::test]
+async fn too_many_reported_errors_roll_a_version_back() {
+    let f = Forge::start("container/app").await;
+    let (old, new) = (
+        push_image(&f, "latest", "old").await,
+        push_image(&f, "next", "new").await,
+    );
+    let limits = |most: f64| json!({ "version": "next", "percent": 10, "max_error_percent": most, "min_requests": 50 });
+    f.send("PUT /-/rollouts/latest", limits(101.0), 422).await;
+    f.send("PUT /-/rollouts/latest", limits(2.5), 200).await;
+    let report = async |version: &str, requests: u32, errors: u32, status: u16| {
+        let body = json!({ "version": version, "requests": requests, "errors": errors });
+        f.send("POST /-/rollouts/latest/reports", body, status)
+            .await["rolled_back"]
+            .take()
+    };
+    report("other", 1, 0, 422).await;
+    report(&new, 1, 2, 422).await;
+    // The old version's errors, too few requests and a rate at the limit roll nothing back.
+    for (version, requests, errors) in [(&old, 100, 90), (&new, 10, 5), (&new, 190, 0)] {
+        assert_eq!(report(version, requests, errors, 200).await, false);
+    }
+    let health = f.roll_out("next", 100).await["health"].take();
+    let expected = json!({ "max_error_percent": 2.5, "min_requests": 50, "version_requests": 200,
+        "version_errors": 5, "from_requests": 100, "from_errors": 90 });
+    assert_eq!(health, expected);
+
+    assert_eq!(report(&new, 1, 1, 200).await, true);
+    let pull = Request::get("/v2/alice/app/manifests/latest").by("alice");
+    assert_eq!(
+        f.forge.send(pull).await.header("docker-content-digest"),
+        Some(&*old)
+    );
+    report(&new, 1, 0, 404).await;
+    f.roll_out("next", 10).await;
+    assert_eq!(report(&new, 1000, 1000, 200).await, false);
+}

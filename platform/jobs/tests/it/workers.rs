@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use platform_db::{Batch, Db, Slice};
 use platform_jobs::limits::{ERROR_PAUSE, LEASE};
-use platform_jobs::{Config, DeadJobs, Job, Progress, Registry, Worker};
+use platform_jobs::{Config, DeadJobs, Job, Progress, Registry, Role, Worker};
 use storage_node_memory::MemoryStorage;
 use storage_node_metadata::MemoryMetadata;
 
@@ -191,4 +191,34 @@ async fn a_worker_waits_while_the_cluster_cannot_create_its_tables() {
     assert!(worker.install().await.is_err());
     shutdown.cancel();
     task.await.unwrap();
+}
+
+#[derive(serde::Serialize, serde::Deserialize)]
+struct ScanTask(Task);
+
+impl Job for ScanTask {
+    const NAME: &'static str = "test.scan";
+    const IS_SCAN: bool = true;
+}
+
+#[tokio::test]
+async fn a_role_selects_scans_or_all_other_jobs() {
+    for (role, expected) in [(Role::Scans, "scan"), (Role::General, "ordinary")] {
+        let (world, mut registry) = (World::new().await, Registry::new());
+        registry.register(world.script.clone(), run_task);
+        registry.register(world.script.clone(), |script, job: ScanTask| {
+            run_task(script, job.0)
+        });
+        let (text, mut batch) = ("scan".to_owned(), Batch::new());
+        ScanTask(Task { text, key: None })
+            .enqueue(&world.db, &mut batch)
+            .unwrap();
+        world.db.execute(batch).await.unwrap();
+        world.enqueue_now("ordinary").await;
+        let worker = Worker::new(world.db.clone(), registry, Config::default());
+        start(&Arc::new(worker.with_role(role)));
+        world.pass(SECOND).await;
+        assert_eq!(world.script.runs(), [expected]);
+        assert_eq!(world.states().await, ["queued"]);
+    }
 }

@@ -240,3 +240,30 @@ async fn registries_supply_latest_versions_and_licences() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_pull_request_is_charged_only_with_the_risks_that_it_adds() {
+    let (harness, _) = start(json!({})).await;
+    let before = "--index-url http://mirror.example/simple\na==1.0\n";
+    let commit = harness
+        .commit("main", &[("requirements.txt", before)])
+        .await;
+    harness.wait_for_scan(Scope::DefaultBranch, &commit).await;
+    let titles = open_titles(&harness, Scope::DefaultBranch).await;
+    assert_eq!(
+        titles,
+        ["Packages are downloaded from mirror.example without TLS"]
+    );
+
+    let after = format!("--extra-index-url https://other.example/simple\n{before}");
+    let head = harness
+        .commit("topic", &[("requirements.txt", &after)])
+        .await;
+    let pull = Scope::Pull(harness.open("alice", "topic").await);
+    harness.wait_for_scan(pull, &head).await;
+    let titles = open_titles(&harness, pull).await;
+    assert_eq!(
+        titles,
+        ["Anyone who publishes to either index can replace a package"]
+    );
+}

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 mod evidence;
+mod gate;
 mod local;
 mod push;
 #[path = "../../../../scan/secrets/tests/it/samples.rs"]

@@ -3,12 +3,14 @@
 mod javascript;
 mod others;
 mod python;
+mod risks;
 mod tree;
 
 use std::collections::{HashMap, VecDeque};
 
 use scan_core::{SkipReason, Skipped, TextFile};
 
+pub use self::risks::supply_chain_risks;
 use crate::{Dependency, Package, normalize_license};
 
 /// The largest lockfile that is read.

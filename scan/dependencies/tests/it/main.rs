@@ -4,3 +4,4 @@
 
 mod advisories;
 mod lockfiles;
+mod risks;

@@ -1,5 +1,7 @@
 //! The routes that start, change and roll back rollouts. The package types apply them.
 
+mod health;
+
 use std::sync::Arc;
 
 use axum::extract::Path;
@@ -10,7 +12,7 @@ use frontend_core::api::json::Body;
 use frontend_core::permission::{Read, Write};
 use frontend_core::{AppState, Module};
 use http::StatusCode;
-use platform_db::{Batch, SqlBuilder, sql};
+use platform_db::{Batch, Schema, SqlBuilder, sql};
 use platform_jobs::Progress;
 use registry_core::query::select_packages;
 use registry_core::{
@@ -22,6 +24,7 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use self::health::RolloutHealth;
 use crate::error::{DONE, JobResult};
 use crate::limits::{ATTEMPTS, ROLLOUTS};
 
@@ -37,10 +40,15 @@ impl RolloutsModule {
 }
 
 impl Module for RolloutsModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(health::SCHEMA)
+    }
+
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
         OpenApiRouter::new()
             .routes(routes!(list))
             .routes(routes!(set, roll_back))
+            .routes(routes!(health::report))
             .layer(Extension(Arc::clone(&self.0)))
     }
 
@@ -68,6 +76,11 @@ struct SetPackageRolloutOption {
     /// Whether signed-in clients are identified by address instead of by account. Without it, the
     /// setting stays as it is.
     by_address: Option<bool>,
+    /// The share of reported errors above which it is rolled back, from 0 to 100. Without it, the
+    /// setting stays as it is; at first it is 100, which never rolls back.
+    max_error_percent: Option<f64>,
+    /// The reported requests before which it is not rolled back; at first 100.
+    min_requests: Option<u32>,
 }
 
 /// A tag that sends a share of its clients to a new version.
@@ -84,6 +97,7 @@ struct PackageRollout {
     from_downloads: u64,
     /// All downloads of the new version.
     version_downloads: u64,
+    health: RolloutHealth,
 }
 
 /// Returns the version at which a dist-tag or an image's tag points.
@@ -121,6 +135,7 @@ async fn describe<P>(
         .pop();
     let from = from.filter(|it| it.target == rollout.from);
     let both = from.zip(new.filter(|it| it.state != VersionState::Yanked));
+    let health = health::read(&registry.db, access.package()?.id, &rollout).await?;
     Ok(both.map(|(from, new)| PackageRollout {
         tag: rollout.tag,
         from: rollout.from,
@@ -129,6 +144,7 @@ async fn describe<P>(
         by_address: rollout.by_address,
         from_downloads: from.downloads,
         version_downloads: new.downloads,
+        health,
     }))
 }
 
@@ -137,6 +153,8 @@ async fn end_finished(registry: Arc<Registry>, event: PackageChanged) -> JobResu
     let stored = registry.rollouts(event.package).await?;
     let (all, mut kept) = (stored.list(), Vec::new());
     if all.is_empty() {
+        // A purged package has no rollouts either.
+        health::forget_package(&registry.db, event.package).await?;
         return DONE;
     }
     let query = SqlBuilder::new(select_packages())
@@ -205,6 +223,14 @@ async fn check(
     if !["npm", "container"].contains(&package.package_type.as_str()) {
         return Err(ApiError::invalid(
             "only npm packages and container images have rollouts",
+        ));
+    }
+    if option
+        .max_error_percent
+        .is_some_and(|it| !(0.0..=100.0).contains(&it))
+    {
+        return Err(ApiError::invalid(
+            "`max_error_percent` must be from 0 to 100",
         ));
     }
     let percent = u8::try_from(option.percent).ok().filter(|it| *it <= 100);
@@ -281,7 +307,16 @@ async fn set(
         let event = event
             .detail("version", &rollout.version)
             .detail("percent", rollout.percent);
-        let batch = Batch::from(event.statement(&registry.db));
+        let mut batch = Batch::from(event.statement(&registry.db));
+        let is_new = !old
+            .iter()
+            .any(|it| (&it.from, &it.version) == (&rollout.from, &rollout.version));
+        batch.extend(health::configure(
+            target.package()?.id,
+            &rollout,
+            &option,
+            is_new,
+        ));
         if registry
             .replace_rollouts(&target, &stored, &all, batch)
             .await?

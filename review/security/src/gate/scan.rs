@@ -1,0 +1,188 @@
+//! The job that scans one commit for the gate.
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use ci_engine::Json;
+use domain::{DbError, Repository, RepositoryKey};
+use frontend_core::error::{error_chain, public_message};
+use git_store::{View, ViewError};
+use platform_db::sql;
+use platform_jobs::{Job, JobError, Progress};
+use review_findings::{Policy, Report, Scanner, Scope, Selection, Target, walk_changes};
+use scan_core::{Finding, excerpt};
+use serde::{Deserialize, Serialize};
+
+use super::{CommitFinding, GateModule, KEPT_FINDINGS};
+use crate::history::SCAN_TIMEOUT;
+
+/// The time for all scanners together.
+const SCAN_TIME: Duration = Duration::from_secs(15 * 60);
+
+/// The age at which the next scan in a repository removes an earlier one.
+const SCAN_LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
+
+/// The largest file that is searched for secrets.
+const SECRET_FILE_BYTES: u64 = 2 << 20;
+
+/// The characters that are kept of a title, a path or a failure.
+const TEXT_CHARS: usize = 150;
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct ScanCommit {
+    pub(super) repository: RepositoryKey,
+    pub(super) commit: String,
+}
+
+impl Job for ScanCommit {
+    const NAME: &'static str = "security.scan_commit";
+    const IS_SCAN: bool = true;
+    const TIMEOUT: Duration = Duration::from_secs(20 * 60);
+
+    fn dedup_key(&self) -> Option<String> {
+        Some(format!("{}/{}", self.repository, self.commit))
+    }
+}
+
+/// Searches the files of a commit for secrets, without its history.
+#[derive(Debug)]
+pub(super) struct TreeSecrets;
+
+#[async_trait]
+impl Scanner for TreeSecrets {
+    fn source(&self) -> &str {
+        "secrets"
+    }
+
+    async fn version(&self, _: &Policy) -> Result<String, JobError> {
+        Ok(scan_secrets::VERSION.to_owned())
+    }
+
+    async fn scan(&self, target: &Target, _: &Policy) -> Result<Report, JobError> {
+        let range = (None, target.commit);
+        let selection = Selection {
+            wanted: |_| true,
+            max_bytes: SECRET_FILE_BYTES,
+        };
+        let scan = target.view.run_with_timeout(SCAN_TIMEOUT, move |services| {
+            let mut report = Report::default();
+            let walk = walk_changes(services, range, selection, |change| {
+                report
+                    .findings
+                    .extend(change.new.iter().flat_map(scan_secrets::scan));
+            })?;
+            Ok((report, walk))
+        });
+        let (mut report, walk) = scan.await?;
+        walk.finish(target, &mut report);
+        Ok(report)
+    }
+}
+
+/// Keeps the most severe findings, each once.
+fn condense(mut findings: Vec<Finding>) -> Vec<CommitFinding> {
+    findings.retain(|it| it.category.is_security());
+    findings.sort_by_key(|it| Reverse(it.severity));
+    let mut seen = HashSet::new();
+    let all = findings.into_iter().map(|it| CommitFinding {
+        fingerprint: it.fingerprint(),
+        severity: it.severity,
+        title: excerpt(&it.title, TEXT_CHARS),
+        path: excerpt(&it.path, TEXT_CHARS),
+        line: it.line,
+    });
+    all.filter(|it| seen.insert(it.fingerprint.clone()))
+        .take(KEPT_FINDINGS)
+        .collect()
+}
+
+fn describe(error: &JobError) -> String {
+    match (
+        error.downcast_ref::<ViewError>(),
+        error.downcast_ref::<DbError>(),
+    ) {
+        (Some(error), _) => public_message(error),
+        (_, Some(error)) => public_message(error),
+        _ => error.to_string(),
+    }
+}
+
+impl GateModule {
+    async fn run_scanners(
+        &self,
+        repository: &Repository,
+        commit: &str,
+        policy: &Policy,
+    ) -> Result<Vec<Finding>, JobError> {
+        let view = Box::pin(View::open(&self.findings.state.git, repository)).await?;
+        let target = Target {
+            repository: repository.clone(),
+            view: Arc::new(view),
+            scope: Scope::DefaultBranch,
+            commit: commit.parse()?,
+            base: None,
+        };
+        let mut findings = Vec::new();
+        for scanner in self.scanners.iter() {
+            let report = scanner.scan(&target, policy).await?;
+            if report.is_partial {
+                return Err(format!("the scanner {} reached a limit", scanner.source()).into());
+            }
+            findings.extend(report.findings);
+        }
+        Ok(findings)
+    }
+
+    pub(super) async fn scan_commit(self, job: ScanCommit) -> Result<Progress, JobError> {
+        let (db, key) = (&self.findings.db, job.repository);
+        let Some(repository) = self.findings.state.forge.repositories.by_key(key).await? else {
+            return Ok(Progress::Done);
+        };
+        let policy = self.findings.policy(&repository).await?;
+        let version = self.version(&policy).await?;
+        let stored = self.stored(key, &job.commit).await?;
+        if stored.is_some_and(|scan| self.is_current(&scan, &version)) {
+            return Ok(Progress::Done);
+        }
+        let result = tokio::select! {
+            result = Box::pin(self.run_scanners(&repository, &job.commit, &policy)) => result,
+            () = db.runtime().clock.sleep(SCAN_TIME) => Err(ViewError::TimedOut.into()),
+        };
+        let (findings, failure) = match result {
+            Ok(findings) => (condense(findings), String::new()),
+            Err(error) => {
+                tracing::warn!(repo.key = %key, error = %error_chain(&*error), "the scan before a deployment failed");
+                (
+                    Vec::new(),
+                    excerpt(
+                        &format!("The scan failed: {}", describe(&error)),
+                        TEXT_CHARS,
+                    ),
+                )
+            }
+        };
+        let oldest = db
+            .now()
+            .millis()
+            .saturating_sub(SCAN_LIFETIME.as_secs() * 1000);
+        let delete = "DELETE FROM security_commit_scans WHERE repository_id = $1 AND (commit_sha = $2 OR completed < $3)";
+        let insert = "INSERT INTO security_commit_scans (id, repository_id, commit_sha, version, failure, findings, completed) \
+                      SELECT $1, id, $3, $4, $5, $6, $7 FROM repositories WHERE id = $2";
+        let insert = sql!(
+            insert,
+            db.new_id(),
+            key,
+            job.commit,
+            version,
+            failure,
+            Json(findings),
+            db.now()
+        );
+        db.execute(vec![sql!(delete, key, job.commit, oldest), insert])
+            .await?;
+        Ok(Progress::Done)
+    }
+}
