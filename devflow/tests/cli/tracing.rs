@@ -83,7 +83,8 @@ async fn a_push_is_traced_from_the_request_to_the_storage_node() {
         "11".repeat(16),
         "22".repeat(8)
     );
-    let remote = format!("http://{ADMINISTRATOR}:{PASSWORD}@{address}/{ADMINISTRATOR}/app.git");
+    let password = PASSWORD.replace(' ', "%20");
+    let remote = format!("http://{ADMINISTRATOR}:{password}@{address}/{ADMINISTRATOR}/app.git");
     git(&work, &["-c", &header, "push", "-q", "--mirror", &remote]).await;
     let unsampled = Request::get("/api/v1/repos/search").send(address).await;
     assert_eq!(unsampled.status, 200);
@@ -101,7 +102,7 @@ async fn a_push_is_traced_from_the_request_to_the_storage_node() {
         "storage put > call store chunks > node store chunks",
         "storage write > call propose > node propose",
     ] {
-        let expected = format!("POST /{{owner}}/{{repo}}/git-receive-pack > {end}");
+        let expected = format!("POST /{{owner}}/{{name}}/git-receive-pack > {end}");
         assert!(paths.contains(&expected), "{expected} is not in {paths:#?}");
     }
 }

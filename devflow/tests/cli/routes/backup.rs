@@ -13,8 +13,8 @@ use crate::routes::operation::Operation;
 use crate::secrets::host_key;
 use crate::support::{Sandbox, http_address};
 
-/// The parts of the paths whose responses change by themselves.
-const VOLATILE: [&str; 2] = ["/admin/cron", "/admin/jobs"];
+/// The parts of the paths whose responses change by themselves, or by being read.
+const VOLATILE: [&str; 4] = ["/admin/cron", "/admin/jobs", "/audit/export", "/sbom"];
 
 /// Response bodies by URL.
 type Bodies = BTreeMap<String, String>;
