@@ -5,7 +5,7 @@ use crate::cargo;
 /// Advisories that do not apply, with the reason.
 const IGNORED: &[(&str, &str)] = &[(
     "RUSTSEC-2023-0071",
-    "a timing leak in RSA private-key operations; RSA is used only to verify signatures",
+    "a timing leak in RSA private-key operations, without a fix; docs/security.md says which keys are exposed",
 )];
 
 /// Checks Cargo.lock against the fetched database, or against a copy in the given directory.
