@@ -30,7 +30,8 @@ pub(super) struct Site {
     pub(super) administrator: Target,
     pub(super) member: Target,
     pub(super) db: Db,
-    pub(super) tier: Tier,
+    /// Keeps the connections of `db` open.
+    _tier: Tier,
     pub(super) runtime: Runtime,
 }
 
@@ -66,7 +67,7 @@ impl Site {
             directory: directory.to_owned(),
             cluster,
             administrator,
-            tier,
+            _tier: tier,
             runtime,
         };
         site.create_originals()?;
