@@ -78,6 +78,7 @@ const OTHER_NAMES: &[(&str, &str)] = &[
     ("base/objects", "objects"),
     ("base/rpc", "rpc"),
     ("base/runtime", "runtime"),
+    ("base/trace-context", "trace-context"),
     ("raft/statistics", "base2histogram"),
     ("storage-node/backup", "backup"),
 ];
