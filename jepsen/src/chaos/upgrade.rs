@@ -101,6 +101,7 @@ pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
     report.verdicts.push(Verdict::of("downgrade", refused));
     let features = use_earlier_repository(&cluster);
     report.verdicts.push(Verdict::of("features", features));
+    cluster.create_encryption_key()?;
     let modules = Modules::connect(&doors, Ipv4Addr::LOCALHOST, Some(place.path()))?;
     modules.run_during(|| thread::sleep(MODULES_FOR));
     let verdicts = modules.judge(&cluster.operator(), MODULES_TIMEOUT);

@@ -128,6 +128,19 @@ impl Cluster {
         self.layout.program = None;
     }
 
+    /// Gives a cluster of an earlier release its first encryption key, as docs/security.md describes.
+    pub fn create_encryption_key(&self) -> anyhow::Result<()> {
+        let first = self.directory.join("frontend1");
+        self.run(&["admin", "secrets", "new-key", "--data", path(&first)?])?;
+        let file = "identity/secrets.key";
+        for frontend in self.frontends.iter().skip(1) {
+            let data = self.directory.join(frontend.name());
+            std::fs::copy(first.join(file), data.join(file))?;
+        }
+        self.run(&["admin", "secrets", "rotate", "--data", path(&first)?])
+            .map(drop)
+    }
+
     fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
         run(self.layout.program.as_deref(), arguments)
     }

@@ -34,7 +34,14 @@ impl Cluster {
         })?;
         let (from, to) = (old.to_string(), new.to_string());
         let order = ["node", "replace", &from, "--by", &to];
-        self.operator().cluster(&order)?;
+        let began = Instant::now();
+        // An election may be in progress after the loss of the node.
+        while let Err(error) = self.operator().cluster(&order) {
+            if !format!("{error:#}").contains("no node leads") || began.elapsed() > PATIENCE {
+                return Err(error);
+            }
+            thread::sleep(Duration::from_millis(300));
+        }
         self.wait_for("the successor lacks something", |status| {
             let is_gone = status.nodes.iter().all(|node| node.id != old);
             let successor = status.nodes.iter().find(|node| node.id == new)?;
