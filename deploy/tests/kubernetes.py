@@ -7,7 +7,7 @@ import os
 import re
 import threading
 import traceback
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from support import DIRECT, IMAGE, daemon, free_port, run, wait_for
 
@@ -79,7 +79,7 @@ class Kubelet(threading.Thread):
         while not self.stopping.wait(1):
             try:
                 self.reconcile()
-            except Exception:
+            except Exception:  # noqa: BLE001
                 traceback.print_exc()
 
     def reconcile(self):
@@ -204,7 +204,7 @@ class Kubelet(threading.Thread):
             del self.addresses[metadata["uid"]]
         ready = is_running and self.passes_probes(pod)
         if (phase, ready) != (pod["status"]["phase"], is_ready(pod)):
-            now = datetime.now(timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+            now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
             status = {"phase": phase, "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now}]}
             patch = json.dumps({"metadata": {"uid": metadata["uid"]}, "status": status})
             target = ["pod", metadata["name"], "--namespace", metadata["namespace"], "--subresource=status"]

@@ -31,7 +31,8 @@ def require(*programs):
 
 def run(*words, check=True, **options):
     """Returns the standard output of a command, which must succeed unless `check` is false."""
-    done = subprocess.run([str(word) for word in words], capture_output=True, text=True, **options)
+    command = [str(word) for word in words]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
     if check and done.returncode != 0:
         raise RuntimeError(f"{words[:4]} failed: {done.stdout[-3000:]}{done.stderr[-3000:]}")
     return done.stdout.strip()

@@ -12,7 +12,17 @@ import unittest
 from pathlib import Path
 
 from kubernetes import control_plane, is_ready
-from support import DEPLOY, IMAGE, Forge, build_image, daemon, free_port, require, run, wait_for
+from support import (
+    DEPLOY,
+    IMAGE,
+    Forge,
+    build_image,
+    daemon,
+    free_port,
+    require,
+    run,
+    wait_for,
+)
 
 CHART = DEPLOY / "helm/devflow"
 WORKFLOW = """on: push

@@ -6,7 +6,17 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from support import DEPLOY, IMAGE, Forge, build_image, daemon, free_port, require, run, wait_for
+from support import (
+    DEPLOY,
+    IMAGE,
+    Forge,
+    build_image,
+    daemon,
+    free_port,
+    require,
+    run,
+    wait_for,
+)
 
 
 class Containers(unittest.TestCase):

@@ -13,7 +13,7 @@ pub(super) struct Linter {
     command: &'static str,
 }
 
-pub(super) const LINTERS: [Linter; 3] = [
+pub(super) const LINTERS: [Linter; 4] = [
     Linter {
         name: "shellcheck",
         needs: "shellcheck",
@@ -31,6 +31,13 @@ pub(super) const LINTERS: [Linter; 3] = [
         needs: "Go 1.26",
         probe: "cd e2e/sdk && go list -m all",
         command: "cd e2e/sdk && ! gofmt -l . | grep . && go vet",
+    },
+    Linter {
+        name: "ruff",
+        needs: "Python 3 with venv",
+        probe: "python3 -c 'import ensurepip'",
+        command: r#"venv="${CARGO_TARGET_DIR:-target}/ruff" && python3 -m venv "$venv" &&
+            "$venv/bin/pip" install --quiet ruff==0.17.8 && "$venv/bin/ruff" check --no-cache --quiet"#,
     },
 ];
 

@@ -17,9 +17,11 @@ APP = {"owner": "alice", "repo": "app"}
 @contextlib.asynccontextmanager
 async def connect(token):
     headers = {"Authorization": f"Bearer {token}"}
-    async with httpx2.AsyncClient(headers=headers, timeout=300, trust_env=False) as http:
-        async with Client(streamable_http_client(URL, http_client=http), mode=MODE) as client:
-            yield client
+    async with (
+        httpx2.AsyncClient(headers=headers, timeout=300, trust_env=False) as http,
+        Client(streamable_http_client(URL, http_client=http), mode=MODE) as client,
+    ):
+        yield client
 
 
 async def use_every_tool(client):
