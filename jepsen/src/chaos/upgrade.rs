@@ -195,11 +195,23 @@ fn use_earlier_repository(cluster: &Cluster) -> anyhow::Result<String> {
         ("releases", release, "releases/tags/v1", "name"),
         ("wiki/new", page, "wiki/page/upgraded", "title"),
     ] {
-        writer.call("POST", &path(create), Some(&body))?;
-        let found = reader.call("GET", &path(read), None)?;
+        once_migrated(|| writer.call("POST", &path(create), Some(&body)))?;
+        let found = once_migrated(|| reader.call("GET", &path(read), None))?;
         ensure!(found[field] == name, "{read} is {found}");
     }
     Ok("an earlier repository got an issue, a commit, a pull request, a release and a wiki".into())
+}
+
+/// Repeats a request while its module waits for tables, which a frontend creates after the version rises.
+fn once_migrated<T>(request: impl Fn() -> anyhow::Result<T>) -> anyhow::Result<T> {
+    let began = Instant::now();
+    let is_early = |error: &anyhow::Error| format!("{error:#}").contains("nodes are upgraded");
+    loop {
+        match request() {
+            Err(error) if is_early(&error) && began.elapsed() < PATIENCE => thread::sleep(LOOK),
+            result => return result,
+        }
+    }
 }
 
 /// What a cluster of the present release rises to.
