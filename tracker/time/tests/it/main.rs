@@ -16,7 +16,7 @@ use tracker_pages::IssuePagesModule;
 use tracker_time::TimeModule;
 
 /// Starts a forge with alice's public `project`, to which carol may write. alice opened #1, and bob,
-/// who only reads, #2. root is a site administrator.
+/// with read access, opened #2. root is a site administrator.
 async fn start() -> (Script, ManualClock) {
     let (runtime, clock) = manual_clock();
     let builder = TestForge::builder().runtime(runtime).modules(|state| {
