@@ -16,7 +16,7 @@ use tracker_core::{Change, CloseReason};
 use crate::error::Result;
 use crate::jobs::CopyLfs;
 use crate::limits::{PUSHED_COMMITS, PUSHER_EVENTS, SYNC_ATTEMPTS};
-use crate::refs::{Input, analyze, analyze_only, head_update, merge_update, tip};
+use crate::refs::{Analyzed, Input, analyze, analyze_only, head_update, merge_update, tip};
 use crate::{Pull, PullError, Pulls, Refusal};
 
 /// How much a synchronization stores.
@@ -246,7 +246,30 @@ impl Pulls {
             true => Input::Moved(tips, pull.analysis.clone()),
             false => Input::Closed(pull.analysis.clone()),
         };
-        let mut analyzed = analyze(view, fork, vec![input]).await?;
+        let copies_head = fork.is_some();
+        let analyzed = analyze(view, fork, vec![input]).await?;
+        let written = self.write_analyzed(repository, view, pull, analyzed, has_head);
+        match written.await {
+            // Only the test merge can have exceeded the quota, so the branches are followed without it.
+            Err(error) if error.is_refusal() && !copies_head => {
+                let input = Input::Closed(pull.analysis.clone());
+                let analyzed = analyze(view, None, vec![input]).await?;
+                self.write_analyzed(repository, view, pull, analyzed, has_head)
+                    .await
+            }
+            written => written,
+        }
+    }
+
+    /// Gives `pull` its analysis and writes its refs; the head's only if `has_head`.
+    async fn write_analyzed(
+        &self,
+        repository: &Repository,
+        view: &View,
+        pull: &mut Pull,
+        mut analyzed: Analyzed,
+        has_head: bool,
+    ) -> Result<bool> {
         pull.analysis = analyzed.analyses.swap_remove(0);
         let head = head_update(view.refs(), pull).filter(|_| has_head);
         let updates = Vec::from_iter(head.into_iter().chain(merge_update(view.refs(), pull)));

@@ -113,3 +113,23 @@ async fn a_base_is_followed_without_a_test_merge_that_does_not_fit() {
     assert_eq!(h.tip("alice", "refs/pull/1/merge").await, None);
     assert_eq!(h.get("/pulls/1").await["head_error"], json!(null));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_head_is_followed_without_a_test_merge_that_does_not_fit() {
+    let (h, text) = (start().await, large());
+    h.commit("main", &[("large", &text)]).await;
+    h.commit("topic", &[("a.txt", "a\n")]).await;
+    let head = h
+        .commit("next", &[("large", &format!("first\n{text}"))])
+        .await;
+    h.commit("main", &[("large", &format!("{text}\nlast"))])
+        .await;
+    h.open("bob", "topic").await;
+    set_quota(&h, "1 KiB").await;
+    h.git(&["checkout", "-q", "--detach", &head]).await;
+    h.push("topic").await;
+    let following = json!({ "head_error": null, "head": { "sha": head } });
+    assert_has(&h.get("/pulls/1").await, following);
+    assert_eq!(h.tip("alice", "refs/pull/1/head").await, Some(head));
+    assert_eq!(h.tip("alice", "refs/pull/1/merge").await, None);
+}
