@@ -1,26 +1,37 @@
-//! `./dev fuzz`: libFuzzer on what parses strangers' bytes.
+//! `./dev fuzz`: libFuzzer on the parsers of git and CI, and mutated requests to the package types.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::cargo::target_directory;
+use crate::setup;
+use crate::test::binaries::{TestBinary, build_package};
 
-/// Where the targets are.
-const DIRECTORY: &str = "git/fuzz";
+/// The crates of libFuzzer targets.
+const DIRECTORIES: [&str; 2] = ["git/fuzz", "ci/fuzz"];
 
-/// Has the compiler count which edges an input reaches, and show libFuzzer what is compared with what
-/// (clang's SanitizerCoverage). The code under test has nothing unsafe, so that no sanitizer is needed, and
-/// the stable compiler will do. In one unit, or nothing is inlined across units.
+/// The target that runs the tests in `registry/testkit/src/fuzz`, the crates that have them, and their filter.
+const PACKAGES: &str = "packages";
+const PACKAGE_CRATES: [&str; 5] = [
+    "formats",
+    "infrastructure",
+    "languages",
+    "models",
+    "systems",
+];
+const PACKAGE_TESTS: &str = "::mutated_up";
+
+/// Enables SanitizerCoverage, which reports edges and comparisons to libFuzzer. The code under test has nothing
+/// unsafe, so it needs no sanitizer, and the stable compiler is enough. One codegen unit allows inlining.
 const FLAGS: &str = "--cfg fuzzing -Cdebug-assertions -Ccodegen-units=1 -Cpasses=sancov-module \
     -Cllvm-args=-sanitizer-coverage-level=4 -Cllvm-args=-sanitizer-coverage-inline-8bit-counters \
     -Cllvm-args=-sanitizer-coverage-pc-table -Cllvm-args=-sanitizer-coverage-trace-compares";
 
-/// Files in memory, where the machine has them.
+/// A file system in memory, on machines that have it.
 const MEMORY: &str = "/dev/shm";
 
-/// `./dev fuzz [TARGET…] [--for 60s]`: each target for that long, one after another. What breaks one is
-/// kept in `git/fuzz/artifacts`.
+/// `./dev fuzz [TARGET…] [--for 60s]`: runs each target for that long, one after another.
 pub(crate) fn fuzz(arguments: &[String]) -> Result<(), String> {
     let mut names = arguments.to_vec();
     let mut seconds = 60;
@@ -31,32 +42,85 @@ pub(crate) fn fuzz(arguments: &[String]) -> Result<(), String> {
         seconds = time.ok_or("--for takes a time such as 60s")?;
         names.drain(at..=at + 1);
     }
-    let known = targets()?;
-    if let Some(unknown) = names.iter().find(|name| !known.contains(name)) {
+    let crates = DIRECTORIES.iter().map(|it| Ok((*it, targets(it)?)));
+    let crates: Vec<_> = crates.collect::<Result<_, String>>()?;
+    let known = crates
+        .iter()
+        .flat_map(|(_, targets)| targets)
+        .map(String::as_str);
+    let known = Vec::from_iter(known.chain([PACKAGES]));
+    if let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(format!(
-            "there is no target {unknown}, but {}",
+            "there is no target {unknown}; use {}",
             known.join(", ")
         ));
     }
-    let names = if names.is_empty() { known } else { names };
-    let programs = build(&names)?;
-    let run = |name: &String| run(name, &programs.join(name), seconds);
-    names.iter().try_for_each(run)
+    let is_selected = |target: &str| names.is_empty() || names.iter().any(|name| name == target);
+    for (directory, mut targets) in crates {
+        targets.retain(|target| is_selected(target));
+        if !targets.is_empty() {
+            let programs = build(directory, &targets)?;
+            for name in &targets {
+                run(directory, name, &programs.join(name), seconds)?;
+            }
+        }
+    }
+    match is_selected(PACKAGES) {
+        true => packages(seconds),
+        false => Ok(()),
+    }
 }
 
-/// The programs that the manifest lists.
-fn targets() -> Result<Vec<String>, String> {
-    let path = format!("{DIRECTORY}/Cargo.toml");
+/// Records the requests of the package types' tests, then shares `seconds` among the tests that mutate them.
+fn packages(seconds: u32) -> Result<(), String> {
+    setup::for_testing()?;
+    let (corpus, mut binaries) = (target_directory()?.join("fuzz/corpus/packages"), Vec::new());
+    for name in PACKAGE_CRATES {
+        binaries.extend(build_package(&format!("registry-{name}"))?);
+    }
+    binaries.retain(|binary| binary.name.ends_with("/it"));
+    let command = |binary: &TestBinary, arguments: &[&str]| {
+        let mut command = binary.command();
+        command.args(arguments).env("FUZZ_CORPUS", &corpus);
+        command
+    };
+    let mut count = 0;
+    for binary in &binaries {
+        let list = command(binary, &[PACKAGE_TESTS, "--list"]).output();
+        let list = list.map_err(|error| format!("run {}: {error}", binary.name))?;
+        count += String::from_utf8_lossy(&list.stdout)
+            .matches(": test")
+            .count();
+        let recorded = corpus.join(binary.name.replace("/it", ".recorded"));
+        if !recorded.exists() {
+            let arguments = ["--quiet", "--skip", PACKAGE_TESTS, "--skip", "::client::"];
+            crate::tools::install(&mut command(binary, &arguments))?;
+            fs::write(&recorded, "")
+                .map_err(|error| format!("write {}: {error}", recorded.display()))?;
+        }
+    }
+    let share = (f64::from(seconds) / count as f64).to_string();
+    let results = binaries.iter().map(|binary| {
+        let mut tests = command(binary, &[PACKAGE_TESTS, "--nocapture", "--test-threads=1"]);
+        tests.arg("--include-ignored");
+        crate::tools::install(tests.env("FUZZ_SECONDS", &share))
+    });
+    Vec::from_iter(results).into_iter().collect()
+}
+
+/// Returns the programs in a crate's manifest.
+fn targets(directory: &str) -> Result<Vec<String>, String> {
+    let path = format!("{directory}/Cargo.toml");
     let manifest = fs::read_to_string(&path).map_err(|error| format!("read {path}: {error}"))?;
     let programs = manifest.split("[[bin]]").skip(1);
     let name = |program: &str| Some(program.split('"').nth(1)?.to_owned());
     Ok(programs.filter_map(name).collect())
 }
 
-/// Builds targets; returns where they are.
-fn build(names: &[String]) -> Result<PathBuf, String> {
+/// Builds targets and returns their directory.
+fn build(directory: &str, names: &[String]) -> Result<PathBuf, String> {
     // With the versions of dependencies that are released.
-    fs::copy("Cargo.lock", format!("{DIRECTORY}/Cargo.lock"))
+    fs::copy("Cargo.lock", format!("{directory}/Cargo.lock"))
         .map_err(|error| format!("copy Cargo.lock: {error}"))?;
     let machine = Command::new("rustc")
         .args(["--print", "host-tuple"])
@@ -70,7 +134,7 @@ fn build(names: &[String]) -> Result<PathBuf, String> {
     cargo.args(["build", "--release", "--target", &machine]);
     cargo
         .arg("--manifest-path")
-        .arg(format!("{DIRECTORY}/Cargo.toml"));
+        .arg(format!("{directory}/Cargo.toml"));
     cargo
         .arg("--target-dir")
         .arg(&place)
@@ -83,15 +147,15 @@ fn build(names: &[String]) -> Result<PathBuf, String> {
     }
 }
 
-/// Feeds one target, with what was found before and what is given.
-fn run(name: &str, program: &Path, seconds: u32) -> Result<(), String> {
+/// Runs one target on its corpus and on the inputs that earlier runs found.
+fn run(directory: &str, name: &str, program: &Path, seconds: u32) -> Result<(), String> {
     println!("dev: {name} for {seconds} s");
     let found = target_directory()?.join("fuzz/corpus").join(name);
-    let broken = format!("{DIRECTORY}/artifacts/{name}/");
+    let broken = format!("{directory}/artifacts/{name}/");
     for place in [&found, Path::new(&broken)] {
         fs::create_dir_all(place).map_err(|error| format!("make {}: {error}", place.display()))?;
     }
-    let given = format!("{DIRECTORY}/corpus/{name}");
+    let given = format!("{directory}/corpus/{name}");
     let mut command = Command::new(program);
     // Some targets write files for every input: a hundred times as many on no disk.
     if fs::exists(MEMORY).unwrap_or(false) {
@@ -108,7 +172,7 @@ fn run(name: &str, program: &Path, seconds: u32) -> Result<(), String> {
     match status.success() {
         true => Ok(()),
         false => Err(format!(
-            "{name} broke: its input is in {broken}; give it to {} to see it again",
+            "{name} failed: its input is in {broken}; pass it to {} to reproduce the failure",
             program.display()
         )),
     }

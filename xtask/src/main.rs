@@ -116,7 +116,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "fuzz",
-        "feed what parses strangers' bytes with invented ones (names of targets, --for 60s)",
+        "fuzz the parsers of untrusted input (names of targets, --for 60s)",
         fuzz::fuzz,
     ),
     (

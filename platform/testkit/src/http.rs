@@ -49,6 +49,12 @@ impl Request {
         self
     }
 
+    /// Replaces the `Host` field.
+    pub fn host(mut self, host: &str) -> Self {
+        self.head = (self.head).replacen("Host: forge.example", &format!("Host: {host}"), 1);
+        self
+    }
+
     /// Signs in as the account with [`PASSWORD`].
     pub fn by(self, user: &str) -> Self {
         self.basic(user, PASSWORD)
@@ -81,6 +87,11 @@ impl Request {
     /// The head without the empty line at its end.
     pub fn head(&self) -> &str {
         &self.head
+    }
+
+    /// The body.
+    pub fn content(&self) -> &[u8] {
+        &self.body
     }
 
     /// Sends the request and reads the whole response.

@@ -4,5 +4,6 @@
 #![expect(clippy::print_stdout, reason = "a skipped test prints its reason")]
 #![expect(missing_docs, reason = "the shared tests are described by their names")]
 
+pub mod fuzz;
 pub mod harness;
 pub mod suite;

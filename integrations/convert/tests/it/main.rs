@@ -4,6 +4,7 @@
 
 mod bitbucket;
 mod conformance;
+mod fuzz;
 mod gitlab;
 mod input;
 mod support;

@@ -21,6 +21,8 @@ use registry_upstream::{
 use runtime::{ManualClock, Runtime};
 use serde_json::{Value, json};
 
+use crate::fuzz::Seed;
+
 /// The types that a forge serves.
 pub type Formats = &'static [&'static dyn Format];
 
@@ -112,7 +114,12 @@ impl Harness {
 
     /// Sends a request with alice's token.
     pub async fn send(&self, request: Request) -> Response {
-        self.forge.send(request.basic("alice", &self.token)).await
+        let seed = Seed::to_record(&request);
+        let response = self.forge.send(request.basic("alice", &self.token)).await;
+        if let Some(seed) = seed.filter(|_| response.status < 300) {
+            seed.record();
+        }
+        response
     }
 
     /// Gets a path with alice's token.
@@ -122,11 +129,19 @@ impl Harness {
 
     /// Makes the packages that alice creates from now on public. They are private by default.
     pub async fn publish_publicly(&self) {
-        let (registry, viewer) = (
-            &self.server.registry,
-            Viewer::with_password(self.alice.clone()),
-        );
-        let access = registry.open_owner(&viewer, "alice").await.unwrap();
+        self.make_public(&self.alice).await;
+    }
+
+    /// Creates a user whose packages are public, and returns a token with which it publishes.
+    pub async fn add_public_owner(&self, name: &str) -> String {
+        let user = self.forge.user(name).await;
+        self.make_public(&user).await;
+        self.forge.token(&user, &["write:package"]).await
+    }
+
+    async fn make_public(&self, user: &User) {
+        let (registry, viewer) = (&self.server.registry, Viewer::with_password(user.clone()));
+        let access = registry.open_owner(&viewer, &user.name).await.unwrap();
         let public = registry_core::VisibilitySetting::Public;
         registry
             .set_default_visibility(&access, public)

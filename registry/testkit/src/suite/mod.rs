@@ -5,6 +5,8 @@ pub mod remote;
 
 use platform_testkit::{Request, Response};
 
+pub use crate::fuzz;
+
 /// A minimal package, ready to publish.
 pub struct Sample {
     /// The one request that publishes it, without credentials.
@@ -79,6 +81,14 @@ macro_rules! shared_suite {
             private_packages_are_hidden_and_public_files_are_cacheable
             a_frontend_that_dies_while_publishing_leaves_all_or_nothing
         );
+        $crate::shared_suite!($fixture, $formats, fuzz: mutated_uploads_are_refused_or_served);
+    };
+    ($fixture:ty, $formats:expr, mutated_upstreams) => {
+        #[tokio::test(flavor = "multi_thread")]
+        #[ignore = "long: fuzzes documents that differ in each run"]
+        async fn mutated_upstream_documents_are_refused_or_served() {
+            Box::pin($crate::fuzz::mutated_upstream_documents_are_refused_or_served::<$fixture>($formats)).await;
+        }
     };
     ($fixture:ty, $formats:expr) => {
         $crate::shared_suite!($fixture, $formats, local);
@@ -87,6 +97,7 @@ macro_rules! shared_suite {
             a_virtual_registry_never_merges_a_local_name_with_an_upstream
             a_virtual_registry_applies_patterns_and_the_minimum_age
         );
+        $crate::shared_suite!($fixture, $formats, mutated_upstreams);
     };
     ($fixture:ty, $formats:expr, $module:ident: $($test:ident)*) => {
         $(#[tokio::test(flavor = "multi_thread")]

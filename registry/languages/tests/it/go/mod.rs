@@ -109,6 +109,8 @@ shared_suite!(Modules, crate::ALL, local:
     publishing_needs_the_right_token
     a_frontend_that_dies_while_publishing_leaves_all_or_nothing
 );
+shared_suite!(Modules, crate::ALL, fuzz: mutated_uploads_are_refused_or_served);
+shared_suite!(Modules, crate::ALL, mutated_upstreams);
 shared_suite!(Modules, crate::ALL, remote:
     a_remote_serves_from_its_cache_while_the_upstream_is_down
     a_virtual_registry_never_merges_a_local_name_with_an_upstream

@@ -93,6 +93,7 @@ impl Fixture for Arch {
 }
 
 shared_suite!(Arch, crate::ALL, local);
+shared_suite!(Arch, crate::ALL, mutated_upstreams);
 // The test of the minimum age expects an upstream to keep listing a superseded version, which a
 // database never does. `protocol` tests the rules instead.
 shared_suite!(Arch, crate::ALL, remote:
