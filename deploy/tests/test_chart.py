@@ -150,13 +150,22 @@ class Installation(unittest.TestCase):
         return url
 
     def start_object_store(self):
-        """Starts a server that refuses every request, and returns its URL and the requests' paths and credentials."""
-        requests = []
+        """Starts a minimal object store, and returns its URL and the requests' paths and credentials."""
+        requests, objects = [], {}
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 requests.append(f"{self.path} {self.headers['Authorization']}")
-                self.send_error(403)
+                if self.command == "PUT":
+                    objects[self.path] = self.rfile.read(int(self.headers["Content-Length"]))
+                content = b"<ListBucketResult/>" if "list-type" in self.path else objects.get(self.path)
+                body = content if content and self.command != "PUT" else b""
+                self.send_response(404 if content is None else 200)
+                self.send_header("Content-Length", str(len(body)))
+                self.send_header("ETag", '"1"')
+                self.send_header("Last-Modified", self.date_time_string())
+                self.end_headers()
+                self.wfile.write(body if self.command == "GET" else b"")
 
             do_HEAD = do_PUT = do_GET
 
