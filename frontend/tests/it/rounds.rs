@@ -111,11 +111,16 @@ fn is_far(point: ReadPoint) -> bool {
     !matches!(point, ReadPoint::Stale | ReadPoint::Recent(_))
 }
 
-/// Returns whether a statement comes from the job worker or the relay, for which no request waits.
-fn is_of_worker(statement: &Statement) -> bool {
-    ["FROM jobs", "FROM event_subscriptions", " feed_"]
-        .iter()
-        .any(|table| statement.sql.contains(table))
+/// Returns whether a statement comes from the job worker, the relay or the periodic check of the
+/// encryption key, for which no request waits.
+fn is_background(statement: &Statement) -> bool {
+    const TABLES: [&str; 4] = [
+        " jobs",
+        " event_subscriptions",
+        " feed_",
+        " current_encryption_key",
+    ];
+    TABLES.iter().any(|table| statement.sql.contains(table))
 }
 
 #[async_trait]
@@ -162,7 +167,7 @@ impl Order for Gate {
 #[async_trait]
 impl Metadata for Gate {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
-        if is_of_worker(&statement) {
+        if is_background(&statement) {
             return self.inner.query(point, statement).await;
         }
         if is_far(point) {
@@ -177,7 +182,7 @@ impl Metadata for Gate {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
-        if !batch.statements.iter().any(is_of_worker) {
+        if !batch.statements.iter().any(is_background) {
             self.pass("execute").await;
         }
         self.inner.execute(batch).await

@@ -22,7 +22,9 @@ type Bodies = BTreeMap<String, String>;
 fn start(sandbox: &Sandbox, data: &str) -> Process {
     let line = format!("serve --data @/{data} --http 127.0.0.1:0 --ssh 127.0.0.1:0");
     let url = ("DEVFLOW_FRONTEND__PUBLIC_URL", "http://localhost");
-    sandbox.start(&line, &[url], 2)
+    // A delayed scan could run after the backup and change the restored forge's responses.
+    let scan_delay = ("DEVFLOW_SECURITY__SCAN_DELAY", "0s");
+    sandbox.start(&line, &[url, scan_delay], 2)
 }
 
 /// Adds what the fixture lacks: a wiki, a CI run, an encrypted secret and a stored file.
