@@ -7,7 +7,7 @@ use platform_db::{Batch, Db, DbError, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
-use crate::limits::{LEASE, MAX_BACKOFF, MAX_ERROR_CHARS, MIN_BACKOFF};
+use crate::limits::{LEASE, MAX_BACKOFF, MAX_ERROR_CHARS, MAX_FOLLOWER_CHARS, MIN_BACKOFF};
 use crate::{JobId, TOPIC};
 
 #[derive(Debug, Deserialize)]
@@ -17,23 +17,40 @@ pub(crate) struct Claim {
     /// The attempts since the last success, including this one.
     pub(crate) attempts: u32,
     pub(crate) is_cron: bool,
+    pub(crate) created: Timestamp,
     pub(crate) payload: String,
 }
 
 impl Claim {
-    /// Claims a job that is due or whose lease has ended. Returns `None` if another worker was first.
-    pub(crate) async fn acquire(db: &Db, id: JobId) -> Result<Option<Self>, DbError> {
-        let now = db.now();
-        let claim = sql!(
-            "UPDATE jobs SET started = $2, \
-             state = 'running', run_at = $3, rerun_at = NULL, fence = fence + 1, \
-             attempts = attempts + 1 WHERE id = $1 AND run_at <= $2 \
-             RETURNING id, fence, attempts, schedule IS NOT NULL AS is_cron, payload",
-            id,
-            now,
-            now.plus(LEASE)
-        );
-        db.execute(claim).await?.optional(0)
+    /// Claims a job that is due or whose lease has ended, unless another worker was first. Then
+    /// claims up to `followers` of the next due jobs named `name`, if they are small and untried.
+    pub(crate) async fn acquire(
+        db: &Db,
+        id: JobId,
+        name: &str,
+        followers: usize,
+    ) -> Result<Vec<Self>, DbError> {
+        const CLAIM: &str = "UPDATE jobs SET started = $1, state = 'running', run_at = $2, \
+             rerun_at = NULL, fence = fence + 1, attempts = attempts + 1";
+        const COLUMNS: &str =
+            "RETURNING id, fence, attempts, schedule IS NOT NULL AS is_cron, created, payload";
+        let (now, lease) = (db.now(), db.now().plus(LEASE));
+        let first = format!("{CLAIM} WHERE id = $3 AND run_at <= $1 {COLUMNS}");
+        let mut batch = Batch::from(sql!(first, now, lease, id));
+        if followers > 0 {
+            let next = format!(
+                "{CLAIM} WHERE id IN (SELECT id FROM jobs WHERE name = $3 AND run_at <= $1 \
+                 ORDER BY run_at, id LIMIT $4) AND attempts = 0 AND length(payload) <= $5 {COLUMNS}"
+            );
+            batch.push(sql!(next, now, lease, name, followers, MAX_FOLLOWER_CHARS));
+        }
+        let executed = db.execute(batch).await?;
+        let mut claims: Vec<Self> = executed.all(0)?;
+        if followers > 0 {
+            claims.extend(executed.all(1)?);
+        }
+        claims.sort_by_key(|claim| claim.created);
+        Ok(claims)
     }
 
     /// Extends the lease. Returns whether the claim is still held.
@@ -69,8 +86,8 @@ impl Claim {
     }
 
     /// Hands the job to another worker without counting the attempt.
-    pub(crate) fn release(&self, now: Timestamp) -> Batch {
-        let mut batch = Batch::from(self.requeue(now, self.attempts - 1));
+    pub(crate) fn release(&self, at: Timestamp) -> Batch {
+        let mut batch = Batch::from(self.requeue(at, self.attempts - 1));
         batch.notify(TOPIC);
         batch
     }

@@ -20,6 +20,18 @@ pub const LEASE: Duration = Duration::from_secs(60);
 /// How often a running job's lease is renewed.
 pub const LEASE_RENEWAL: Duration = Duration::from_secs(20);
 
+/// How late an event's delivery must be for its subscriber to have a backlog.
+pub const BACKLOG_DELAY: Duration = Duration::from_secs(2);
+
+/// How many more deliveries of a backlog are claimed with the first, to save SQL writes.
+pub const BACKLOG_FOLLOWERS: usize = 15;
+
+/// The longest payload of those, in characters, which bounds the size of the claim's response.
+pub const MAX_FOLLOWER_CHARS: usize = 16 << 10;
+
+/// How long deliveries that were claimed together may run before the remaining ones are released.
+pub const BACKLOG_TURN: Duration = Duration::from_secs(2);
+
 /// The delay after the first failure. It doubles with each further failure.
 pub const MIN_BACKOFF: Duration = Duration::from_secs(5);
 

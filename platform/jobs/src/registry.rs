@@ -25,7 +25,7 @@ pub(crate) struct Handler {
     pub(crate) cron: Option<CronJob>,
     pub(crate) lane: Lane,
     /// The event that the handler subscribes to.
-    event: Option<&'static str>,
+    pub(crate) event: Option<&'static str>,
 }
 
 /// A part of the queue with workers of its own.

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "test support code")]
 
+mod backlog;
 mod cron;
 mod queue;
 mod relay;

@@ -74,6 +74,36 @@ async fn an_urgent_job_does_not_wait_for_a_backlog() {
 }
 
 #[tokio::test]
+async fn a_backlog_of_one_name_does_not_delay_another_name_in_its_lane() {
+    let world = World::new().await;
+    let limit = Config::default().concurrency;
+    let mut results: Vec<_> = (0..=limit).map(|_| world.script.then_wait()).collect();
+    for _ in 0..5 * limit {
+        world.enqueue_now("backlog").await;
+    }
+    start(&world.worker_with(|registry| {
+        registry.register(world.script.clone(), run_task);
+        registry.register(world.script.clone(), |script, job: UrgentTask| {
+            run_task(script, job.0)
+        });
+    }));
+    world.pass(SECOND).await;
+    let (text, mut batch) = ("other".to_owned(), Batch::new());
+    let job = UrgentTask(Task { text, key: None });
+    job.enqueue(&world.db, &mut batch).unwrap();
+    world.db.execute(batch).await.unwrap();
+    results.remove(0).send(Ok(Progress::Done)).unwrap();
+    settle().await;
+    assert_eq!(world.script.runs()[limit..], ["other"]);
+
+    for result in results {
+        result.send(Ok(Progress::Done)).unwrap();
+    }
+    world.pass(5 * SECOND).await;
+    assert_eq!(world.script.runs().len(), 5 * limit + 1);
+}
+
+#[tokio::test]
 async fn a_killed_workers_job_runs_elsewhere_when_its_lease_ends() {
     let world = World::new().await;
     let _result = world.script.then_wait();

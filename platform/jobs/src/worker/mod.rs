@@ -1,23 +1,25 @@
 //! The loop that claims and runs jobs.
 
+mod attempt;
+
 use std::collections::BTreeSet;
-use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
+use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use futures_util::{FutureExt, StreamExt};
-use platform_db::{Batch, Db, DbError, MigrateError, SqlBuilder, Watch, sql};
+use platform_db::{Db, DbError, MigrateError, SqlBuilder, Watch, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
-use crate::claim::Claim;
-use crate::limits::{ERROR_PAUSE, LEASE_RENEWAL, POLL_INTERVAL, SHUTDOWN_TIMEOUT};
+use crate::limits::{
+    BACKLOG_DELAY, BACKLOG_FOLLOWERS, ERROR_PAUSE, POLL_INTERVAL, SHUTDOWN_TIMEOUT,
+};
 use crate::metrics::Metrics;
-use crate::registry::{Handler, Lane};
+use crate::registry::Lane;
 use crate::relay::Relay;
-use crate::{JobError, JobId, Progress, Registry, SCHEMA, TOPIC, error_chain};
+use crate::{JobId, Registry, SCHEMA, TOPIC, error_chain};
 
 /// The settings of a [`Worker`].
 #[derive(Clone, Debug)]
@@ -74,15 +76,6 @@ struct Candidate {
     id: JobId,
     name: String,
     run_at: Timestamp,
-}
-
-/// How an attempt ended.
-enum Outcome {
-    Returned(Result<Progress, JobError>),
-    /// Another worker has claimed the job.
-    LeaseLost,
-    /// The worker is stopping.
-    Interrupted,
 }
 
 impl Worker {
@@ -159,12 +152,12 @@ impl Worker {
         let mut attempts = 0;
         loop {
             while self.relay.pass(false).await? {}
-            let next = self.candidates(None, 1).await?.pop();
+            let next = self.candidates(self.job_names(None), 1).await?.pop();
             let Some(job) = next.filter(|job| job.run_at <= self.db.now()) else {
                 self.metrics.refresh_depth(&self.db).await?;
                 return Ok(attempts);
             };
-            attempts += usize::from(self.attempt(&job, &never).await?);
+            attempts += usize::from(self.attempt(&job, 0, &never).await?);
         }
     }
 
@@ -186,7 +179,7 @@ impl Worker {
         }
         let mut watch = self.db.watch(TOPIC);
         let mut running = FuturesUnordered::new();
-        let mut active = BTreeSet::new();
+        let (mut active, mut served) = (BTreeSet::new(), BTreeSet::new());
         loop {
             let free = self.concurrency - active.len();
             tokio::select! {
@@ -195,9 +188,10 @@ impl Worker {
                 Some(id) = running.next() => {
                     active.remove(&id);
                 }
-                due = self.wait_for_due(lane, &mut watch, &active), if free > 0 => {
+                due = self.wait_for_due(lane, &mut watch, &active, &mut served), if free > 0 => {
                     for job in due.into_iter().take(free) {
                         active.insert(job.id);
+                        served.insert(job.name.clone());
                         running.push(self.attempt_or_pause(job, shutdown));
                     }
                 }
@@ -210,14 +204,20 @@ impl Worker {
     }
 
     /// Waits until some jobs of a lane other than the `active` ones are due.
+    ///
+    /// Names take turns, so that a backlog of one does not delay the others. `served` holds the
+    /// names that have had their turn, until no other name has a due job.
     async fn wait_for_due(
         &self,
         lane: Lane,
         watch: &mut Watch,
         active: &BTreeSet<JobId>,
+        served: &mut BTreeSet<String>,
     ) -> Vec<Candidate> {
         loop {
-            let mut jobs = match self.candidates(Some(lane), self.concurrency).await {
+            let mut names = self.job_names(Some(lane));
+            names.retain(|name| !served.contains(*name));
+            let mut jobs = match self.candidates(names, self.concurrency).await {
                 Ok(jobs) => jobs,
                 Err(error) => {
                     tracing::warn!(%error, "cannot read the job queue, retrying");
@@ -232,126 +232,41 @@ impl Worker {
             if !jobs.is_empty() {
                 return jobs;
             }
+            if !served.is_empty() {
+                served.clear();
+                continue;
+            }
             let timeout = next.map_or(POLL_INTERVAL, |next| next.min(POLL_INTERVAL));
             watch.wait(timeout).await;
         }
     }
 
-    /// Reads the earliest jobs that this worker has handlers for, due or not.
+    /// Reads the earliest jobs with one of these names, due or not.
     async fn candidates(
         &self,
-        lane: Option<Lane>,
+        names: Vec<&String>,
         limit: usize,
     ) -> Result<Vec<Candidate>, DbError> {
         let select = SqlBuilder::new(sql!("SELECT id, name, run_at FROM jobs"))
-            .push_in("WHERE name", self.job_names(lane))
+            .push_in("WHERE name", names)
             .push(sql!("AND run_at >= 0 ORDER BY run_at LIMIT $1", limit))
             .build();
         self.db.fetch_all(select).await
     }
 
     async fn attempt_or_pause(&self, job: Candidate, shutdown: &CancellationToken) -> JobId {
-        if let Err(error) = self.attempt(&job, shutdown).await {
+        let is_delivery = self.registry.handlers[&job.name].event.is_some();
+        let is_late = self.db.now().since(job.run_at) >= BACKLOG_DELAY;
+        let followers = if is_delivery && is_late {
+            BACKLOG_FOLLOWERS
+        } else {
+            0
+        };
+        if let Err(error) = self.attempt(&job, followers, shutdown).await {
             tracing::warn!(job.name, job.id = job.id.0, %error, "cannot update the job queue");
             shutdown.run_until_cancelled(self.sleep(ERROR_PAUSE)).await;
         }
         job.id
-    }
-
-    /// Claims a job, runs it and stores the outcome. Returns whether the claim succeeded.
-    async fn attempt(
-        &self,
-        job: &Candidate,
-        shutdown: &CancellationToken,
-    ) -> Result<bool, DbError> {
-        let Some(claim) = Claim::acquire(&self.db, job.id).await? else {
-            return Ok(false);
-        };
-        let handler = &self.registry.handlers[&job.name];
-        let clock = &self.db.runtime().clock;
-        let started = clock.monotonic();
-        let outcome = if claim.attempts > handler.max_attempts && !claim.is_cron {
-            Outcome::Returned(Err("the worker stopped during the last attempt".into()))
-        } else {
-            tokio::select! {
-                biased;
-                result = self.call(handler, &claim.payload) => Outcome::Returned(result),
-                () = shutdown.cancelled() => Outcome::Interrupted,
-                () = self.keep_lease(&claim) => Outcome::LeaseLost,
-            }
-        };
-        let duration = clock.monotonic().saturating_sub(started);
-        let (label, batch) = self.conclude(job, &claim, handler, outcome);
-        self.metrics.record_run(&job.name, label, duration);
-        if !batch.is_empty() {
-            self.db.execute(batch).await?;
-        }
-        Ok(true)
-    }
-
-    /// Calls a handler, turning a panic or a timeout into an error.
-    async fn call(&self, handler: &Handler, payload: &str) -> Result<Progress, JobError> {
-        tokio::select! {
-            biased;
-            result = AssertUnwindSafe((handler.run)(payload)).catch_unwind() => {
-                result.unwrap_or_else(|_| Err("the handler panicked".into()))
-            }
-            () = self.sleep(handler.timeout) => {
-                Err(format!("timed out after {} s", handler.timeout.as_secs()).into())
-            }
-        }
-    }
-
-    /// Renews the lease, and returns when another worker has taken it.
-    async fn keep_lease(&self, claim: &Claim) {
-        loop {
-            self.sleep(LEASE_RENEWAL).await;
-            match claim.renew(&self.db).await {
-                Ok(true) => {}
-                Ok(false) => return,
-                Err(error) => {
-                    tracing::warn!(job.id = claim.id.0, %error, "cannot renew a job lease")
-                }
-            }
-        }
-    }
-
-    /// Returns the metric label of an outcome and the batch that stores it.
-    fn conclude(
-        &self,
-        job: &Candidate,
-        claim: &Claim,
-        handler: &Handler,
-        outcome: Outcome,
-    ) -> (&'static str, Batch) {
-        let now = self.db.now();
-        // The clock may have stepped back to before the tick that has just run.
-        let next_tick = (handler.cron.as_ref().filter(|_| claim.is_cron))
-            .and_then(|cron| cron.schedule.next_after(now.max(job.run_at)));
-        let error = match outcome {
-            Outcome::Returned(Ok(Progress::Done)) => {
-                let batch = next_tick.map_or_else(|| claim.complete(), |at| claim.run_again(at));
-                return ("done", batch);
-            }
-            Outcome::Returned(Ok(Progress::More)) => return ("more", claim.run_again(now)),
-            Outcome::Interrupted => return ("interrupted", claim.release(now)),
-            Outcome::LeaseLost => return ("interrupted", Batch::new()),
-            Outcome::Returned(Err(error)) => error_chain(&*error),
-        };
-        let retry_at = now.plus(claim.backoff(&self.db));
-        let retry_at = match next_tick {
-            Some(tick) => Some(retry_at.min(tick)),
-            None => (claim.is_cron || claim.attempts < handler.max_attempts).then_some(retry_at),
-        };
-        let label = if let Some(at) = retry_at {
-            let seconds = at.since(now).as_secs();
-            tracing::warn!(job.name, job.id = job.id.0, %error, "job failed, retrying in {seconds} s");
-            "failed"
-        } else {
-            tracing::error!(job.name, job.id = job.id.0, %error, "job failed on its last attempt");
-            "dead"
-        };
-        (label, claim.fail(now, &error, retry_at))
     }
 
     async fn report_depth(&self) {

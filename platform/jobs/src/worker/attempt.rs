@@ -1,0 +1,162 @@
+//! Running claimed jobs and storing their outcomes.
+
+use std::collections::VecDeque;
+use std::panic::AssertUnwindSafe;
+use std::pin::pin;
+
+use futures_util::FutureExt;
+use platform_db::{Batch, DbError};
+use tokio_util::sync::CancellationToken;
+
+use super::{Candidate, Worker};
+use crate::claim::Claim;
+use crate::limits::{BACKLOG_TURN, LEASE_RENEWAL};
+use crate::registry::Handler;
+use crate::{JobError, Progress, error_chain};
+
+/// How an attempt ended.
+enum Outcome {
+    Returned(Result<Progress, JobError>),
+    /// Another worker has claimed the job.
+    LeaseLost,
+    /// The worker is stopping.
+    Interrupted,
+}
+
+impl Worker {
+    /// Claims a job and up to `followers` more of its name, runs them in order and stores the
+    /// outcomes in one write. Returns whether any claim succeeded.
+    pub(super) async fn attempt(
+        &self,
+        job: &Candidate,
+        followers: usize,
+        shutdown: &CancellationToken,
+    ) -> Result<bool, DbError> {
+        let claims = Claim::acquire(&self.db, job.id, &job.name, followers).await?;
+        let (mut waiting, mut outcomes) = (VecDeque::from(claims), Batch::new());
+        let has_claimed = !waiting.is_empty();
+        let mut end_of_turn = pin!(self.sleep(BACKLOG_TURN));
+        while let Some(claim) = waiting.pop_front() {
+            let mut run = pin!(self.run_claimed(job, &claim, shutdown));
+            let outcome = tokio::select! {
+                biased;
+                () = &mut end_of_turn, if followers > 0 => {
+                    // Only the running job's lease is renewed, so the others must not wait for it.
+                    let others = self.store(std::mem::take(&mut outcomes), &mut waiting);
+                    let (stored, outcome) = tokio::join!(others, run);
+                    self.store(outcome, &mut waiting).await?;
+                    return stored.map(|()| true);
+                }
+                outcome = &mut run => outcome,
+            };
+            outcomes.append(outcome);
+            if shutdown.is_cancelled() {
+                break;
+            }
+        }
+        self.store(outcomes, &mut waiting).await?;
+        Ok(has_claimed)
+    }
+
+    /// Stores outcomes, and releases the claims whose jobs have not started.
+    async fn store(&self, mut batch: Batch, waiting: &mut VecDeque<Claim>) -> Result<(), DbError> {
+        for claim in waiting.drain(..) {
+            batch.append(claim.release(claim.created));
+        }
+        if !batch.is_empty() {
+            self.db.execute(batch).await?;
+        }
+        Ok(())
+    }
+
+    /// Runs a claimed job, and returns the batch that stores its outcome.
+    async fn run_claimed(
+        &self,
+        job: &Candidate,
+        claim: &Claim,
+        shutdown: &CancellationToken,
+    ) -> Batch {
+        let handler = &self.registry.handlers[&job.name];
+        let clock = &self.db.runtime().clock;
+        let started = clock.monotonic();
+        let outcome = if claim.attempts > handler.max_attempts && !claim.is_cron {
+            Outcome::Returned(Err("the worker stopped during the last attempt".into()))
+        } else {
+            tokio::select! {
+                biased;
+                result = self.call(handler, &claim.payload) => Outcome::Returned(result),
+                () = shutdown.cancelled() => Outcome::Interrupted,
+                () = self.keep_lease(claim) => Outcome::LeaseLost,
+            }
+        };
+        let duration = clock.monotonic().saturating_sub(started);
+        let (label, batch) = self.conclude(job, claim, handler, outcome);
+        self.metrics.record_run(&job.name, label, duration);
+        batch
+    }
+
+    /// Calls a handler, turning a panic or a timeout into an error.
+    async fn call(&self, handler: &Handler, payload: &str) -> Result<Progress, JobError> {
+        tokio::select! {
+            biased;
+            result = AssertUnwindSafe((handler.run)(payload)).catch_unwind() => {
+                result.unwrap_or_else(|_| Err("the handler panicked".into()))
+            }
+            () = self.sleep(handler.timeout) => {
+                Err(format!("timed out after {} s", handler.timeout.as_secs()).into())
+            }
+        }
+    }
+
+    /// Renews the lease, and returns when another worker has taken it.
+    async fn keep_lease(&self, claim: &Claim) {
+        loop {
+            self.sleep(LEASE_RENEWAL).await;
+            match claim.renew(&self.db).await {
+                Ok(true) => {}
+                Ok(false) => return,
+                Err(error) => {
+                    tracing::warn!(job.id = claim.id.0, %error, "cannot renew a job lease")
+                }
+            }
+        }
+    }
+
+    /// Returns the metric label of an outcome and the batch that stores it.
+    fn conclude(
+        &self,
+        job: &Candidate,
+        claim: &Claim,
+        handler: &Handler,
+        outcome: Outcome,
+    ) -> (&'static str, Batch) {
+        let now = self.db.now();
+        // The clock may have stepped back to before the tick that has just run.
+        let next_tick = (handler.cron.as_ref().filter(|_| claim.is_cron))
+            .and_then(|cron| cron.schedule.next_after(now.max(job.run_at)));
+        let error = match outcome {
+            Outcome::Returned(Ok(Progress::Done)) => {
+                let batch = next_tick.map_or_else(|| claim.complete(), |at| claim.run_again(at));
+                return ("done", batch);
+            }
+            Outcome::Returned(Ok(Progress::More)) => return ("more", claim.run_again(now)),
+            Outcome::Interrupted => return ("interrupted", claim.release(now)),
+            Outcome::LeaseLost => return ("interrupted", Batch::new()),
+            Outcome::Returned(Err(error)) => error_chain(&*error),
+        };
+        let retry_at = now.plus(claim.backoff(&self.db));
+        let retry_at = match next_tick {
+            Some(tick) => Some(retry_at.min(tick)),
+            None => (claim.is_cron || claim.attempts < handler.max_attempts).then_some(retry_at),
+        };
+        let label = if let Some(at) = retry_at {
+            let seconds = at.since(now).as_secs();
+            tracing::warn!(job.name, job.id = claim.id.0, %error, "job failed, retrying in {seconds} s");
+            "failed"
+        } else {
+            tracing::error!(job.name, job.id = claim.id.0, %error, "job failed on its last attempt");
+            "dead"
+        };
+        (label, claim.fail(now, &error, retry_at))
+    }
+}
