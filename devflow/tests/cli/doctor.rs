@@ -136,6 +136,8 @@ fn a_wrong_directory_or_setting_is_named() {
         ("DEVFLOW_METRICS__TOKEN_FILE", "/nowhere", "token_file"),
         ("DEVFLOW_DATABASE__READ_CONNECTIONS", "0", "at least 1"),
         ("DEVFLOW_NEO4J__URL", "ftp://graph", "neo4j"),
+        ("DEVFLOW_CLUSTER__NODES", "localhost,localhost", "twice"),
+        ("DEVFLOW_CLUSTER__NODES", "localhost", "join_secret"),
     ] {
         check(&[(name, value)]).has("failure configuration", expected);
     }

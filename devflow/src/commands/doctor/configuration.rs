@@ -46,6 +46,10 @@ fn validate(subject: &Subject) -> anyhow::Result<()> {
     if let Some(address) = &config.metrics.address {
         address.resolve().context("metrics.address")?;
     }
+    if config.cluster.is_set() {
+        config.cluster.nodes()?;
+        config.cluster.read_secret()?;
+    }
     if subject.role != Role::Frontend {
         config.node.clone().validate()?;
         config.node.cold.client(environment())?;
