@@ -131,8 +131,8 @@ pub enum MembersError {
     /// Somebody must keep the data.
     #[error("node {0} is the last one that takes part; add another first")]
     LastNode(NodeId),
-    /// What is left could not keep a policy that is kept now.
-    #[error("without it a policy could not be kept, add a node first: {0}")]
+    /// After the change, the nodes could not satisfy a policy.
+    #[error("a policy could not be kept, add a node first or change the policy: {0}")]
     Policy(PolicyError),
     /// A name or number that no node can have.
     #[error("a zone and a region have 1 to {MAX_NAME_BYTES} bytes, a capacity is at least 1")]
