@@ -14,7 +14,7 @@ use serde::Deserialize;
 use storage_node_api::DedupDomain;
 
 use crate::content::parse_blob_id;
-use crate::limits::{FLUSH_VERSIONS, MAX_PENDING_COUNTS};
+use crate::limits::{FLUSH_VERSIONS, MAX_PENDING_COUNTS, STATEMENTS_PER_COUNT};
 use crate::package::{GRANTING_REPOSITORY, JOIN_REPOSITORY, VISIBILITY};
 use crate::registry::search_text;
 use crate::{
@@ -167,7 +167,7 @@ fn add_downloads(
     (package, version): (PackageId, VersionId),
     count: u64,
     now: Timestamp,
-) -> [Statement; 3] {
+) -> [Statement; STATEMENTS_PER_COUNT] {
     let add = "downloads = downloads + $1 WHERE id = $2";
     [
         sql!(

@@ -44,8 +44,12 @@ pub(crate) const PURGE_BLOBS: u32 = 256;
 /// The most versions with download counts waiting in memory. Further downloads are not counted.
 pub(crate) const MAX_PENDING_COUNTS: usize = 100_000;
 
+/// The statements that write the download count of one version.
+pub(crate) const STATEMENTS_PER_COUNT: usize = 3;
+
 /// The versions whose download counts one batch writes.
-pub(crate) const FLUSH_VERSIONS: usize = 100;
+pub(crate) const FLUSH_VERSIONS: usize =
+    storage_node_api::limits::MAX_STATEMENTS / STATEMENTS_PER_COUNT;
 
 /// How long untagged versions of a new package count as parts of its first push, such as the
 /// platform images that precede their index.

@@ -212,6 +212,10 @@ async fn downloads_are_written_only_by_a_flush() {
     for flushed in [0, 2] {
         counter.count_download(&download);
         counter.count_download(&download);
+        // More versions than one batch can write.
+        for id in 1..=300 {
+            counter.count_version(registry_core::PackageId(id), registry_core::VersionId(id));
+        }
         assert_eq!(
             h.call("GET generic/lib/1", 200).await.json()["download_count"],
             flushed
