@@ -199,6 +199,9 @@ pub const SIZE_SWEEP: usize = 2048;
 /// Accounts whose storage one query of a survey adds up.
 pub const SURVEY_ACCOUNTS: u32 = 200;
 
+/// The blobs that one query adds up, on average. They take about a tenth of a second.
+pub const DIGEST_RANGE_ROWS: u64 = 8000;
+
 /// How often the reconciler runs.
 pub const RECONCILE_INTERVAL: Duration = Duration::from_secs(60);
 

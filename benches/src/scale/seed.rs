@@ -11,8 +11,10 @@ const VERSIONS_PER_PACKAGE: u64 = 100;
 const ISSUES_PER_RUN: u64 = 10;
 /// The time over which the copies are spread: 80 days.
 const SPAN_MILLIS: u64 = 80 * 86_400_000;
-/// The start of a digest, which is unique and evenly spread over its first digit.
-const KEY: &str = "(substr('0123456789abcdef', i % 16 + 1, 1) || (1000000000000 + i))";
+/// The start of a digest, which is unique and evenly spread over its first three digits.
+const KEY: &str = "(substr('0123456789abcdef', i % 16 + 1, 1) \
+     || substr('0123456789abcdef', i / 16 % 16 + 1, 1) \
+     || substr('0123456789abcdef', i / 256 % 16 + 1, 1) || (10000000000 + i))";
 
 /// Adds `size` issues with an activity each, `size` package versions, and a tenth as many runs.
 pub(super) async fn fill(db: &Db, size: u64) -> Result<()> {

@@ -21,7 +21,7 @@ use platform_db::{Db, text_enum};
 pub use check::QuotaError;
 pub use limit::{Limit, QuotaDefaults};
 pub use listing::SizedRepository;
-pub use usage::{Quota, UsageSource, format_size};
+pub use usage::{Quota, UsageSource, digest_ranges, format_size};
 
 use crate::accounts::OwnedData;
 

@@ -6,7 +6,7 @@ use std::sync::PoisonError;
 use platform_db::{DbError, SqlBuilder, sql};
 
 use crate::AccountId;
-use crate::limits::SURVEY_ACCOUNTS;
+use crate::limits::{DIGEST_RANGE_ROWS, SURVEY_ACCOUNTS};
 use crate::quotas::{Limit, QuotaKind, Quotas};
 
 /// Stored data that counts towards a quota.
@@ -14,6 +14,9 @@ use crate::quotas::{Limit, QuotaKind, Quotas};
 pub struct UsageSource {
     /// The quota that it counts towards.
     pub kind: QuotaKind,
+    /// For a source with very many rows: a table with an index on `owner_id` and `sha256`. `rows`
+    /// then has the column `sha256` too, and is added up in [ranges](digest_ranges) of it.
+    pub digests: Option<&'static str>,
     /// A query with the columns `owner_id` and `size`, which an index can filter by `owner_id`.
     pub rows: &'static str,
 }
@@ -22,12 +25,14 @@ pub struct UsageSource {
 pub(super) const BUILT_IN: [UsageSource; 2] = [
     UsageSource {
         kind: QuotaKind::Git,
+        digests: None,
         rows: "SELECT r.owner_id, s.git_bytes AS size FROM repositories r \
                JOIN repository_sizes s ON s.repository_id = r.id \
                WHERE r.state || '' IN ('active', 'importing')",
     },
     UsageSource {
         kind: QuotaKind::Lfs,
+        digests: None,
         rows: "SELECT r.owner_id, o.size FROM repositories r \
                JOIN lfs_objects o ON o.repository_id = r.id \
                WHERE r.state || '' IN ('active', 'importing')",
@@ -104,7 +109,7 @@ impl Quotas {
         Ok(sums.into_iter().map(|(_, bytes)| bytes).sum())
     }
 
-    /// Returns one sum per source and owner.
+    /// Returns sums by owner, of which an owner may have several.
     async fn sum(
         &self,
         kind: QuotaKind,
@@ -116,18 +121,51 @@ impl Quotas {
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
         let mut sums = Vec::new();
-        for UsageSource { rows, .. } in sources.iter().filter(|source| source.kind == kind) {
+        for source in sources.iter().filter(|source| source.kind == kind) {
+            let rows = source.rows;
             let select = format!(
                 "SELECT owner_id, CAST(sum(size) AS BIGINT) AS bytes FROM ({rows}) AS stored_rows"
             );
-            let query = SqlBuilder::new(sql!(select))
-                .push_in("WHERE owner_id", owners)
-                .push(sql!("GROUP BY owner_id"))
-                .build();
-            sums.extend(self.db.fetch_all::<(AccountId, u64)>(query).await?);
+            for range in self.ranges(source, owners).await? {
+                let mut query = SqlBuilder::new(sql!(select.as_str()));
+                query.push_in("WHERE owner_id", owners);
+                if let Some((from, to)) = range {
+                    query.push(sql!("AND sha256 >= $1 AND sha256 < $2", from, to));
+                }
+                let query = query.push(sql!("GROUP BY owner_id")).build();
+                sums.extend(self.db.fetch_all::<(AccountId, u64)>(query).await?);
+            }
         }
         Ok(sums)
     }
+
+    /// Returns the range of digests of each query that a source needs; `None` stands for all rows.
+    async fn ranges(
+        &self,
+        source: &UsageSource,
+        owners: &[AccountId],
+    ) -> Result<Vec<Option<(String, String)>>, DbError> {
+        let Some(table) = source.digests else {
+            return Ok(vec![None]);
+        };
+        let count = SqlBuilder::new(sql!(format!("SELECT count(*) FROM {table}")))
+            .push_in("WHERE owner_id", owners)
+            .build();
+        let ranges = digest_ranges(self.db.fetch_one(count).await?);
+        Ok(ranges.into_iter().map(Some).collect())
+    }
+}
+
+/// Splits the hexadecimal digests of `rows` rows into ranges that one query covers well within its
+/// time limit. Each range includes its first bound and excludes its second.
+pub fn digest_ranges(rows: u64) -> Vec<(String, String)> {
+    const PREFIXES: u64 = 1 << 16;
+    let count = rows.div_ceil(DIGEST_RANGE_ROWS).min(PREFIXES);
+    let bound = |index: u64| match index == count {
+        true => "g".to_owned(),
+        false => format!("{:04x}", index * PREFIXES / count),
+    };
+    Vec::from_iter((0..count).map(|index| (bound(index), bound(index + 1))))
 }
 
 /// Formats a size in binary units, such as `1.5 MiB`.
@@ -144,4 +182,22 @@ pub fn format_size(bytes: u64) -> String {
         tenths % 10,
         UNITS[power as usize - 1]
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{DIGEST_RANGE_ROWS, digest_ranges};
+
+    #[test]
+    fn every_digest_is_in_exactly_one_range() {
+        for count in [1, 3, 200] {
+            let ranges = digest_ranges(count * DIGEST_RANGE_ROWS);
+            assert_eq!(ranges.len() as u64, count);
+            for prefix in ["0000", "5554", "5555", "9fff", "a000", "ffff"] {
+                let digest = prefix.repeat(16);
+                let holders = (ranges.iter()).filter(|(from, to)| *from <= digest && digest < *to);
+                assert_eq!(holders.count(), 1, "{prefix} in {count} ranges");
+            }
+        }
+    }
 }

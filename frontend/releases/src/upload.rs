@@ -21,6 +21,7 @@ use crate::release::Release;
 /// Assets count towards the package quota of their repository's owner.
 pub(crate) const USAGE: UsageSource = UsageSource {
     kind: QuotaKind::Packages,
+    digests: None,
     rows: "SELECT r.owner_id, a.size FROM repositories r \
            JOIN release_assets a ON a.repository_id = r.id \
            WHERE r.state || '' IN ('active', 'importing')",

@@ -26,9 +26,7 @@ pub struct Registry {
 impl Registry {
     /// Creates the service. It reads nothing from storage.
     pub fn new(state: &Arc<AppState>, config: Config) -> Arc<Self> {
-        for source in crate::quota::USAGE {
-            state.forge.quotas.add_source(source);
-        }
+        state.forge.quotas.add_source(crate::quota::USAGE);
         Arc::new(Self {
             state: Arc::clone(state),
             config,

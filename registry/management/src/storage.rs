@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use domain::audit::Event;
+use domain::quotas::digest_ranges;
 use frontend_admin::ClusterSource;
 use frontend_core::AppState;
 use platform_db::{Batch, DbError, sql};
@@ -124,9 +125,11 @@ impl Storage {
             "SELECT CAST(coalesce(sum(size), 0) AS BIGINT) FROM \
              (SELECT DISTINCT b.domain, b.sha256, b.size {USED_BLOBS}) AS used"
         );
-        let (mut stored_bytes, bounds) = (0, "0123456789abcdefg");
-        for at in 1..bounds.len() {
-            let (from, to) = (&bounds[at - 1..at], &bounds[at..=at]);
+        let blobs =
+            sql!("SELECT count(*) FROM registry_blobs WHERE owner_id IN (SELECT id FROM users)");
+        let mut stored_bytes = 0;
+        for (from, to) in digest_ranges(db.fetch_one(blobs).await?) {
+            let (from, to) = (from.as_str(), to.as_str());
             let rows: Vec<(String, u64)> = db.fetch_all(sql!(by_type.as_str(), from, to)).await?;
             stored_bytes += match rows.as_slice() {
                 [] => 0,

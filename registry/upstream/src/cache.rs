@@ -26,6 +26,7 @@ const REFERENCE_KIND: &str = "registry_cache";
 /// The content of an owner's remotes.
 pub(crate) const USAGE: UsageSource = UsageSource {
     kind: QuotaKind::Packages,
+    digests: None,
     rows: "SELECT owner_id, size FROM registry_cache",
 };
 

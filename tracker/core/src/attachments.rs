@@ -26,6 +26,7 @@ pub const REFERENCE_KIND: &str = "issue_attachment";
 /// Attachments count towards the package quota of their uploader, so readers cannot use up an owner's.
 pub(crate) const USAGE: UsageSource = UsageSource {
     kind: QuotaKind::Packages,
+    digests: None,
     rows: "SELECT uploader_id AS owner_id, size FROM issue_attachments",
 };
 
