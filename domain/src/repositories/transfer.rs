@@ -197,13 +197,18 @@ impl Repositories {
 
     async fn finish_move(
         &self,
-        change: Change<TransferError>,
+        mut change: Change<TransferError>,
         repository: &Repository,
         to: &Namespace,
     ) -> Result<Repository, TransferError> {
         let sent =
             Event::for_repository("repository.transfer", repository).detail("to", &to.owner.name);
         let received = sent.clone().owner(to.owner.id);
+        // The new owner's policy counts its periods from here.
+        let touch = "UPDATE repositories SET updated = $2 WHERE id = $1";
+        change
+            .batch
+            .extend([sql!(touch, repository.key, self.db.now())]);
         change.execute(&self.db, [sent, received]).await?;
         let moved = self.by_key(repository.key).await?;
         Ok(Repository {

@@ -102,6 +102,29 @@ async fn quiet_repositories_are_archived_then_deleted_and_can_be_restored() {
 }
 
 #[tokio::test]
+async fn the_periods_start_anew_when_a_repository_is_transferred() {
+    let (forge, clock) = start(&[]).await;
+    let name = json!({ "name": "old" });
+    send(&forge, "alice", "POST /user/repos", name, 201).await;
+    let policy = json!({ "archive_after_days": 10 });
+    send(&forge, "alice", PUT, policy, 200).await;
+    pass(&forge, &clock, 30).await;
+    let owner = json!({ "new_owner": "acme" });
+    send(
+        &forge,
+        "alice",
+        "POST /repos/alice/old/transfer",
+        owner,
+        202,
+    )
+    .await;
+    pass(&forge, &clock, 9).await;
+    assert_eq!(archived(&forge).await, "");
+    pass(&forge, &clock, 2).await;
+    assert_eq!(archived(&forge).await, "old");
+}
+
+#[tokio::test]
 async fn a_policy_guards_deletions_and_only_owners_set_it() {
     let (forge, clock) = start(&["app"]).await;
     let policy = json!({ "require_archived": true, "restore_days": 60 });
