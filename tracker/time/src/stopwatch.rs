@@ -1,6 +1,6 @@
 //! Starting, stopping and discarding an account's stopwatch.
 
-use domain::{AccountId, DbError};
+use domain::{AccountId, Action, DbError};
 use platform_db::{Batch, Db, Guard, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -69,7 +69,19 @@ impl Timekeeper {
         Ok(())
     }
 
-    /// Starts the stopwatch. If it runs on another issue, it is stopped there first.
+    async fn writable_issue(&self, id: IssueId) -> Result<Option<Issue>> {
+        let Some(issue) = self.tracker.issue_by_id(id).await? else {
+            return Ok(None);
+        };
+        let (viewer, repositories) = (&self.viewer, &self.tracker.state.forge.repositories);
+        let repository = repositories.by_key_as(viewer, issue.repository_id).await?;
+        let may_write =
+            repository.is_some_and(|it| issue.authorize(viewer, &it, Action::Write).is_ok());
+        Ok(may_write.then_some(issue))
+    }
+
+    /// Starts the stopwatch. If it runs on another issue, it is stopped there first, and its time is
+    /// discarded if the account may not write there.
     pub(crate) async fn start(&self) -> Result<()> {
         let (db, issue, mut batch) = (&self.tracker.db, &self.issue, Batch::new());
         if let Some(running) = self.stopwatch().await? {
@@ -77,7 +89,7 @@ impl Timekeeper {
                 return Err(TimeError::Running);
             }
             batch.push(running.delete());
-            if let Some(other) = self.tracker.issue_by_id(running.issue_id).await? {
+            if let Some(other) = self.writable_issue(running.issue_id).await? {
                 self.book(&mut batch, &running, &other)?;
             }
         }

@@ -75,6 +75,7 @@ pub(crate) async fn totals(
 pub(crate) struct Timekeeper {
     pub(crate) tracker: Tracker,
     pub(crate) issue: Issue,
+    pub(crate) viewer: Viewer,
     pub(crate) account: AccountId,
     /// Whether it may write to the issue, which a stopwatch needs.
     pub(crate) is_writer: bool,
@@ -101,6 +102,7 @@ impl Timekeeper {
         Ok(Self {
             tracker: tracker.clone(),
             issue: issue.clone(),
+            viewer: viewer.clone(),
             account,
             is_writer,
             is_site_admin: viewer.user().is_some_and(|user| user.is_admin),

@@ -164,6 +164,20 @@ async fn a_stopwatch_runs_on_one_issue_at_a_time() {
 }
 
 #[tokio::test]
+async fn switching_a_stopwatch_adds_no_time_where_the_user_may_not_write() {
+    let (mut script, _clock) = start().await;
+    let steps = r#"
+        carol POST /user/repos {"name":"own"} => 201
+        carol POST /repos/carol/own/issues {"title":"Mine"} => 201
+        carol POST ~/issues/1/stopwatch/start => 201
+        alice DELETE ~/collaborators/carol => 204
+        carol POST /repos/carol/own/issues/1/stopwatch/start => 201
+        alice GET ~/issues/1/timeline => 200 /type=start_tracking"#;
+    script.run(steps).await;
+    assert_eq!(rows(&script).await, (0, 1));
+}
+
+#[tokio::test]
 async fn rows_go_with_their_issue_user_and_repository() {
     let (mut script, _clock) = start().await;
     let setup = r#"
