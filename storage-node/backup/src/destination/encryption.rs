@@ -63,7 +63,7 @@ impl Destination {
             (None, None) => return Ok(self),
             (None, Some(_)) => return Err(UnlockError::PassphraseNeeded),
             (Some(passphrase), Some(key)) => (passphrase, key),
-            (Some(_), None) if !self.list("backups").await?.is_empty() => {
+            (Some(_), None) if self.has_plain_objects().await? => {
                 return Err(UnlockError::NotEncrypted);
             }
             (Some(_), None) if !create => return Err(UnlockError::Empty),
@@ -75,6 +75,11 @@ impl Destination {
         }
         encrypted.cipher = Some(Arc::new(cipher));
         Ok(encrypted)
+    }
+
+    /// Returns whether an unencrypted backup was written here, even one that was interrupted.
+    async fn has_plain_objects(&self) -> Result<bool, ObjectError> {
+        Ok(!self.list("backups").await?.is_empty() || !self.list("packs").await?.is_empty())
     }
 
     /// Reads either copy of the key. Returns `None` only if nothing was encrypted here.

@@ -60,8 +60,12 @@ async fn plain_and_encrypted_backups_are_never_mixed() {
     let error = refusal(&place, Some("another passphrase"), true).await;
     assert!(matches!(error, UnlockError::WrongPassphrase), "{error}");
 
-    let plain = Place::new();
+    let plain = Place::in_a_directory();
     world.take(&plain).await;
+    let error = refusal(&plain, PASSPHRASE, true).await;
+    assert!(matches!(error, UnlockError::NotEncrypted), "{error}");
+    // An interrupted backup leaves packs without a manifest.
+    fs::remove_dir_all(plain.path().join("backups")).unwrap();
     let error = refusal(&plain, PASSPHRASE, true).await;
     assert!(matches!(error, UnlockError::NotEncrypted), "{error}");
 }
