@@ -1,10 +1,10 @@
 //! `devflow cluster node …`, `order …` and `transfer`: who is in the cluster, and who leads.
 
-use anyhow::{bail, ensure};
+use anyhow::{Context, bail, ensure};
 use runtime::Runtime;
 use storage_node_api::map::{ClusterMap, DomainOrder, MEMBERS_VERSION, MembersChange, Standing};
 use storage_node_api::node::NodeFailure;
-use storage_node_api::order::{Command, Reply, Request};
+use storage_node_api::order::{Command, Refusal, Reply, Request};
 use storage_node_api::{DedupDomain, GroupId, MapEpoch, NodeId, RequestId};
 use storage_node_client::tier::Links;
 
@@ -12,6 +12,9 @@ use super::policy::{connect, policy_of, propose};
 use super::rebuild;
 use super::status::newest_map;
 use crate::cli::{ChangeMap, NodeCommand, OrderCommand, TransferArguments};
+
+/// How often a change is sent again for a newer map.
+const MAP_RETRIES: u32 = 10;
 
 /// Runs one of the commands about nodes.
 pub(super) async fn run(command: &NodeCommand) -> anyhow::Result<()> {
@@ -83,7 +86,7 @@ async fn make(
         let standing = map.standing(by);
         ensure!(
             standing == Standing::Active,
-            "node {by} is {standing}: start the node that is to take the place first"
+            "node {by} is {standing}: start the new node, and wait until `devflow cluster status` shows it as active"
         );
     }
     if let MembersChange::Remove { node, dead: true } = change
@@ -92,9 +95,32 @@ async fn make(
     {
         bail!("node {node} answers, so it is not dead: drain it and remove it then");
     }
-    let seen = arguments.epoch.map_or(map.epoch, MapEpoch);
-    let command = Command::ChangeMembers { seen, change };
-    order_change(&*links, &map, &runtime, command).await
+    let command = |seen| Command::ChangeMembers {
+        seen,
+        change: change.clone(),
+    };
+    order_at_epoch(&*links, &map, &runtime, arguments.epoch, command).await
+}
+
+/// Makes a change that the cluster validates itself. Without an `epoch`, it follows a map that has
+/// changed meanwhile, which the cluster also causes by itself.
+pub(super) async fn order_at_epoch(
+    links: &dyn Links,
+    map: &ClusterMap,
+    runtime: &Runtime,
+    epoch: Option<u64>,
+    command: impl Fn(MapEpoch) -> Command,
+) -> anyhow::Result<()> {
+    let mut seen = epoch.map_or(map.epoch, MapEpoch);
+    let mut retries = if epoch.is_none() { MAP_RETRIES } else { 0 };
+    while let Err(error) = order_change(links, map, runtime, command(seen)).await {
+        match error.downcast_ref() {
+            Some(Refusal::MapChanged { actual, .. }) if retries > 0 => seen = *actual,
+            _ => return Err(error),
+        }
+        retries -= 1;
+    }
+    Ok(())
 }
 
 /// Has the cluster group change the map.
@@ -111,7 +137,7 @@ pub(super) async fn order_change(
     };
     match propose(links, map, &request).await? {
         Reply::Done => {}
-        Reply::Refused(refusal) => bail!("nothing was changed: {refusal}"),
+        Reply::Refused(refusal) => return Err(refusal).context("nothing was changed"),
         other => bail!("the cluster answered something else: {other:?}"),
     }
     println!("changed; the cluster does the rest by itself: see `devflow cluster status --watch`");

@@ -1,8 +1,9 @@
 //! `devflow cluster policy …`: where copies are, and what a success survives.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use runtime::Runtime;
 use serde_json::{Value, json};
 use storage_node_api::map::{
@@ -20,6 +21,10 @@ use super::node::{check_version, order_change};
 use super::status::newest_map;
 use crate::cli::{ChangeMap, Common, PolicyCommand, ShowPolicyArguments, Survive};
 use crate::config::Config;
+
+/// How long a command waits for the cluster group to elect a leader, and the pause between attempts.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(20);
+const ELECTION_PAUSE: Duration = Duration::from_millis(300);
 
 /// Runs one of the commands.
 pub(super) fn run(command: &PolicyCommand) -> anyhow::Result<()> {
@@ -124,12 +129,32 @@ async fn change(
     order_change(&*links, &map, &runtime, command).await
 }
 
-/// Takes a request to whoever leads the cluster group.
+/// Sends a request to the leader of the cluster group, waiting for an election if needed.
 pub(super) async fn propose(
     links: &dyn Links,
     map: &ClusterMap,
     request: &Request,
 ) -> anyhow::Result<Reply> {
+    let clock = Runtime::real().clock;
+    let deadline = clock.monotonic() + ELECTION_TIMEOUT;
+    loop {
+        if let Some(reply) = propose_once(links, map, request).await? {
+            return Ok(reply);
+        }
+        ensure!(
+            clock.monotonic() < deadline,
+            "no node leads the cluster group at the moment: try again"
+        );
+        clock.sleep(ELECTION_PAUSE).await;
+    }
+}
+
+/// Tries each node once. Returns `None` if none is the leader.
+async fn propose_once(
+    links: &dyn Links,
+    map: &ClusterMap,
+    request: &Request,
+) -> anyhow::Result<Option<Reply>> {
     let mut untried: Vec<NodeId> = map.nodes.iter().map(|node| node.id).collect();
     let mut next = untried.first().copied();
     while let Some(id) = next {
@@ -138,7 +163,7 @@ pub(super) async fn propose(
         let Some(node) = map.node(id) else { continue };
         let node = links.node(node);
         match node.propose(CLUSTER_GROUP, request.clone()).await {
-            Ok(committed) => return Ok(committed.reply),
+            Ok(committed) => return Ok(Some(committed.reply)),
             Err(NodeFailure::NotLeader {
                 leader: Some(leader),
             }) if untried.contains(&leader) => next = Some(leader),
@@ -146,7 +171,7 @@ pub(super) async fn propose(
             Err(NodeFailure::Failed(error)) => return Err(error).context("change the cluster map"),
         }
     }
-    bail!("no node leads the cluster group at the moment: try again")
+    Ok(None)
 }
 
 pub(super) fn connect(common: &Common, runtime: &Runtime) -> anyhow::Result<Arc<dyn Links>> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use runtime::Runtime;
 use storage_node_api::map::{ClusterMap, Phase, SLOTS_VERSION, SlotRange, SlotsChange};
 use storage_node_api::order::Command;
-use storage_node_api::{GroupId, MapEpoch, Slot};
+use storage_node_api::{GroupId, Slot};
 
 use super::cluster::links;
 use super::node;
@@ -40,9 +40,11 @@ async fn make(arguments: &ChangeMap, change: SlotsChange) -> anyhow::Result<()> 
     let links = connect(&arguments.common, &runtime)?;
     let map = newest_map(&*links).await?;
     node::check_version(&map, SLOTS_VERSION)?;
-    let seen = arguments.epoch.map_or(map.epoch, MapEpoch);
-    let command = Command::ChangeSlots { seen, change };
-    node::order_change(&*links, &map, &runtime, command).await
+    let command = |seen| Command::ChangeSlots {
+        seen,
+        change: change.clone(),
+    };
+    node::order_at_epoch(&*links, &map, &runtime, arguments.epoch, command).await
 }
 
 fn print(map: &ClusterMap) {

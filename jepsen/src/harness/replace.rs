@@ -35,9 +35,8 @@ impl Cluster {
         let (from, to) = (old.to_string(), new.to_string());
         let order = ["node", "replace", &from, "--by", &to];
         let began = Instant::now();
-        // An election may be in progress after the loss of the node.
         while let Err(error) = self.operator().cluster(&order) {
-            if !format!("{error:#}").contains("no node leads") || began.elapsed() > PATIENCE {
+            if !format!("{error:#}").contains("is joining") || began.elapsed() > PATIENCE {
                 return Err(error);
             }
             thread::sleep(Duration::from_millis(300));

@@ -106,6 +106,14 @@ fn of_two_operators_who_change_the_members_at_once_one_is_told_so() {
         refused[0].to_string().contains("nothing was changed"),
         "{refused:?}"
     );
+
+    // Without `--epoch`, a change that meets a newer map starts over.
+    thread::scope(|scope| {
+        for node in ["1", "2", "3"] {
+            let set = ["node", "set", node, "--zone", node];
+            scope.spawn(move || operator.cluster(&set).unwrap());
+        }
+    });
 }
 
 /// Its heartbeats still come, so that no election would; the answers come too late for it to take a write.
