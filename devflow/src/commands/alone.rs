@@ -87,6 +87,11 @@ impl Alone<Client> {
         let node_config = config.node.clone().validate()?;
         let client_config = config.storage.clone().validate()?;
         ensure!(
+            !config.cluster.is_set(),
+            "the configuration has a [cluster] section, but {} has not joined that cluster",
+            directory.path().display()
+        );
+        ensure!(
             !directory.path().join("identity").exists(),
             "{} belongs to a cluster: use `devflow storage-node` or `devflow frontend`",
             directory.path().display()

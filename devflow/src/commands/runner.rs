@@ -55,6 +55,7 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
         let secrets = [
             config_file(&arguments.common),
             Some(config.secrets.file(&config.data)),
+            config.cluster.join_secret_file,
         ];
         let hidden = secrets
             .iter()

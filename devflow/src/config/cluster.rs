@@ -28,7 +28,7 @@ pub(crate) struct ClusterConfig {
     /// The storage nodes' control addresses. The first one creates the cluster.
     nodes: Option<NodeList>,
     join_secret: Option<Password>,
-    join_secret_file: Option<PathBuf>,
+    pub(crate) join_secret_file: Option<PathBuf>,
     /// This node's entry in `nodes`, if the machine's name or address does not select it.
     pub(crate) advertise: Option<String>,
     /// The host that a node listens on.

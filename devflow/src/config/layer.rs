@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{anyhow, ensure};
 use figment::providers::{Format, Toml};
 use figment::value::{Dict, Map, Value};
 use figment::{Metadata, Profile, Provider};
@@ -44,8 +44,15 @@ impl Layer {
             path.exists(),
             "the configuration file {name} does not exist"
         );
-        let settings = Toml::from_str(&read_text(path)?).with_context(|| {
-            format!("{name} is not valid TOML (text, sizes and durations need quotes)")
+        let text = read_text(path)?;
+        // The parser's own display quotes the line, which may hold a secret.
+        let settings = Toml::from_str(&text).map_err(|error| {
+            let before = text.bytes().take(error.span().map_or(0, |span| span.start));
+            let line = before.filter(|byte| *byte == b'\n').count() + 1;
+            anyhow!(
+                "{name} is not valid TOML (text, sizes and durations need quotes): line {line}: {}",
+                error.message()
+            )
         })?;
         let metadata = Metadata::named(name).interpolater(|_, keys| keys.join("."));
         Self::new(metadata, settings)

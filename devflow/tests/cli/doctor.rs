@@ -144,6 +144,15 @@ fn a_wrong_directory_or_setting_is_named() {
     check(&[("DEVFLOW_HTTP__ADDRESS", ":3000")])
         .passes()
         .has("warning configuration", "/metrics");
+    let secret = sandbox.root().join("secret");
+    fs::write(&secret, "5f1c9e0b7a3d48e6b2c4d8f09a1e7b35").unwrap();
+    chmod(&secret, 0o644);
+    let file = (
+        "DEVFLOW_CLUSTER__JOIN_SECRET_FILE",
+        secret.to_str().unwrap(),
+    );
+    check(&[("DEVFLOW_CLUSTER__NODES", "localhost"), file])
+        .has("warning configuration", "access the join secret");
     let error = sandbox.fail("doctor --data @/data --config @/missing.toml", &[]);
     assert!(error.contains("1 failure, 0 warnings"), "{error}");
     assert_eq!(fs::read_dir(&data).unwrap().count(), 0);

@@ -143,6 +143,39 @@ async fn a_cluster_forms_once_and_a_first_node_that_lost_its_disk_joins_it() {
     assert!(!cluster.log().contains(SECRET));
 }
 
+#[tokio::test]
+async fn a_backup_is_restored_into_a_new_cluster_from_its_configuration() {
+    let cluster = Cluster::new(3);
+    let sandbox = &cluster.sandbox;
+    let mut nodes = [1, 2, 3].map(|number| cluster.start(number));
+    wait_for_status(sandbox, "n1", HEALTHY);
+    create_repository(&cluster.start_frontend("f1")).await;
+    sandbox.run("admin backup @/backups --data @/f1");
+    for (node, name) in nodes.iter_mut().zip(["n1", "n2", "n3"]) {
+        node.kill().unwrap();
+        fs::remove_dir_all(sandbox.root().join(name)).unwrap();
+    }
+    let _nodes = [1, 2, 3].map(|number| cluster.start(number));
+    wait_for_status(sandbox, "n1", HEALTHY);
+
+    let restore = "admin restore @/backups --config @/cluster.toml --data @/f2";
+    let output = sandbox.output(restore, &[("DEVFLOW_CLUSTER__JOIN_SECRET", SECRET)]);
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{output:?}");
+    assert!(text.contains("already have the encryption key"), "{text}");
+    assert_repository_exists(&cluster.start_frontend("f3")).await;
+}
+
+#[test]
+fn a_syntax_error_does_not_print_the_secret() {
+    let sandbox = Sandbox::new();
+    let text = format!("# Wörter\r\n[cluster]\r\njoin_secret = {SECRET}\r\n");
+    fs::write(sandbox.root().join("cluster.toml"), text).unwrap();
+    let error = sandbox.fail("storage-node --config @/cluster.toml --data @/n1", &[]);
+    assert!(error.contains("line 3"), "{error}");
+    assert!(!error.contains(&SECRET[..8]), "{error}");
+}
+
 #[test]
 fn nodes_with_another_secret_or_list_form_nothing_and_name_the_cause() {
     let cluster = Cluster::new(1);

@@ -18,9 +18,9 @@ use super::store::{Printed, open, rate, totals};
 use crate::cli::RestoreArguments;
 use crate::commands::alone::Alone;
 use crate::commands::cluster::links;
-use crate::commands::database;
 use crate::commands::policy::propose;
 use crate::commands::status::newest_map;
+use crate::commands::{database, formation};
 use crate::config::Config;
 
 /// Brings a backup back.
@@ -28,7 +28,13 @@ pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> 
     let config = Config::load_forge(&arguments.common, None)?;
     let source = open(&arguments.store).await?;
     let runtime = Runtime::real();
-    if config.data.join("identity").exists() {
+    let identity = config.data.join("identity");
+    if config.cluster.is_set() && !identity.exists() {
+        println!("joining the cluster of cluster.nodes; this waits until it runs");
+        let _lock = DataDirectory::open(&config.data)?;
+        Box::pin(formation::prepare_frontend(&config, &runtime)).await?;
+    }
+    if identity.exists() {
         let client_config = config.storage.clone().validate()?;
         let links = links(&config.data, &runtime)?;
         let storage = Arc::new(Client::new(
@@ -81,7 +87,7 @@ async fn bring_back(
         restored.id,
         totals(&restored.totals)
     );
-    super::secrets::restore_keys(&forge, source, &config.data).await?;
+    super::secrets::restore_keys(&forge, source, config).await?;
     if removed > 0 {
         println!("{removed} repositories that were being made during the backup are not");
     }

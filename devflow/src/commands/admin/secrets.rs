@@ -127,18 +127,24 @@ pub(super) async fn describe_backed_up_key(
 pub(super) async fn restore_keys(
     forge: &Forge,
     source: &Destination,
-    data: &Path,
+    config: &Config,
 ) -> anyhow::Result<()> {
-    let current = forge.secrets.current_key_id().await?;
+    let (data, current) = (&config.data, forge.secrets.current_key_id().await?);
+    let keyring = config.secrets.open(data).ok();
+    let had_key = (keyring.zip(current.as_ref())).is_some_and(|(keys, id)| keys.find(id).is_ok());
     let is_current = |key: &Key| Some(key.id()) == current;
     let mut keys = read_backed_up_keys(source).await?;
     // The last key of a file counts as the newest.
     keys.sort_by_key(is_current);
     let file = default_key_file(data);
     append_keys(&file, &keys)?;
-    if keys.last().is_some_and(is_current) {
+    if had_key {
+        println!("this directory and its settings already have the encryption key");
+    } else if keys.last().is_some_and(is_current) {
         println!("the encryption key is restored to {}", file.display());
-        if data.join("identity").exists() {
+        if has_join_secret(data)? {
+            println!("give every frontend a copy of this file, and set secrets.key_file to it");
+        } else if data.join("identity").exists() {
             println!(
                 "copy this file to every frontend, and to each directory that issues invitations"
             );

@@ -1,5 +1,6 @@
 //! Checks the settings as the server does at its start.
 
+use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
 use anyhow::Context;
@@ -27,6 +28,13 @@ pub(super) fn check(subject: &Subject, report: &mut Report) {
         let fix = "correct or remove it; two underscores separate a section from its key";
         let message = format!("the variable {name} is not a setting");
         report.warn(Check::Configuration, message, fix);
+    }
+    if let Some(file) = &config.cluster.join_secret_file
+        && file.metadata().is_ok_and(|file| file.mode() & 0o007 != 0)
+    {
+        let message = "every user of this machine can access the join secret";
+        let fix = format!("run `chmod o= {}`", file.display());
+        report.warn(Check::Configuration, message, &fix);
     }
     let metrics = config.metrics.address.as_ref();
     let has_no_token = matches!(config.metrics.read_token(), Ok(None));
