@@ -102,7 +102,7 @@ async fn quiet_repositories_are_archived_then_deleted_and_can_be_restored() {
 }
 
 #[tokio::test]
-async fn the_periods_start_anew_when_a_repository_is_transferred() {
+async fn the_periods_restart_when_a_repository_is_transferred() {
     let (forge, clock) = start(&[]).await;
     let name = json!({ "name": "old" });
     send(&forge, "alice", "POST /user/repos", name, 201).await;
