@@ -134,7 +134,7 @@ impl Relay {
             let cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
             feeds.retain(|feed| behind(&cached, feed));
         }
-        if feeds.is_empty() || (!ignores_lease && self.is_leased_elsewhere().await?) {
+        if feeds.is_empty() || (!ignores_lease && self.is_leased_elsewhere().await) {
             return Ok(false);
         }
         let cursors = self.load_cursors().await?;
@@ -312,14 +312,15 @@ impl Relay {
         reads.buffer_unordered(CONCURRENT_READS).collect().await
     }
 
-    async fn is_leased_elsewhere(&self) -> Result<bool, DbError> {
+    /// Only saves work, since the commit checks the lease. A replica that is still catching up may lack the table.
+    async fn is_leased_elsewhere(&self) -> bool {
         let select = sql!(
             "SELECT holder FROM feed_lease WHERE holder <> $1 AND until > $2",
             self.holder,
             self.db.now()
         );
         let db = self.db.at(ReadPoint::Stale);
-        Ok(db.fetch_optional::<i64>(select).await?.is_some())
+        matches!(db.fetch_optional::<i64>(select).await, Ok(Some(_)))
     }
 
     async fn load_cursors(&self) -> Result<Cursors, DbError> {

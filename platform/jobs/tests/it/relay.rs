@@ -102,6 +102,19 @@ async fn a_push_reaches_a_running_subscriber() {
 }
 
 #[tokio::test]
+async fn a_replica_that_is_catching_up_does_not_stop_the_relay() {
+    let world = World::new().await;
+    let storage = &world.storage;
+    storage.has_empty_replica.store(true, Ordering::Relaxed);
+    let seen = Seen::default();
+    start(&subscriber(&world.db, &seen));
+    settle().await;
+    push(&world, create(&world, 3).await, "a").await;
+    world.pass(RELAY_INTERVAL).await;
+    assert_eq!(numbers(&seen), [2]);
+}
+
+#[tokio::test]
 async fn a_backlog_larger_than_a_batch_is_delivered_whole() {
     let world = World::new().await;
     let mut created = Vec::new();

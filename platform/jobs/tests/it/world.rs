@@ -1,7 +1,7 @@
 //! A storage that counts what it is asked, a job that follows a script, and running workers.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -181,6 +181,8 @@ pub(crate) struct Observed {
     pub(crate) group_wakes: AtomicUsize,
     /// SQL writes wait while this is locked for writing.
     pub(crate) stall: RwLock<()>,
+    /// Sends stale SQL reads to a database without tables, like that of a node that has just joined.
+    pub(crate) has_empty_replica: AtomicBool,
     /// Wakes watchers at the commit, which PostgreSQL's notifications follow only after a while.
     hints: MemoryStorage,
 }
@@ -192,6 +194,7 @@ impl Observed {
             sql_writes: AtomicUsize::new(0),
             group_wakes: AtomicUsize::new(0),
             stall: RwLock::new(()),
+            has_empty_replica: AtomicBool::new(false),
             hints: MemoryStorage::new(runtime),
         })
     }
@@ -201,6 +204,9 @@ impl Observed {
 impl Metadata for Observed {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
         let _call = SQL_CALLS.with(Arc::clone);
+        if point == ReadPoint::Stale && self.has_empty_replica.load(Ordering::Relaxed) {
+            return self.hints.query(point, statement).await;
+        }
         self.inner.query(point, statement).await
     }
 
