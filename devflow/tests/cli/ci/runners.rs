@@ -1,3 +1,6 @@
+use std::fs;
+use std::process::Command;
+
 use serde_json::json;
 
 use super::{Forge, wait_for};
@@ -54,7 +57,7 @@ fn serve_with_a_runner_turns_a_pushed_workflow_green() {
 
     // The runner holds this lock until it ends.
     forge.server.stop().unwrap();
-    let lock = std::fs::File::open(forge.sandbox.root().join("data/runner/lock")).unwrap();
+    let lock = fs::File::open(forge.sandbox.root().join("data/runner/lock")).unwrap();
     wait_for("the runner to end", || lock.try_lock().ok());
 }
 
@@ -144,7 +147,7 @@ fn a_job_outlasts_the_server_and_can_be_cancelled() {
         forge.logs(&run).contains("\n3\n").then_some(())
     });
     forge.server.kill().unwrap();
-    std::fs::write(root.join("killed"), "").unwrap();
+    fs::write(root.join("killed"), "").unwrap();
     wait_for("the last lines", || {
         root.join("printed").exists().then_some(())
     });
@@ -168,4 +171,36 @@ fn a_job_outlasts_the_server_and_can_be_cancelled() {
     forge.call("POST", &format!("{run}/cancel"), None);
     assert!(forge.expect(&run, "cancelled").contains("cleaned"));
     assert_eq!(forge.call("GET", "actions/runners", None)["total_count"], 1);
+}
+
+#[test]
+#[expect(clippy::print_stdout, reason = "it reports a skipped test")]
+fn a_sandbox_hides_the_join_secret_among_the_programs() {
+    if Command::new("bwrap").arg("--version").output().is_err() {
+        return println!("SKIPPED: bwrap is not installed");
+    }
+    let forge = Forge::start("");
+    let root = forge.sandbox.root().display();
+    for name in ["open", "secret"] {
+        fs::create_dir(format!("{root}/{name}")).unwrap();
+        fs::write(format!("{root}/{name}/file"), format!("{name} content\n")).unwrap();
+    }
+    let token = forge.call("POST", "actions/runners/registration-token", None);
+    let path = format!("{root}/open:{root}/secret:/usr/bin:/bin");
+    let secret = format!("{root}/secret/file");
+    let variables = [
+        ("DEVFLOW_RUNNER__TOKEN", token["token"].as_str().unwrap()),
+        ("DEVFLOW_CLUSTER__JOIN_SECRET_FILE", &secret),
+        ("PATH", &path),
+    ];
+    let url = &forge.url;
+    let line = format!("runner --url {url} --data @/runner --labels linux:sandbox");
+    let _runner = forge.sandbox.start(&line, &variables, 0);
+    let workflow = format!(
+        "on: push\njobs:\n  a:\n    runs-on: linux\n    steps:\n      - run: cat {root}/*/file"
+    );
+    let run = forge.push(&[(".devflow/workflows/ci.yml", &workflow)]);
+    let logs = forge.expect(&run, "success");
+    assert!(logs.contains("open content"), "{logs}");
+    assert!(!logs.contains("secret content"), "{logs}");
 }
