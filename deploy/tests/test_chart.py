@@ -93,8 +93,9 @@ class Installation(unittest.TestCase):
         uid = kubectl(f"get pod {pod} --output=jsonpath={{.metadata.uid}}")
         return run("podman", "exec", uid, "devflow", *line.split())
 
-    def wait_until_healthy(self):
-        wait_for("the cluster", lambda: self.execute("devflow-storage-1", "cluster status").startswith("HEALTHY: 3 of 3"))
+    def wait_until_healthy(self, nodes=3):
+        verdict = f"HEALTHY: {nodes} of {nodes}"
+        wait_for("the cluster", lambda: self.execute("devflow-storage-1", "cluster status").startswith(verdict))
 
     def forge(self):
         password = base64.b64decode(kubectl("get secret devflow --output=jsonpath={.data.admin-password}")).decode()
@@ -133,6 +134,33 @@ class Installation(unittest.TestCase):
         kubectl("delete secret devflow")
         with self.assertRaisesRegex(RuntimeError, "the storage volumes exist"):
             self.helm()
+
+    def temporary_directory(self, pod):
+        """Returns the host's path of a Pod's /tmp."""
+        return self.root / (kubectl(f"get pod {pod} --output=jsonpath={{.metadata.uid}}") + "-tmp")
+
+    def test_backup_is_restored_and_a_node_is_added(self):
+        self.helm()
+        self.wait_until_healthy()
+        self.forge().push("kept", "file", "content")
+        frontend = self.pods("frontend")[0]["metadata"]["name"]
+        self.execute(frontend, "admin backup /tmp/backups")
+        run("cp", "--archive", self.temporary_directory(frontend) / "backups", self.root)
+        run("helm", "uninstall", "devflow")
+        wait_for("the Pods' end", lambda: not self.pods("storage") and not self.pods("frontend"))
+        kubectl("delete pvc --all")
+
+        self.helm(existingSecret="devflow", frontend={"replicas": 0})
+        self.wait_until_healthy()
+        run("cp", "--archive", self.root / "backups", self.temporary_directory("devflow-storage-0"))
+        self.assertIn("already have the encryption key", self.execute("devflow-storage-0", "admin restore /tmp/backups"))
+        self.helm(existingSecret="devflow")
+        self.assertEqual(self.forge().read("kept", "file"), "content")
+
+        self.helm(existingSecret="devflow", storage={"replicas": 4})
+        kubectl("rollout status statefulset/devflow-storage --timeout=10m")
+        self.wait_until_healthy(4)
+        self.assertEqual(self.forge().read("kept", "file"), "content")
 
     def start_postgres(self):
         """Starts a server on the Pods' network, and returns its URL."""
