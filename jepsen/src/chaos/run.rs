@@ -15,7 +15,7 @@ use super::schedule::{self, Hand};
 use super::trial::Trial;
 use super::workload::{Door, Stale};
 use super::{Bug, Options, Report, page};
-use crate::checkers::{Verdict, check_progress, check_survivors};
+use crate::checkers::{Porcupine, Verdict, check_progress, check_survivors};
 use crate::harness::{ADMINISTRATOR, Cluster, PASSWORD};
 
 /// How many frontends a local cluster has.
@@ -78,6 +78,8 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     if options.bug == Some(Bug::SplitBrain) {
         return split_brain(options, place.path());
     }
+    // Its build may download a module, which is impossible from inside the cluster's network.
+    let porcupine = Porcupine::find()?;
     let kinds = choose(options)?;
     let needs = combine_needs(options, &kinds);
     let mut field = Field::start(place.path(), NODES, FRONTENDS, needs)?;
@@ -123,7 +125,7 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
         report.verdicts.extend(modules.judge(&operator, patience));
     }
     judge_storage(&field, report, patience);
-    trial.finish()
+    trial.finish(&porcupine)
 }
 
 fn judge_storage(field: &Field, report: &mut Report, patience: Duration) {
@@ -176,7 +178,7 @@ fn judge_foreign(options: &Options, place: &Path) -> anyhow::Result<Report> {
     if let Hand::Foreign(foreign) = &hand {
         trial.report.verdicts.extend(foreign.verdicts());
     }
-    trial.finish()
+    trial.finish(&Porcupine::find()?)
 }
 
 /// Two clusters of one node each, taken for one.
@@ -194,7 +196,7 @@ fn split_brain(options: &Options, place: &Path) -> anyhow::Result<Report> {
         thread::sleep(options.length);
         Ok(())
     })?;
-    trial.finish()
+    trial.finish(&Porcupine::find()?)
 }
 
 /// The frontends of a cluster of ours.

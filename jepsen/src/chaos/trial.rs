@@ -72,7 +72,7 @@ impl Trial {
     }
 
     /// The last calls, and what the history and the clones say.
-    pub(super) fn finish(mut self) -> anyhow::Result<Report> {
+    pub(super) fn finish(mut self, porcupine: &Porcupine) -> anyhow::Result<Report> {
         workload::final_calls(&self.shared)?;
         self.report.events = self.shared.recorder.events();
         let (doors, clones) = (&self.shared.doors, self.place.join("clones"));
@@ -83,7 +83,7 @@ impl Trial {
         self.report.verdicts.push(Verdict::of("churn", kept));
         let read = whole::check_read(&self.shared.clones());
         self.report.verdicts.push(Verdict::of("clones", read));
-        let judged = judge_history(&self.report.events)?;
+        let judged = judge_history(&self.report.events, porcupine);
         self.report.verdicts.extend(judged);
         Ok(self.report)
     }
@@ -129,20 +129,19 @@ fn share(
     })
 }
 
-fn judge_history(events: &[Event]) -> anyhow::Result<Vec<Verdict>> {
-    let porcupine = Porcupine::find()?;
+fn judge_history(events: &[Event], porcupine: &Porcupine) -> Vec<Verdict> {
     let judge = |checker, prefix: &str| {
         let registers = registers(events, |event| event.key.starts_with(prefix));
-        check_linearizability(checker, &registers, &porcupine)
+        check_linearizability(checker, &registers, porcupine)
     };
     let groups = "refs/heads/groups-";
     let atomicity = check_atomicity(events, |event| event.key.starts_with(groups));
-    Ok(vec![
+    vec![
         judge("refs", "refs/heads/refs-"),
         judge("groups", groups),
         judge("names", "name-"),
         judge("blobs", BLOB_PREFIX),
         Verdict::of("atomicity", atomicity),
         Verdict::of("liveness", check_liveness(events)),
-    ])
+    ]
 }

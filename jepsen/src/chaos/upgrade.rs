@@ -16,7 +16,7 @@ use super::modules::{Modules, allow_webhooks};
 use super::run::{conclude, doors_of};
 use super::trial::Trial;
 use super::{Options as Chaos, Report};
-use crate::checkers::{Verdict, check_progress};
+use crate::checkers::{Porcupine, Verdict, check_progress};
 use crate::harness::{ADMINISTRATOR, Cluster, Git, Http, Layout, Status};
 use crate::history::{Event, Recorder};
 
@@ -116,7 +116,7 @@ pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
     let verified = cluster.wait_until_verified(PATIENCE);
     let verified = verified.map(|said| said.trim().replace('\n', "; "));
     report.verdicts.push(Verdict::of("content", verified));
-    trial.finish()
+    trial.finish(&Porcupine::find()?)
 }
 
 /// Replaces one process after the other, and sees that the cluster rises by itself with

@@ -14,8 +14,9 @@ use anyhow::{Context, bail, ensure};
 use super::{ADMINISTRATOR, PASSWORD};
 use crate::network::Host;
 
-/// How long a process may take until it says that it listens.
-const START_DEADLINE: Duration = Duration::from_secs(60);
+/// How long a process may take until it says that it listens. An unoptimised node can need
+/// more than a minute when a chaos run saturates the machine.
+const START_DEADLINE: Duration = Duration::from_secs(240);
 /// How long a process may take to end after SIGTERM.
 const STOP_DEADLINE: Duration = Duration::from_secs(30);
 

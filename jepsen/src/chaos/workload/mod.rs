@@ -32,6 +32,8 @@ pub(crate) use setup::prepare;
 const CLIENTS: [usize; 4] = [3, 2, 2, 2];
 /// Those that push packs by real git.
 const PUSHERS: usize = 2;
+/// The message, on the side band, with which a server rejects a push whose outcome it does not know.
+const UNKNOWN_OUTCOME: &str = "may or may not have been stored";
 
 /// What all clients share.
 pub(crate) struct Shared {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand::Rng;
 
-use super::Shared;
+use super::{Shared, UNKNOWN_OUTCOME};
 use crate::harness::Git;
 use crate::history::{Action, Outcome};
 
@@ -114,19 +114,33 @@ fn push_once(git: &Git, url: &str, round: usize) -> anyhow::Result<(Outcome, Str
     if output.status.success() {
         return Ok((Outcome::Ok, String::new()));
     }
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    let refused = said.contains("[remote rejected]") && !said.contains("may have happened");
-    let outcome = if refused {
+    let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+    Ok((classify_failure(&errors), errors))
+}
+
+/// Returns the outcome of a push that failed with this output from git.
+fn classify_failure(errors: &str) -> Outcome {
+    if errors.contains("[remote rejected]") && !errors.contains(UNKNOWN_OUTCOME) {
         Outcome::Fail
     } else {
         Outcome::Unknown
-    };
-    Ok((outcome, said))
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Log, Outcome};
+    use super::{Log, Outcome, classify_failure};
+
+    #[test]
+    fn a_rejected_push_is_a_failure_unless_the_server_does_not_know() {
+        let rejected = " ! [remote rejected] HEAD -> main (failed to update ref)";
+        let classify = |message| classify_failure(&format!("remote: error: {message}\n{rejected}"));
+        let not_stored = "the push was not stored, push again";
+        let unknown = "the push may or may not have been stored: fetch to see, then push again";
+        assert_eq!(classify(not_stored), Outcome::Fail);
+        assert_eq!(classify(unknown), Outcome::Unknown);
+        assert_eq!(classify_failure("fatal: early EOF"), Outcome::Unknown);
+    }
 
     #[test]
     fn what_ended_after_somebody_began_to_look_may_be_seen_or_not() {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rand::Rng;
 
 use super::door::{Answer, Door};
-use super::{Shared, wire};
+use super::{Shared, UNKNOWN_OUTCOME, wire};
 use crate::checkers::{FINAL, join_values};
 use crate::history::{Action, Event, Outcome};
 
@@ -197,7 +197,7 @@ fn judge(event: &mut Event, answer: &Answer, refs: &[String]) {
         refs.iter()
             .all(|name| text.contains(&format!("{word} {name}")))
     };
-    let refused = answer.status == 200 && told("ng") && !text.contains("may have happened");
+    let refused = answer.status == 200 && told("ng") && !text.contains(UNKNOWN_OUTCOME);
     event.outcome = if answer.status == 200 && told("ok") {
         Outcome::Ok
     } else if !answer.sent || refused || (400..500).contains(&answer.status) {

@@ -40,7 +40,7 @@ pub(super) fn update(
     let mut body = Vec::new();
     for (number, name) in refs.iter().enumerate() {
         let capabilities = if number == 0 {
-            "\0report-status atomic"
+            "\0report-status side-band-64k atomic"
         } else {
             ""
         };
