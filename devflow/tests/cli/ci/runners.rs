@@ -174,7 +174,6 @@ fn a_job_outlasts_the_server_and_can_be_cancelled() {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "it reports a skipped test")]
 fn a_sandbox_hides_the_join_secret_among_the_programs() {
     if Command::new("bwrap").arg("--version").output().is_err() {
         return println!("SKIPPED: bwrap is not installed");
