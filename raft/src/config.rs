@@ -32,8 +32,8 @@ pub struct Timing {
     pub election_min: Duration,
     /// Longest wait of a follower before it campaigns; also how long a leader's lease lasts.
     pub election_max: Duration,
-    /// How often a leader says that it is there. It waits no longer for the answer: where that
-    /// takes longer, a leader of whom nothing is asked loses its lease, and confirms no read.
+    /// How often a leader sends a heartbeat. It sends a follower the next one only after the
+    /// reply, so a round trip should take less than this.
     pub heartbeat: Duration,
 }
 

@@ -21,7 +21,7 @@
 //! process: a simulation that is to be a function of its seed replaces its runtime in `types`.
 //! It logs much at `info`; filter it to `warn`.
 //!
-//! # Why openraft 0.10 (an alpha) and not 0.9
+//! # Why openraft 0.10 and not 0.9
 //!
 //! openraft 0.9 is frozen: it takes fixes, but not the features that this tier is designed
 //! around. It has no pre-vote, so a node that comes back from a partition deposes a healthy
@@ -30,17 +30,13 @@
 //! that two survivors which drew alike can tie for ever. 0.10 has all four, and with them answers
 //! to each entry as it is applied, a log interface that separates *readable* from *durable*
 //! (which group commit across groups needs), and snapshots moved by the application's own
-//! transport. Its line is also where recent safety fixes of quorum counting, stale
-//! acknowledgements and snapshot conflicts landed first, and a production database has run its
-//! alphas for a long time.
+//! transport.
 //!
-//! The price is an interface that may change between alphas. So the version is pinned exactly;
-//! openraft's types appear in no public signature; the bytes on disk and between nodes are this
-//! crate's own (`format`), not openraft's serialisation; and openraft's storage suite runs
-//! against the real store and its twin. Moving to another version is a change inside this crate.
-//!
-//! 0.10.2 will make `xtask/src/backport.rs` and `raft/statistics` needless. Mind there that `tick(false)` no longer
-//! stops elections, which sleep counts on, and that a ballot of a transfer bears the old leader's vote.
+//! The version is pinned exactly, because sleep and leadership transfer depend on details of its
+//! timers that have changed between patch releases. openraft's types appear in no public signature;
+//! the bytes on disk and between nodes are this crate's own (`format`), not openraft's
+//! serialisation; and openraft's storage suite runs against the real store and its twin. Moving to
+//! another version is a change inside this crate.
 
 pub mod grpc;
 pub mod limits;

@@ -8,7 +8,6 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use kv::{Batch, Durability, KeyValue};
 use openraft::SnapshotPolicy;
-use openraft::errors::Fatal;
 use runtime::{Runtime, run_blocking};
 
 use crate::error::{OpenError, StartError};
@@ -351,8 +350,8 @@ impl Raft {
         let config = self.openraft.clone();
         let core = Core::new(self.node, config, connections, log.clone(), state_machine)
             .await
-            .map_err(|fatal: Fatal<_>| {
-                let reason = fatal.to_string();
+            .map_err(|error| {
+                let reason = error.to_string();
                 // The entries since its last sync are applied again with this.
                 if machine.has_stopped() {
                     OpenError::Machine { group, reason }

@@ -6,7 +6,6 @@
 #![expect(clippy::disallowed_methods, reason = "chores read the environment")]
 
 mod advisories;
-mod backport;
 mod cargo;
 mod ci_clients;
 mod conformance;

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::{backport, cargo, rocksdb};
+use crate::{cargo, rocksdb};
 
 /// Debian packages and the file by which each is known to be there.
 const PACKAGES: &[(&str, &str)] = &[
@@ -38,7 +38,7 @@ pub(crate) fn for_building() -> Result<(), String> {
     cargo_configuration()
 }
 
-/// Downloads those that are missing. What follows is `--frozen`: with the backport, cargo would ask the registry each time.
+/// Downloads the missing crates, so that the commands that follow can use `--frozen`.
 pub(crate) fn crates() -> Result<(), String> {
     cargo::run(&["fetch", "--locked"])
 }
@@ -136,19 +136,12 @@ fn apt(arguments: &[&str]) -> Result<(), String> {
 fn cargo_configuration() -> Result<(), String> {
     let path = Path::new(".cargo/config.toml");
     let present = fs::read_to_string(path).unwrap_or_default();
-    let openraft = format!("paths = [{:?}]", backport::openraft()?);
     if !present.is_empty() && !present.starts_with(MARK) {
-        if !present.contains(&openraft) {
-            eprintln!(
-                "dev: {} is yours: begin it with `{openraft}`",
-                path.display()
-            );
-        }
         return Ok(());
     }
     let target = std::env::var("CARGO_TARGET_DIR")
         .map_err(|_| "CARGO_TARGET_DIR is not set: run this through ./dev".to_owned())?;
-    let mut wanted = format!("{MARK}\n{openraft}\n\n[build]\ntarget-dir = {target:?}\n");
+    let mut wanted = format!("{MARK}\n\n[build]\ntarget-dir = {target:?}\n");
     match rocksdb::link_directory(Path::new(&target))? {
         Some(directory) => {
             let directory = directory.display();

@@ -72,14 +72,13 @@ pub(crate) fn members() -> Result<Vec<Member>, String> {
         .collect()
 }
 
-/// Crates whose name is not their path: the short names of the foundations, and a replacement for an outside crate.
+/// Crates whose name is not their path: the short names of the foundations.
 const OTHER_NAMES: &[(&str, &str)] = &[
     ("base/kv", "kv"),
     ("base/objects", "objects"),
     ("base/rpc", "rpc"),
     ("base/runtime", "runtime"),
     ("base/trace-context", "trace-context"),
-    ("raft/statistics", "base2histogram"),
     ("storage-node/backup", "backup"),
 ];
 

@@ -3,13 +3,14 @@
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::RaftError;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest, VoteResponse,
 };
 
 use super::incoming::Received;
 use super::{Group, Replica};
 use crate::GroupId;
 use crate::format::{FormatError, v1};
+use crate::hibernate::Wake;
 use crate::net::message::{Answer, Append, Ballot, Message};
 use crate::state_machine::MachineError;
 use crate::types::{Core, Snapshot, SnapshotMeta, Types};
@@ -24,30 +25,30 @@ impl Group {
             // Of a leader that has not heard of its successor: nobody wakes for that.
             return Answer::TransferTaken;
         }
-        if !matches!(
+        let wakes = !matches!(
             message,
             Message::Vote(_)
                 | Message::PreVote(_)
                 | Message::ReadIndex
                 | Message::Sleep { .. }
                 | Message::End
-        ) {
-            replica.wake_for_message();
-        }
+        );
+        let _held = wakes.then(|| replica.wake_for_message());
         match message {
             Message::Append(append) => replica.append(append).await,
             Message::Vote(ballot) => {
-                if let Some(refused) = replica.answer_asleep(&ballot, true).await {
+                if let Some(refused) = replica.answer_asleep(&ballot).await {
                     return refused;
                 }
-                let voted = replica.core.vote(ballot.into()).await;
+                let _held = replica.wake_follower(Wake::Ballot);
+                let voted = replica.core.vote(replica.vote_request(&ballot)).await;
                 voted.map_or(Answer::Stopped, voted_answer)
             }
             Message::PreVote(ballot) => {
-                if let Some(refused) = replica.answer_asleep(&ballot, false).await {
+                if let Some(refused) = replica.answer_asleep(&ballot).await {
                     return refused;
                 }
-                let voted = replica.core.pre_vote(ballot.into()).await;
+                let voted = replica.core.pre_vote(replica.vote_request(&ballot)).await;
                 voted.map_or(Answer::Stopped, voted_answer)
             }
             Message::SnapshotBegin {
@@ -81,14 +82,6 @@ impl Group {
     }
 }
 
-impl From<Ballot> for VoteRequest<Types> {
-    fn from(ballot: Ballot) -> Self {
-        let mut request = Self::new(ballot.vote.into(), ballot.last.map(Into::into));
-        request.leadership_transfer = ballot.transfer;
-        request
-    }
-}
-
 fn voted_answer(response: VoteResponse<Types>) -> Answer {
     Answer::Voted {
         vote: (&response.vote).into(),
@@ -98,6 +91,19 @@ fn voted_answer(response: VoteResponse<Types>) -> Answer {
 }
 
 impl Replica {
+    /// Converts a ballot for openraft, which overrides a leader's lease only for a transfer by that same leader.
+    ///
+    /// The ballot does not name the leader that transferred, but its candidate campaigns in that leader's next term.
+    fn vote_request(&self, ballot: &Ballot) -> VoteRequest<Types> {
+        let mut request = VoteRequest::new(ballot.vote.into(), ballot.last.map(Into::into));
+        if ballot.transfer {
+            let own = self.core.metrics().borrow_watched().vote;
+            let is_next_term = own.leader_id.term.checked_add(1) == Some(ballot.vote.term);
+            request.leadership_transfer_from = is_next_term.then_some(own);
+        }
+        request
+    }
+
     async fn append(&self, append: Append) -> Answer {
         let entries: Result<Vec<_>, FormatError> =
             append.entries.into_iter().map(TryInto::try_into).collect();
@@ -115,12 +121,10 @@ impl Replica {
             leader_commit: append.committed.map(Into::into),
         };
         match self.core.append_entries(request).await {
-            Ok(AppendEntriesResponse::Success) => Answer::Appended,
-            Ok(AppendEntriesResponse::PartialSuccess(last)) => {
-                Answer::AppendedUpTo(last.as_ref().map(v1::LogId::from))
-            }
-            Ok(AppendEntriesResponse::Conflict) => Answer::Conflict,
-            Ok(AppendEntriesResponse::HigherVote(vote)) => Answer::HigherVote((&vote).into()),
+            // openraft stores all entries of a request or none.
+            Ok(Ok(_)) => Answer::Appended,
+            Ok(Err(AppendError::Conflict { .. })) => Answer::Conflict,
+            Ok(Err(AppendError::HigherVote(vote))) => Answer::HigherVote((&vote).into()),
             Err(RaftError::Fatal(_)) => Answer::Stopped,
         }
     }

@@ -1,7 +1,7 @@
 //! A leader that is heard, and hears no quorum in time, makes way for another.
 //!
 //! openraft lets such a leader refuse all writes and go on with its heartbeats, so that nobody stands for election:
-//! behind a link that is cut one way, or whose round trip takes longer than a heartbeat, it would hold its group up for
+//! behind a link that is cut one way, or whose replies come too late for the lease, it would hold its group up for
 //! good. Its own remedy (`quorum_loss_probe_interval`) would silence leaders that wake from sleep. This is CheckQuorum
 //! (Ongaro's dissertation, 6.2) by way of a [transfer](super::transfer); nothing that is safe rests on it.
 //!

@@ -25,6 +25,19 @@ pub(crate) struct Quiet {
     sessions: Vec<(NodeId, u64)>,
 }
 
+/// Starts a woken follower's election timer when dropped.
+///
+/// The leader's lease expires during a sleep. If the timer started at once, the follower would campaign before it had
+/// handled the message that woke it and renews the lease.
+pub(super) struct HeldElections<'a>(&'a Replica);
+
+impl Drop for HeldElections<'_> {
+    fn drop(&mut self) {
+        let Self(replica) = self;
+        replica.sleep.if_awake(|| replica.run_timers(true));
+    }
+}
+
 fn leads(rest: &Rest) -> bool {
     !matches!(rest, Rest::Following { .. })
 }
@@ -54,7 +67,7 @@ impl Group {
             replica.sleep.put_off(now);
             return None;
         };
-        let stop = || replica.core.runtime_config().tick(false);
+        let stop = || replica.run_timers(false);
         let dozes = replica.sleep.doze(quiet.sessions.clone(), stop);
         dozes.then_some(quiet)
     }
@@ -104,7 +117,7 @@ impl Group {
     /// The leader's node is lost: stands for election.
     pub(crate) async fn campaign(&self) {
         let replica = &*self.replica;
-        replica.wake(Wake::Lost, |rest| !leads(rest));
+        let _held = replica.wake_follower(Wake::Lost);
         // The clock does the same a little later if this comes to nothing.
         let _ = replica.core.trigger().elect(true).await;
     }
@@ -145,16 +158,35 @@ impl Replica {
     }
 
     /// Wakes for a message of the group.
-    pub(super) fn wake_for_message(&self) {
-        if self.wake(Wake::Message, |_| true) {
+    pub(super) fn wake_for_message(&self) -> Option<HeldElections<'_>> {
+        if self.wake(Wake::Message, leads) {
             // Whoever sent it is told by openraft who leads.
             self.sleep.confirmed();
         }
+        self.wake_follower(Wake::Message)
     }
 
+    /// Wakes a sleeping follower. Its election timer stays off until the result is dropped.
+    pub(super) fn wake_follower(&self, why: Wake) -> Option<HeldElections<'_>> {
+        let mut woke = false;
+        let start = || {
+            self.core.runtime_config().tick(true);
+            woke = true;
+        };
+        self.sleep.wake(why, |rest| !leads(rest), start);
+        woke.then(|| HeldElections(self))
+    }
+
+    /// Wakes a leader. Returns whether its leadership is to be confirmed.
     fn wake(&self, why: Wake, concerns: impl FnOnce(&Rest) -> bool) -> bool {
-        let start = || self.core.runtime_config().tick(true);
-        self.sleep.wake(why, concerns, start)
+        self.sleep.wake(why, concerns, || self.run_timers(true))
+    }
+
+    /// Starts or stops the heartbeat timer and the election timer.
+    fn run_timers(&self, run: bool) {
+        let config = self.core.runtime_config();
+        config.tick(run);
+        config.elect(run);
     }
 
     /// Asks a quorum whether this node still leads. It takes a round, or as long as a lease.
@@ -175,7 +207,7 @@ impl Replica {
 
     /// What a sleeping replica does about a ballot: it wakes as a leader, and refuses as a member
     /// that hangs on a node which lives. Nothing if openraft is to answer.
-    pub(super) async fn answer_asleep(&self, ballot: &Ballot, is_vote: bool) -> Option<Answer> {
+    pub(super) async fn answer_asleep(&self, ballot: &Ballot) -> Option<Answer> {
         if !self.sleep.rests() {
             return None;
         }
@@ -187,9 +219,6 @@ impl Replica {
         let now = self.runtime.clock.monotonic();
         let candidate = NodeId(ballot.vote.leader);
         if ballot.transfer || !self.sleep.hangs_on_another(candidate, &self.nodes, now) {
-            if is_vote {
-                self.wake(Wake::Ballot, |_| true);
-            }
             return None;
         }
         let metrics = self.core.metrics();
@@ -219,7 +248,7 @@ impl Replica {
         if !knows_all || !self.nodes.is_alive(leader, boot, now) {
             return Answer::Awake;
         }
-        let stop = || self.core.runtime_config().tick(false);
+        let stop = || self.run_timers(false);
         self.sleep.follow(leader, boot, stop);
         self.log.forget_entries();
         Answer::Asleep

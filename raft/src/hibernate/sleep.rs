@@ -261,6 +261,14 @@ impl Sleep {
         led
     }
 
+    /// Calls `start` unless the replica has gone back to sleep.
+    pub(crate) fn if_awake(&self, start: impl FnOnce()) {
+        let inner = self.inner();
+        if matches!(inner.rest, Rest::Awake | Rest::Waking) {
+            start();
+        }
+    }
+
     /// It is known whether the leadership is confirmed.
     pub(crate) fn confirmed(&self) {
         let mut inner = self.inner();

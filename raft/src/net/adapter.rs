@@ -14,8 +14,8 @@ use openraft::errors::{
 use openraft::impls::BoxedErrorSource;
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, StorageError};
 use runtime::{Runtime, run_blocking};
@@ -32,7 +32,7 @@ use crate::types::{Snapshot, Types, Vote};
 use crate::{Fault, GroupId, NodeId, Peer, SnapshotRead};
 
 /// Answers to requests to append, in order.
-type Appended<'a> = BoxStream<'a, Result<StreamAppendResult<Types>, RPCError<Types>>>;
+type Appended<'a> = BoxStream<'a, Result<AppendResult<Types>, RPCError<Types>>>;
 
 /// Makes connections of one group.
 pub(crate) struct Connections {
@@ -120,7 +120,7 @@ impl Connection {
         let ballot = Ballot {
             vote: (&request.vote).into(),
             last: request.last_log_id.as_ref().map(v1::LogId::from),
-            transfer: request.leadership_transfer,
+            transfer: request.leadership_transfer_from.is_some(),
         };
         let answer = self.ask_within(option.soft_ttl(), message(ballot)).await;
         match answer.map_err(rpc_error)? {
@@ -241,7 +241,7 @@ impl RaftNetworkV2<Types> for Connection {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let lane = if request.entries.is_empty() {
             Lane::Signals
         } else {
@@ -253,17 +253,18 @@ impl RaftNetworkV2<Types> for Connection {
             entries: request.entries.iter().map(v1::Entry::from).collect(),
             committed: request.leader_commit.as_ref().map(v1::LogId::from),
         });
-        match self.ask(lane, message).await.map_err(rpc_error)? {
-            Answer::Appended => Ok(AppendEntriesResponse::Success),
-            Answer::AppendedUpTo(last) => {
-                Ok(AppendEntriesResponse::PartialSuccess(last.map(Into::into)))
-            }
+        let previous = request.prev_log_id;
+        let last = request.entries.last().map(|entry| entry.log_id);
+        let answer = self.ask(lane, message).await.map_err(rpc_error)?;
+        match (answer, previous) {
+            (Answer::Appended, _) => Ok(Ok(last.or(previous))),
+            (Answer::AppendedUpTo(stored), _) => Ok(Ok(stored.map(Into::into))),
             // With nothing before them, entries conflict with nothing.
-            Answer::Conflict if request.prev_log_id.is_some() => {
-                Ok(AppendEntriesResponse::Conflict)
+            (Answer::Conflict, Some(log_id)) => {
+                Ok(Err(AppendError::Conflict { log_id, hint: None }))
             }
-            Answer::HigherVote(vote) => Ok(AppendEntriesResponse::HigherVote(vote.into())),
-            other => Err(refused(&other)),
+            (Answer::HigherVote(vote), _) => Ok(Err(AppendError::HigherVote(vote.into()))),
+            (other, _) => Err(refused(&other)),
         }
     }
 

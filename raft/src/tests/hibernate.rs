@@ -54,6 +54,23 @@ async fn a_quiet_group_sleeps_everywhere_and_a_proposal_wakes_all_of_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sleep_longer_than_the_lease_causes_no_election() {
+    let cluster = Cluster::of(3).await;
+    let leader = cluster.propose("before").await;
+    let term = cluster.term(leader);
+    let lease = Config::for_testing().election_max.unwrap();
+    for round in 0..3 {
+        cluster.asleep().await;
+        tokio::time::sleep(lease * 3).await;
+        let command = Bytes::from(format!("round {round}"));
+        cluster.group(leader, GROUP).propose(command).await.unwrap();
+        assert_eq!(cluster.converged().await.len(), round + 2);
+    }
+    assert_eq!(cluster.term(leader), term);
+    assert_eq!(cluster.wakes(leader, crate::hibernate::Wake::Ballot), 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn proposals_that_wake_a_group_together_are_all_taken() {
     let cluster = Cluster::of(3).await;
     let leader = cluster.propose("before").await;

@@ -74,6 +74,6 @@ async fn an_idle_group_takes_little_memory() {
     let each = (HELD.get() - before) / GROUPS;
     assert!(
         (1..MOST_BYTES).contains(&each),
-        "{each} bytes for each group; more than a million without `./dev setup` (xtask/src/backport.rs)"
+        "{each} bytes for each group"
     );
 }

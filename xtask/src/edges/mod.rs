@@ -14,8 +14,6 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "backup",
         &["chunking", "objects", "runtime", "storage-node-api"],
     ),
-    // In the place of openraft's: raft/statistics.
-    ("base2histogram", &[]),
     ("benches", &["*"]),
     ("benches-load", &["runtime"]),
     ("chunking", &[]),
