@@ -7,6 +7,8 @@
 mod ids;
 mod singly;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use storage_node_api::RequestId;
 use storage_node_api::limits::REMEMBERED_REQUESTS;
 use storage_node_api::map::{ANSWERS_VERSION, ClusterMap, SHORT_ANSWERS_VERSION};
@@ -106,6 +108,55 @@ pub(crate) fn remember(txn: &mut Txn<'_>, id: RequestId, reply: &Reply) -> Resul
         at_hand(txn)?.ids.forget(PAGE);
     }
     Ok(())
+}
+
+/// Remembers, in order, those replies that are not remembered yet.
+///
+/// The result equals [`recall`] and [`remember`] for each, but the pages are read once. After an earlier move between
+/// two groups, the receiver knows most of the replies that come with the next one.
+pub(crate) fn remember_missing(
+    txn: &mut Txn<'_>,
+    replies: Vec<(RequestId, Reply)>,
+) -> Result<(), Fault> {
+    if !in_pages(txn.map.as_deref()) {
+        for (id, reply) in replies {
+            if singly::recall(txn, id)?.is_none() {
+                singly::remember(txn, id, &reply)?;
+            }
+        }
+        return Ok(());
+    }
+    let mut known = locate(txn, replies.iter().map(|(id, _)| *id))?;
+    for (id, reply) in replies {
+        // Remembering the earlier ones may have dropped the oldest page.
+        let (oldest, newest) = pages(txn);
+        if known.get(&id).is_none_or(|page| *page < oldest) {
+            remember(txn, id, &reply)?;
+            known.insert(id, newest);
+        }
+    }
+    Ok(())
+}
+
+/// Returns the newest page that holds each of `ids`, for those that are remembered.
+fn locate(
+    txn: &mut Txn<'_>,
+    ids: impl Iterator<Item = RequestId>,
+) -> Result<BTreeMap<RequestId, u64>, Fault> {
+    let (first, newest) = pages(txn);
+    let answers = at_hand(txn)?;
+    let mut wanted: BTreeSet<_> = ids.filter(|id| answers.ids.may_have(*id)).collect();
+    let in_newest = answers.newest.iter().filter(|(id, _)| wanted.remove(id));
+    let mut found: BTreeMap<_, _> = in_newest.map(|(id, _)| (*id, newest)).collect();
+    for page in (first..newest).rev() {
+        if wanted.is_empty() {
+            break;
+        }
+        let answers = load(txn, &AnswersKey(page))?.unwrap_or_default();
+        let matching = answers.iter().filter(|(id, _)| wanted.remove(id));
+        found.extend(matching.map(|(id, _)| (*id, page)));
+    }
+    Ok(found)
 }
 
 /// Puts what is at hand under its key, before the state is written down.

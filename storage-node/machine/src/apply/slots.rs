@@ -108,11 +108,7 @@ fn take(txn: &mut Txn<'_>, page: SlotPage) -> Result<(), Fault> {
     for (key, value) in page.pairs {
         txn.change(key, Some(value.into()))?;
     }
-    for (id, reply) in page.replies {
-        if answers::recall(txn, id)?.is_none() {
-            answers::remember(txn, id, &reply)?;
-        }
-    }
+    answers::remember_missing(txn, page.replies)?;
     let head = &mut txn.head;
     head.generation = head.generation.max(page.generation);
     head.min_epoch = head.min_epoch.max(page.min_epoch);

@@ -1,11 +1,12 @@
 //! Slots go from one group to another: everything of them, once, and nobody answers for them twice.
 
+use storage_node_api::limits::REMEMBERED_REQUESTS;
 use storage_node_api::map::{
     ANSWERS_VERSION, ClusterMap, FIRST_DATA_GROUP, Phase, SLOTS_VERSION, SlotsChange, SlotsError,
 };
 use storage_node_api::order::{Answer, Command, Query, Refusal, Reply};
 use storage_node_api::slots::{Borders, Import, SlotPage};
-use storage_node_api::{Generation, GroupId, MapEpoch, RepositoryId, RequestId, Slot};
+use storage_node_api::{Generation, GroupId, MapEpoch, NodeId, RepositoryId, RequestId, Slot};
 
 use crate::blobs::{owner, put, remove};
 use crate::group::{DOMAIN, Group, SLOT, blob, command, map, name, push, repository};
@@ -216,6 +217,51 @@ fn retries_move(mut world: Move) {
     world.adopt(&SlotsChange::Closed(1));
     assert_eq!(world.to.request(request, set), Reply::Done);
     assert_eq!(world.to.request(moving, head), Reply::Done);
+}
+
+#[test]
+fn carried_replies_fill_gaps_and_replace_none_that_is_remembered() {
+    let mut world = Move::begin_at(ANSWERS_VERSION);
+    let template = world.page(Vec::new());
+    let id = |number: u64| RequestId(u128::from(number).to_be_bytes());
+    let reply = |node| Reply::Joined(NodeId(node));
+    let mut parts = 0..;
+    let mut carry = |to: &mut Group, numbers: &[u64], node| {
+        let replies = numbers.iter().map(|number| (id(*number), reply(node)));
+        let page = SlotPage {
+            pairs: Vec::new(),
+            replies: replies.collect(),
+            next: Some(Vec::new()),
+            ..template.clone()
+        };
+        to.done(import(parts.next().unwrap(), page));
+    };
+    let seal = || Command::SealRepository(staying());
+    let recalled = |to: &Group, number| to.clone().request(id(number), seal());
+    // More than a group remembers.
+    let count = REMEMBERED_REQUESTS + 512;
+    let numbers: Vec<u64> = (0..count).collect();
+    for chunk in numbers.chunks(1024) {
+        carry(&mut world.to, chunk, 1);
+    }
+    let forgotten = numbers[..1024].partition_point(|n| recalled(&world.to, *n) != reply(1));
+    let oldest = numbers[forgotten];
+    assert!(oldest > 0);
+
+    // The new replies push the oldest one out before its turn comes.
+    let mut again: Vec<u64> = (count..count + 64).collect();
+    again.extend([0, oldest, count / 2, count - 1]);
+    carry(&mut world.to, &again, 2);
+    for (number, node) in [
+        (count, 2),
+        (0, 2),
+        (oldest, 2),
+        (count / 2, 1),
+        (count - 1, 1),
+    ] {
+        assert_eq!(recalled(&world.to, number), reply(node), "{number}");
+    }
+    world.to.check_hash();
 }
 
 #[test]
