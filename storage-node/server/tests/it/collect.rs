@@ -10,7 +10,7 @@ use bytes::Bytes;
 use chunking::{BlobId, Chunk, ChunkId, ChunkRef, DigestSet, Manifest, Profile};
 use runtime::{Files, Survives};
 use storage_node_api::blob::{Download, StoredBlob, Upload};
-use storage_node_api::collect::{CollectOrder, CollectReport};
+use storage_node_api::collect::{CollectOrder, CollectReport, Phase};
 use storage_node_api::content::Session;
 use storage_node_api::map::CLUSTER_GROUP;
 use storage_node_api::node::{Node, NodeError};
@@ -305,6 +305,32 @@ async fn cycles_begin_without_an_order() {
         .wait_for_chunks(NodeId(1), client.count(kept).await)
         .await;
     assert_eq!(client.read(kept).await.as_deref(), Some(&live[..]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_cycle_begins_while_a_sweep_outlasts_the_interval() {
+    let world = World::configured(1, |config| config.collect_interval_seconds = 2).await;
+    let (client, clock) = (Client::new(&world), &world.runtime.clock);
+    let gone = client.put(&content(1, 1 << 20), owner(1)).await;
+    // The sweep that drops these chunks has to wait behind an upload whose sync hangs.
+    let stall = world.stall_volume_syncs();
+    let uploader = client.clone();
+    let upload = tokio::spawn(async move { uploader.put(&content(2, 64 << 10), owner(1)).await });
+    client.remove(gone, owner(1)).await;
+    let began = clock.monotonic();
+    loop {
+        let before = world.collector(NodeId(1)).await;
+        clock.sleep(Duration::from_secs(5)).await;
+        let after = world.collector(NodeId(1)).await;
+        if before.phase == Phase::Sweeps && after.generation == before.generation {
+            break;
+        }
+        assert!(clock.monotonic() - began < PATIENCE, "{after:?}");
+    }
+    drop(stall);
+    let kept = upload.await.unwrap();
+    let count = client.count(kept).await;
+    world.wait_for_chunks(NodeId(1), count).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -32,9 +32,8 @@ struct State {
     looked: bool,
     /// The generation of the last sweep that was begun.
     sweeps: Option<Generation>,
-    /// Since when this node has led the cluster group, on the clock that does not
-    /// jump.
-    leads_since: Option<Duration>,
+    /// When this node first led the cluster group or last began a cycle, on the monotonic clock.
+    waiting_since: Option<Duration>,
 }
 
 impl Collecting {
@@ -58,10 +57,15 @@ impl Collecting {
         self.interval
     }
 
-    /// For how long this node has led the cluster group, or was asked to.
-    pub(super) fn led_for(&self, now: Duration) -> Duration {
-        let since = *self.lock().leads_since.get_or_insert(now);
+    /// Returns the time since the first call, or since the last [`restart_wait`](Self::restart_wait).
+    pub(super) fn waited(&self, now: Duration) -> Duration {
+        let since = *self.lock().waiting_since.get_or_insert(now);
         now.saturating_sub(since)
+    }
+
+    /// Records that this node has begun a cycle.
+    pub(super) fn restart_wait(&self, now: Duration) {
+        self.lock().waiting_since = Some(now);
     }
 
     pub(super) async fn woken(&self) {
