@@ -14,6 +14,9 @@ use tonic::transport::Server;
 use super::dial::NodesOnly;
 use crate::StorageNode;
 
+/// The most cancelled calls that may wait to be accepted on one connection.
+const MAX_CANCELLED_CALLS: usize = 4096;
+
 /// What answers a node's peers and frontends: control and Raft on one listener,
 /// bulk on another, so that a heartbeat never waits behind a chunk.
 #[derive(Debug)]
@@ -47,7 +50,10 @@ impl Service {
                 conversations.close();
                 watches.cancel();
             };
+            // Peers cancel calls that time out. By default, 20 of those waiting at a busy node close the whole
+            // connection, which fails the calls of all groups. Every peer has a certificate of this cluster.
             let served = Server::builder()
+                .http2_max_pending_accept_reset_streams(Some(MAX_CANCELLED_CALLS))
                 .serve_with_incoming_shutdown(both, incoming, stopped)
                 .await;
             if let Err(error) = served {
