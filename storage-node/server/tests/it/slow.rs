@@ -132,6 +132,9 @@ async fn nobody_moves_where_all_disks_are_as_slow() {
     for id in [NodeId(1), NodeId(2), NodeId(3)] {
         world.slow_log(id, Duration::from_millis(150));
     }
+    // A node reports the median of its last ten seconds. Let the fast syncs expire, or the node that had the fewest
+    // looks slow before the others do.
+    world.runtime.clock.sleep(Duration::from_secs(10)).await;
     let began = world.runtime.clock.monotonic();
     loop {
         pusher.push().await;
