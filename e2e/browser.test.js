@@ -153,7 +153,9 @@ test('a team starts working', NEEDS_BROWSER, async (t) => {
 
   await t.test('every page is accessible, in both themes and on a phone', async () => {
     const isOwn = (route) => !/^\/(admin|-\/admin\/(users|storage)\/(admin|acme))\b/.test(route);
-    const signedIn = await crawl(admin.page, url, '', isOwn);
+    // The test of a new account visits the page of each package type.
+    const isOtherType = (route) => /\/-\/packages\/(?!npm|setup|settings)\w+$/.test(route);
+    const signedIn = await crawl(admin.page, url, '', (route) => isOwn(route) && !isOtherType(route));
     const signedOut = await crawl(guest.page, url, 'guest-', (route) => /^\/(login|user|explore$)/.test(route));
     assert.deepEqual([...signedIn.problems, ...signedOut.problems], []);
     for (const kind of ['acme-rocket-src-rs', 'acme-rocket-commit-id', 'admin-audit', 'api-swagger']) {

@@ -11,7 +11,8 @@ const SCREENSHOT_HEIGHT = 2000;
 const MOST_PAGES = 250;
 
 /** Links that download a file, or that need more than a click. */
-const NOT_PAGES = /\/(raw|media|archive|download|export|blob_excerpt|avatars)(\/|$)|\.(json|diff|patch|keys|gpg)$/;
+const NOT_PAGES =
+  /\/(raw|media|archive|download|export|blob_excerpt|avatars)(\/|$)|\/report\.|\.(json|diff|patch|keys|gpg)$/;
 
 /** Returns a name that is the same for pages of one kind, such as all commits. */
 function kindOf(url) {
@@ -19,6 +20,7 @@ function kindOf(url) {
   const tab = selectors.flatMap((name) => url.searchParams.get(name) ?? []);
   const route = url.pathname
     .replace(/[0-9a-f]{40}|\d{10,}/g, 'id')
+    .replace(/(\/registries\/-\/new\/\w+)\/\w+$/, '$1')
     .replace(/\/(src|blame|commits|edit|_edit|_new|_delete|find|search)\/(branch|tag|commit)\/.*?(\.\w+)?$/, (...match) =>
       match[1] === 'src' && match[2] === 'branch' ? `/src${match[3] ?? ''}` : `/${match[1]}`,
     );
