@@ -15,7 +15,7 @@ use crate::network::{Host, MAX_HOSTS};
 const START_PATIENCE: Duration = Duration::from_secs(60);
 
 /// The time for which a node may report an earlier index of the metadata group. It caches a hash that took over a
-/// second for 30 times as long, and on a busy machine an unoptimised build takes several.
+/// second for 30 times as long, counting at most a second per MiB of the database, and one more.
 const CACHED_HASH: Duration = Duration::from_secs(180);
 
 /// Where each process of a cluster runs, in the order nodes, then frontends.

@@ -138,6 +138,18 @@ impl Reader {
         self.store.check()
     }
 
+    /// Returns the size of the database in bytes.
+    pub fn size(&self) -> Result<u64, Fault> {
+        self.store.read(|connection, _| {
+            let pragma = |name| {
+                connection
+                    .pragma_query_value(None, name, |row| row.get::<_, u32>(0))
+                    .map_err(Fault::sqlite("measure"))
+            };
+            Ok(u64::from(pragma("page_count")?) * u64::from(pragma("page_size")?))
+        })?
+    }
+
     /// The state hash together with the marker of the state that it is of.
     /// Applying goes on meanwhile, if the replica is on disk.
     pub fn state_hash(&self) -> Result<(Option<Bytes>, [u8; 32]), Fault> {

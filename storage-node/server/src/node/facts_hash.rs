@@ -8,6 +8,8 @@ use storage_node_metadata::{Fault, Reader};
 const QUICK: Duration = Duration::from_secs(1);
 /// How many times as long.
 const TIMES: u32 = 30;
+/// A hash that is slower than this was delayed by a stall, not by the size of the database.
+const SLOWEST_BYTES_PER_SECOND: u64 = 1 << 20;
 /// How long a hash is good while nothing is applied: what changes then is damage, which is to be seen.
 const IDLE: Duration = Duration::from_secs(60);
 
@@ -24,8 +26,16 @@ pub(super) struct FactsHash {
 struct Hashed {
     index: u64,
     hash: [u8; 32],
+    /// See [`cost`].
     took: Duration,
     at: Duration,
+}
+
+/// Returns the part of a hash's time that the database's size can explain. Without this limit, one stall of ten
+/// seconds would make the node report an old index for five minutes.
+fn cost(elapsed: Duration, database_bytes: u64) -> Duration {
+    let seconds = database_bytes.div_ceil(SLOWEST_BYTES_PER_SECOND);
+    elapsed.min(QUICK + Duration::from_secs(seconds))
 }
 
 impl FactsHash {
@@ -63,7 +73,7 @@ impl FactsHash {
         let (marker, hash) = facts.state_hash()?;
         let index = marker.and_then(|marker| raft::rescue::applied(&marker).ok()?);
         let (index, at) = (index.unwrap_or(0), clock.monotonic());
-        let took = at.saturating_sub(began);
+        let took = cost(at.saturating_sub(began), facts.size()?);
         self.keep(Some(Hashed {
             index,
             hash,
@@ -89,12 +99,48 @@ impl FactsHash {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::{AtomicU64, Ordering};
     use std::thread;
+    use std::time::Duration;
 
-    use runtime::Runtime;
+    use futures_util::future::BoxFuture;
+    use runtime::{Clock, Runtime, Timestamp};
     use storage_node_metadata::SqliteMachine;
 
-    use super::FactsHash;
+    use super::{FactsHash, cost};
+
+    /// A clock that advances by 100 seconds whenever it is read.
+    #[derive(Debug, Default)]
+    struct StallingClock(AtomicU64);
+
+    impl Clock for StallingClock {
+        fn now(&self) -> Timestamp {
+            Timestamp(0)
+        }
+
+        fn monotonic(&self) -> Duration {
+            Duration::from_secs(self.0.fetch_add(100, Ordering::Relaxed))
+        }
+
+        fn sleep(&self, _: Duration) -> BoxFuture<'static, ()> {
+            Box::pin(async {})
+        }
+    }
+
+    #[test]
+    fn a_stall_does_not_keep_the_hash_of_a_small_database_for_long() {
+        let machine = SqliteMachine::in_memory().unwrap();
+        let (hashes, clock) = (FactsHash::default(), StallingClock::default());
+        let hashed_at = || {
+            hashes.of(&machine.reader(), None, &clock).unwrap();
+            hashes.last().unwrap().at
+        };
+        let first = hashed_at();
+        assert!(hashed_at() > first);
+
+        let minute = Duration::from_secs(60);
+        assert_eq!(cost(minute, 1 << 30), minute);
+    }
 
     #[test]
     fn many_who_ask_at_once_are_all_answered_alike() {
