@@ -3,14 +3,18 @@
 
 use std::time::Duration;
 
-use jepsen::chaos::{Bug, Report};
+use jepsen::chaos::{Bug, Options, Report};
 
-use crate::chaos::{judge, judge_seed};
+use crate::chaos::{judge, judge_with};
 
 const LENGTH: Duration = Duration::from_secs(6);
 /// A seed by which the first power failure is one of all nodes: what one node of three
 /// forgets, the others know.
 const BLACKOUT: u64 = 1;
+
+fn is_broken(report: &Report, checker: &str) -> bool {
+    report.verdict(checker).unwrap().kept == Some(false)
+}
 
 /// Returns a run in which all of `checkers` report the bug. It shows only when calls overlap, and
 /// a busy machine makes few calls, so the run is repeated with greater lengths.
@@ -18,9 +22,25 @@ fn detect(bug: Bug, checkers: &[&str]) -> Report {
     let mut reports = [1, 4, 16]
         .into_iter()
         .map(|factor| judge(&["clock"], LENGTH * factor, Some(bug)));
-    let is_broken = |report: &Report, checker| report.verdict(checker).unwrap().kept == Some(false);
     let found = reports.find(|report| checkers.iter().all(|checker| is_broken(report, checker)));
     found.unwrap_or_else(|| panic!("{checkers:?} did not all detect {bug:?}"))
+}
+
+/// Returns a run with a power failure in which one of `checkers` reports the bug. Only a write that was acknowledged
+/// before the failure can be lost, and a busy machine may acknowledge none, so the run is repeated with later failures.
+fn detect_after_blackout(bug: Bug, checkers: &[&str]) -> Report {
+    let mut reports = [2, 15, 60].into_iter().map(|seconds| {
+        judge_with(Options {
+            faults: vec!["power".to_owned()],
+            length: LENGTH,
+            calm: Duration::from_secs(seconds),
+            seed: BLACKOUT,
+            bug: Some(bug),
+            ..Options::default()
+        })
+    });
+    let found = reports.find(|report| checkers.iter().any(|checker| is_broken(report, checker)));
+    found.unwrap_or_else(|| panic!("none of {checkers:?} detected {bug:?}"))
 }
 
 #[test]
@@ -50,18 +70,12 @@ fn writes_without_a_quorum_of_all_nodes_are_seen() {
 #[test]
 #[ignore = "long: real processes"]
 fn a_log_that_is_not_synced_is_seen_after_a_power_failure() {
-    let report = judge_seed(BLACKOUT, &["power"], LENGTH, Some(Bug::LogSyncLies));
-    let forgotten = ["refs", "groups", "names", "pushes"].map(|checker| {
-        let verdict = report.verdict(checker).unwrap();
-        verdict.kept == Some(false)
-    });
-    assert!(forgotten.contains(&true), "nothing acknowledged was missed");
+    detect_after_blackout(Bug::LogSyncLies, &["refs", "groups", "names", "pushes"]);
 }
 
 #[test]
 #[ignore = "long: real processes"]
 fn volumes_that_are_not_synced_are_seen_after_a_power_failure() {
-    let report = judge_seed(BLACKOUT, &["power"], LENGTH, Some(Bug::VolumeSyncLies));
-    assert_eq!(report.verdict("content").unwrap().kept, Some(false));
+    let report = detect_after_blackout(Bug::VolumeSyncLies, &["content"]);
     assert_eq!(report.verdict("refs").unwrap().kept, Some(true));
 }

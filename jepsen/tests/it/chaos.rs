@@ -9,21 +9,23 @@ use jepsen::history::Action;
 
 /// A run of these faults.
 pub(crate) fn judge(faults: &[&str], length: Duration, bug: Option<Bug>) -> Report {
-    judge_seed(7, faults, length, bug)
-}
-
-/// The same in the order of another seed.
-pub(crate) fn judge_seed(seed: u64, faults: &[&str], length: Duration, bug: Option<Bug>) -> Report {
-    let place = tempfile::tempdir().unwrap();
-    let options = Options {
+    judge_with(Options {
         faults: faults.iter().map(|&fault| fault.to_owned()).collect(),
         length,
         calm: Duration::from_secs(2),
-        seed,
-        history: place.path().join("history.jsonl"),
+        seed: 7,
         bug,
-        jobs: false,
         ..Options::default()
+    })
+}
+
+/// A run with these options, but without CI jobs.
+pub(crate) fn judge_with(options: Options) -> Report {
+    let place = tempfile::tempdir().unwrap();
+    let options = Options {
+        history: place.path().join("history.jsonl"),
+        jobs: false,
+        ..options
     };
     let report = chaos::judge(&options).unwrap();
     report.print();

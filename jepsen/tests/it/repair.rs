@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::ensure;
 use jepsen::clients::{made_history, noise};
@@ -77,15 +77,15 @@ fn what_a_node_has_missed_comes_at_the_set_rate_until_it_is_hurried() {
     let layout = Layout::all_with("DEVFLOW_NODE__FILL_BYTES_PER_SECOND", "150000");
     let mut cluster = Cluster::start_as(place.path(), 2, 1, layout).unwrap();
     let source = Git::init(place.path().join("source"), false).unwrap();
-    // Two minutes' worth.
-    source.commit("noise", &noise(24 << 20)).unwrap();
+    // Seven minutes' worth: at the set rate, every wait below would time out.
+    source.commit("noise", &noise(64 << 20)).unwrap();
     let url = Git::url(
         &cluster.base(0).unwrap(),
         &format!("{ADMINISTRATOR}/missed.git"),
     );
     source.run(&["push", "--quiet", &url, "main"]).unwrap();
     cluster.add_node().unwrap();
-    let patience = Duration::from_secs(60);
+    let patience = Duration::from_secs(180);
     let lacks_some = |status: &Status| {
         let missing = status.nodes.get(2).and_then(|new| new.missing_chunks);
         ensure!(missing > Some(0), "the new node lacks {missing:?}");
@@ -102,7 +102,5 @@ fn what_a_node_has_missed_comes_at_the_set_rate_until_it_is_hurried() {
     // The loss of a node hurries it too.
     cluster.nodes[0].kill().unwrap();
     fs::remove_dir_all(cluster.data(0)).unwrap();
-    let began = Instant::now();
-    cluster.replace(0).unwrap();
-    assert!(began.elapsed() < patience, "the successor was not hurried");
+    cluster.replace(0).expect("the successor is hurried");
 }
