@@ -29,7 +29,7 @@ impl World {
         self.running_node(id).status().await.unwrap().chunks
     }
 
-    /// What whoever leads the cluster group answers.
+    /// Proposes a command to the leader of the cluster group and returns its reply.
     async fn ask_cluster(&self, command: Command) -> Reply {
         let request = Request {
             id: RequestId::random(&*self.runtime.random),
