@@ -449,7 +449,7 @@ impl World {
         self.order(Command::ChangeMembers { seen, change }).await
     }
 
-    async fn order(&self, command: Command) -> Reply {
+    pub(crate) async fn order(&self, command: Command) -> Reply {
         let id = RequestId::random(&*self.runtime.random);
         let time = self.runtime.clock.now();
         self.ask(Request { id, time, command }).await

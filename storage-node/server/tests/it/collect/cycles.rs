@@ -4,10 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use storage_node_api::collect::{CollectOrder, CollectReport};
-use storage_node_api::map::CLUSTER_GROUP;
 use storage_node_api::node::Node;
-use storage_node_api::order::{Command, Refusal, Reply, Request};
-use storage_node_api::{Generation, NodeId, RequestId};
+use storage_node_api::order::{Command, Refusal, Reply};
+use storage_node_api::{Generation, NodeId};
 use storage_node_server::StorageNode;
 
 use crate::world::World;
@@ -29,26 +28,6 @@ impl World {
         self.running_node(id).status().await.unwrap().chunks
     }
 
-    /// Proposes a command to the leader of the cluster group and returns its reply.
-    async fn ask_cluster(&self, command: Command) -> Reply {
-        let request = Request {
-            id: RequestId::random(&*self.runtime.random),
-            time: self.runtime.clock.now(),
-            command,
-        };
-        let began = self.runtime.clock.monotonic();
-        loop {
-            for node in self.links.running() {
-                if let Ok(committed) = node.propose(CLUSTER_GROUP, request.clone()).await {
-                    return committed.reply;
-                }
-            }
-            let waited = self.runtime.clock.monotonic() - began;
-            assert!(waited < PATIENCE, "nobody leads the cluster group");
-            self.runtime.clock.sleep(Duration::from_millis(20)).await;
-        }
-    }
-
     /// Begins a cycle once the last one's barriers have passed.
     pub(super) async fn advance(&self) -> Generation {
         let began = self.runtime.clock.monotonic();
@@ -63,7 +42,7 @@ impl World {
             let newest = self.links.running().into_iter();
             let newest = newest.filter_map(|node| node.current_map());
             let seen = newest.map(|map| map.generation).max().unwrap();
-            match self.ask_cluster(Command::Advance { seen }).await {
+            match self.order(Command::Advance { seen }).await {
                 Reply::Done => return Generation(seen.0 + 1),
                 Reply::Refused(
                     Refusal::BarrierOutstanding { .. } | Refusal::GenerationMoved { .. },
