@@ -18,8 +18,9 @@ const WORKFLOW: &str = "on: push\njobs:\n  a: {runs-on: linux, steps: [{run: sle
 /// The SHA-256 of `{}`.
 const EMPTY: &str = "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
 
+/// Returns the absolute path of a file of this repository.
 fn path(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name)
+    Path::new("..").canonicalize().unwrap().join(name)
 }
 
 fn read(name: &str) -> String {

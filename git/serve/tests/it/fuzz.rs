@@ -34,9 +34,7 @@ fn varied(corpus: &[Vec<u8>], edits: &[u8]) -> Vec<u8> {
 
 /// What there is for a target.
 fn corpus(name: &str) -> Vec<Vec<u8>> {
-    let corpus = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../fuzz/corpus")
-        .join(name);
+    let corpus = Path::new("../fuzz/corpus").join(name);
     let files = fs::read_dir(corpus).into_iter().flatten().flatten();
     files.map(|file| fs::read(file.path()).unwrap()).collect()
 }
@@ -51,9 +49,8 @@ proptest! {
 
 #[test]
 fn no_input_of_the_corpora_breaks_a_reader() {
-    let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz/corpus");
     let mut known = Vec::new();
-    for corpus in fs::read_dir(corpora).unwrap() {
+    for corpus in fs::read_dir("../fuzz/corpus").unwrap() {
         let corpus = corpus.unwrap();
         let name = corpus.file_name().into_string().unwrap();
         let (_, target) = ALL.iter().find(|(target, _)| *target == name).unwrap();
@@ -69,8 +66,7 @@ fn no_input_of_the_corpora_breaks_a_reader() {
 
 #[test]
 fn every_target_has_a_program() {
-    let manifest = concat!(env!("CARGO_MANIFEST_DIR"), "/../fuzz/Cargo.toml");
-    let manifest = fs::read_to_string(manifest).unwrap();
+    let manifest = fs::read_to_string("../fuzz/Cargo.toml").unwrap();
     let programs = manifest.matches("[[bin]]").count();
     assert_eq!(programs, ALL.len());
     for (name, _) in ALL {

@@ -8,7 +8,7 @@ use std::path::Path;
 
 #[test]
 fn seeds_are_accepted_and_former_crashes_are_survived() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ci/fuzz");
+    let root = Path::new("../../ci/fuzz");
     let manifest = fs::read_to_string(root.join("Cargo.toml")).unwrap();
     for (name, target) in targets::ALL {
         assert!(manifest.contains(&format!("name = \"{name}\"\n")), "{name}");
