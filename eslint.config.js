@@ -4,6 +4,6 @@ import globals from 'globals';
 export default [
   { ignores: ['.cargo', 'dist', 'target'] },
   js.configs.recommended,
-  { files: ['ci/web/assets/*.js', 'frontend/**/*.js', 'registry/**/*.js', 'review/**/*.js', 'tracker/**/*.js'], languageOptions: { globals: globals.browser } },
+  { files: ['ci/web/assets/*.js', 'frontend/**/*.js', 'registry/**/*.js', 'reporting/**/*.js', 'review/**/*.js', 'tracker/**/*.js'], languageOptions: { globals: globals.browser } },
   { files: ['e2e/**/*.js'], languageOptions: { globals: globals.node } },
 ];

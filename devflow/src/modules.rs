@@ -14,7 +14,6 @@ use frontend::{AppState, Module};
 use frontend_admin::{AdminModule, ClusterSource, RepositoryPolicies};
 use frontend_code::LicenseModule;
 use frontend_home::ActivityModule;
-use frontend_insights::InsightsModule;
 use frontend_oauth::OauthModule;
 use frontend_orgs::OrgsModule;
 use frontend_passkeys::PasskeysModule;
@@ -34,12 +33,12 @@ use registry_management::{ManagementModule, RegistriesModule};
 use registry_oci::OciModule;
 use registry_protocol::{Format, PackageServer, ProtocolModule};
 use registry_upstream::{UpstreamModule, Upstreams};
+use reporting_insights::InsightsModule;
 use review_analysis::Analyzer;
 use review_dashboard::DashboardModule;
 use review_dependencies::{Advisories, Neo4jModule};
 use review_findings::{Findings, ScanModule};
 use review_images::ImageScanner;
-use review_insights::Insights;
 use review_merge::Merger;
 use review_model::Model;
 use review_pages::PullPagesModule;
@@ -48,6 +47,7 @@ use review_pulls::Pulls;
 use review_reviews::Reviews;
 use review_sarif::SarifModule;
 use review_security::{GateModule, SecurityModule};
+use review_suggestions::Suggestions;
 use tracker_api::IssueApiModule;
 use tracker_boards::BoardsModule;
 use tracker_core::Tracker;
@@ -181,8 +181,8 @@ fn scanning(
     let (pulls, runtime) = (&reviews.pulls, findings.state.runtime.clone());
     let model =
         Model::new(&config.read_review()?, http.clone(), runtime).map_err(anyhow::Error::msg)?;
-    let (insights, security) = (Insights::new(pulls), SecurityModule::new(findings));
-    let analyzer = Analyzer::new(findings, reviews, &insights, model);
+    let (suggestions, security) = (Suggestions::new(pulls), SecurityModule::new(findings));
+    let analyzer = Analyzer::new(findings, reviews, &suggestions, model);
     let advisories = Advisories::new(findings, config.advisories.clone(), http.clone());
     let images = ImageScanner::new(registry, findings, &advisories);
     let scanners = [
@@ -199,7 +199,7 @@ fn scanning(
         Box::new(images.clone()),
         Box::new(SarifModule::new(findings, pulls)),
         Box::new(DashboardModule::new(findings, pulls)),
-        Box::new(insights),
+        Box::new(suggestions),
         Box::new(analyzer.clone()),
     ];
     let neo4j = Neo4jModule::new(&findings.state, &config.read_neo4j()?, http.clone());

@@ -30,7 +30,7 @@ fn insights() -> Result<(), String> {
     setup::packages(&[("chromium", "/usr/bin/chromium")])?;
     setup::shell("npm ci --silent")?;
     let screenshots = cargo::target_directory()?.join("screenshots");
-    tools::install(tests_of("frontend-insights")?.env("E2E_SCREENSHOTS", screenshots))
+    tools::install(tests_of("reporting-insights")?.env("E2E_SCREENSHOTS", screenshots))
 }
 
 fn mcp() -> Result<(), String> {

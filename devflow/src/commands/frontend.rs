@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use frontend::{AppState, Frontend};
-use frontend_monitoring::MeasuredStorage;
 use prometheus_client::registry::Registry;
+use reporting_monitoring::MeasuredStorage;
 use runtime::Runtime;
 use storage_node_api::Storage;
 use storage_node_client::tier::{Client, Links};

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use frontend::AppState;
-use frontend_monitoring::{Activity, Inventory, PackageNames};
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
+use reporting_monitoring::{Activity, Inventory, PackageNames};
 use runtime::{Runtime, run_blocking};
 use storage_node_api::node::Node;
 use storage_node_server::StorageNode;

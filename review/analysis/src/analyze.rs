@@ -342,7 +342,7 @@ impl Analyzer {
         // The side bar shows these on every visit, and can do without them.
         if row.analyzed != revision
             && let Ok(reviewers) =
-                Box::pin(self.insights.reviewers(&target.repository, &pull)).await
+                Box::pin(self.suggestions.reviewers(&target.repository, &pull)).await
         {
             let ids = Vec::from_iter(reviewers.iter().map(|it| it.user.id));
             let statement = self.set(&pull, sql!("reviewers", Json(ids)));

@@ -92,7 +92,7 @@ async fn get(
 ) -> Result<Response, ApiError> {
     let pull = analyzer.pull(&viewer, &repo, &index).await?;
     let review = Box::pin(analyzer.review(&repo, &pull, paging.slice())).await?;
-    let related = Box::pin(analyzer.insights.related(&viewer, &repo, &pull)).await?;
+    let related = Box::pin(analyzer.suggestions.related(&viewer, &repo, &pull)).await?;
     let related = related.into_iter().map(|it| RelatedIssue {
         number: it.issue.number,
         html_url: format!("{}{}", base.as_str(), it.issue.path(&repo)),

@@ -27,9 +27,9 @@ use frontend_core::{AppState, Module};
 use platform_db::{Db, Schema};
 use platform_jobs::{Registry, Schedule};
 use review_findings::Findings;
-use review_insights::Insights;
 use review_model::Model;
 use review_reviews::Reviews;
+use review_suggestions::Suggestions;
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -42,7 +42,7 @@ pub use settings::ConfigError;
 #[derive(Clone, Debug)]
 pub struct Analyzer {
     /// The source of suggested reviewers and related items.
-    pub insights: Insights,
+    pub suggestions: Suggestions,
     db: Db,
     findings: Findings,
     reviews: Reviews,
@@ -56,11 +56,11 @@ impl Analyzer {
     pub fn new(
         findings: &Findings,
         reviews: &Reviews,
-        insights: &Insights,
+        suggestions: &Suggestions,
         model: Option<Model>,
     ) -> Self {
         Self {
-            insights: insights.clone(),
+            suggestions: suggestions.clone(),
             db: findings.db.clone(),
             findings: findings.clone(),
             reviews: reviews.clone(),

@@ -52,7 +52,7 @@ pub(crate) async fn show(page: PullPage) -> Result<Response, PageError> {
     let pager = Pager::new(page.visitor()).rows(FINDINGS_PER_PAGE);
     let may_edit = pull.is_open() && pull.issue.permissions(page.viewer(), repo).edit;
     let review = Box::pin(analyzer.review(repo, pull, pager.slice())).await?;
-    let insights = Box::pin(insights(&page, analyzer, may_edit)).await?;
+    let suggestions = Box::pin(suggestions(&page, analyzer, may_edit)).await?;
     let again = Button::submit("Run again").icon(icons::LuRefreshCw).small();
     let parts = html! {
         ul.list {
@@ -87,7 +87,7 @@ pub(crate) async fn show(page: PullPage) -> Result<Response, PageError> {
                 (pager.links(review.total_count))
                 (details(&review))
             }
-            aside.issue-side { (side_section("Parts", None, parts)) (insights) }
+            aside.issue-side { (side_section("Parts", None, parts)) (suggestions) }
         }
     };
     Box::pin(page.render(Tab::Review, content, &Errors::new())).await
@@ -213,15 +213,15 @@ fn details(review: &Review) -> Markup {
 }
 
 /// Renders the suggested reviewers and the related items.
-async fn insights(
+async fn suggestions(
     page: &PullPage,
     analyzer: &Analyzer,
     may_edit: bool,
 ) -> Result<Markup, PageError> {
     let (viewer, repo, pull) = (page.viewer(), page.repo(), &page.pull);
     let (mut reviewers, related) = tokio::try_join!(
-        Box::pin(analyzer.insights.reviewers(repo, pull)),
-        Box::pin(analyzer.insights.related(viewer, repo, pull))
+        Box::pin(analyzer.suggestions.reviewers(repo, pull)),
+        Box::pin(analyzer.suggestions.related(viewer, repo, pull))
     )?;
     reviewers.retain(|it| may_see_account(viewer, &Owner::from(&it.user)));
     let requested = page.pulls().requested(pull).await?;

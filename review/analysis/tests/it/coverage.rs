@@ -7,7 +7,7 @@ use platform_jobs::Progress;
 use platform_testkit::api::request;
 use serde_json::json;
 
-use crate::{Analyzer, Config, Duration, Insights, Reviews, Site, fields};
+use crate::{Analyzer, Config, Duration, Reviews, Site, Suggestions, fields};
 
 #[tokio::test]
 async fn reports_merge_refresh_the_review_and_expire() {
@@ -85,7 +85,7 @@ async fn check_job_tokens_and_removal(site: &Site) {
     let analyzer = Analyzer::new(
         &site.findings,
         &Reviews::new(&site.pulls),
-        &Insights::new(&site.pulls),
+        &Suggestions::new(&site.pulls),
         None,
     );
     let steps = analyzer.purge_steps();

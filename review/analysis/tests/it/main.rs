@@ -19,9 +19,9 @@ use review_analysis::Analyzer;
 use review_findings::{
     DismissReason, Policy, Report, Scanner, Scope, Selection, Target, walk_changes,
 };
-use review_insights::Insights;
 use review_model::{Config, Model};
 use review_reviews::Reviews;
+use review_suggestions::Suggestions;
 use review_testkit::Harness;
 use scan_core::{Category, Finding, Severity};
 use serde_json::Value;
@@ -111,7 +111,7 @@ impl Site {
                 Reviews::new(pulls),
                 Model::new(&model, http, runtime).unwrap(),
             );
-            let analyzer = Analyzer::new(findings, &reviews, &Insights::new(pulls), model);
+            let analyzer = Analyzer::new(findings, &reviews, &Suggestions::new(pulls), model);
             let modules: Vec<Box<dyn Module>> = vec![Box::new(reviews), Box::new(analyzer)];
             (vec![Arc::new(Words) as Arc<dyn Scanner>], modules)
         });

@@ -5,7 +5,7 @@ use platform_testkit::pulls::Project;
 use review_analysis::Analyzer;
 use review_dashboard::DashboardModule;
 use review_findings::{Config, Findings, ScanModule};
-use review_insights::Insights;
+use review_suggestions::Suggestions;
 
 use crate::{PULL, assert_has, start_with};
 
@@ -19,7 +19,7 @@ async fn start() -> Project {
             },
         );
         let findings = Findings::new(&pulls.tracker.state, config);
-        let analyzer = Analyzer::new(&findings, reviews, &Insights::new(pulls), None);
+        let analyzer = Analyzer::new(&findings, reviews, &Suggestions::new(pulls), None);
         let scans = ScanModule::new(&findings, pulls, Vec::new());
         vec![
             Box::new(scans),

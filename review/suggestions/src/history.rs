@@ -14,7 +14,7 @@ use runtime::Timestamp;
 use serde::Deserialize;
 use tracker_core::IssueId;
 
-use crate::Insights;
+use crate::Suggestions;
 use crate::ranking::reviewed_by;
 
 /// The number of the base branch's latest commits that count.
@@ -143,7 +143,7 @@ pub(crate) fn latest_pulls(pull: &Pull) -> Statement {
     sql!(query, pull.issue.repository_id, pull.issue.id, PULLS)
 }
 
-impl Insights {
+impl Suggestions {
     /// Returns the repository, the pull request's files, and the latest other pull requests.
     pub(crate) async fn past_pulls(
         &self,

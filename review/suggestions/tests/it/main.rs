@@ -5,8 +5,8 @@
 mod accuracy;
 
 use domain::Viewer;
-use review_insights::Insights;
 use review_reviews::Reviews;
+use review_suggestions::Suggestions;
 use review_testkit::Harness;
 use serde_json::{Value, json};
 
@@ -32,7 +32,7 @@ async fn start() -> Harness {
             Vec::new(),
             vec![
                 Box::new(Reviews::new(pulls)),
-                Box::new(Insights::new(pulls)),
+                Box::new(Suggestions::new(pulls)),
             ],
         )
     })
@@ -112,9 +112,9 @@ async fn related_items_share_files_or_words() {
             .send("alice", &edit, json!({ "title": title }), 201)
             .await;
     }
-    let (repository, insights) = (harness.repository().await, Insights::new(&harness.pulls));
+    let (repository, suggestions) = (harness.repository().await, Suggestions::new(&harness.pulls));
     let pull = harness.pulls.find(&repository, 4).await.unwrap().unwrap();
-    let related = insights
+    let related = suggestions
         .related(&Viewer::Anonymous, &repository, &pull)
         .await
         .unwrap();

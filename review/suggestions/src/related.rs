@@ -8,7 +8,7 @@ use platform_db::sql;
 use review_pulls::{Pull, PullError};
 use tracker_core::{Issue, IssueId};
 
-use crate::Insights;
+use crate::Suggestions;
 
 /// The most related items.
 const RELATED: usize = 5;
@@ -62,7 +62,7 @@ fn similarities<T: Eq + Hash>(own: &HashSet<T>, others: &[HashSet<T>]) -> Vec<(f
     others.iter().map(similarity).collect()
 }
 
-impl Insights {
+impl Suggestions {
     /// Returns a few related pull requests and issues that the viewer may read, the closest first.
     pub async fn related(
         &self,

@@ -6,7 +6,7 @@ use platform_db::{ReadPoint, Statement, sql};
 use review_pulls::{Pull, PullError};
 use tracker_core::{IssueId, Kind};
 
-use crate::Insights;
+use crate::Suggestions;
 use crate::history::{latest_pulls, past_commits};
 use crate::ranking::{Activity, Score, score};
 
@@ -58,7 +58,7 @@ fn reasons(score: Score, load: u64) -> Vec<String> {
     reasons
 }
 
-impl Insights {
+impl Suggestions {
     /// Returns a few active accounts with access to the repository, the best first. Accounts that are not
     /// public are suggested only for their reviews, which every reader of the pull requests sees.
     pub async fn reviewers(

@@ -20,11 +20,11 @@ pub use reviewers::SuggestedReviewer;
 
 /// The service and its module, which serves `…/suggested-reviewers`. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Insights {
+pub struct Suggestions {
     pulls: Pulls,
 }
 
-impl Insights {
+impl Suggestions {
     /// Creates the service.
     pub fn new(pulls: &Pulls) -> Self {
         Self {
@@ -33,7 +33,7 @@ impl Insights {
     }
 }
 
-impl Module for Insights {
+impl Module for Suggestions {
     /// It has no tables, but must wait for those of pull requests.
     fn schema(&self) -> Option<Schema> {
         self.pulls.schema()

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::process::Command;
 
-use review_insights::ranking::{Activity, reviewed_by, score};
+use review_suggestions::ranking::{Activity, reviewed_by, score};
 
 const TESTED: usize = 300;
 const HISTORY: usize = 1000;

@@ -12,7 +12,7 @@ use review_pulls::PullsUnit;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::Insights;
+use crate::Suggestions;
 
 /// An account that could review a pull request.
 #[derive(Debug, Serialize, ToSchema)]
@@ -36,14 +36,14 @@ pub(crate) struct SuggestedReviewer {
 pub(crate) async fn suggested_reviewers(
     repo: Repo<Read, PullsUnit>,
     Extension(viewer): Extension<Viewer>,
-    Extension(insights): Extension<Insights>,
+    Extension(suggestions): Extension<Suggestions>,
     parts: Parts,
     Path((_, _, index)): Path<(String, String, String)>,
 ) -> Result<Json<Vec<SuggestedReviewer>>, ApiError> {
     let base = BaseUrl::from_parts(&parts);
     let number = index.parse().map_err(|_| ApiError::not_found())?;
-    let pull = Box::pin(insights.pulls.get(&viewer, &repo, number)).await?;
-    let reviewers = Box::pin(insights.reviewers(&repo, &pull)).await?;
+    let pull = Box::pin(suggestions.pulls.get(&viewer, &repo, number)).await?;
+    let reviewers = Box::pin(suggestions.reviewers(&repo, &pull)).await?;
     let models = reviewers.into_iter().map(|it| SuggestedReviewer {
         user: User::of(&it.user, &viewer, &base),
         score: it.score,
