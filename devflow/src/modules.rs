@@ -60,7 +60,6 @@ use crate::config::Config;
 /// All package types but container images, ordered by name.
 static PACKAGE_TYPES: LazyLock<Vec<&dyn Format>> = LazyLock::new(|| {
     let mut all = [
-        registry_formats::ALL,
         registry_huggingface::ALL,
         registry_infrastructure::ALL,
         registry_languages::ALL,

@@ -13,13 +13,7 @@ const DIRECTORIES: [&str; 2] = ["git/fuzz", "ci/fuzz"];
 
 /// The target that runs the tests in `registry/testkit/src/fuzz`, the crates that have them, and their filter.
 const PACKAGES: &str = "packages";
-const PACKAGE_CRATES: [&str; 5] = [
-    "formats",
-    "infrastructure",
-    "languages",
-    "models",
-    "systems",
-];
+const PACKAGE_CRATES: [&str; 4] = ["infrastructure", "languages", "models", "systems"];
 const PACKAGE_TESTS: &str = "::mutated_up";
 
 /// Enables SanitizerCoverage, which reports edges and comparisons to libFuzzer. The code under test has nothing

@@ -1,9 +1,10 @@
-//! Package types for infrastructure: Terraform modules and Vagrant boxes.
+//! Package types for infrastructure: Helm charts, Terraform modules and Vagrant boxes.
 
+mod helm;
 mod terraform;
 mod vagrant;
 
 use registry_protocol::Format;
 
 /// The types of this crate.
-pub const ALL: &[&dyn Format] = &[&terraform::Terraform, &vagrant::Vagrant];
+pub const ALL: &[&dyn Format] = &[&helm::Helm, &terraform::Terraform, &vagrant::Vagrant];

@@ -1,8 +1,10 @@
-//! Package types of operating systems: apk, Homebrew, pacman and winget.
+//! Package types of operating systems: apk, Debian, Homebrew, pacman, RPM and winget.
 
 mod alpine;
 mod arch;
+mod debian;
 mod homebrew;
+mod rpm;
 mod winget;
 
 use registry_protocol::Format;
@@ -11,6 +13,8 @@ use registry_protocol::Format;
 pub const ALL: &[&dyn Format] = &[
     &alpine::Alpine,
     &arch::Arch,
+    &debian::Debian,
     &homebrew::Homebrew,
+    &rpm::Rpm,
     &winget::Winget,
 ];

@@ -143,7 +143,6 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("registry-common", &["registry-protocol"]),
     ("registry-core", &[]),
-    ("registry-formats", PACKAGE_TYPES),
     ("registry-huggingface", PACKAGE_TYPES),
     ("registry-infrastructure", PACKAGE_TYPES),
     ("registry-languages", PACKAGE_TYPES),

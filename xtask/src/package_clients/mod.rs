@@ -1,6 +1,5 @@
 //! `./dev clients TYPE…`: installs the real clients of package types and runs all their tests.
 
-mod formats;
 mod hex;
 mod huggingface;
 mod infrastructure;
@@ -33,8 +32,7 @@ const NONE: Clients = Clients {
 const GPG: (&str, &str) = ("gpg", "/usr/bin/gpg");
 
 /// The crates that serve package types, and their types.
-const CRATES: [(&str, &[Clients]); 6] = [
-    ("registry-formats", formats::TYPES),
+const CRATES: [(&str, &[Clients]); 5] = [
     ("registry-huggingface", huggingface::TYPES),
     ("registry-infrastructure", infrastructure::TYPES),
     ("registry-languages", languages::TYPES),

@@ -1,6 +1,6 @@
 //! The clients of the types in `registry-systems`.
 
-use super::{Clients, NONE};
+use super::{Clients, GPG, NONE};
 use crate::tools;
 
 pub(super) const TYPES: &[Clients] = &[
@@ -19,7 +19,17 @@ pub(super) const TYPES: &[Clients] = &[
             ("zstd", "/usr/bin/zstd"),
             ("xz-utils", "/usr/bin/xz"),
             ("gpg-agent", "/usr/bin/gpg-agent"),
-            super::GPG,
+            GPG,
+        ],
+        ..NONE
+    },
+    Clients {
+        names: &["debian", "apt"],
+        debian: &[
+            ("apt-utils", "/usr/bin/apt-ftparchive"),
+            ("dpkg-dev", "/usr/bin/dpkg-source"),
+            ("xz-utils", "/usr/bin/xz"),
+            GPG,
         ],
         ..NONE
     },
@@ -27,6 +37,17 @@ pub(super) const TYPES: &[Clients] = &[
         names: &["homebrew", "brew"],
         debian: &[("skopeo", "/usr/bin/skopeo")],
         conda: &["ruby=4.0.6"],
+        ..NONE
+    },
+    Clients {
+        names: &["rpm", "yum", "dnf"],
+        debian: &[
+            ("createrepo-c", "/usr/bin/createrepo_c"),
+            ("dnf", "/usr/bin/dnf"),
+            ("fakeroot", "/usr/bin/fakeroot"),
+            ("rpm", "/usr/bin/rpmbuild"),
+            GPG,
+        ],
         ..NONE
     },
     Clients {

@@ -28,13 +28,18 @@ pub(crate) async fn start(upstream: &str) -> Harness {
         let http = HttpClient::new(&outbound).unwrap();
         let registry = Registry::new(&engine.state, Default::default());
         let upstreams = Upstreams::new(&registry, http.clone());
+        let types = [
+            registry_infrastructure::ALL,
+            registry_languages::ALL,
+            registry_systems::ALL,
+        ];
         vec![
             Box::new(ActionsModule::new(engine, http)),
             Box::new(RegistryModule::new(&registry)),
             Box::new(UpstreamModule::new(&upstreams)),
             Box::new(ProtocolModule::new(&PackageServer::new(
                 &upstreams,
-                registry_formats::ALL,
+                types.concat().leak(),
             ))),
         ]
     };

@@ -49,7 +49,7 @@ impl Forge {
                 Box::new(UpstreamModule::new(&upstreams)),
                 Box::new(ProtocolModule::new(&PackageServer::new(
                     &upstreams,
-                    registry_formats::ALL,
+                    registry_languages::ALL,
                 ))),
                 Box::new(OciModule::new(state, &upstreams)),
                 Box::new(RolloutsModule::new(&registry)),

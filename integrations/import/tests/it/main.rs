@@ -66,7 +66,8 @@ fn modules(
     let mirrors = MirrorsModule::new(Arc::clone(state), http.clone());
     let registry = Registry::new(state, registry_core::Config::default());
     let upstreams = Upstreams::new(&registry, http.clone());
-    let packages = PackageServer::new(&upstreams, registry_formats::ALL);
+    let types = [registry_infrastructure::ALL, registry_languages::ALL];
+    let packages = PackageServer::new(&upstreams, types.concat().leak());
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     vec![
         Box::new(RegistryModule::new(&registry)),

@@ -90,7 +90,7 @@ impl Site {
                     Box::new(UpstreamModule::new(&upstreams)),
                     Box::new(ManagementModule::new(&PackageServer::new(
                         &upstreams,
-                        registry_formats::ALL,
+                        registry_languages::ALL,
                     ))),
                     Box::new(McpModule::new(state)),
                 ]

@@ -2,11 +2,20 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+mod cargo;
+mod chocolatey;
 mod composer;
 mod cran;
 mod dart;
 mod go;
 mod hex;
 mod luarocks;
+mod maven;
+mod npm;
+mod nuget;
+mod parse;
+mod pypi;
+mod rubygems;
+mod upstreams;
 
 use registry_languages::ALL;

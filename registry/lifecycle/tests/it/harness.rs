@@ -56,7 +56,7 @@ impl Site {
             let http = HttpClient::new(&outbound).unwrap();
             let registry = Registry::new(state, config.clone());
             let upstreams = Upstreams::new(&registry, http.clone());
-            let server = PackageServer::new(&upstreams, registry_formats::ALL);
+            let server = PackageServer::new(&upstreams, registry_languages::ALL);
             slot.get_or_init(|| Arc::clone(&registry));
             vec![
                 Box::new(RegistryModule::new(&registry)),

@@ -31,7 +31,6 @@ pub(crate) const CONTENT: &str = "0123456789";
 /// The product's package types.
 pub(crate) static ALL: LazyLock<Vec<&dyn Format>> = LazyLock::new(|| {
     let crates = [
-        registry_formats::ALL,
         registry_huggingface::ALL,
         registry_infrastructure::ALL,
         registry_languages::ALL,

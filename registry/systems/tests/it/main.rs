@@ -4,7 +4,10 @@
 
 mod alpine;
 mod arch;
+mod debian;
+mod distro;
 mod homebrew;
+mod rpm;
 mod winget;
 
 use registry_systems::ALL;

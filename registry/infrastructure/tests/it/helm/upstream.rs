@@ -1,0 +1,137 @@
+//! Upstreams in the shape that `helm repo index` writes.
+
+use registry_testkit::harness::upstream::StaticUpstream;
+use registry_testkit::harness::{Harness, expect};
+use registry_upstream::{RemoteSettings, Settings, VirtualSettings};
+
+use super::{index, sha256, versions};
+
+/// Returns an entry of the chart `web`. `rest` has further fields.
+fn entry(version: &str, url: &str, rest: &str) -> String {
+    format!("  - name: web\n    version: {version}\n    urls:\n    - {url}\n    {rest}\n")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn charts_on_other_hosts_are_served_and_malformed_entries_are_skipped() {
+    let (h, upstream, other) = (
+        Harness::start(crate::ALL).await,
+        StaticUpstream::start().await,
+        StaticUpstream::start().await,
+    );
+    let digest = format!("digest: {}", sha256(b"chart"));
+    let entries = [
+        entry(
+            "v3.0.0",
+            &format!("{}/releases/web.tgz", other.url),
+            &digest,
+        ),
+        entry(
+            "2.0.0",
+            "charts/web-2.0.0.tgz",
+            "created: 2024-05-01T14:00:00.123456789+02:00\n    appVersion: 5",
+        ),
+        entry("1.0.0", "/damaged.tgz", &digest),
+        entry("1.0.0", "again.tgz", ""),
+        entry("0.9.0", "oci://registry.example.org/web:0.9.0", ""),
+        entry("0.8.0", "a.tgz", "keywords: {a: b}"),
+        entry("0.7.0", "a.tgz", "digest: short"),
+        entry("0.6.0", "a.tgz", "removed: true"),
+        entry("latest", "a.tgz", ""),
+        "  - null\n  - {name: other, version: 0.5.0, urls: [a.tgz]}\n  broken: 1\n  empty:\n"
+            .to_owned(),
+    ];
+    upstream.put(
+        "/stable/index.yaml",
+        format!("apiVersion: v1\nentries:\n  web:\n{}", entries.concat()),
+    );
+    upstream.put("/stable/charts/web-2.0.0.tgz", "relative");
+    upstream.put("/damaged.tgz", "damaged");
+    other.put("/releases/web.tgz", "chart");
+    other.put("/releases/web.tgz.prov", "signed");
+    let all = h
+        .virtual_registry(
+            "helm",
+            &format!("{}/stable", upstream.url),
+            VirtualSettings::default(),
+        )
+        .await;
+
+    let entries = &index(&h, &all).await["entries"];
+    assert_eq!(entries.as_object().unwrap().len(), 1);
+    assert_eq!(versions(&entries["web"]), ["v3.0.0", "2.0.0", "1.0.0"]);
+    assert_eq!(entries["web"][0]["urls"][0], "web-v3.0.0.tgz");
+    assert_eq!(entries["web"][1]["created"], "2024-05-01T12:00:00Z");
+    assert_eq!(entries["web"][1]["appVersion"], "5");
+    for (file, status, content) in [
+        ("web-v3.0.0.tgz", 200, "chart"),
+        ("web-v3.0.0.tgz.prov", 200, "signed"),
+        ("web-2.0.0.tgz", 200, "relative"),
+        ("web-2.0.0.tgz.prov", 404, "no file"),
+        ("web-1.0.0.tgz", 502, "checksum"),
+    ] {
+        let text = expect(status, h.get(&format!("{all}/{file}")).await).text();
+        assert!(text.contains(content), "{file}: {text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upstream_without_a_readable_index_is_reported() {
+    let (h, upstream) = (
+        Harness::start(crate::ALL).await,
+        StaticUpstream::start().await,
+    );
+    let settings = RemoteSettings {
+        url: upstream.url.clone(),
+        max_age_seconds: 0,
+        ..RemoteSettings::default()
+    };
+    h.create_registry("remote", "helm", Settings::Remote(settings))
+        .await;
+    let bomb = format!(
+        "apiVersion: v1\na: &a {}\nb: [{}]",
+        "x".repeat(4 << 20),
+        "*a, ".repeat(50)
+    );
+    for (body, cause) in [
+        (None, "no index.yaml"),
+        (Some("<html>"), "is invalid"),
+        (Some(bomb.as_str()), "is invalid"),
+    ] {
+        if let Some(body) = body {
+            upstream.put("/index.yaml", body);
+        }
+        let response = expect(502, h.get("/api/registries/alice/remote/index.yaml").await);
+        assert!(response.text().contains(cause), "{}", response.text());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: reads an index of 35 MB"]
+async fn an_index_beyond_the_limits_of_a_manifest_is_read() {
+    let (h, upstream) = (
+        Harness::start(crate::ALL).await,
+        StaticUpstream::start().await,
+    );
+    let rest = format!(
+        "description: {}\n    keywords: [a, b, c, d, e, f]\n    maintainers:\n    - {{name: alice, email: a}}",
+        "word ".repeat(200),
+    );
+    let mut yaml = "apiVersion: v1\nentries:\n".to_owned();
+    for chart in 0..100 {
+        let entries =
+            String::from_iter((0..300).map(|n| entry(&format!("1.{n}.0"), "a.tgz", &rest)));
+        yaml += &format!("  web:\n{entries}").replace("web", &format!("web{chart}"));
+    }
+    assert!(yaml.len() > 30 << 20);
+    upstream.put_with("/index.yaml", &[("etag", "\"1\"")], yaml);
+    upstream.put("/a.tgz", "chart");
+    let all = h
+        .virtual_registry("helm", &upstream.url, VirtualSettings::default())
+        .await;
+    let index = expect(200, h.get(&format!("{all}/index.yaml")).await).json();
+    assert_eq!(versions(&index["entries"]["web99"]).len(), 300);
+    assert_eq!(
+        h.get(&format!("{all}/web99-1.299.0.tgz")).await.text(),
+        "chart"
+    );
+}

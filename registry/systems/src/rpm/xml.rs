@@ -1,0 +1,97 @@
+//! Reading a compressed XML list that is too large for a tree, one element at a time.
+
+use std::io::{BufReader, Read};
+
+use quick_xml::escape::unescape;
+use quick_xml::events::{BytesStart, Event};
+use registry_common::parse::decompress;
+use registry_protocol::{Error, OrInvalid, Result};
+
+/// The deepest nesting.
+const MAX_DEPTH: usize = 16;
+
+/// The largest child of the root, which describes one package.
+const MAX_CHILD_BYTES: u64 = 64 << 20;
+
+/// An element without its children. Names have no namespace prefix.
+pub(super) struct Element {
+    pub(super) name: String,
+    pub(super) text: String,
+    attributes: Vec<(String, String)>,
+}
+
+fn lossy(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+impl Element {
+    fn new(start: &BytesStart<'_>) -> Self {
+        let mut attributes = start.attributes();
+        attributes.with_checks(false);
+        let attributes = attributes.map_while(Result::ok).filter_map(|it| {
+            let value = unescape(&lossy(&it.value)).ok()?.into_owned();
+            Some((lossy(it.key.as_ref()), value))
+        });
+        Self {
+            name: lossy(start.local_name().as_ref()),
+            text: String::new(),
+            attributes: attributes.collect(),
+        }
+    }
+
+    /// Returns an attribute, or `""`.
+    pub(super) fn get(&self, name: &str) -> &str {
+        let found = self.attributes.iter().find(|it| it.0 == name);
+        found.map_or("", |(_, value)| value)
+    }
+
+    /// Returns a numeric attribute, or 0.
+    pub(super) fn number(&self, name: &str) -> u64 {
+        self.get(name).parse().unwrap_or(0)
+    }
+}
+
+/// Calls `visit` with the name of its parent at the end of each element below the root. The text
+/// may have `limit` bytes, and `what` names it in errors.
+pub(super) fn scan(
+    what: &str,
+    bytes: &[u8],
+    limit: u64,
+    mut visit: impl FnMut(&str, Element) -> Result<()>,
+) -> Result<()> {
+    let invalid = format!("{what} is not valid XML, or one of its entries is too large");
+    let input = BufReader::new(decompress(bytes)?).take(MAX_CHILD_BYTES);
+    let mut reader = quick_xml::Reader::from_reader(input);
+    reader.config_mut().expand_empty_elements = true;
+    let (mut open, mut buffer) = (Vec::<Element>::new(), Vec::new());
+    while reader.buffer_position() <= limit {
+        buffer.clear();
+        let mut text = String::new();
+        match reader.read_event_into(&mut buffer).or_invalid(&invalid)? {
+            Event::Start(start) if open.len() < MAX_DEPTH => open.push(Element::new(&start)),
+            Event::End(_) => {
+                let (Some(element), Some(parent)) = (open.pop(), open.last()) else {
+                    return Ok(());
+                };
+                visit(&parent.name, element)?;
+                if open.len() == 1 {
+                    reader.get_mut().set_limit(MAX_CHILD_BYTES);
+                }
+            }
+            Event::Text(part) => text = lossy(&part),
+            Event::CData(part) => text = lossy(&part),
+            Event::GeneralRef(name) => {
+                let reference = format!("&{};", lossy(&name));
+                text = unescape(&reference).unwrap_or_default().into_owned();
+            }
+            Event::Start(_) | Event::DocType(_) | Event::Eof => {
+                return Err(Error::invalid(invalid));
+            }
+            _ => {}
+        }
+        if let [_, _, .., element] = &mut open[..] {
+            element.text += &text;
+        }
+    }
+    Err(Error::too_large(what, limit))
+}
