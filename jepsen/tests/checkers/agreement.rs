@@ -99,7 +99,7 @@ fn our_judge_and_porcupine_agree_on_random_histories() {
         .map(|number| (number.to_string(), random_history(&mut random)))
         .collect();
     let Some(theirs) = porcupine.judge(&histories).unwrap() else {
-        return println!("SKIPPED: porcupine cannot be built; it needs Go and its module proxy");
+        return println!("SKIPPED: Go is not installed, or its module proxy is not reachable");
     };
     assert_eq!(theirs.len(), histories.len());
     for (key, calls) in &histories {

@@ -31,27 +31,29 @@ impl Server {
     }
 
     fn start_with(variables: &[(&str, &str)]) -> Option<Self> {
-        let free = TcpListener::bind("127.0.0.1:0").ok()?;
-        let port = free.local_addr().ok()?.port();
-        drop(free);
-        let child = programs().into_iter().find_map(|program| {
-            let mut command = Command::new(program);
-            command.args(["-H", "127.0.0.1", "-p", &port.to_string()]);
-            command.stdout(Stdio::null()).stderr(Stdio::null());
-            command.envs(variables.iter().copied());
-            command.spawn().ok()
+        // A version manager's shim can be on the path without the program.
+        let program = programs().into_iter().find(|program| {
+            let help = Command::new(program).arg("--help").output();
+            help.is_ok_and(|output| output.status.success())
         })?;
+        let free = TcpListener::bind("127.0.0.1:0").expect("bind a port");
+        let port = free.local_addr().expect("read the port").port();
+        drop(free);
+        let mut command = Command::new(program);
+        command.args(["-H", "127.0.0.1", "-p", &port.to_string()]);
+        command.stdout(Stdio::null()).stderr(Stdio::null());
+        command.envs(variables.iter().copied());
+        let child = command.spawn().expect("start moto_server");
         let mut server = Self { child, port };
-        for _ in 0..TRIES {
-            if TcpStream::connect(("127.0.0.1", port)).is_ok() {
-                return Some(server);
-            }
-            if server.child.try_wait().ok()?.is_some() {
-                return None;
-            }
+        let mut tries = 0;
+        while TcpStream::connect(("127.0.0.1", port)).is_err() {
+            let status = server.child.try_wait().expect("poll moto_server");
+            assert!(status.is_none(), "moto_server exited: {status:?}");
+            tries += 1;
+            assert!(tries < TRIES, "moto_server does not listen");
             std::thread::sleep(PAUSE);
         }
-        None
+        Some(server)
     }
 
     /// What a client of it needs.

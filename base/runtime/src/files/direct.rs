@@ -85,12 +85,26 @@ mod tests {
 
     use super::{BUFFER_BYTES, Direct};
 
+    #[cfg(target_os = "linux")]
+    fn supports_direct_writes() -> bool {
+        use rustix::fs::{Mode, OFlags};
+
+        let file = tempfile::NamedTempFile::new().unwrap();
+        rustix::fs::open(file.path(), OFlags::WRONLY | OFlags::DIRECT, Mode::empty()).is_ok()
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    fn supports_direct_writes() -> bool {
+        false
+    }
+
     #[test]
     fn whole_pages_are_written_and_the_rest_is_left() {
+        if !supports_direct_writes() {
+            return println!("SKIPPED: the temporary directory does not support O_DIRECT");
+        }
         let file = tempfile::tempfile().unwrap();
-        let Some(mut direct) = Direct::open(&file) else {
-            return eprintln!("skipped: this file system has no direct writes");
-        };
+        let mut direct = Direct::open(&file).unwrap();
         let page = rustix::param::page_size();
         let bytes = vec![7; BUFFER_BYTES + page + 5];
         for (offset, whole) in [(page + 1, 0), (page, BUFFER_BYTES + page)] {

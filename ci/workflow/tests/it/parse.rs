@@ -347,7 +347,8 @@ fn a_schedule_knows_its_next_time() {
             Some("2026-03-08T10:00:00Z"),
         ),
     ] {
-        if zone.is_some_and(|zone| zone != "UTC" && jiff::tz::TimeZone::get(zone).is_err()) {
+        let database = std::path::Path::new("/usr/share/zoneinfo");
+        if zone.is_some_and(|zone| zone != "UTC" && !database.join(zone).exists()) {
             println!("SKIPPED: there is no time zone database");
             continue;
         }

@@ -25,7 +25,8 @@ pub struct Porcupine {
 }
 
 impl Porcupine {
-    /// Builds the judge, if this machine can; says on standard error why not.
+    /// Builds the checker. Missing Go or an unreachable module proxy is reported on standard error;
+    /// any other failure of the build is an error.
     pub fn find() -> anyhow::Result<Self> {
         let place = tempfile::tempdir()?;
         for (name, text) in PROGRAM {
@@ -41,7 +42,11 @@ impl Porcupine {
                     program: Some((place.path().join("judge"), place)),
                 });
             }
-            Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
+            Ok(output) => {
+                let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+                ensure!(!is_proxy_reachable()?, "build porcupine: {errors}");
+                errors
+            }
             Err(error) => error.to_string(),
         };
         eprintln!("porcupine is not to be had (go build: {problem}); our own judge judges alone");
@@ -82,6 +87,17 @@ impl Porcupine {
         });
         Ok(Some(judged.collect()))
     }
+}
+
+/// Returns whether Go can look up porcupine's module, without our program or a cache.
+fn is_proxy_reachable() -> anyhow::Result<bool> {
+    let directory = tempfile::tempdir()?;
+    let output = Command::new("go")
+        .args(["list", "-m", "github.com/anishathalye/porcupine@v1.0.3"])
+        .env("GOMODCACHE", directory.path().join("cache"))
+        .current_dir(directory.path())
+        .output()?;
+    Ok(output.status.success())
 }
 
 /// Calls as the program reads them.

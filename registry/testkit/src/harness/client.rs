@@ -8,6 +8,8 @@ use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
+use super::public::PublicRegistry;
+
 /// A temporary directory that is `$HOME` for the commands that run in it.
 pub struct Shell {
     directory: TempDir,
@@ -76,15 +78,24 @@ impl Shell {
         );
     }
 
-    /// Runs a script with the user's own client settings, to download from a public registry.
-    /// Returns `false` and reports the test as skipped if that fails.
-    pub async fn download(&self, script: &str) -> bool {
+    /// Runs a script that must succeed, with the user's own home directory and client settings.
+    pub async fn run_with_user_settings(&self, script: &str) {
+        let (is_success, output) = self.execute(script, false).await;
+        assert!(is_success, "{script} failed:\n{output}");
+    }
+
+    /// Runs a script with the user's own client settings, to download from `registry`.
+    ///
+    /// The script must succeed unless the registry's own probe fails too, in which case this returns
+    /// `false` and reports the test as skipped. The probe comes second, so that cached downloads work offline.
+    pub async fn download(&self, registry: PublicRegistry, script: &str) -> bool {
         let (is_success, output) = self.execute(script, false).await;
         if !is_success {
-            println!(
-                "SKIPPED: the public registry is not reachable: {}",
-                output.lines().last().unwrap_or_default()
-            );
+            let PublicRegistry { name, probe } = registry;
+            let probe = format!("cd \"$(mktemp -d probe.XXXXXX)\"\n{probe}");
+            let (is_reachable, probe_output) = self.execute(&probe, false).await;
+            assert!(!is_reachable, "{script} failed:\n{output}");
+            println!("SKIPPED: {name} is not reachable\n{probe_output}");
         }
         is_success
     }

@@ -4,6 +4,7 @@ pub mod archive;
 pub mod checks;
 pub mod client;
 mod dying;
+pub mod public;
 pub mod upstream;
 
 use std::sync::{Arc, OnceLock};

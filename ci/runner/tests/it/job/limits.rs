@@ -107,9 +107,6 @@ async fn links_out_of_a_sandbox_are_not_followed() {
     }
     .run()
     .await;
-    if run.steps().is_empty() && run.lines().concat().contains("cannot start the sandbox") {
-        return println!("SKIPPED: {}", run.lines().concat());
-    }
     #[rustfmt::skip]
     run.expect(Failure, &[
         "##[error]Cannot use $GITHUB_ENV: …", "##[error]Cannot use $GITHUB_STEP_SUMMARY: …",

@@ -98,9 +98,7 @@ async fn an_import_across_restarts_equals_its_source() {
 #[ignore = "needs Gitea and the binary: ./dev clients import"]
 async fn an_import_whose_server_is_killed_equals_its_source() {
     let Some(program) = program() else { return };
-    if let Err(error) = devflow() {
-        return println!("SKIPPED: {error}");
-    }
+    devflow().unwrap();
     let (proxy, directory) = (Fake::start().await, tempfile::tempdir().unwrap());
     let (gitea, token) = Box::pin(Gitea::filled(&program, &proxy)).await;
     let (ours, data) = (free_address().unwrap(), directory.path().join("data"));

@@ -2,6 +2,7 @@
 
 use registry_protocol::{Release, Setup};
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
 
@@ -200,9 +201,10 @@ async fn real_charts_are_published_and_installed() {
     };
     let module = "helm.sh/helm/v3@v3.22.2";
     if !shell
-        .download(&format!(
-            "go mod download {module}\nln -s \"$(go env GOMODCACHE)/{module}\" module"
-        ))
+        .download(
+            PublicRegistry::GO,
+            &format!("go mod download {module}\nln -s \"$(go env GOMODCACHE)/{module}\" module"),
+        )
         .await
     {
         return;

@@ -2,6 +2,7 @@
 
 use registry_protocol::{Instruction, Setup};
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
 use serde_json::json;
@@ -226,7 +227,7 @@ async fn real_crates_resolve_as_on_crates_io() {
     write_crate(&shell, "app", &format!("[dependencies]\n{wanted}"), "");
     let download = "mkdir public; cp \"${CARGO_HOME:-$HOME/.cargo}/config.toml\" public || true
         export CARGO_HOME=$PWD/public; cd app; cargo fetch; mv Cargo.lock ../expected.lock";
-    if !shell.download(download).await {
+    if !shell.download(PublicRegistry::CRATES, download).await {
         return;
     }
     let (h, files) = (

@@ -5,6 +5,7 @@ use platform_testkit::Server;
 use rcgen::{CertificateParams, KeyPair};
 use registry_protocol::{Release, Setup};
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
@@ -217,7 +218,10 @@ async fn real_modules_match_go_sum_when_published_again_and_through_a_remote() {
     let Some(shell) = start_shell() else { return };
     let public = "export GOPATH=$PWD/public GOMODCACHE= GOFLAGS=-modcacherw\ncp -r app second";
     if !shell
-        .download(&format!("{public}\n{}", download("app")))
+        .download(
+            PublicRegistry::GO,
+            &format!("{public}\n{}", download("app")),
+        )
         .await
     {
         return;

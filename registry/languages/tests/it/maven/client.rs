@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use registry_protocol::{Release, Setup};
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
 
@@ -60,7 +61,7 @@ fn write_project(shell: &Shell, artifact: &str, version: &str, rest: &str) {
 
 /// Fetches the plugins from Maven Central, once for each Maven, and returns their repository.
 async fn cached_plugins(shell: &Shell) -> Option<PathBuf> {
-    let cache = Path::new(&std::env::var_os("HOME")?).join(".cache/devflow/maven-plugins");
+    let cache = Path::new(&std::env::var_os("HOME").unwrap()).join(".cache/devflow/maven-plugins");
     write_project(shell, "lib", "1", "");
     let script = format!(
         r#"cache='{}'; mkdir -p "$cache"; exec 9>"$cache/.lock"; flock 9
@@ -73,7 +74,10 @@ async fn cached_plugins(shell: &Shell) -> Option<PathBuf> {
         fi"#,
         cache.display()
     );
-    shell.download(&script).await.then_some(cache)
+    shell
+        .download(PublicRegistry::MAVEN, &script)
+        .await
+        .then_some(cache)
 }
 
 /// Makes `central` the only source of plugins, and gives Maven alice's token for the registry `forge`.

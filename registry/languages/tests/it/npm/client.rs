@@ -4,6 +4,7 @@ use platform_testkit::PASSWORD;
 use registry_protocol::{Release, Setup};
 use registry_testkit::harness::Harness;
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_upstream::VirtualSettings;
 use serde_json::{Value, json};
 
@@ -269,7 +270,10 @@ async fn real_packages_are_published_and_installed() {
     };
     project(&shell, "real", &json!({}));
     if !shell
-        .download(&format!("cd real; npm pack {DIRECT} {INDIRECT}"))
+        .download(
+            PublicRegistry::NPM,
+            &format!("cd real; npm pack {DIRECT} {INDIRECT}"),
+        )
         .await
     {
         return;

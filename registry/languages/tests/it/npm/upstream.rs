@@ -2,6 +2,7 @@
 
 use platform_testkit::Request;
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
@@ -125,7 +126,7 @@ async fn real_packuments_lose_no_version() {
             "npm view {name} version --no-update-notifier --cache {name}
             cat {name}/_cacache/content-v2/*/*/*/* >packument"
         );
-        if !shell.download(&script).await {
+        if !shell.download(PublicRegistry::NPM, &script).await {
             return;
         }
         upstream.put(&format!("/{name}"), shell.read("packument"));

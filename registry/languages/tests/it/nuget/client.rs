@@ -2,6 +2,7 @@
 
 use registry_protocol::{Release, Setup};
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
 use serde_json::Value;
@@ -227,7 +228,7 @@ async fn real_packages_are_published_and_restored() {
     let Some(mut shell) = shell() else { return };
     let download = "apt-get download nupkg-newtonsoft.json.6.0.8 nupkg-nunit.2.6.4 nupkg-nunit.mocks.2.6.4 nupkg-nunit.runners.2.6.4
         for file in *.deb; do dpkg -x \"$file\" debian; done";
-    if !shell.download(download).await {
+    if !shell.download(PublicRegistry::DEBIAN, download).await {
         return;
     }
     let h = Harness::start(crate::ALL).await;

@@ -3,6 +3,7 @@
 use registry_protocol::Setup;
 use registry_testkit::harness::Harness;
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, Distribution, json_index, sdist, wheel};
@@ -187,7 +188,7 @@ async fn real_packages_are_published_and_installed() {
     let download = format!(
         "pip download -d dist {WANTED}; pip download -d dist --no-deps --no-binary six,idna six idna"
     );
-    if !shell.download(&download).await {
+    if !shell.download(PublicRegistry::PYPI, &download).await {
         return;
     }
     shell.run(&step(&h, BASE, "Publish", "")).await;

@@ -1,6 +1,8 @@
 //! The `onnx` library and ONNX Runtime.
 
 use registry_testkit::harness::base;
+use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 
 use crate::support::{Client, assert_lists};
 
@@ -70,9 +72,16 @@ async fn a_real_model_is_described_and_loaded() {
     let Some(client) = Client::start("onnx", "onnxruntime").await else {
         return;
     };
+    if Shell::with(&["hf"]).is_none() {
+        return;
+    }
     let download = "HF_HOME=$PWD/cache HF_HUB_DISABLE_TELEMETRY=1 HF_HUB_DISABLE_UPDATE_CHECK=1 \
         hf download Xenova/all-MiniLM-L6-v2 onnx/model.onnx README.md --local-dir .";
-    if !client.shell.download(download).await {
+    if !client
+        .shell
+        .download(PublicRegistry::HUGGING_FACE, download)
+        .await
+    {
         return;
     }
     client.upload("minilm", "onnx/model.onnx README.md").await;

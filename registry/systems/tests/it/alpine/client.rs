@@ -83,7 +83,7 @@ async fn apk_installs_from_private_virtual_and_remote_registries() {
 
     // apk 2 orders commits and leading zeros differently.
     if shell.run("apk --version").await.starts_with("apk-tools 2") {
-        return;
+        return println!("SKIPPED: comparing the order of versions needs apk-tools 3");
     }
     let versions = super::protocol::VERSIONS;
     let compare = "test \"$(apk version --root $HOME/root -t $last $next)\" = '<'";

@@ -2,6 +2,7 @@
 
 use registry_testkit::harness::Harness;
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::suite::remote::connect;
 use registry_upstream::VirtualSettings;
@@ -196,9 +197,10 @@ async fn real_packages_are_installed_with_their_dependencies() {
         return;
     };
     if !shell
-        .download(&format!(
-            "mkdir debs; cd debs; apt-get download {REAL_PACKAGES}"
-        ))
+        .download(
+            PublicRegistry::DEBIAN,
+            &format!("mkdir debs; cd debs; apt-get download {REAL_PACKAGES}"),
+        )
         .await
     {
         return;

@@ -4,6 +4,7 @@ use platform_openpgp::SigningKey;
 use registry_testkit::harness::archive::gzip;
 use registry_testkit::harness::client::Shell;
 use registry_testkit::harness::expect;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::upstream::StaticUpstream;
 
 use super::{by_hash, control, index};
@@ -198,7 +199,7 @@ async fn the_real_index_of_debian_is_verified_and_signed() {
          http://deb.debian.org/debian/dists/bookworm/$path $PWD/$path; done",
         paths.join(" ")
     );
-    if !shell.download(&script).await {
+    if !shell.download(PublicRegistry::DEBIAN, &script).await {
         return;
     }
     let upstream = StaticUpstream::start().await;

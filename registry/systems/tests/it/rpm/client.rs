@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use registry_testkit::harness::Harness;
 use registry_testkit::harness::client::Shell;
+use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::suite::remote::connect;
 use registry_upstream::VirtualSettings;
@@ -230,7 +231,10 @@ async fn real_programs_are_installed_with_their_libraries() {
         return;
     };
     if !shell
-        .download(&format!("apt-get download libc6 {REAL_PACKAGES}"))
+        .download(
+            PublicRegistry::DEBIAN,
+            &format!("apt-get download libc6 {REAL_PACKAGES}"),
+        )
         .await
     {
         return;
@@ -257,9 +261,7 @@ async fn signed_packages_and_the_v6_format_are_accepted() {
     };
     let script =
         "set -- ${CARGO_HOME:-$HOME/.cargo}/registry/src/*/rpm-[0-9]*/tests/assets; cp -r $1 .";
-    if !shell.download(script).await {
-        return;
-    }
+    shell.run_with_user_settings(script).await;
     let (h, mut published) = (Harness::start(crate::ALL).await, 0);
     for file in shell.run("find assets -name '*.rpm'").await.lines() {
         // Several files are variants of one package, which is found out after they are read.
