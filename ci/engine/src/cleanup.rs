@@ -1,15 +1,17 @@
 //! Removes old runs, and the rows of deleted repositories and accounts.
 
 use async_trait::async_trait;
-use domain::Repository;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use domain::secrets::Secrets;
+use domain::{Repository, Tokens};
 use platform_db::{Batch, Db, DbError, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
 use storage_node_api::metadata::QueryError;
 
 use crate::limits::RERUN_WINDOW;
+use crate::settings::delete_secrets;
 use crate::{Engine, RunId, SECRET_KIND, select_runs};
 
 /// The runs that one run of a background job deletes.
@@ -19,9 +21,8 @@ const RUNS_PER_STEP: usize = 40;
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "CI settings",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: Some(|account| vec![delete_secrets(account.0)]),
     delete: &[
-        "DELETE FROM module_secrets WHERE kind = 'ci.secret' \
-         AND holder IN (SELECT id FROM ci_variables WHERE holder_id = $1)",
         "DELETE FROM ci_variables WHERE holder_id = $1",
         "DELETE FROM ci_policies WHERE holder_id = $1",
         "DELETE FROM ci_usage WHERE owner_id = $1",
@@ -30,13 +31,12 @@ pub(crate) const OWNED_DATA: OwnedData = OwnedData {
 
 pub(crate) fn delete_run(run: RunId) -> [Statement; 5] {
     [
-        "DELETE FROM tokens WHERE kind = 'job' AND id IN (SELECT id FROM ci_jobs WHERE run_id = $1)",
-        "DELETE FROM ci_group_members WHERE run_id = $1",
-        "DELETE FROM ci_jobs WHERE run_id = $1",
-        "DELETE FROM ci_definitions WHERE run_id = $1",
-        "DELETE FROM ci_runs WHERE id = $1",
+        Tokens::revoke_for_jobs(sql!("SELECT id FROM ci_jobs WHERE run_id = $1", run)),
+        sql!("DELETE FROM ci_group_members WHERE run_id = $1", run),
+        sql!("DELETE FROM ci_jobs WHERE run_id = $1", run),
+        sql!("DELETE FROM ci_definitions WHERE run_id = $1", run),
+        sql!("DELETE FROM ci_runs WHERE id = $1", run),
     ]
-    .map(|delete| sql!(delete, run))
 }
 
 /// Deletes expired runs, and the definitions of those that cannot be run again.
@@ -95,10 +95,12 @@ impl PurgeStep for PurgeRuns {
         let mut batch = Batch::from(Vec::from_iter(runs.iter().copied().flat_map(delete_run)));
         if runs.len() < RUNS_PER_STEP {
             let held = "holder_id = $1 OR holder_id IN (SELECT id FROM ci_environments WHERE repository_id = $1)";
+            let variables = sql!(
+                format!("SELECT id FROM ci_variables WHERE {held}"),
+                repository.key
+            );
+            batch.push(Secrets::delete_selected(SECRET_KIND, variables));
             let deletes = [
-                format!(
-                    "module_secrets WHERE kind = '{SECRET_KIND}' AND holder IN (SELECT id FROM ci_variables WHERE {held})"
-                ),
                 format!("ci_variables WHERE {held}"),
                 "ci_environments WHERE repository_id = $1".to_owned(),
                 "ci_policies WHERE holder_id = $1".to_owned(),

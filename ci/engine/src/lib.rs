@@ -13,6 +13,8 @@ macro_rules! values {
 }
 
 pub mod limits;
+pub mod settings;
+pub mod workflows;
 
 mod advance;
 mod assign;

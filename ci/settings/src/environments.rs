@@ -3,11 +3,11 @@
 use ci_engine::limits::{NAME_CHARS, one_line};
 use ci_engine::{
     Engine, Environment, EnvironmentId, EnvironmentRules, Error, Job, Json, Result, Review, RunId,
-    SECRET_KIND, select_jobs,
+    select_jobs, settings,
 };
 use ci_workflow::filter::Filter;
 use domain::RepositoryKey;
-use platform_db::{Batch, Guard, Page, Slice, SqlBuilder, sql};
+use platform_db::{Batch, Guard, Page, Slice, sql};
 use platform_jobs::{Job as _, JobError, Progress};
 use scan_core::Severity;
 use serde::{Deserialize, Serialize};
@@ -123,25 +123,17 @@ impl Context {
         let action = old.map_or("ci.environment.create", |_| "ci.environment.edit");
         let summary = serde_json::json!(rules.0).to_string();
         let mut batch = self.audit(action, &[("environment", name), ("rules", &summary)]);
-        let write = match old {
-            Some(_) => sql!(
-                "UPDATE ci_environments SET rules = $2, updated = $3 WHERE id = $1",
-                id,
-                rules,
-                now
-            ),
-            None => sql!(
-                "INSERT INTO ci_environments (id, repository_id, name, name_key, rules, created, updated) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $6) ON CONFLICT DO NOTHING",
-                id,
-                repository,
-                name,
-                name.to_lowercase(),
-                rules,
-                now
-            ),
+        let environment = Environment {
+            id,
+            name: name.to_owned(),
+            rules,
+            created,
+            updated: now,
         };
-        let write = batch.push(write.guarded(Guard::Rows(1)));
+        let write = batch.push(match old {
+            Some(_) => settings::update_environment(&environment),
+            None => settings::insert_environment(repository, &environment),
+        });
         let within_limit = "SELECT id FROM ci_environments WHERE id = $1 \
                             AND (SELECT count(*) FROM ci_environments WHERE repository_id = $2) <= $3";
         batch.push(sql!(within_limit, id, repository, ENVIRONMENTS).guarded(Guard::Rows(1)));
@@ -157,13 +149,7 @@ impl Context {
             Some(_) => Error::NotFound("environment"),
             None => Error::Conflict(format!("there is already an environment named “{name}”")),
         })?;
-        Ok(Environment {
-            id,
-            name: name.to_owned(),
-            rules,
-            created,
-            updated: now,
-        })
+        Ok(environment)
     }
 
     /// Deletes an environment with its secrets and variables. The jobs that wait for it are rejected,
@@ -174,13 +160,7 @@ impl Context {
             "ci.environment.delete",
             &[("environment", &environment.name)],
         );
-        let secrets = "DELETE FROM module_secrets WHERE kind = $2 \
-                       AND holder IN (SELECT id FROM ci_variables WHERE holder_id = $1)";
-        batch.extend([
-            sql!("DELETE FROM ci_environments WHERE id = $1", id).guarded(Guard::Rows(1)),
-            sql!(secrets, id, SECRET_KIND),
-            sql!("DELETE FROM ci_variables WHERE holder_id = $1", id),
-        ]);
+        batch.extend(settings::delete_environment(id));
         // SQL's `lower` knows only ASCII, so the spellings are compared here.
         let spellings = "SELECT DISTINCT environment FROM ci_jobs WHERE status = 'waiting' AND repository_id + 0 = $1";
         let mut spellings: Vec<String> = db.fetch_all(sql!(spellings, repository)).await?;
@@ -195,13 +175,9 @@ impl Context {
             is_approved: false,
             comment: "The environment was deleted.".to_owned(),
         };
-        let reject = "UPDATE ci_jobs SET review = $2, version = version + 1 \
-                      WHERE status = 'waiting' AND repository_id + 0 = $1";
-        batch.push(
-            SqlBuilder::new(sql!(reject, repository, Json(review)))
-                .push_in("AND environment", spellings)
-                .build(),
-        );
+        batch.push(settings::review_waiting_jobs(
+            repository, &spellings, review,
+        ));
         WakeRuns {
             repository,
             after: RunId(0),

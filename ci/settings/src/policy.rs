@@ -1,8 +1,9 @@
 //! Reads and changes the policy of an owner or a repository.
 
-use ci_engine::{Error, ForkApproval, Json, Policy, Result};
+use ci_engine::settings::replace_policy;
+use ci_engine::{Error, ForkApproval, Policy, Result};
 use frontend_core::api::SiteAdmin;
-use platform_db::{Guard, sql};
+use platform_db::sql;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -185,11 +186,8 @@ impl Context {
             "ci.policy.edit",
             &[("policy", &serde_json::json!(policy).to_string())],
         );
-        let upsert = "INSERT INTO ci_policies (holder_id, policy) VALUES ($1, $2) \
-                      ON CONFLICT (holder_id) DO UPDATE SET policy = $2 WHERE ci_policies.policy = $3";
-        batch.push(
-            sql!(upsert, holder, Json(policy), stored.unwrap_or_default()).guarded(Guard::Rows(1)),
-        );
+        let expected = stored.unwrap_or_default();
+        batch.push(replace_policy(self.holder()?, &expected, policy));
         on_guard(db.execute(batch).await, |_| {
             Error::Conflict("the policy was changed meanwhile; try again".to_owned())
         })

@@ -1,6 +1,6 @@
 //! Reads, changes and deletes secrets and variables. Nothing here decrypts a secret.
 
-use ci_engine::{Error, Result, SECRET_KIND, VariableKind};
+use ci_engine::{Error, Result, VariableKind, settings};
 use platform_db::{Guard, Page, Slice, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -30,10 +30,6 @@ pub(crate) struct Input<'a> {
 /// Returns a name as it is stored. One with NUL, which the databases refuse, matches nothing.
 fn stored_name(name: &str) -> String {
     name.trim().to_ascii_uppercase().replace('\0', " ")
-}
-
-fn delete(variable: &Variable) -> Statement {
-    sql!("DELETE FROM ci_variables WHERE id = $1", variable.id).guarded(Guard::Rows(1))
 }
 
 impl Context {
@@ -99,7 +95,9 @@ impl Context {
                 .guarded(Guard::Rows(1)),
             );
         }
-        batch.extend(renamed.map(delete));
+        if let Some(old) = renamed {
+            batch.extend(settings::delete_variable(old.id));
+        }
         let is_free = (old.is_none() || renamed.is_some()).then_some(batch.len());
         if is_free.is_some() {
             batch.push(
@@ -132,12 +130,7 @@ impl Context {
             VariableKind::Variable => "ci.variable.delete",
         };
         let mut batch = self.audit(action, &[("name", &variable.name)]);
-        batch.push(delete(&variable));
-        batch.push(sql!(
-            "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2",
-            SECRET_KIND,
-            variable.id
-        ));
+        batch.extend(settings::delete_variable(variable.id));
         on_guard(self.engine.db.execute(batch).await, |_| {
             Error::NotFound(kind.as_str())
         })

@@ -7,18 +7,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use ci_engine::{Json, WorkflowId};
+use ci_engine::Json;
+use ci_engine::workflows::{WorkflowFile, set_default_branch_files};
 use domain::repositories::PurgeStep;
 use domain::{AccountId, Repository, RepositoryKey};
 use git_store::View;
-use platform_db::{Batch, Db, DbError, Guard, Schema, SqlBuilder, Statement, ToValue, sql};
+use platform_db::{Batch, Db, DbError, Guard, Schema, Statement, sql};
 use platform_jobs::{JobError, Progress};
 use serde::{Deserialize, Serialize};
 use storage_node_api::metadata::QueryError;
 
 use crate::Triggers;
 use crate::error::Result;
-use crate::limits::{INDEX_ATTEMPTS, ROWS_PER_INSERT};
+use crate::limits::INDEX_ATTEMPTS;
 use crate::schedule::Schedule;
 use crate::source::{File, Source, directories};
 
@@ -136,42 +137,12 @@ impl Triggers {
 
     /// Returns the statements that mark exactly these files as those of the default branch.
     fn store_workflows(&self, repository: RepositoryKey, files: &[File]) -> Vec<Statement> {
-        let reset = "UPDATE ci_workflows SET is_on_default_branch = 0, can_dispatch = 0 \
-                     WHERE repository_id = $1 AND is_on_default_branch = 1";
-        let insert = "INSERT INTO ci_workflows \
-            (id, repository_id, path, name, is_on_default_branch, can_dispatch, created, updated)";
-        let update = "ON CONFLICT (id) DO UPDATE SET name = excluded.name, is_on_default_branch = 1, \
-            can_dispatch = excluded.can_dispatch, \
-            updated = CASE WHEN ci_workflows.name = excluded.name THEN ci_workflows.updated ELSE excluded.updated END";
-        let unused = "DELETE FROM ci_workflows WHERE repository_id = $1 AND is_on_default_branch = 0 \
-                      AND last_number = 0 AND is_disabled = 0";
-        let (now, mut statements) = (self.db.now(), vec![sql!(reset, repository)]);
-        let row = |file: &File| {
-            let id = WorkflowId::of(repository, &file.path);
-            let can_dispatch = file.trigger("workflow_dispatch").is_some();
-            let row: [&dyn ToValue; 8] = [
-                &id,
-                &repository,
-                &file.path,
-                &file.name,
-                &true,
-                &can_dispatch,
-                &now,
-                &now,
-            ];
-            row.map(ToValue::to_value)
-        };
-        for files in files.chunks(ROWS_PER_INSERT) {
-            let rows = files.iter().map(row);
-            statements.push(
-                SqlBuilder::new(sql!(insert))
-                    .push_values(rows)
-                    .push(sql!(update))
-                    .build(),
-            );
-        }
-        statements.push(sql!(unused, repository));
-        statements
+        let files = Vec::from_iter(files.iter().map(|file| WorkflowFile {
+            path: &file.path,
+            name: &file.name,
+            can_dispatch: file.trigger("workflow_dispatch").is_some(),
+        }));
+        set_default_branch_files(&self.db, repository, &files)
     }
 }
 

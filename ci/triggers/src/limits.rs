@@ -67,6 +67,3 @@ pub(crate) const MERGE_REF_PAUSE: Duration = Duration::from_secs(1);
 
 /// The number of attempts to update an index while the default branch's workflows change.
 pub(crate) const INDEX_ATTEMPTS: usize = 10;
-
-/// The most rows of one `INSERT`, which keeps it below the database's limit on parameters.
-pub(crate) const ROWS_PER_INSERT: usize = 100;

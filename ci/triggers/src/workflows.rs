@@ -1,5 +1,6 @@
 //! Lists, finds, enables and disables workflows.
 
+use ci_engine::workflows::set_disabled;
 use ci_engine::{WorkflowRow, select_workflows};
 use ci_workflow::DIRECTORIES;
 use domain::Repository;
@@ -70,8 +71,7 @@ impl Triggers {
                 "workflow.enable"
             };
             let event = Event::for_repository(action, repository).detail("path", &workflow.path);
-            let update = "UPDATE ci_workflows SET is_disabled = $2, updated = $3 WHERE id = $1";
-            let update = sql!(update, workflow.id, is_disabled, self.db.now());
+            let update = set_disabled(&self.db, workflow.id, is_disabled);
             self.db
                 .execute(vec![update, event.statement(&self.db)])
                 .await?;

@@ -5,14 +5,14 @@
 
 use std::sync::PoisonError;
 
-use platform_db::{Batch, DbError, Guard, sql};
+use platform_db::{Batch, DbError, Guard, Statement, sql};
 
-use crate::Failure;
 use crate::accounts::edit::{an_administrator_remains, is_administrator};
 use crate::accounts::{Accounts, User};
 use crate::audit::Event;
 use crate::avatars::AvatarHolder;
 use crate::organizations::{forget_account, owns_none_alone};
+use crate::{AccountId, Failure};
 
 /// A kind of data that accounts own. In its statements `$1` is the account's id.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +21,9 @@ pub struct OwnedData {
     pub name: &'static str,
     /// A query that returns a row if the account owns any that is not deleted.
     pub exists: &'static str,
+    /// Returns statements from other crates that delete what the module keeps in their tables, such
+    /// as secrets. They run before `delete`.
+    pub delete_foreign: Option<fn(AccountId) -> Vec<Statement>>,
     /// Statements that mark all of it for erasure, including what could still be restored.
     pub delete: &'static [&'static str],
 }
@@ -28,6 +31,7 @@ pub struct OwnedData {
 const REPOSITORIES: OwnedData = OwnedData {
     name: "repositories",
     exists: "SELECT id FROM repositories WHERE owner_id = $1 AND state <> 'deleting' LIMIT 1",
+    delete_foreign: None,
     delete: &[
         // With `updated` at 0, the reconciler's next run erases them.
         "UPDATE repositories SET state = 'deleting', updated = 0 WHERE owner_id = $1",
@@ -143,6 +147,9 @@ impl Accounts {
             if !purge {
                 let owns_none = sql!(kind.exists, user.id).guarded(Guard::Rows(0));
                 guards.push((batch.push(owns_none), DeleteUserError::Owns(kind.name)));
+            }
+            if let Some(delete_foreign) = kind.delete_foreign {
+                batch.extend(delete_foreign(user.id));
             }
             batch.extend(kind.delete.iter().map(|text| sql!(*text, user.id)));
         }

@@ -46,6 +46,7 @@ impl QuotaKind {
 pub const QUOTA_ROWS: OwnedData = OwnedData {
     name: "quotas",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &[
         "DELETE FROM quota_limits WHERE owner_id = $1",
         "DELETE FROM quota_usage WHERE owner_id = $1",

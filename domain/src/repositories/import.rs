@@ -4,6 +4,7 @@
 //! no lookup or listing returns it until [`Repositories::publish_import`] makes it active.
 
 use platform_db::{Batch, DbError, Guard, Statement, sql};
+use storage_node_api::Timestamp;
 
 use crate::audit::Event;
 use crate::permissions::Subject;
@@ -57,6 +58,12 @@ impl Repositories {
         let update = "UPDATE repositories SET state = 'active', updated = $2 \
                       WHERE id = $1 AND state = 'importing'";
         sql!(update, key, self.db.now()).guarded(Guard::Rows(1))
+    }
+
+    /// Returns the statement that records an import's source, and when it pushed refs, if any.
+    pub fn record_import(key: RepositoryKey, url: &str, pushed: Option<Timestamp>) -> Statement {
+        let update = "UPDATE repositories SET pushed = $2, original_url = $3 WHERE id = $1";
+        sql!(update, key, pushed, url)
     }
 
     /// Erases a repository that is being imported, and commits `batch` with that. A guard fails if

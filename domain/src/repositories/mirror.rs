@@ -5,9 +5,11 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use platform_db::{Columns, DbError, ToValue, Value};
+use platform_db::{Columns, DbError, Statement, ToValue, Value, sql};
 use serde::Deserialize;
 use storage_node_api::Timestamp;
+
+use crate::{Repositories, RepositoryKey};
 
 const MIN_INTERVAL_SECONDS: u32 = 10 * 60;
 const MAX_INTERVAL_SECONDS: u32 = 365 * 24 * 3600;
@@ -93,5 +95,32 @@ impl fmt::Display for MirrorInterval {
 impl ToValue for MirrorInterval {
     fn to_value(&self) -> Value {
         Value::Integer(self.0.into())
+    }
+}
+
+impl Repositories {
+    /// Returns the statement that makes a repository a pull mirror, or changes its settings.
+    pub fn set_mirror(
+        key: RepositoryKey,
+        url: &str,
+        interval: MirrorInterval,
+        prunes: bool,
+    ) -> Statement {
+        let update = "UPDATE repositories SET original_url = $2, mirror_interval = $3, \
+                      mirror_prunes = $4 WHERE id = $1";
+        sql!(update, key, url, interval, prunes)
+    }
+
+    /// Returns the statement that records a successful sync of a pull mirror.
+    pub fn record_mirror_sync(key: RepositoryKey, time: Timestamp) -> Statement {
+        let update = "UPDATE repositories SET mirror_updated = $2 WHERE id = $1";
+        sql!(update, key, time)
+    }
+
+    /// Returns the statement that turns a pull mirror into an ordinary repository.
+    pub fn clear_mirror(key: RepositoryKey) -> Statement {
+        let update =
+            "UPDATE repositories SET mirror_interval = NULL, mirror_updated = NULL WHERE id = $1";
+        sql!(update, key)
     }
 }

@@ -17,9 +17,11 @@
 //!
 //! Not here: objects and pushes, which are git's.
 
+mod activity;
 mod classification;
 mod collaborators;
 mod content;
+mod counts;
 mod create;
 mod delete;
 mod edit;
@@ -52,9 +54,11 @@ mod unnamed;
 mod visibility;
 mod wiki;
 
+pub use activity::ActivitySource;
 pub use classification::Classification;
 pub use collaborators::Collaborator;
 pub use content::ContentError;
+pub use counts::RepositoryCount;
 pub use create::{CreateRepositoryError, NewRepository};
 pub use delete::DeleteRepositoryError;
 pub use edit::is_website;

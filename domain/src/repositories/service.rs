@@ -11,7 +11,9 @@ use crate::permissions::{AccessLevel, Grant, Rights, granted_owners, table};
 use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
 use crate::repositories::visibility::{narrower_origin, rank_of};
-use crate::repositories::{DeletionPolicy, PurgeStep, Repository, RepositoryCreated};
+use crate::repositories::{
+    ActivitySource, DeletionPolicy, PurgeStep, Repository, RepositoryCreated,
+};
 use crate::{AccountId, Commits, Namespace, RepositoryKey, social};
 
 /// The repositories. Cheap to clone.
@@ -23,6 +25,7 @@ pub struct Repositories {
     /// Where new repositories are kept, by the owner's name in lower case; the others in the first.
     pub(crate) domains: Arc<BTreeMap<String, DedupDomain>>,
     pub(super) purge_steps: Arc<RwLock<Vec<Arc<dyn PurgeStep>>>>,
+    pub(super) activity_sources: Arc<RwLock<Vec<ActivitySource>>>,
     pub(super) deletion_policy: Arc<OnceLock<Box<dyn DeletionPolicy>>>,
 }
 
@@ -34,6 +37,7 @@ impl Repositories {
             storage,
             domains: Arc::default(),
             purge_steps: Arc::default(),
+            activity_sources: Arc::default(),
             deletion_policy: Arc::default(),
         }
     }

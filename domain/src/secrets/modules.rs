@@ -1,6 +1,6 @@
 //! The secrets of modules. They share one table, so a rotation needs to know no module.
 
-use platform_db::{Batch, DbError, Statement, sql};
+use platform_db::{Batch, DbError, SqlBuilder, Statement, sql};
 use platform_secrets::Key;
 
 use crate::secrets::{SecretError, Secrets};
@@ -17,7 +17,7 @@ fn purpose(kind: &str, holder: i64) -> String {
 
 impl Secrets {
     /// Returns the statement that sets the secret of a module's row, such as a `webhook`. The module
-    /// deletes it from `module_secrets`, by `kind` and `holder`, together with that row.
+    /// must [`delete`](Self::delete) it together with that row.
     pub async fn store(
         &self,
         kind: &str,
@@ -39,6 +39,20 @@ impl Secrets {
         let stored: Option<String> = self.db.fetch_optional(sql!(query, kind, holder)).await?;
         let plaintext = stored.map(|stored| self.decrypt(&purpose(kind, holder), &stored));
         Ok(plaintext.transpose()?)
+    }
+
+    /// Returns the statement that deletes a secret, if it exists.
+    pub fn delete(kind: &str, holder: i64) -> Statement {
+        let delete = "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2";
+        sql!(delete, kind, holder)
+    }
+
+    /// Returns the statement that deletes the secrets of the holders whose ids a query selects.
+    pub fn delete_selected(kind: &str, holders: Statement) -> Statement {
+        let delete = "DELETE FROM module_secrets WHERE kind = $1 AND holder IN";
+        SqlBuilder::new(sql!(delete, kind))
+            .push_subquery(holders)
+            .build()
     }
 
     /// Re-encrypts the modules' secrets, and returns how many cannot be decrypted.

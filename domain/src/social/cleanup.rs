@@ -15,6 +15,7 @@ use crate::{Repository, RepositoryKey};
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "stars",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &[
         "UPDATE repositories SET star_count = star_count - 1 \
          WHERE id IN (SELECT repository_id FROM stars WHERE account_id = $1)",

@@ -1,9 +1,8 @@
 //! The access tokens that OAuth applications hold for a user.
 //!
-//! They are not among the user's own tokens. The module that issues them revokes them by deleting
-//! their rows, whose `kind` is `oauth`.
+//! They are not among the user's own tokens. The module that issues them also revokes them.
 
-use platform_db::Statement;
+use platform_db::{SqlBuilder, Statement, sql};
 use storage_node_api::Timestamp;
 
 use crate::tokens::service::insert;
@@ -39,5 +38,11 @@ impl Tokens {
         };
         let statement = insert(&token, DELEGATED, &secret);
         (secret, statement)
+    }
+
+    /// Returns the statement that revokes the application tokens whose ids a query selects.
+    pub fn revoke_delegated(ids: Statement) -> Statement {
+        let delete = sql!("DELETE FROM tokens WHERE kind = 'oauth' AND id IN");
+        SqlBuilder::new(delete).push_subquery(ids).build()
     }
 }

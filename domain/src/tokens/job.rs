@@ -3,7 +3,7 @@
 //! A job acts as one shared account, which is inactive and so has no other way to sign in. All its
 //! rights come from the token.
 
-use platform_db::{Statement, sql};
+use platform_db::{SqlBuilder, Statement, sql};
 use storage_node_api::Timestamp;
 
 use crate::permissions::{AccessLevel, Rights};
@@ -117,5 +117,11 @@ impl Tokens {
     /// Returns the statement that ends a job's token.
     pub fn revoke_for_job(job: i64) -> Statement {
         sql!("DELETE FROM tokens WHERE id = $1 AND kind = $2", job, JOB)
+    }
+
+    /// Returns the statement that revokes the tokens of the jobs whose ids a query selects.
+    pub fn revoke_for_jobs(ids: Statement) -> Statement {
+        let delete = sql!("DELETE FROM tokens WHERE kind = 'job' AND id IN");
+        SqlBuilder::new(delete).push_subquery(ids).build()
     }
 }

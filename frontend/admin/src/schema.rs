@@ -39,6 +39,7 @@ CREATE TABLE user_badges (
 pub(crate) const ACCOUNT_ROWS: OwnedData = OwnedData {
     name: "badges",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &[
         "DELETE FROM user_badges WHERE user_id = $1",
         "DELETE FROM largest_owners WHERE owner_id = $1",

@@ -2,7 +2,7 @@
 
 use domain::audit::Event;
 use domain::tokens::TokenSecret;
-use domain::{AccountId, TokenId, User};
+use domain::{AccountId, TokenId, Tokens, User};
 use platform_db::{Db, DbError, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use runtime::Timestamp;
@@ -79,12 +79,8 @@ impl Authorization {
 /// Returns the statements that delete the authorizations that meet a condition, and their tokens.
 pub(crate) fn end(condition: &Statement) -> [Statement; 3] {
     let tokens = |column: &str| {
-        let start = format!(
-            "DELETE FROM tokens WHERE kind = 'oauth' AND id IN \
-             (SELECT {column} FROM oauth_authorizations WHERE"
-        );
-        let mut delete = SqlBuilder::new(sql!(start));
-        delete.push(condition.clone()).push(sql!(")")).build()
+        let select = sql!(format!("SELECT {column} FROM oauth_authorizations WHERE"));
+        Tokens::revoke_delegated(SqlBuilder::new(select).push(condition.clone()).build())
     };
     let mut rows = SqlBuilder::new(sql!("DELETE FROM oauth_authorizations WHERE"));
     let rows = rows.push(condition.clone()).build();
@@ -176,8 +172,7 @@ impl OauthModule {
         let (tokens, access) = (&self.state.forge.tokens, scope.access.clone());
         let (access_token, insert) =
             tokens.create_delegated(access_id, authorization.user_id, access, expires);
-        let delete_oldest = "DELETE FROM tokens WHERE kind = 'oauth' AND id IN \
-                             (SELECT previous_access_id FROM oauth_authorizations WHERE id = $1)";
+        let oldest = "SELECT previous_access_id FROM oauth_authorizations WHERE id = $1";
         let rotate = sql!(
             "UPDATE oauth_authorizations SET previous_refresh_hash = refresh_hash, \
              previous_access_id = access_id, refresh_key = $1, refresh_hash = $2, access_id = $3, \
@@ -191,7 +186,7 @@ impl OauthModule {
             authorization.refresh_hash.as_deref().unwrap_or_default(),
         );
         let batch = vec![
-            sql!(delete_oldest, authorization.id),
+            Tokens::revoke_delegated(sql!(oldest, authorization.id)),
             rotate.guarded(Guard::Rows(1)),
             insert,
         ];

@@ -1,7 +1,8 @@
 //! The module's tables, and what goes with an account.
 
+use domain::Tokens;
 use domain::accounts::OwnedData;
-use platform_db::Schema;
+use platform_db::{Schema, sql};
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "oauth",
@@ -62,12 +63,15 @@ CREATE INDEX oauth_authorizations_expiry ON oauth_authorizations (expires)
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "OAuth applications",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: Some(|account| {
+        let ids = "SELECT z.access_id \
+             FROM oauth_authorizations z JOIN oauth_applications a ON a.client_id = z.client_id \
+             WHERE a.owner_id = $1 UNION ALL SELECT z.previous_access_id \
+             FROM oauth_authorizations z JOIN oauth_applications a ON a.client_id = z.client_id \
+             WHERE a.owner_id = $1";
+        vec![Tokens::revoke_delegated(sql!(ids, account))]
+    }),
     delete: &[
-        "DELETE FROM tokens WHERE kind = 'oauth' AND id IN (SELECT z.access_id \
-         FROM oauth_authorizations z JOIN oauth_applications a ON a.client_id = z.client_id \
-         WHERE a.owner_id = $1 UNION ALL SELECT z.previous_access_id \
-         FROM oauth_authorizations z JOIN oauth_applications a ON a.client_id = z.client_id \
-         WHERE a.owner_id = $1)",
         "DELETE FROM oauth_authorizations \
          WHERE client_id IN (SELECT client_id FROM oauth_applications WHERE owner_id = $1)",
         "DELETE FROM oauth_grants \

@@ -41,6 +41,7 @@ CREATE INDEX used_passkey_challenges_expiry ON used_passkey_challenges (expires)
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "passkeys",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &["DELETE FROM passkeys WHERE user_id = $1"],
 };
 

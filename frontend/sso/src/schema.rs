@@ -58,6 +58,7 @@ CREATE INDEX sso_responses_expires ON sso_responses (expires)
 pub(crate) const OWNED: OwnedData = OwnedData {
     name: "identities",
     exists: "SELECT account_id FROM sso_identities WHERE account_id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &[
         "DELETE FROM sso_identities WHERE account_id = $1",
         "DELETE FROM sso_unlinked WHERE account_id = $1",

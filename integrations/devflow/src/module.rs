@@ -5,6 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use axum::{Extension, Router};
 use domain::repositories::PurgeStep;
+use domain::secrets::Secrets;
 use domain::{Forge, Repository};
 use frontend_core::{AppState, Module};
 use platform_db::{Batch, Schema, sql};
@@ -156,9 +157,8 @@ impl PurgeStep for Purge {
         if !self.0.blobs.is_ready().await? {
             return DONE;
         }
-        let secrets = "DELETE FROM module_secrets WHERE kind = $1 \
-                       AND holder IN (SELECT id FROM devflow_environments WHERE repository_id = $2)";
-        let secrets = sql!(secrets, values::SECRET_KIND, repository.key);
+        let ids = "SELECT id FROM devflow_environments WHERE repository_id = $1";
+        let secrets = Secrets::delete_selected(values::SECRET_KIND, sql!(ids, repository.key));
         self.0.db.execute(secrets).await?;
         purge_rows(&self.0, &TABLES, repository).await
     }

@@ -61,6 +61,7 @@ pub(crate) const SECRET_KIND: &str = "import";
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "imported authors",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &["DELETE FROM import_authors WHERE owner_id = $1"],
 };
 

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use domain::audit::Event;
 use domain::repositories::{MirrorInterval, PurgeStep};
-use domain::{Failure, Repository};
+use domain::{Failure, Repositories, Repository};
 use git_store::View;
 use platform_db::{Batch, Db, DbError, Guard, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
@@ -89,9 +89,7 @@ impl MirrorsModule {
         batch.push(self.update(id, revision, settings, &credentials)?);
         batch.push(self.store_credentials(id, &credentials).await?);
         if settings.direction == Direction::Pull {
-            batch.push(sql!(
-                "UPDATE repositories SET original_url = $2, mirror_interval = $3, mirror_prunes = $4 \
-                 WHERE id = $1",
+            batch.push(Repositories::set_mirror(
                 repository.key,
                 settings.remote.address(),
                 settings.interval,
@@ -204,8 +202,7 @@ impl MirrorsModule {
             event.statement(&self.db),
         ];
         if mirror.is_pull() {
-            let update = "UPDATE repositories SET mirror_interval = NULL, mirror_updated = NULL WHERE id = $1";
-            batch.push(sql!(update, repository.key));
+            batch.push(Repositories::clear_mirror(repository.key));
         }
         match self.db.execute(batch).await {
             Err(error) if error.failed_guard().is_some() => Err(MirrorError::NotFound),

@@ -1,7 +1,8 @@
 //! A mirror's credentials, which are stored encrypted.
 
+use domain::secrets::Secrets;
 use git_client::{Remote, SshKey};
-use platform_db::{DbError, Statement, sql};
+use platform_db::{DbError, Statement};
 use platform_outbound::Url;
 use serde::{Deserialize, Serialize};
 
@@ -127,6 +128,5 @@ impl MirrorsModule {
 }
 
 pub(crate) fn delete_credentials(id: MirrorId) -> Statement {
-    let delete = "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2";
-    sql!(delete, SECRET_KIND, id)
+    Secrets::delete(SECRET_KIND, id.0)
 }

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use domain::Repositories;
 use platform_db::{Batch, DbError, Guard, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
@@ -160,8 +161,7 @@ impl MirrorsModule {
         );
         let mut batch = Batch::from(update.guarded(Guard::Rows(1)));
         if synced.is_some() && mirror.is_pull() {
-            let update = "UPDATE repositories SET mirror_updated = $2 WHERE id = $1";
-            batch.push(sql!(update, mirror.repository_id, now));
+            batch.push(Repositories::record_mirror_sync(mirror.repository_id, now));
         }
         batch
     }

@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use domain::secrets::Secrets;
 use domain::{DbError, Repository, Slice};
 use frontend_core::request::BaseUrl;
 use frontend_core::setup::{RepositorySetup, SettingsKind};
@@ -226,10 +227,9 @@ impl WebhooksModule {
             let Some(new) = new else { continue };
             check_line(field, new, LONG_FIELD_BYTES)?;
             *is_set = !new.is_empty();
-            let delete = "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2";
             statements.push(match *is_set {
                 true => self.state.forge.secrets.store(kind, hook.id.0, new).await?,
-                false => sql!(delete, kind, hook.id),
+                false => Secrets::delete(kind, hook.id.0),
             });
         }
         Ok(statements)

@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use domain::Repository;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use domain::secrets::Secrets;
 use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
@@ -16,19 +17,22 @@ use crate::limits::{DELETED_DELIVERIES, RETENTION};
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "webhooks",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
-    delete: &[
-        "DELETE FROM module_secrets WHERE kind IN ('webhook.secret', 'webhook.authorization') \
-         AND holder IN (SELECT id FROM webhooks \
-         WHERE holder_id = $1 AND scope IN ('user', 'organization'))",
-        "DELETE FROM webhooks WHERE holder_id = $1 AND scope IN ('user', 'organization')",
-    ],
+    delete_foreign: Some(|account| {
+        let ids =
+            "SELECT id FROM webhooks WHERE holder_id = $1 AND scope IN ('user', 'organization')";
+        vec![
+            Secrets::delete_selected(SECRET, sql!(ids, account)),
+            Secrets::delete_selected(AUTHORIZATION, sql!(ids, account)),
+        ]
+    }),
+    delete: &["DELETE FROM webhooks WHERE holder_id = $1 AND scope IN ('user', 'organization')"],
 };
 
 /// Returns the batch that deletes a hook and its secrets.
 pub(crate) fn delete_hook(id: HookId) -> Batch {
-    let secrets = "DELETE FROM module_secrets WHERE kind IN ($1, $2) AND holder = $3";
     Batch::from(vec![
-        sql!(secrets, SECRET, AUTHORIZATION, id),
+        Secrets::delete(SECRET, id.0),
+        Secrets::delete(AUTHORIZATION, id.0),
         sql!("DELETE FROM webhooks WHERE id = $1", id),
     ])
 }

@@ -36,6 +36,12 @@ impl SqlBuilder {
         self.push(Statement::new(format!("{prefix} IN ({list})"), params))
     }
 
+    /// Appends a query in parentheses.
+    pub fn push_subquery(&mut self, mut query: Statement) -> &mut Self {
+        query.sql = format!("({})", query.sql);
+        self.push(query)
+    }
+
     /// Appends `VALUES (…), (…)`. There must be at least one row.
     pub fn push_values<R: IntoIterator<Item: ToValue>>(
         &mut self,

@@ -23,6 +23,7 @@ pub(crate) const PACKAGES: OwnedData = OwnedData {
     exists: "SELECT p.id FROM registry_packages p WHERE p.owner_id = $1 AND p.tombstone = 0 \
          AND EXISTS (SELECT 1 FROM registry_versions v WHERE v.package_id = p.id \
          AND v.deletion IS NULL) LIMIT 1",
+    delete_foreign: None,
     delete: &[
         "UPDATE registry_packages SET tombstone = id, deleted = coalesce(deleted, updated), \
          purge_after = 0 WHERE owner_id = $1",

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use domain::AccountId;
 use domain::audit::Event;
+use domain::secrets::Secrets;
 use frontend_core::permission::Administer;
 use platform_db::{Batch, Db, DbError, Guard, Statement, id_type, sql};
 use platform_jobs::{Job, JobError, Progress};
@@ -187,11 +188,7 @@ impl Lifecycle {
         let batch = vec![
             sql!("DELETE FROM registry_sent_versions WHERE rule_id = $1", id),
             sql!("DELETE FROM registry_sent_packages WHERE rule_id = $1", id),
-            sql!(
-                "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2",
-                SECRET_KIND,
-                id
-            ),
+            Secrets::delete(SECRET_KIND, id.0),
             sql!("DELETE FROM registry_rules WHERE id = $1", id),
             event::<S>("package_rule.delete", access, id).statement(&self.db),
         ];

@@ -1,7 +1,10 @@
 //! The tables of retention and replication rules. Times are milliseconds since the Unix epoch.
 
 use domain::accounts::OwnedData;
-use platform_db::Schema;
+use domain::secrets::Secrets;
+use platform_db::{Schema, sql};
+
+use crate::rules::SECRET_KIND;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "registry_lifecycle",
@@ -49,13 +52,15 @@ CREATE TABLE registry_sent_versions (
 pub(crate) const OWNED_RULES: OwnedData = OwnedData {
     name: "package rules",
     exists: "SELECT id FROM registry_rules WHERE owner_id = $1 AND 1 = 0",
+    delete_foreign: Some(|account| {
+        let ids = sql!("SELECT id FROM registry_rules WHERE owner_id = $1", account);
+        vec![Secrets::delete_selected(SECRET_KIND, ids)]
+    }),
     delete: &[
         "DELETE FROM registry_sent_versions \
          WHERE rule_id IN (SELECT id FROM registry_rules WHERE owner_id = $1)",
         "DELETE FROM registry_sent_packages \
          WHERE rule_id IN (SELECT id FROM registry_rules WHERE owner_id = $1)",
-        "DELETE FROM module_secrets WHERE kind = 'registry_replication' \
-         AND holder IN (SELECT id FROM registry_rules WHERE owner_id = $1)",
         "DELETE FROM registry_rules WHERE owner_id = $1",
     ],
 };

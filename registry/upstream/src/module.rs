@@ -3,24 +3,28 @@
 use std::sync::Arc;
 
 use domain::accounts::OwnedData;
+use domain::secrets::Secrets;
 use frontend_core::Module;
-use platform_db::Schema;
+use platform_db::{Schema, sql};
 use platform_jobs::Schedule;
 
 use crate::Upstreams;
 use crate::cache::Expire;
 use crate::limits::EXPIRY_INTERVAL;
+use crate::store::SECRET_KIND;
 
 const REGISTRIES: OwnedData = OwnedData {
     name: "remote or virtual registries",
     exists: "SELECT id FROM registry_registries WHERE owner_id = $1 LIMIT 1",
-    delete: &[
-        "DELETE FROM module_secrets WHERE kind = 'registry_remote' \
-         AND holder IN (SELECT id FROM registry_registries WHERE owner_id = $1)",
-        "DELETE FROM module_secrets WHERE kind IN ('registry_signing_key', 'registry_rsa_key') \
-         AND holder = $1",
-        "DELETE FROM registry_registries WHERE owner_id = $1",
-    ],
+    delete_foreign: Some(|account| {
+        let ids = "SELECT id FROM registry_registries WHERE owner_id = $1";
+        vec![
+            Secrets::delete_selected(SECRET_KIND, sql!(ids, account)),
+            Secrets::delete("registry_signing_key", account.0),
+            Secrets::delete("registry_rsa_key", account.0),
+        ]
+    }),
+    delete: &["DELETE FROM registry_registries WHERE owner_id = $1"],
 };
 
 /// The tables, expiry job and metrics of remote and virtual registries.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use domain::Viewer;
 use domain::accounts::USER_IS_LISTED;
 use domain::audit::Event;
+use domain::secrets::Secrets;
 use frontend_core::permission::Administer;
 use platform_db::{Batch, Failure, Guard, SqlBuilder, Statement, sql};
 use registry_core::{OwnerAccess, PackageKey, RegistryError, Visibility, search_text};
@@ -323,11 +324,7 @@ impl Upstreams {
 }
 
 fn delete_password(id: RegistryId) -> Statement {
-    sql!(
-        "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2",
-        SECRET_KIND,
-        id
-    )
+    Secrets::delete(SECRET_KIND, id.0)
 }
 
 fn check_text(field: &'static str, text: &str) -> Result<(), UpstreamError> {

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 use domain::permissions::{AccessLevel, Rights};
 use domain::tokens::JobGrant;
-use domain::{AccountId, DbError, Failure, Repository, Slice, Unit, User, Viewer};
+use domain::{AccountId, Accounts, DbError, Failure, Repository, Slice, Unit, User, Viewer};
 use platform_db::sql;
 use review_findings::{Filter, FindingId, Scope, State, StoredFinding};
 use review_pulls::Pull;
@@ -70,15 +70,7 @@ fn quotes_secret(thread: &Thread) -> bool {
 
 impl Analyzer {
     pub(crate) async fn create_bot(&self) -> Result<(), DbError> {
-        let insert = sql!(
-            "INSERT INTO users (id, name, name_key, email, email_key, full_name, password, is_admin, is_active, \
-             created, updated) VALUES ($1, $2, $2, '', $3, 'Automated review', '', 0, 0, $4, $4) \
-             ON CONFLICT DO NOTHING",
-            BOT_ACCOUNT,
-            BOT_NAME,
-            format!("/{BOT_ACCOUNT}"),
-            self.db.now()
-        );
+        let insert = Accounts::create_bot(BOT_ACCOUNT, BOT_NAME, "Automated review", self.db.now());
         self.db.execute(insert).await.map(drop)
     }
 

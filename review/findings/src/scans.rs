@@ -23,6 +23,19 @@ impl Target {
 }
 
 impl Findings {
+    /// Deletes the record of a source's scan. Its findings are kept.
+    pub async fn delete_scan(
+        &self,
+        repository: RepositoryKey,
+        scope: Scope,
+        source: &str,
+    ) -> Result<(), DbError> {
+        let delete = "DELETE FROM security_scans \
+                      WHERE repository_id = $1 AND pull_number = $2 AND scan_type = $3";
+        let delete = sql!(delete, repository, scope, source);
+        self.db.execute(delete).await.map(drop)
+    }
+
     /// Lists the latest scan of each source in a scope.
     pub async fn scans(
         &self,

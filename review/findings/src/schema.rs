@@ -91,6 +91,7 @@ CREATE TABLE security_settings (
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "security settings",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &["DELETE FROM security_settings WHERE repository_id = 0 AND owner_id = $1"],
 };
 

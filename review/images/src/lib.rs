@@ -93,6 +93,7 @@ impl Module for ImageScanner {
         vec![OwnedData {
             name: "image policies",
             exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+            delete_foreign: None,
             delete: &["DELETE FROM image_policies WHERE owner_id = $1"],
         }]
     }

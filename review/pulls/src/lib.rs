@@ -22,6 +22,7 @@ pub mod limits;
 mod model;
 mod patch;
 mod pull;
+mod reassign;
 mod refs;
 mod rename;
 mod reviewers;
@@ -48,6 +49,7 @@ pub use error::PullError;
 pub use jobs::MergeBaseMoved;
 pub use model::{PullRequest, ReviewerTeam};
 pub use pull::{By, MergeResult, Pull, PullsUnit, Refusal, Revision};
+pub use reassign::reassign;
 
 /// The pull requests of all repositories. Cheap to clone.
 #[derive(Clone, Debug)]

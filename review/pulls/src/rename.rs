@@ -3,7 +3,7 @@
 use domain::{DbError, Repository, RepositoryKey};
 use platform_db::{Batch, sql};
 use platform_jobs::Job;
-use tracker_core::IssueId;
+use tracker_core::{IssueId, update_pull_key};
 
 use crate::Pulls;
 use crate::jobs::SyncPull;
@@ -50,8 +50,7 @@ impl Pulls {
                          WHERE issue_id = $2 AND {column} = $3"
                     );
                     batch.push(sql!(update, new, issue, old));
-                    let update = "UPDATE issues SET pull_key = $1 WHERE id = $2";
-                    batch.push(sql!(update, key, issue));
+                    batch.push(update_pull_key(issue, Some(&key)));
                     SyncPull { issue }.enqueue(self.db(), &mut batch)?;
                 }
                 self.db().execute(batch).await?;

@@ -15,6 +15,7 @@ mod error;
 pub mod limits;
 mod lines;
 pub mod models;
+mod reassign;
 mod reviews;
 mod schema;
 mod span;
@@ -43,6 +44,7 @@ use review_pulls::Pulls;
 use utoipa_axum::router::OpenApiRouter;
 
 pub use error::ReviewError;
+pub use reassign::reassign;
 pub use reviews::Permissions;
 pub use span::{Replayed, replay, tree_of};
 pub use suggestion::Suggestion;

@@ -327,11 +327,7 @@ impl SarifModule {
         };
         let recording = Box::pin(findings.record(&target, source, Report::default()));
         recording.await.map_err(internal)?;
-        let delete = "DELETE FROM security_scans WHERE repository_id = $1 AND pull_number = $2 AND scan_type = $3";
-        findings
-            .db
-            .execute(vec![sql!(delete, repository.key, scope, source)])
-            .await?;
+        findings.delete_scan(repository.key, scope, source).await?;
         Ok(())
     }
 

@@ -17,9 +17,9 @@ use crate::owner::numbers;
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "boards",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: Some(|account| vec![numbers(account.0, true).delete()]),
     delete: &[
         "UPDATE project_boards SET is_deleted = 1 WHERE owner_id = $1 AND is_organization = 1",
-        "DELETE FROM counters WHERE scope = $1 AND name = 'organization_board'",
     ],
 };
 

@@ -1,6 +1,8 @@
 //! Issues and pull requests in the activity feeds.
 
+use domain::RepositoryKey;
 use domain::social::{ActivityKind, Details, NewActivity};
+use platform_db::{Statement, sql};
 use platform_jobs::{JobError, Progress};
 
 use crate::{Change, IssueChanged, Tracker, Verdict};
@@ -59,4 +61,15 @@ pub(crate) async fn record(tracker: Tracker, event: IssueChanged) -> Result<Prog
     };
     social.record(event.repository, None, &[activity]).await?;
     Ok(Progress::Done)
+}
+
+/// Returns a query for the times of the latest changes to a repository's issues and pull requests.
+pub(crate) fn select_latest(repository: RepositoryKey) -> Statement {
+    let latest = [(0, 0), (0, 1), (1, 0), (1, 1)].map(|(is_pull, is_closed)| {
+        format!(
+            "SELECT coalesce(max(updated), 0) AS latest FROM issues \
+             WHERE repository_id = $1 AND is_pull = {is_pull} AND is_closed = {is_closed}"
+        )
+    });
+    sql!(latest.join(" UNION ALL "), repository)
 }

@@ -45,6 +45,7 @@ const ISSUE_TABLES: [(&str, &str, &str); 11] = [
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "labels",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &[
         "DELETE FROM labels WHERE owner_id = $1 AND is_organization = 1",
         "UPDATE issues SET assignee_count = assignee_count - 1, version = version + 1 \

@@ -25,6 +25,7 @@ mod comments;
 mod download;
 mod error;
 mod filter;
+pub mod imported;
 mod input;
 mod issues;
 mod labels;
@@ -70,7 +71,7 @@ pub use filter::{IssueFilter, Match, MilestoneFilter, Period, Sort, StateCounts}
 pub use input::{
     line as validate_line, name_key, required as validate_required, text as validate_text,
 };
-pub use issues::{PreparedPull, has_draft_prefix, set_pull_key};
+pub use issues::{PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
 pub use labels::{LABEL_SETS, LabelSet, label_set};
 pub use record::{Recorded, clear_review_request};
 pub use search::reindex;
@@ -109,6 +110,8 @@ impl Tracker {
     /// Creates the module.
     pub fn new(state: &Arc<AppState>) -> Self {
         state.forge.quotas.add_source(attachments::USAGE);
+        let repositories = &state.forge.repositories;
+        repositories.add_activity_source(activity::select_latest);
         Self {
             state: Arc::clone(state),
             db: state.forge.db.clone(),

@@ -1,5 +1,6 @@
 //! Recording a change: its effect on the issue's row, its timeline entry and its event.
 
+use domain::repositories::RepositoryCount;
 use domain::{AccountId, DbError};
 use platform_db::{Batch, Guard, Statement, sql};
 use platform_jobs::Event;
@@ -120,18 +121,17 @@ impl Tracker {
 
 /// Returns the statements that change the repository's open count if the issue is in the given state.
 pub(crate) fn count_open(issue: &Issue, step: i64, is_closed: bool) -> [Statement; 2] {
-    let column = if issue.is_pull {
-        "open_pull_count"
+    let count = if issue.is_pull {
+        RepositoryCount::OpenPulls
     } else {
-        "open_issue_count"
+        RepositoryCount::OpenIssues
     };
-    ["repositories", "removed_repositories"].map(|table| {
-        let update = format!(
-            "UPDATE {table} SET {column} = {column} + $1 WHERE id = $2 \
-             AND EXISTS (SELECT 1 FROM issues i WHERE i.id = $3 AND i.is_closed = $4)"
-        );
-        sql!(update, step, issue.repository_id, issue.id, is_closed)
-    })
+    let in_state = "SELECT 1 FROM issues i WHERE i.id = $1 AND i.is_closed = $2";
+    count.add_if(
+        issue.repository_id,
+        step,
+        &sql!(in_state, issue.id, is_closed),
+    )
 }
 
 fn update_row(event: &IssueChanged) -> Statement {

@@ -12,6 +12,7 @@ use tracker_core::{Change, IssueChanged, delete_some, run_round};
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "stopwatches",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
     delete: &["DELETE FROM stopwatches WHERE account_id = $1"],
 };
 

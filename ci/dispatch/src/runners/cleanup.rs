@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::metadata::QueryError;
 
 use super::Runners;
+use super::tokens::delete_secrets;
 use crate::limits::EPHEMERAL_SILENCE;
 
 /// The runners that one run of the sweep deletes.
@@ -29,9 +30,8 @@ pub(crate) const SCHEMA: Schema = Schema {
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "runners",
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: Some(|account| vec![delete_secrets(account.0)]),
     delete: &[
-        "DELETE FROM module_secrets WHERE kind = 'ci.runner_token' \
-         AND holder IN (SELECT id FROM ci_runner_tokens WHERE holder_id = $1)",
         "DELETE FROM ci_runner_tokens WHERE holder_id = $1",
         "DELETE FROM ci_runners WHERE holder_id = $1",
         "DELETE FROM ci_runner_groups WHERE holder_id = $1",
@@ -76,7 +76,9 @@ impl PurgeStep for Runners {
             .delete
             .iter()
             .map(|delete| sql!(*delete, repository.key));
-        self.db.execute(Vec::from_iter(deletes)).await?;
+        let mut batch = vec![delete_secrets(repository.key.0)];
+        batch.extend(deletes);
+        self.db.execute(batch).await?;
         Ok(Progress::Done)
     }
 }

@@ -2,6 +2,7 @@
 
 use ci_engine::{Error, Json, Result};
 use domain::RepositoryKey;
+use domain::secrets::Secrets;
 use platform_db::{Batch, DbError, Statement, sql};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
@@ -33,10 +34,15 @@ fn group_key(group: Option<GroupId>) -> i64 {
 }
 
 pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Statement; 2] {
-    let secret = format!(
-        "DELETE FROM module_secrets WHERE kind = '{SECRET_KIND}' AND holder IN (SELECT id {TOKEN})"
-    );
-    [secret, format!("DELETE {TOKEN}")].map(|delete| sql!(delete, scope.holder(), group_key(group)))
+    let [ids, delete] = [format!("SELECT id {TOKEN}"), format!("DELETE {TOKEN}")]
+        .map(|text| sql!(text, scope.holder(), group_key(group)));
+    [Secrets::delete_selected(SECRET_KIND, ids), delete]
+}
+
+/// Returns the statement that deletes the secrets of all tokens of an account or a repository.
+pub(super) fn delete_secrets(holder: i64) -> Statement {
+    let ids = "SELECT id FROM ci_runner_tokens WHERE holder_id = $1";
+    Secrets::delete_selected(SECRET_KIND, sql!(ids, holder))
 }
 
 impl Runners {

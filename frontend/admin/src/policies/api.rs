@@ -45,7 +45,7 @@ struct RepositoryPolicyChange {
 async fn respond(state: &AppState, Holder(holder): Holder) -> Reply {
     let (db, owner) = (&state.forge.db, holder.owner.id);
     let stored = StoredPolicy::read(db, owner).await?;
-    let (changes, truncated) = stored.preview(db, owner).await?;
+    let (changes, truncated) = stored.preview(&state.forge, owner).await?;
     let upcoming = changes.into_iter().map(|it| RepositoryPolicyChange {
         repository: it.name,
         action: if it.is_deletion { "delete" } else { "archive" },

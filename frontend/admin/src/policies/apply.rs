@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use domain::repositories::Edit;
-use domain::{AccountId, Failure, RepositoryKey};
+use domain::{AccountId, Failure, Forge, RepositoryKey};
 use frontend_core::AppState;
 use platform_db::{Batch, Db, DbError, sql};
 use platform_jobs::{Job, JobError, Progress};
@@ -46,28 +46,15 @@ pub(super) struct Change {
     pub(super) due: Timestamp,
 }
 
-/// Returns the time of the last change to any issue or pull request.
-async fn last_discussion(db: &Db, repository: RepositoryKey) -> Result<Timestamp, DbError> {
-    let latest = [(0, 0), (0, 1), (1, 0), (1, 1)].map(|(is_pull, is_closed)| {
-        format!(
-            "SELECT coalesce(max(updated), 0) AS latest FROM issues \
-             WHERE repository_id = $1 AND is_pull = {is_pull} AND is_closed = {is_closed}"
-        )
-    });
-    let times: Vec<Timestamp> = db
-        .fetch_all(sql!(latest.join(" UNION ALL "), repository))
-        .await?;
-    Ok(times.into_iter().max().unwrap_or(Timestamp(0)))
-}
-
 impl StoredPolicy {
     /// Returns the changes that are due within `ahead` in one page of repositories, and the next page's cursor.
     async fn changes(
         &self,
-        db: &Db,
+        forge: &Forge,
         (owner, after): (AccountId, RepositoryKey),
         ahead: Duration,
     ) -> Result<(Vec<Change>, Option<RepositoryKey>), DbError> {
+        let db = &forge.db;
         let (policy, until) = (&self.policy, db.now().plus(ahead));
         if policy
             .archive_after_days
@@ -98,7 +85,8 @@ impl StoredPolicy {
             };
             let mut due = since.max(row.updated).plus(period).max(earliest);
             if due <= until && row.archived.is_none() {
-                due = due.max(last_discussion(db, row.id).await?.plus(period));
+                let latest = forge.repositories.last_module_activity(row.id).await?;
+                due = due.max(latest.plus(period));
             }
             if due <= until {
                 changes.push(Change {
@@ -115,7 +103,7 @@ impl StoredPolicy {
     /// Returns the changes of the next days, the earliest first, and whether more may exist.
     pub(super) async fn preview(
         &self,
-        db: &Db,
+        forge: &Forge,
         owner: AccountId,
     ) -> Result<(Vec<Change>, bool), DbError> {
         let (mut all, mut cursor) = (Vec::new(), Some(RepositoryKey(0)));
@@ -123,7 +111,9 @@ impl StoredPolicy {
             let Some(after) = cursor.filter(|_| all.len() < PREVIEW_CHANGES) else {
                 break;
             };
-            let (changes, next) = self.changes(db, (owner, after), days(PREVIEW_DAYS)).await?;
+            let (changes, next) = self
+                .changes(forge, (owner, after), days(PREVIEW_DAYS))
+                .await?;
             all.extend(changes);
             cursor = next;
         }
@@ -216,7 +206,9 @@ pub(super) async fn apply(state: Arc<AppState>, job: ApplyPolicy) -> Result<Prog
         RepositoryKey(0)
     };
     let stored = StoredPolicy::read(db, owner).await?;
-    let (changes, next) = stored.changes(db, (owner, after), Duration::ZERO).await?;
+    let (changes, next) = stored
+        .changes(&state.forge, (owner, after), Duration::ZERO)
+        .await?;
     let restore_days = stored.policy.restore_days.unwrap_or(0).max(RESTORE_DAYS);
     for change in &changes {
         Box::pin(perform(&state, owner, change, restore_days)).await?;

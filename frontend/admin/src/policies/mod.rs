@@ -42,7 +42,7 @@ CREATE TABLE repository_policies (
     )],
 };
 
-/// The module of these policies. It needs the tracker's tables.
+/// The module of these policies.
 #[derive(Debug)]
 pub struct RepositoryPolicies(Arc<AppState>);
 
@@ -79,6 +79,7 @@ impl Module for RepositoryPolicies {
         vec![OwnedData {
             name: "repository policy",
             exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+            delete_foreign: None,
             delete: &["DELETE FROM repository_policies WHERE owner_id = $1"],
         }]
     }

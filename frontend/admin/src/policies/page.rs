@@ -123,7 +123,7 @@ async fn render(
 ) -> Result<Response, PageError> {
     let (db, owner) = (&visitor.state().forge.db, &holder.owner);
     let stored = StoredPolicy::read(db, owner.id).await?;
-    let (changes, is_cut) = stored.preview(db, owner.id).await?;
+    let (changes, is_cut) = stored.preview(&visitor.state().forge, owner.id).await?;
     let input = input.unwrap_or_else(|| PolicyForm::new(&stored.policy));
     let description = format!(
         "An empty field turns its rule off. Nothing is archived or deleted for {NOTICE_DAYS} days after a change."

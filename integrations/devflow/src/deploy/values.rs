@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use async_trait::async_trait;
 use ci_engine::{Engine, Job, OutsideValues, Run, ValueSource};
 use domain::audit::Event;
+use domain::secrets::Secrets;
 use domain::{Repository, RepositoryKey};
 use platform_db::{Batch, Guard, Statement, sql};
 use serde::{Deserialize, Serialize};
@@ -86,10 +87,7 @@ pub(crate) fn delete_transferred() -> [Statement; 2] {
     let ids = "SELECT e.id FROM devflow_environments e JOIN repositories r ON r.id = e.repository_id \
                WHERE r.owner_id <> e.owner_id ORDER BY e.id LIMIT 1000";
     [
-        sql!(
-            format!("DELETE FROM module_secrets WHERE kind = $1 AND holder IN ({ids})"),
-            SECRET_KIND
-        ),
+        Secrets::delete_selected(SECRET_KIND, sql!(ids)),
         sql!(format!(
             "DELETE FROM devflow_environments WHERE id IN ({ids})"
         )),
@@ -144,11 +142,7 @@ impl Platform {
         check_name("an environment's name", name).map_err(Error::Invalid)?;
         let batch = Batch::from(vec![
             sql!("DELETE FROM devflow_environments WHERE id = $1", id).guarded(Guard::Rows(1)),
-            sql!(
-                "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2",
-                SECRET_KIND,
-                id
-            ),
+            Secrets::delete(SECRET_KIND, id),
             event.detail("environment", name).statement(&self.db),
         ]);
         let is_deleted = self.try_execute(batch).await?;

@@ -33,15 +33,6 @@ pub(crate) fn numbers(repository: &Repository) -> Counter {
     }
 }
 
-/// Returns a statement that takes the next number above `floor`.
-fn next_number(repository: &Repository, floor: u64) -> Statement {
-    let Counter { name, scope } = numbers(repository);
-    let upsert = "INSERT INTO counters (scope, name, value) VALUES ($1, $2, $3) \
-         ON CONFLICT (scope, name) DO UPDATE SET value = \
-         CASE WHEN counters.value < $3 THEN $3 ELSE counters.value + 1 END";
-    sql!(upsert, scope, name, floor + 1)
-}
-
 /// Returns a query for the other open pull requests that have the same key as this one.
 pub(super) fn select_duplicates(issue: &Issue) -> Statement {
     let select = "SELECT o.id FROM issues i JOIN issues o ON o.repository_id = i.repository_id \
@@ -49,14 +40,16 @@ pub(super) fn select_duplicates(issue: &Issue) -> Statement {
     sql!(select, issue.id)
 }
 
+/// Returns the statement that sets a pull request's key without checking for duplicates, as when a
+/// branch is renamed.
+pub fn update_pull_key(issue: IssueId, key: Option<&str>) -> Statement {
+    sql!("UPDATE issues SET pull_key = $2 WHERE id = $1", issue, key)
+}
+
 /// Sets the key that identifies a pull request's branches. Returns the statement whose guard fails if
 /// it is open and another open one has the same key. Reopening checks the same.
 pub fn set_pull_key(batch: &mut Batch, issue: &Issue, key: Option<&str>) -> usize {
-    batch.push(sql!(
-        "UPDATE issues SET pull_key = $2 WHERE id = $1",
-        issue.id,
-        key
-    ));
+    batch.push(update_pull_key(issue.id, key));
     let duplicates = concat([select_duplicates(issue), sql!("AND i.is_closed = 0")]);
     batch.push(duplicates.guarded(Guard::Rows(0)))
 }
@@ -70,7 +63,7 @@ impl Tracker {
         new: NewIssue,
     ) -> Result<Issue> {
         let (issue, floor) = self.begin(viewer, repository, Kind::Issue, &new).await?;
-        let mut batch = Batch::from(next_number(repository, floor));
+        let mut batch = Batch::from(numbers(repository).increment_above(floor));
         Box::pin(self.insert(&mut batch, viewer, repository, &issue, &new)).await?;
         match self.db.execute(batch).await {
             Err(error) if error.failed_guard().is_some() => return Err(TrackerError::Changed),
@@ -99,7 +92,7 @@ impl Tracker {
         let floor = floor.max(mirrored).max(self.db.fetch_one(last).await?);
         issue.number = floor + 1;
         issue.is_draft = is_draft || has_draft_prefix(&issue.title);
-        batch.push(next_number(repository, floor));
+        batch.push(numbers(repository).increment_above(floor));
         let is_expected = concat([sql!("SELECT 1 AS one WHERE $1 =", issue.number), current]);
         let number_guard = batch.push(is_expected.guarded(Guard::Rows(1)));
         Box::pin(self.insert(batch, viewer, repository, &issue, &new)).await?;

@@ -8,6 +8,6 @@ mod read;
 mod triage;
 
 pub(crate) use create::numbers;
-pub use create::{PreparedPull, set_pull_key};
+pub use create::{PreparedPull, set_pull_key, update_pull_key};
 pub use edit::has_draft_prefix;
 pub(crate) use read::COLUMNS;
