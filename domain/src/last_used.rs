@@ -16,7 +16,15 @@ pub(crate) struct LastUsed<I> {
 }
 
 impl<I: Copy + Ord + Into<Value>> LastUsed<I> {
-    pub(crate) fn new(table: &'static str) -> Self {
+    pub(crate) fn for_keys() -> Self {
+        Self::new("keys")
+    }
+
+    pub(crate) fn for_tokens() -> Self {
+        Self::new("tokens")
+    }
+
+    fn new(table: &'static str) -> Self {
         Self {
             table,
             waiting: Mutex::default(),

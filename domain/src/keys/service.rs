@@ -16,7 +16,7 @@ impl Keys {
     pub(crate) fn new(db: Db) -> Self {
         Self {
             db,
-            last_used: Arc::new(LastUsed::new("keys")),
+            last_used: Arc::new(LastUsed::for_keys()),
         }
     }
 

@@ -20,7 +20,7 @@ impl Tokens {
     pub(crate) fn new(db: Db) -> Self {
         Self {
             db,
-            last_used: Arc::new(LastUsed::new("tokens")),
+            last_used: Arc::new(LastUsed::for_tokens()),
         }
     }
 

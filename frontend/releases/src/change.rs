@@ -1,6 +1,8 @@
 //! Creating, editing and deleting releases.
 
+use domain::accounts::AccountMapping;
 use domain::audit::Event;
+use domain::repositories::RepositoryCount;
 use domain::social::ReleasePublished;
 use domain::{DbError, Repository, RepositoryKey};
 use git_store::{CommitWriter, View};
@@ -195,13 +197,17 @@ pub(crate) fn event(action: &'static str, repository: &Repository, release: &Rel
 }
 
 /// Returns the statement that updates a repository's number of published releases.
-pub(crate) fn recount(repository: RepositoryKey) -> Statement {
-    sql!(
-        "UPDATE repositories SET release_count = \
-         (SELECT count(*) FROM releases WHERE repository_id = $1 AND is_draft = 0) \
-         WHERE id = $1 AND state = 'active'",
-        repository
-    )
+pub fn recount(repository: RepositoryKey) -> Statement {
+    let count = "SELECT count(*) FROM releases WHERE repository_id = $1 AND is_draft = 0";
+    RepositoryCount::Releases.set(repository, sql!(count, repository))
+}
+
+/// Returns the statement that replaces the authors of a repository's releases.
+pub fn reassign(mapping: &AccountMapping, repository: RepositoryKey) -> Statement {
+    let mut update = mapping.replace_in_column("releases", "author_id");
+    update
+        .push(sql!("AND repository_id = $1", repository))
+        .build()
 }
 
 /// Returns the statement that inserts the row which [`update`] then fills.

@@ -35,6 +35,7 @@ use platform_jobs::Registry;
 use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::api::model::Release;
+pub use crate::change::{reassign, recount};
 pub use crate::event::{ReleaseAction, ReleaseChanged};
 use crate::store::ReleaseStore;
 

@@ -5,16 +5,18 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use domain::accounts::{AccountMapping, Accounts};
 use domain::audit::Event;
 use domain::permissions::{Audience, Reason};
 use domain::{AccountId, DbError, Namespace, Page, RepositoryKey, Slice, User, Viewer};
 use frontend_core::api::{ApiError, lookup};
 use http::StatusCode;
 use integrations_sources::model::Person;
-use platform_db::{Batch, Db, Guard, SqlBuilder, Statement, ToValue, sql};
+use platform_db::{Batch, Db, Guard, SqlBuilder, ToValue, sql};
 use platform_jobs::{Job, JobError, Progress};
 use platform_outbound::Url;
 use serde::{Deserialize, Serialize};
+use tracker_core::IssueId;
 use utoipa::ToSchema;
 
 use crate::ImportModule;
@@ -94,14 +96,9 @@ impl Authors {
             insert
                 .push_values(rows)
                 .push(sql!("ON CONFLICT DO NOTHING"));
-            // As in the row of a deleted account, the keys are no valid name or address.
-            let mut placeholders = SqlBuilder::new(sql!(
-                "INSERT INTO users (id, name, name_key, email, email_key, full_name, password, is_admin, \
-                 is_active, is_deleted, created, updated) SELECT id, name, '/' || CAST(id AS TEXT), '', \
-                 '/' || CAST(id AS TEXT), '', '', 0, 0, 1, $1, $1 FROM import_authors",
-                db.now()
-            ));
-            placeholders.push_in("WHERE id", &ids);
+            let mut inserted = SqlBuilder::new(sql!("SELECT id, name FROM import_authors"));
+            inserted.push_in("WHERE id", &ids);
+            let placeholders = Accounts::create_placeholders(inserted.build(), db.now());
             let mut select = SqlBuilder::new(sql!(
                 "SELECT external_id, coalesce(account_id, id) AS account FROM import_authors \
                  WHERE owner_id = $1 AND origin = $2",
@@ -109,7 +106,7 @@ impl Authors {
                 self.origin
             ));
             select.push_in("AND external_id", people.iter().map(|it| &it.0));
-            let batch = vec![insert.build(), placeholders.build(), select.build()];
+            let batch = vec![insert.build(), placeholders, select.build()];
             let found = db.execute(batch).await?.all::<(String, AccountId)>(2)?;
             self.known.extend(found);
         }
@@ -194,17 +191,6 @@ impl Job for Reassign {
     }
 }
 
-/// The columns that name an account, with the column that names their issue.
-const AUTHOR_COLUMNS: [(&str, &str, &str); 7] = [
-    ("issues", "author_id", "id"),
-    ("issue_posts", "author_id", "issue_id"),
-    ("issue_timeline", "actor_id", "issue_id"),
-    ("pulls", "merged_by", "issue_id"),
-    ("pull_revisions", "actor", "issue_id"),
-    ("reviews", "author_id", "issue_id"),
-    ("review_threads", "resolver_id", "issue_id"),
-];
-
 pub(crate) async fn reassign(db: Db, job: Reassign) -> Result<Progress, JobError> {
     let next = "SELECT m.id, m.repository_id, m.reassigned_to FROM imports m \
          JOIN repositories r ON r.id = m.repository_id AND r.owner_id = m.owner_id \
@@ -216,42 +202,17 @@ pub(crate) async fn reassign(db: Db, job: Reassign) -> Result<Progress, JobError
     let issues = "SELECT id, number FROM issues WHERE repository_id = $1 AND number > $2 \
                   ORDER BY number LIMIT $3";
     let issues = sql!(issues, repository, after, REASSIGNED_ISSUES);
-    let issues: Vec<(i64, u64)> = db.fetch_all(issues).await?;
-    let of_issues = |statement: Statement, column: &str| {
-        let (mut query, ids) = (SqlBuilder::new(statement), issues.iter().map(|it| it.0));
-        query.push_in(&format!("AND {column}"), ids).build()
-    };
-    let mapped = |column: String| {
-        format!(
-            "(SELECT a.account_id FROM import_authors a WHERE a.id = {column} AND a.owner_id = $1)"
-        )
-    };
-    let update = |table: &str, column: &str| {
-        let account = mapped(format!("{table}.{column}"));
-        let update = format!("UPDATE {table} SET {column} = {account} WHERE {account} IS NOT NULL");
-        sql!(update, job.owner)
-    };
-    let mut batch = Batch::new();
-    batch.extend(AUTHOR_COLUMNS.map(|(table, column, key)| of_issues(update(table, column), key)));
-    // The account may be assigned already, so these rows are replaced.
-    let account = mapped("issue_assignees.account_id".to_owned());
-    let from = format!("FROM issue_assignees WHERE {account} IS NOT NULL");
-    let copy = format!(
-        "INSERT INTO issue_assignees (issue_id, account_id) SELECT issue_id, {account} {from}"
-    );
-    let mut copy = SqlBuilder::new(of_issues(sql!(copy, job.owner), "issue_id"));
-    batch.push(copy.push(sql!("ON CONFLICT DO NOTHING")).build());
-    batch.push(of_issues(
-        sql!(format!("DELETE {from}"), job.owner),
-        "issue_id",
+    let issues: Vec<(IssueId, u64)> = db.fetch_all(issues).await?;
+    let ids = Vec::from_iter(issues.iter().map(|it| it.0));
+    let mapping = AccountMapping(sql!(
+        "SELECT id AS old_id, account_id AS new_id FROM import_authors WHERE owner_id = $1",
+        job.owner
     ));
+    let mut batch = Batch::from(tracker_core::imported::reassign(&mapping, &ids));
+    batch.extend(review_pulls::reassign(&mapping, &ids));
+    batch.extend(review_reviews::reassign(&mapping, &ids));
     if issues.is_empty() {
-        let mut releases = SqlBuilder::new(update("releases", "author_id"));
-        batch.push(
-            releases
-                .push(sql!("AND repository_id = $1", repository))
-                .build(),
-        );
+        batch.push(frontend_releases::reassign(&mapping, repository));
     }
     let advance = "UPDATE imports SET reassigned_to = $2 WHERE id = $1 AND reassigned_to = $3";
     batch.push(sql!(advance, import, issues.last().map(|it| it.1), after));

@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use domain::Repository;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use domain::secrets::Secrets;
 use platform_blobs::Blobs;
 use platform_db::{Db, Schema, sql};
 use platform_jobs::{JobError, Progress};
@@ -80,10 +81,9 @@ impl PurgeStep for Purge {
             if self.publisher.discard(repository).await? {
                 return Ok(Progress::More);
             }
-            let secret = "DELETE FROM module_secrets WHERE kind = $1 \
-                          AND holder IN (SELECT id FROM imports WHERE repository_id = $2)";
+            let ids = "SELECT id FROM imports WHERE repository_id = $1";
             let batch = vec![
-                sql!(secret, SECRET_KIND, repository.key),
+                Secrets::delete_selected(SECRET_KIND, sql!(ids, repository.key)),
                 sql!(
                     "DELETE FROM imports WHERE repository_id = $1",
                     repository.key

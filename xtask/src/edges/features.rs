@@ -116,6 +116,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "integrations-import",
         &[
+            "frontend-releases",
             "git-client",
             "integrations-convert",
             "integrations-mirrors",

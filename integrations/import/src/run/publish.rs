@@ -1,8 +1,11 @@
 //! The last stage, which makes the repository visible.
 
+use domain::Repositories;
+use domain::secrets::Secrets;
 use integrations_mirrors::{PullMirror, parse_interval};
 use platform_db::{Batch, sql};
 use platform_jobs::{Event, Job, RepositoryChange, RepositoryChanged};
+use tracker_core::imported;
 
 use super::{Result, Run};
 use crate::authors::Reassign;
@@ -24,34 +27,21 @@ impl Run<'_> {
             Box::pin(module.mirrors.make_pull_mirror(&self.repository, mirror)).await?;
         }
         let (view, now) = (self.view().await?, db.now());
-        let open =
-            "SELECT count(*) FROM issues WHERE repository_id = $1 AND is_closed = 0 AND is_pull";
-        let update = format!(
-            "UPDATE repositories SET open_issue_count = ({open} = 0), open_pull_count = ({open} = 1), \
-             release_count = (SELECT count(*) FROM releases WHERE repository_id = $1 AND is_draft = 0), \
-             pushed = $2, original_url = $3 WHERE id = $1"
-        );
         let pushed = Some(now).filter(|_| !view.refs().refs().is_empty());
         let mut batch = Batch::from(vec![
             module.state.forge.repositories.publish_import(key),
-            sql!(update, key, pushed, self.remote()?.address()),
-            sql!(
-                "INSERT INTO counters (scope, name, value) VALUES ($1, 'issue', $2)",
-                key,
-                self.progress.highest_number
-            ),
+            Repositories::record_import(key, self.remote()?.address(), pushed),
+            frontend_releases::recount(key),
             sql!(
                 "UPDATE imports SET state = 'finished', revision = revision + 1, due = NULL, finished = $2 \
                  WHERE id = $1",
                 import.id,
                 now
             ),
-            sql!(
-                "DELETE FROM module_secrets WHERE kind = $1 AND holder = $2",
-                SECRET_KIND,
-                import.id
-            ),
+            Secrets::delete(SECRET_KIND, import.id.0),
         ]);
+        let highest_number = self.progress.highest_number;
+        batch.extend(imported::finish(&self.repository, highest_number));
         // An author may have been mapped while this ran.
         let owner = import.owner_id;
         Reassign { owner }.enqueue(db, &mut batch)?;

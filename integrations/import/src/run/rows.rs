@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use platform_db::{SqlBuilder, Statement, ToValue, Value, sql};
-use tracker_core::reindex;
+use tracker_core::{IssueId, imported};
 
 use crate::limits::{BATCH_BYTES, BATCH_STATEMENTS, IDS_PER_STATEMENT, ROWS_PER_STATEMENT};
 
@@ -63,19 +63,11 @@ impl Rows {
             }
         }
         let mut batches = groups(statements, BATCH_STATEMENTS, |it| size(&it.params));
-        // The two statements of `reindex` must share a batch.
+        // The statements of `refresh` must share a batch.
         let mut statements = batches.pop().unwrap_or_default();
-        for ids in Vec::from_iter(self.issues).chunks(IDS_PER_STATEMENT) {
-            let of_issues = |start: &str| {
-                SqlBuilder::new(sql!(start))
-                    .push_in("WHERE id", ids)
-                    .build()
-            };
-            statements.push(of_issues(
-                "UPDATE issues SET comment_count = (SELECT count(*) FROM issue_posts p \
-                 WHERE p.issue_id = issues.id AND p.is_comment = 1)",
-            ));
-            statements.extend(reindex(of_issues("SELECT id FROM issues"), None));
+        let issues = Vec::from_iter(self.issues.into_iter().map(IssueId));
+        for ids in issues.chunks(IDS_PER_STATEMENT) {
+            statements.extend(imported::refresh(ids));
         }
         statements.extend(last);
         batches.extend(Some(statements).filter(|it| !it.is_empty()));
