@@ -1,0 +1,75 @@
+//! The exceptions to table ownership. Crates are named by their directories.
+
+/// A crate, and tables of other crates.
+pub(super) type Grant = (&'static str, &'static [&'static str]);
+
+#[derive(Default)]
+pub(super) struct Rules {
+    /// Crates that are not checked, besides those named `testkit`.
+    pub(super) exempt: &'static [&'static str],
+    /// Reads without a Cargo dependency on the owner.
+    pub(super) reads: &'static [Grant],
+    /// Inserts into the tables of other crates.
+    pub(super) inserts: &'static [Grant],
+    /// Functions, with their crates, that write a table which the caller names. Each call counts as
+    /// a write by the caller.
+    pub(super) helpers: &'static [(&'static str, &'static str)],
+}
+
+pub(super) const RULES: Rules = Rules {
+    exempt: &[
+        // The databases and their backup handle all tables alike.
+        "platform/postgres",
+        "storage-node/backup",
+        "storage-node/metadata",
+        // The search index is a separate database.
+        "platform/search",
+        // Tests and tools.
+        "benches",
+        "jepsen",
+        "xtask",
+    ],
+    reads: &[
+        ("ci/web", &["pulls"]),
+        (
+            "reporting/insights",
+            &["ci_jobs", "ci_runs", "deployments", "issues", "reviews"],
+        ),
+        (
+            "reporting/monitoring",
+            &[
+                "audit_events",
+                "ci_jobs",
+                "repositories",
+                "repository_sizes",
+            ],
+        ),
+        ("review/dependencies", &["issues"]),
+    ],
+    // An import needs bulk inserts with old dates and no events.
+    inserts: &[(
+        "integrations/import",
+        &[
+            "issue_assignees",
+            "issue_attachments",
+            "issue_labels",
+            "issue_posts",
+            "issue_timeline",
+            "issues",
+            "labels",
+            "milestones",
+            "pull_revisions",
+            "pulls",
+            "release_assets",
+            "releases",
+            "review_comments",
+            "review_threads",
+            "reviews",
+        ],
+    )],
+    helpers: &[
+        ("domain", "replace_in_column"),
+        ("review/findings", "purge_rows"),
+        ("tracker/core", "delete_some"),
+    ],
+};
