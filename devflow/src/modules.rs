@@ -1,4 +1,4 @@
-//! The features that a frontend mounts besides git, repositories and accounts.
+//! The features that a frontend mounts besides git, accounts and the REST routes of repositories.
 
 use std::sync::{Arc, LazyLock};
 
@@ -11,13 +11,15 @@ use ci_settings::Settings;
 use ci_triggers::Triggers;
 use ci_web::RunsModule;
 use frontend::{AppState, Module};
-use frontend_admin::{AdminModule, ClusterSource, RepositoryPolicies};
-use frontend_code::LicenseModule;
-use frontend_home::ActivityModule;
+use frontend_admin::{AdminModule, RepositoryPolicies};
+use frontend_code::CodeModule;
+use frontend_core::cluster::ClusterSource;
+use frontend_home::{ActivityModule, HomeModule};
 use frontend_oauth::OauthModule;
 use frontend_orgs::OrgsModule;
 use frontend_passkeys::PasskeysModule;
 use frontend_releases::ReleasesModule;
+use frontend_repositories::LicenseModule;
 use frontend_sso::SsoModule;
 use frontend_wiki::WikiModule;
 use integrations_devflow::{Platform, RolloutsModule};
@@ -104,6 +106,8 @@ pub(crate) fn features(
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     let integrations = integrations(&engine, &reviews, &findings, &registry, config, &http)?;
     let mut modules: Modules = vec![
+        Box::new(CodeModule),
+        Box::new(HomeModule),
         Box::new(sso),
         Box::new(ActivityModule::new(state)),
         Box::new(OrgsModule::new(state)),

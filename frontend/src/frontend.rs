@@ -4,11 +4,10 @@ use std::sync::Arc;
 use axum::Router;
 use domain::Forge;
 use frontend_accounts::{AccountsModule, JobsModule, SecurityModule};
-use frontend_code::CodeModule;
 use frontend_core::request::Scheme;
 use frontend_core::{AppState, Endpoints, Module};
 use frontend_git::{GitModule, OpenSshError, SshListener};
-use frontend_home::HomeModule;
+use frontend_repositories::RepositoriesModule;
 use platform_jobs::Worker;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
@@ -65,7 +64,7 @@ impl From<TcpListener> for Listeners {
 }
 
 impl Frontend {
-    /// Mounts git, repositories, the front page and accounts, followed by `features`. `/metrics` serves `metrics`.
+    /// Mounts git, the REST routes of repositories, and accounts, followed by `features`. `/metrics` serves `metrics`.
     pub fn new(state: Arc<AppState>, features: Vec<Box<dyn Module>>, metrics: Registry) -> Self {
         Self::with_metrics_access(state, features, metrics, MetricsAccess::Open)
     }
@@ -80,8 +79,7 @@ impl Frontend {
         let git = GitModule::new(&state);
         let mut modules: Vec<Box<dyn Module>> = vec![
             Box::new(git.clone()),
-            Box::new(CodeModule),
-            Box::new(HomeModule),
+            Box::new(RepositoriesModule),
             Box::new(AccountsModule::new(&state)),
             Box::new(SecurityModule::new(&state)),
             Box::new(JobsModule),

@@ -68,7 +68,7 @@ pub(crate) fn build(
             )
             .merge(openapi::routes(description))
             .merge(health::routes(metrics))
-            .layer(from_fn(frontend_code::go_import))
+            .layer(from_fn(frontend_repositories::go_import))
             .layer(from_fn_with_state(overlays.collect(), serve_overlays))
             .with_state(Arc::clone(state));
     let gateways = modules.iter();

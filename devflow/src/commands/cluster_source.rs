@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use frontend::AppState;
-use frontend_admin::{ClusterError, ClusterReport, ClusterSource, Group, Health, Node, NodeUsage};
+use frontend_core::cluster::{
+    ClusterError, ClusterReport, ClusterSource, Group, Health, Node, NodeUsage,
+};
 use futures_util::future::join_all;
 use runtime::Runtime;
 use storage_node_api::Storage;

@@ -1,6 +1,6 @@
 //! Accounts over HTTP: sign-in, settings, users, access tokens and SSH keys.
 
-pub mod api;
+mod api;
 mod jobs;
 mod limits;
 mod mail;

@@ -13,6 +13,5 @@ mod reference;
 mod schema;
 mod storage;
 
-pub use cluster::{ClusterError, ClusterReport, ClusterSource, Group, Health, Node, NodeUsage};
 pub use module::AdminModule;
 pub use policies::RepositoryPolicies;

@@ -7,6 +7,7 @@ use axum::{Extension, Router};
 use domain::accounts::OwnedData;
 use domain::permissions::Audience;
 use domain::quotas::QUOTA_ROWS;
+use frontend_core::cluster::ClusterSource;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons::{
     LuBookMarked, LuBuilding2, LuGauge, LuHardDrive, LuListChecks, LuScrollText, LuServer, LuUsers,
@@ -16,7 +17,7 @@ use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::cluster::{Cluster, ClusterSource};
+use crate::cluster::Cluster;
 use crate::limits::{SAMPLE_INTERVAL, SIZE_SWEEP_INTERVAL};
 use crate::quotas::push::{GitQuota, MeasureSizes};
 use crate::schema::{ACCOUNT_ROWS, SCHEMA};

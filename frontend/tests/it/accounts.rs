@@ -9,6 +9,7 @@ use crate::forge::{PASSWORD, TestForge};
 use crate::git::{fails, git};
 use crate::http::{Request, Response};
 use crate::pages::{cookie, hidden, sign_in};
+use crate::site;
 use crate::ssh::client::{KeyFile, stderr};
 
 const PAGE: &str = "/user/settings/account";
@@ -40,7 +41,7 @@ async fn change(forge: &TestForge, session: &str, sent: [&str; 4]) -> Response {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_changes_their_password_and_other_sessions_end() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "secret", true).await;
     assert_eq!(forge.get(PAGE).await.header("location"), Some(SIGN_IN));
@@ -88,7 +89,7 @@ async fn a_person_changes_their_password_and_other_sessions_end() {
 
 #[tokio::test]
 async fn wrong_old_passwords_are_counted_as_at_a_sign_in() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let session = cookie(&sign_in(&forge, "alice", PASSWORD).await);
     let token = hidden(&show(&forge, &session).await);
@@ -103,7 +104,7 @@ async fn wrong_old_passwords_are_counted_as_at_a_sign_in() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_disabled_account_is_let_in_by_nothing() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     let (alice, key) = KeyFile::of_alice(&forge).await;
     let token = forge.token(&alice, &["all"]).await;
@@ -138,7 +139,7 @@ async fn a_disabled_account_is_let_in_by_nothing() {
 
 #[tokio::test]
 async fn an_administrator_changes_accounts_but_the_last_one_stays() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let boss = forge.account("boss", true).await;
     forge.user("alice").await;
     for asked in [json!({"active": false}), json!({"admin": false})] {
@@ -162,7 +163,7 @@ async fn an_administrator_changes_accounts_but_the_last_one_stays() {
 
 #[tokio::test]
 async fn a_token_adds_no_key_that_may_do_more_than_itself() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "open", false).await;
     let (of_account, of_repository) = ("/api/v1/user/keys", "/api/v1/repos/alice/open/keys");
@@ -191,7 +192,7 @@ async fn a_token_adds_no_key_that_may_do_more_than_itself() {
 #[tokio::test]
 async fn a_token_ends_when_it_was_told_to() {
     const CENTURY: Duration = Duration::from_secs(100 * 366 * 24 * 3600);
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     forge.user("alice").await;
     let make = async |time: &str| {
         let asked = json!({"name": "ci", "scopes": ["all"], "expires_at": time});

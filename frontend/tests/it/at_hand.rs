@@ -1,12 +1,12 @@
 //! Pushes are judged by what a frontend has at hand, which may be older than what there is.
 
 use crate::clone_and_push::create;
-use crate::forge::TestForge;
 use crate::git::{commit, git, sample};
+use crate::site;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_push_may_build_on_what_came_through_another_frontend() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let beside = forge.add_frontend("second").await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;

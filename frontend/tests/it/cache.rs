@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::{commit, git, sample};
+use crate::site;
 
 fn packs(directory: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
@@ -28,7 +29,7 @@ fn packs(directory: &Path) -> Vec<PathBuf> {
 }
 
 async fn pushed() -> (TestForge, String) {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let work = forge.path("work");
@@ -116,7 +117,7 @@ async fn a_cached_pack_that_rotted_is_fetched_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_cache_lets_the_least_recently_used_go() {
-    let forge = TestForge::start_with(|config| config.cache_bytes = 1).await;
+    let forge = site::start_with(|config| config.cache_bytes = 1).await;
     let alice = forge.user("alice").await;
     let work = forge.path("work");
     sample(&work).await;

@@ -3,10 +3,11 @@
 use crate::forge::TestForge;
 use crate::git::{commit, fails, git, inventory, sample};
 use crate::http::Request;
+use crate::site;
 
 /// A forge with alice's public repository `project`, filled from `work`.
 pub(crate) async fn filled() -> TestForge {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let work = forge.path("work");
@@ -269,7 +270,7 @@ async fn a_secret_that_was_forced_away_is_in_no_later_clone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_push_to_ones_own_namespace_makes_a_private_repository() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, _bob) = (forge.user("alice").await, forge.user("bob").await);
     let work = forge.path("work");
     sample(&work).await;
@@ -359,7 +360,7 @@ async fn a_fork_has_everything_and_goes_its_own_way() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sha256_repository_is_pushed_and_cloned() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     let new = domain::repositories::NewRepository {
         name: "wide",
@@ -400,7 +401,7 @@ async fn a_sha256_repository_is_pushed_and_cloned() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_push_larger_than_the_post_buffer_is_probed_and_sent_in_chunks() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let work = forge.path("work");
     sample(&work).await;

@@ -4,15 +4,15 @@ use serde_json::json;
 
 use crate::clone_and_push::create;
 use crate::content::{API, forge_with_sample};
-use crate::forge::TestForge;
 use crate::git::{commit, git};
 use crate::http::Request;
 use crate::revisions::{get_json, mirror, write_object};
+use crate::site;
 use crate::ssh::client::KeyFile;
 
 #[tokio::test]
 async fn an_empty_repository_has_no_files_and_no_history() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     create(&forge, &forge.user("alice").await, "project", false).await;
     for path in ["contents", "contents/", "tags", "tags?page=0"] {
         assert_eq!(get_json(&forge, path).await, json!([]), "{path}");

@@ -10,12 +10,13 @@ use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::{git, sample};
 use crate::http::Request;
+use crate::site;
 
 pub(crate) const API: &str = "/api/v1/repos/alice/project";
 
 /// A forge with the sample in `alice/project`, and where the sample is.
 pub(crate) async fn forge_with_sample(is_private: bool) -> (TestForge, PathBuf) {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", is_private).await;
     let work = forge.path("work");

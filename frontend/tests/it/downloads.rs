@@ -2,14 +2,14 @@
 
 use crate::clone_and_push::create;
 use crate::content::{API, forge_with_sample};
-use crate::forge::TestForge;
 use crate::git::git;
 use crate::http::Request;
 use crate::lfs::{bytes, oid, with_large_file};
+use crate::site;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn media_is_the_lfs_object_and_raw_its_pointer() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     let (work, content) = (forge.path("work"), bytes(1, 300_000));
     with_large_file(&work, &content).await;

@@ -25,7 +25,7 @@ use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::{fails, git, inventory, sample};
 use crate::http::{self, Response as HttpAnswer};
-use crate::lfs;
+use crate::{lfs, site};
 
 /// What a storage does to the next pushes, one each.
 #[derive(Clone, Debug)]
@@ -144,7 +144,7 @@ impl Metadata for Troubled {
 }
 
 async fn over(storage: Arc<Troubled>) -> TestForge {
-    let forge = TestForge::start_on(storage, |_| {}).await;
+    let forge = site::start_on(storage, |_| {}).await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     sample(&forge.path("work")).await;

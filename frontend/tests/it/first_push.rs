@@ -8,6 +8,7 @@ use crate::forge::TestForge;
 use crate::git::{fails, git, sample};
 use crate::http::Request;
 use crate::old_history::{commit_of, tree_of};
+use crate::site;
 use crate::ssh::client::{KeyFile, url};
 
 async fn default_branch(forge: &TestForge, name: &str) -> serde_json::Value {
@@ -17,7 +18,7 @@ async fn default_branch(forge: &TestForge, name: &str) -> serde_json::Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unborn_head_adopts_main_then_master_then_the_first_branch() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, key) = KeyFile::of_alice(&forge).await;
     let (ssh, work) = (key.git(&forge), forge.path("work"));
     sample(&work).await;
@@ -61,7 +62,7 @@ async fn an_unborn_head_adopts_main_then_master_then_the_first_branch() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_existing_unborn_head_is_repaired_by_any_read() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let work = forge.path("work");
     sample(&work).await;
@@ -95,7 +96,7 @@ async fn an_existing_unborn_head_is_repaired_by_any_read() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_push_creates_no_repository_and_removes_none() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, key) = KeyFile::of_alice(&forge).await;
     let (ssh, work) = (key.git(&forge), forge.path("work"));
     sample(&work).await;
@@ -139,7 +140,7 @@ async fn a_refused_push_creates_no_repository_and_removes_none() {
 
 #[tokio::test]
 async fn libraries_get_the_standard_advertisement_of_an_empty_repository() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let request = Request::get("/alice/new.git/info/refs?service=git-receive-pack").by("alice");
     let text = forge
@@ -153,7 +154,7 @@ async fn libraries_get_the_standard_advertisement_of_an_empty_repository() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn verifying_lfs_locks_creates_no_repository() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let (ssh, work) = (key.git(&forge), forge.path("work"));
     sample(&work).await;

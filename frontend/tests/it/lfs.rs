@@ -9,6 +9,7 @@ use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::{fails, git};
 use crate::http::{Request, Response};
+use crate::site;
 
 const LFS: &str = "application/vnd.git-lfs+json";
 
@@ -95,7 +96,7 @@ async fn put(forge: &TestForge, path: &str, content: &[u8]) -> Response {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fork_that_is_brought_up_to_date_has_the_new_large_files() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     create(&forge, &alice, "open", false).await;
@@ -120,7 +121,7 @@ async fn a_fork_that_is_brought_up_to_date_has_the_new_large_files() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_file_is_pushed_and_cloned_by_whoever_may_read_the_repository() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     create(&forge, &alice, "open", false).await;
@@ -163,7 +164,7 @@ async fn a_large_file_is_pushed_and_cloned_by_whoever_may_read_the_repository() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn to_know_an_objects_name_is_not_to_have_it() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     let bob = forge.user("bob").await;
     create(&forge, &alice, "secret", true).await;
@@ -199,7 +200,7 @@ async fn to_know_an_objects_name_is_not_to_have_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sizes_and_hashes_that_lie_leave_nothing() {
-    let forge = TestForge::start_with(|config| config.lfs_max_object_bytes = 1 << 20).await;
+    let forge = site::start_with(|config| config.lfs_max_object_bytes = 1 << 20).await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(3, 50_000);
@@ -238,7 +239,7 @@ async fn sizes_and_hashes_that_lie_leave_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_that_break_the_rules_are_told_which() {
-    let forge = TestForge::start_with(|config| config.lfs_max_object_bytes = 1000).await;
+    let forge = site::start_with(|config| config.lfs_max_object_bytes = 1000).await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let one = json!({ "oid": oid(b"a"), "size": 1 });
@@ -287,7 +288,7 @@ async fn requests_that_break_the_rules_are_told_which() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_part_of_an_object_can_be_had() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(4, 2 << 20);
@@ -318,7 +319,7 @@ async fn a_part_of_an_object_can_be_had() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fork_has_what_its_origin_had() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     create(&forge, &alice, "project", false).await;
@@ -338,7 +339,7 @@ async fn a_fork_has_what_its_origin_had() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_is_locked_and_others_are_told() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let work = forge.path("work");

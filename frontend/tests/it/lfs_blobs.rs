@@ -14,6 +14,7 @@ use crate::forge::TestForge;
 use crate::http::{Request, Response};
 use crate::lfs::{batch, bytes, oid};
 use crate::resumable::{offset, patch};
+use crate::site;
 
 /// Returns the download path and the upload path of an object of alice/project.
 fn paths(content: &[u8]) -> (String, String) {
@@ -37,7 +38,7 @@ async fn fetched_bytes(forge: &TestForge) -> usize {
 
 #[tokio::test]
 async fn tus_parts_are_read_once_and_downloads_are_cached() {
-    let mut forge = TestForge::start().await;
+    let mut forge = site::start().await;
     create(&forge, &forge.user("alice").await, "project", false).await;
     let content = bytes(1, 1_000_000);
     let (download, upload) = paths(&content);
@@ -61,7 +62,7 @@ async fn tus_parts_are_read_once_and_downloads_are_cached() {
 
 #[tokio::test]
 async fn a_tus_upload_interrupted_after_its_last_part_is_completed_on_resume() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(2, 1000);

@@ -10,6 +10,7 @@ use crate::forge::{PASSWORD, TestForge};
 use crate::git::{commit, git, inventory, run, sample};
 use crate::http::{Request, Response};
 use crate::maintenance::maintain;
+use crate::site;
 
 const SERVICE: &str = "/alice/project.git/git-upload-pack";
 
@@ -283,7 +284,7 @@ async fn an_address_is_good_for_one_pack_and_no_longer_than_its_holder_s_right()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_address_ends() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", true).await;
     let work = forge.path("work");

@@ -41,6 +41,7 @@ mod revisions;
 mod rounds;
 mod security;
 mod signed;
+mod site;
 mod ssh;
 mod sub_path;
 mod undelete;

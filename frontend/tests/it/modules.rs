@@ -5,9 +5,11 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::routing::get;
 use axum::{Json, Router};
+use frontend_code::CodeModule;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Administer, Read, Repo};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
+use frontend_home::HomeModule;
 use platform_db::{Schema, sql};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
@@ -69,7 +71,10 @@ impl Module for Notes {
 
 /// Starts a forge in which alice has the repositories `open` and `closed`.
 async fn start(builder: Builder) -> TestForge {
-    let forge = builder.modules(|_| vec![Box::new(Notes)]).start().await;
+    let forge = builder
+        .modules(|_| vec![Box::new(CodeModule), Box::new(HomeModule), Box::new(Notes)])
+        .start()
+        .await;
     forge.user("alice").await;
     forge.user("bob").await;
     for (name, private) in [("open", false), ("closed", true)] {

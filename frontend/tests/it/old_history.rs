@@ -10,6 +10,7 @@ use crate::forge::TestForge;
 use crate::git::{fails, git, inventory, run};
 use crate::http::{Request, Response};
 use crate::maintenance::maintain;
+use crate::site;
 
 const API: &str = "/api/v1/repos/alice/project";
 const IDENT: &str = "A <a@example.org> 1300000000 +0000";
@@ -198,7 +199,7 @@ async fn assert_readable(forge: &TestForge, commits: &[String]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_harmless_fault_is_accepted_with_a_warning_and_readable() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let work = start(&forge).await;
     let commits = write_history(&work).await;
     git(&work, &["push", "origin", "v1^{}:refs/heads/main"]).await;
@@ -258,7 +259,7 @@ async fn every_harmless_fault_is_accepted_with_a_warning_and_readable() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn duplicate_entries_are_refused_until_a_setting_allows_them() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let work = start(&forge).await;
     let blob = write_object(&work, "blob", "twice\n").await;
     let tree = tree_of(&work, &[("100644", "a", blob.as_str()); 2]).await;
@@ -274,7 +275,7 @@ async fn duplicate_entries_are_refused_until_a_setting_allows_them() {
         assert!(stderr.contains(part), "{part}: {stderr}");
     }
     for by_object in [false, true] {
-        let forge = TestForge::start_with(|config| match by_object {
+        let forge = site::start_with(|config| match by_object {
             true => config.fsck.allow_objects = vec![tree.clone()],
             false => config.fsck.allow = vec!["duplicateentries".to_owned()],
         })
@@ -300,8 +301,7 @@ async fn duplicate_entries_are_refused_until_a_setting_allows_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_setting_admits_a_broken_link() {
-    let forge =
-        TestForge::start_with(|config| config.fsck.allow = vec!["badTree".to_owned()]).await;
+    let forge = site::start_with(|config| config.fsck.allow = vec!["badTree".to_owned()]).await;
     let work = start(&forge).await;
     let null = "0".repeat(40);
     let dangling = tree_of(&work, &[("100644", "a", &null)]).await;

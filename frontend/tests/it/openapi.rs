@@ -3,8 +3,8 @@
 use platform_testkit::openapi::{self, description};
 use serde_json::json;
 
-use crate::forge::TestForge;
 use crate::http::Request;
+use crate::site;
 
 /// The REST routes of the first release: a path and its methods on each line.
 const RELEASED_ROUTES: &str = "\
@@ -58,13 +58,13 @@ const RELEASED_ROUTES: &str = "\
 
 #[tokio::test]
 async fn the_description_is_complete_and_matches_the_router() {
-    let operations = openapi::check(&TestForge::start().await).await;
+    let operations = openapi::check(&site::start().await).await;
     assert!(operations.len() >= RELEASED_ROUTES.lines().count());
 }
 
 #[tokio::test]
 async fn every_released_route_is_described() {
-    let description = description(&TestForge::start().await).await;
+    let description = description(&site::start().await).await;
     for line in RELEASED_ROUTES.lines() {
         let (path, methods) = line.split_once(' ').unwrap();
         for method in methods.split(' ') {
@@ -76,7 +76,7 @@ async fn every_released_route_is_described() {
 
 #[tokio::test]
 async fn schemas_name_the_fields_of_real_responses() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let create = Request::new("POST", "/api/v1/user/repos").by("alice");
     let create = create.json(&json!({ "name": "project", "auto_init": true }));

@@ -4,6 +4,7 @@ use crate::clone_and_push::create;
 use crate::forge::{PASSWORD, TestForge};
 use crate::git::{git, sample};
 use crate::http::{Request, Response};
+use crate::site;
 
 /// A value of a form on a page.
 pub(crate) fn hidden(page: &Response) -> String {
@@ -38,7 +39,7 @@ pub(crate) async fn sign_in(forge: &TestForge, name: &str, password: &str) -> Re
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repository_shows_its_files_and_its_readme() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let empty = forge.get("/alice/project").await.text();
@@ -76,7 +77,7 @@ async fn a_repository_shows_its_files_and_its_readme() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn files_branches_and_tags_have_pages() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let work = forge.path("work");
@@ -128,7 +129,7 @@ async fn files_branches_and_tags_have_pages() {
 
 #[tokio::test]
 async fn addresses_that_people_type_lead_to_pages() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let git = forge.get("/alice/project.git").await;
     assert_eq!(
         (git.status, git.header("location")),
@@ -154,7 +155,7 @@ async fn addresses_that_people_type_lead_to_pages() {
 
 #[tokio::test]
 async fn a_private_repository_has_the_same_page_as_none() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "secret", true).await;
     let private = forge.get("/alice/secret").await;
@@ -167,7 +168,7 @@ async fn a_private_repository_has_the_same_page_as_none() {
 
 #[tokio::test]
 async fn a_session_begins_and_ends() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "secret", true).await;
     let opened = sign_in(&forge, "alice", PASSWORD).await;
@@ -202,7 +203,7 @@ async fn a_session_begins_and_ends() {
 
 #[tokio::test]
 async fn a_wrong_password_and_a_form_of_another_site_open_no_session() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let wrong = sign_in(&forge, "alice", "wrong").await;
     assert_eq!(wrong.status, 401);

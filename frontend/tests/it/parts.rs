@@ -15,6 +15,7 @@ use crate::forge::TestForge;
 use crate::git::git;
 use crate::http::{Request, Response};
 use crate::lfs::{batch, bytes, cloned, oid, with_large_file};
+use crate::site;
 
 const PART: usize = 16 << 20;
 
@@ -77,7 +78,7 @@ async fn stored(forge: &TestForge, content: &[u8]) -> Response {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn parts_may_come_side_by_side_in_any_order() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", true).await;
     let content = bytes(30, 2 * PART + 5);
@@ -97,7 +98,7 @@ async fn parts_may_come_side_by_side_in_any_order() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_in_parts_goes_on_with_those_that_are_missing() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(31, PART + 1_000_000);
@@ -130,7 +131,7 @@ async fn an_upload_in_parts_goes_on_with_those_that_are_missing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn parts_that_lie_are_refused_or_spoil_only_their_own_upload() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(32, PART + 1000);
@@ -177,7 +178,7 @@ async fn parts_that_lie_are_refused_or_spoil_only_their_own_upload() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn parts_are_of_use_to_their_sender_alone() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     forge.account("root", true).await;
@@ -210,7 +211,7 @@ async fn parts_are_of_use_to_their_sender_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_fits_into_a_part_is_sent_as_without_parts() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     for content in [bytes(35, 1000), Vec::new()] {
@@ -225,7 +226,7 @@ async fn a_file_that_fits_into_a_part_is_sent_as_without_parts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn git_lfs_with_a_program_for_the_parts_of_another_server_pushes_as_without() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(36, 100_000);

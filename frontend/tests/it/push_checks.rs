@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use frontend::Module;
+use frontend_code::CodeModule;
+use frontend_home::HomeModule;
 use git_store::{CheckError, IncomingPush, PushCheck, Verdict};
 use serde_json::json;
 
@@ -43,7 +45,13 @@ impl Module for NoSecrets {
 
 /// Starts a forge and a working copy whose branch `bad` has a secret and whose `main` has none.
 async fn start() -> (TestForge, std::path::PathBuf, String) {
-    let builder = TestForge::builder().modules(|_| vec![Box::new(NoSecrets)]);
+    let builder = TestForge::builder().modules(|_| {
+        vec![
+            Box::new(CodeModule),
+            Box::new(HomeModule),
+            Box::new(NoSecrets),
+        ]
+    });
     let forge = builder.start().await;
     forge.user("alice").await;
     let work = forge.path("work");

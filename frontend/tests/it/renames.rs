@@ -7,6 +7,7 @@ use crate::clone_and_push::{create, filled};
 use crate::forge::TestForge;
 use crate::git::{commit, fails, git, run};
 use crate::lfs::{bytes, cloned, with_large_file};
+use crate::site;
 use crate::ssh::client::{KeyFile, stderr, url};
 
 async fn rename(forge: &TestForge, from: &str, to: &str) {
@@ -68,7 +69,7 @@ async fn git_reaches_the_repository_by_any_former_name_and_shows_a_hint() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn large_files_are_pushed_and_fetched_by_a_former_name() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     create(&forge, &forge.user("alice").await, "old", true).await;
     rename(&forge, "old", "new").await;
     let (work, content) = (forge.path("work"), bytes(1, 3000));
@@ -153,7 +154,7 @@ async fn rest_and_pages_redirect_only_those_who_may_see_the_new_name() {
 
 #[tokio::test]
 async fn a_former_name_can_be_taken_again() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "a", false).await;
     for (from, to) in [("a", "b"), ("b", "c"), ("c", "d"), ("d", "e"), ("e", "D")] {

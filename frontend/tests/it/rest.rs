@@ -3,13 +3,14 @@
 use serde_json::json;
 
 use crate::clone_and_push::create;
-use crate::forge::{PASSWORD, TestForge};
+use crate::forge::PASSWORD;
 use crate::git::{git, sample};
 use crate::http::Request;
+use crate::site;
 
 #[tokio::test]
 async fn the_version_is_one_that_giteas_sdks_understand() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let answer = forge.get("/api/v1/version").await;
     assert_eq!(answer.status, 200);
     assert!(
@@ -24,7 +25,7 @@ async fn the_version_is_one_that_giteas_sdks_understand() {
 
 #[tokio::test]
 async fn an_account_sees_itself_and_a_stranger_less() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     let own = forge
         .send(Request::get("/api/v1/user").by("alice"))
@@ -44,7 +45,7 @@ async fn an_account_sees_itself_and_a_stranger_less() {
 
 #[tokio::test]
 async fn tokens_are_shown_once_listed_without_secret_and_revoked() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let asked = json!({"name": "ci", "scopes": ["write:repository"]});
     let path = "/api/v1/users/alice/tokens";
@@ -102,7 +103,7 @@ async fn tokens_are_shown_once_listed_without_secret_and_revoked() {
 
 #[tokio::test]
 async fn an_administrator_makes_accounts_and_nobody_else_does() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     forge.user("alice").await;
     let asked = json!({"username": "carol", "email": "carol@example.org", "password": PASSWORD});
@@ -133,7 +134,7 @@ async fn an_administrator_makes_accounts_and_nobody_else_does() {
 
 #[tokio::test]
 async fn a_repository_is_made_shown_changed_and_deleted() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let asked = json!({"name": "project", "description": "what it is", "private": true});
     let post = || {
@@ -192,7 +193,7 @@ async fn a_repository_is_made_shown_changed_and_deleted() {
 
 #[tokio::test]
 async fn listings_are_paged_and_show_what_the_viewer_may_know_of() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     for (name, is_private) in [("a", false), ("b", true), ("c", false)] {
         create(&forge, &alice, name, is_private).await;
@@ -249,7 +250,7 @@ async fn listings_are_paged_and_show_what_the_viewer_may_know_of() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn branches_tags_and_forks_are_described() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     create(&forge, &alice, "project", false).await;
@@ -320,7 +321,7 @@ async fn branches_tags_and_forks_are_described() {
 
 #[tokio::test]
 async fn the_process_says_how_it_is() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     assert_eq!(forge.get("/healthz").await.text(), "ok\n");
     assert_eq!(forge.get("/readyz").await.text(), "ready\n");
     forge.get("/api/v1/version").await;

@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 
 use crate::api_client::{call, listed, request, send};
 use crate::clone_and_push::create;
-use crate::forge::TestForge;
+use crate::site;
 use crate::ssh::client::KeyFile;
 
 #[tokio::test]
 async fn private_is_obeyed_however_it_is_written() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let form = "application/x-www-form-urlencoded";
     for (content_type, body) in [
@@ -36,7 +36,7 @@ async fn private_is_obeyed_however_it_is_written() {
 
 #[tokio::test]
 async fn a_field_that_cannot_be_obeyed_is_named_and_nothing_changes() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let boss = forge.account("boss", true).await;
     create(&forge, &boss, "old", false).await;
     let key = KeyFile::new(&forge, "key").await.public();
@@ -103,7 +103,7 @@ async fn a_field_that_cannot_be_obeyed_is_named_and_nothing_changes() {
 
 #[tokio::test]
 async fn a_refused_parameter_is_named_in_json() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     for query in [
         "page=x",
         "archived=maybe",
@@ -121,7 +121,7 @@ async fn a_refused_parameter_is_named_in_json() {
 
 #[tokio::test]
 async fn values_that_ask_for_nothing_are_accepted() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     // Gitea's Go SDK sends every field.
     let new = json!({
@@ -145,7 +145,7 @@ async fn values_that_ask_for_nothing_are_accepted() {
 
 #[tokio::test]
 async fn a_token_is_accepted_in_the_query() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "secret", true).await;
     let token = forge.token(&alice, &["read:repository"]).await;
@@ -177,7 +177,7 @@ async fn a_token_is_accepted_in_the_query() {
 
 #[tokio::test]
 async fn sudo_runs_a_request_as_the_named_user() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let boss = forge.account("boss", true).await;
     forge.user("alice").await;
     create(&forge, &boss, "own", false).await;
@@ -214,7 +214,7 @@ async fn sudo_runs_a_request_as_the_named_user() {
 
 #[tokio::test]
 async fn clients_find_the_limits() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let settings = call(&forge, "", "GET /settings/api", 200).await.json();
     let page = call(&forge, "", "GET /repos/search?limit=9999", 200).await;
     assert_eq!(

@@ -13,6 +13,7 @@ use crate::forge::TestForge;
 use crate::git::git;
 use crate::http::{Request, Response};
 use crate::lfs::{bytes, cloned, oid, with_large_file};
+use crate::site;
 
 const OCTETS: &str = "application/offset+octet-stream";
 
@@ -72,7 +73,7 @@ async fn carry(client: TcpStream, server: TcpStream, sent: &AtomicU64, left: &At
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_goes_on_where_its_connection_broke() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(7, 24 << 20);
@@ -114,7 +115,7 @@ pub(crate) async fn patch(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_comes_back_takes_over_from_a_connection_that_is_dead() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(10, 200_000);
@@ -144,7 +145,7 @@ async fn who_comes_back_takes_over_from_a_connection_that_is_dead() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pieces_must_follow_each_other_and_make_the_object() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let content = bytes(8, 300_000);

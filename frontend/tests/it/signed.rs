@@ -12,6 +12,7 @@ use crate::clone_and_push::{create, filled};
 use crate::forge::TestForge;
 use crate::git::{commit, fails, git};
 use crate::http::Request;
+use crate::site;
 use crate::ssh::client::{KeyFile, url};
 
 /// What the forge has kept of the pushes to `alice/project`, the newest first.
@@ -210,7 +211,7 @@ async fn certificates_that_prove_nothing_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_push_makes_a_repository_of_its_own_hash_function() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     let key = KeyFile::new(&forge, "key").await;
     let with = key.of_account(&forge, &alice).await.git(&forge);

@@ -10,6 +10,7 @@ use crate::git::{commit, git, sample};
 use crate::http::{Request, Response};
 use crate::lfs::{bytes, cloned, with_large_file};
 use crate::pages::{cookie, hidden};
+use crate::site;
 
 const SUB_PATH: &str = "/tools/git";
 const PUBLIC_URL: &str = "https://example.org/tools/git";
@@ -97,8 +98,8 @@ impl Proxy<'_> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_address_stays_below_the_sub_path() {
-    let by_setting = TestForge::start_with(|config| config.public_url = Some(PUBLIC_URL.into()));
-    let by_headers = TestForge::start_with(|config| config.trusted_proxies = "127.0.0.1".into());
+    let by_setting = site::start_with(|config| config.public_url = Some(PUBLIC_URL.into()));
+    let by_headers = site::start_with(|config| config.trusted_proxies = "127.0.0.1".into());
     for forge in [&by_setting.await, &by_headers.await] {
         create(forge, &forge.user("alice").await, "project", false).await;
         let work = forge.path("work");
@@ -165,7 +166,7 @@ async fn every_address_stays_below_the_sub_path() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn git_and_lfs_work_below_the_sub_path() {
-    let forge = TestForge::start_with(|config| config.trusted_proxies = "127.0.0.1".into()).await;
+    let forge = site::start_with(|config| config.trusted_proxies = "127.0.0.1".into()).await;
     forge.user("alice").await;
     let (work, content) = (forge.path("work"), bytes(1, 10_000));
     with_large_file(&work, &content).await;
@@ -187,7 +188,7 @@ async fn git_and_lfs_work_below_the_sub_path() {
 
 #[tokio::test]
 async fn forwarding_headers_of_other_peers_are_ignored() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let proxy = Proxy {
         forge: &forge,
         strips: true,

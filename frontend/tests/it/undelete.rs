@@ -3,16 +3,16 @@
 use serde_json::json;
 
 use crate::clone_and_push::{create, filled};
-use crate::forge::TestForge;
 use crate::git::{fails, git, inventory};
 use crate::http::Request;
+use crate::site;
 
 const REPOSITORY: &str = "/api/v1/repos/alice/project";
 const REFS: &str = "/alice/project.git/info/refs?service=git-upload-pack";
 
 #[tokio::test]
 async fn a_deleted_repository_is_gone_for_all_until_its_owner_restores_it() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     create(&forge, &alice, "project", false).await;
@@ -79,7 +79,7 @@ async fn what_is_restored_is_cloned_identical_and_its_forks_never_notice() {
 
 #[tokio::test]
 async fn a_purged_repository_cannot_be_restored() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let id = forge.get(REPOSITORY).await.json()["id"].clone();

@@ -10,6 +10,7 @@ use crate::forge::{PASSWORD, TestForge};
 use crate::git::{fails, run};
 use crate::http::Request;
 use crate::pages::{cookie, hidden, sign_in};
+use crate::site;
 use crate::ssh::client::{KeyFile, here};
 
 /// Creates an account over REST, with these further fields.
@@ -29,7 +30,7 @@ async fn edit(forge: &TestForge, name: &str, body: Value) -> Value {
 
 /// Starts a forge with the administrator boss, and alice, who has the public repository `open`.
 async fn start() -> TestForge {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     create(&forge, &forge.user("alice").await, "open", false).await;
     forge
@@ -246,7 +247,7 @@ async fn a_password_that_must_be_changed_opens_only_the_password_page() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deleted_user_leaves_nothing_to_a_successor() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     forge.account("boss", true).await;
     let (alice, key) = KeyFile::of_alice(&forge).await;
     let token = forge.token(&alice, &["all"]).await;

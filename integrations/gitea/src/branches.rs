@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use domain::{Action, Repository, Unit};
-use frontend_code::{create_branch, resolve_commit};
+use frontend_content::{create_branch, resolve_commit};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::new_commit::branch_name;

@@ -6,7 +6,9 @@ use axum::extract::{FromRequestParts, Path};
 use axum::{Extension, Json};
 use domain::Viewer;
 use domain::tokens::{Category, Level};
-use frontend_code::{Contents, ContentsDetails, PathContents, RepoUrls, read_path, resolve_commit};
+use frontend_content::{
+    Contents, ContentsDetails, PathContents, RepoUrls, read_path, resolve_commit,
+};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;

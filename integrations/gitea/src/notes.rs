@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use domain::Viewer;
-use frontend_code::{
+use frontend_content::{
     Commit, CommitDetails, TreeNode, attribute_commits, read_blob, resolve_commit,
 };
 use frontend_core::AppState;

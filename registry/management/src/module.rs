@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::{Extension, Router};
 use domain::Unit;
-use frontend_admin::ClusterSource;
+use frontend_core::cluster::ClusterSource;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;

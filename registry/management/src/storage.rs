@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use domain::audit::Event;
 use domain::quotas::digest_ranges;
-use frontend_admin::ClusterSource;
 use frontend_core::AppState;
+use frontend_core::cluster::ClusterSource;
 use platform_db::{Batch, DbError, sql};
 use platform_jobs::Queue;
 use serde::{Deserialize, Serialize};

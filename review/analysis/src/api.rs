@@ -7,7 +7,7 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use domain::permissions::Reason;
 use domain::{Repository, Viewer};
-use frontend_code::resolve_commit;
+use frontend_content::resolve_commit;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;

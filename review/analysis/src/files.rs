@@ -1,6 +1,6 @@
 //! Reading the files that a review needs. All functions block.
 
-use frontend_code::decode_path;
+use frontend_content::decode_path;
 use git_id::ObjectId;
 use git_pack::ReadError;
 use git_services::Services;

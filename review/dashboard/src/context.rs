@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use domain::permissions::{
-    AccessLevel, Reason, Rights, granted_repositories, privileged_user, readable_repositories,
+    Reason, Rights, granted_repositories, privileged_user, readable_repositories,
 };
 use domain::tokens::{Category as TokenCategory, Level};
 use domain::{Action, Namespace, Repository, Unit, User, Viewer, authorize};
@@ -16,7 +16,7 @@ use frontend_core::request::BaseUrl;
 use http::request::Parts;
 use platform_db::{Batch, SqlBuilder, Statement, sql};
 use review_findings::limits::TITLE_CHARS;
-use review_findings::{Filter, Findings, Scope, State};
+use review_findings::{Filter, Findings, Scope, State, may_read};
 use review_pulls::{Pull, Pulls};
 use scan_core::{Category, Severity, excerpt};
 use serde::Deserialize;
@@ -25,13 +25,6 @@ use utoipa::IntoParams;
 use crate::DashboardModule;
 
 pub(crate) type Result<T, E = ApiError> = std::result::Result<T, E>;
-
-/// Returns whether a viewer may read a repository's security data. That needs write access to its code,
-/// but neither a token that may write nor a repository that is not archived.
-pub fn may_read(viewer: &Viewer, repository: &Repository) -> bool {
-    let level = privileged_user(viewer).map(|user| repository.rights_of(user).level_on(Unit::Code));
-    level >= Some(AccessLevel::Write) && repository.allows(viewer, Action::Read, Unit::Code)
-}
 
 #[derive(Deserialize)]
 struct Parameters {

@@ -20,9 +20,6 @@ use review_findings::Findings;
 use review_pulls::Pulls;
 use utoipa_axum::router::OpenApiRouter;
 
-pub use context::may_read;
-pub use pages::{frame, severity_badge};
-
 /// The "Security" tabs of repositories and owners, their settings and their REST routes.
 #[derive(Clone, Debug)]
 pub struct DashboardModule {

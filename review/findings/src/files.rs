@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::sync::atomic::Ordering;
 
-use frontend_code::decode_path;
+use frontend_content::decode_path;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
 use git_services::{DiffOptions, Mode, Services, Side};

@@ -5,9 +5,10 @@
 //! have the same fingerprint and share one row, which is fixed once no source reports it. A dismissal
 //! holds for a fingerprint in all scopes of the repository.
 //!
-//! Nothing here checks permissions. The findings of a pull request are for its readers. Those of the
-//! default branch are only for accounts that may write the code.
+//! The store checks no permissions. The findings of a pull request are for its readers. Those of the
+//! default branch are only for accounts that may write the code: see [`may_read`].
 
+mod access;
 mod config;
 mod files;
 mod gate;
@@ -25,6 +26,7 @@ use std::sync::Arc;
 use frontend_core::AppState;
 use platform_db::Db;
 
+pub use access::may_read;
 pub use config::{Config, PushProtection};
 pub use files::{FileWalk, Selection, read_file, walk_changes};
 pub use gate::Gate;

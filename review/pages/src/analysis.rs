@@ -18,7 +18,7 @@ use review_findings::DismissReason;
 use review_findings::limits::TEXT_CHARS;
 use scan_core::Level;
 use tracker_core::{Reviewer, TrackerError};
-use tracker_pages::{side_section, user_link};
+use tracker_ui::{side_section, user_link};
 
 use crate::frame::{PullPage, Tab};
 use crate::limits::FINDINGS_PER_PAGE;

@@ -6,7 +6,7 @@ use axum::Extension;
 use axum::extract::{FromRequestParts, Path, State};
 use axum::response::{IntoResponse, Response};
 use domain::Viewer;
-use frontend_code::{CommitPatch, PatchFormat};
+use frontend_content::{CommitPatch, PatchFormat};
 use frontend_core::AppState;
 use frontend_core::permission::Downloadable;
 use frontend_ui::components::Button;
@@ -17,7 +17,7 @@ use http::request::Parts;
 use maud::{Markup, Render, html};
 use review_merge::Merger;
 use review_pulls::PullsUnit;
-use tracker_pages::{Context, side_section};
+use tracker_ui::{Context, side_section};
 
 use crate::files::timeline_reviews;
 use crate::frame::{Frame, PullPage, Tab, branch_link};

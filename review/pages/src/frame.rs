@@ -6,7 +6,7 @@ use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use domain::statuses::Status;
 use domain::{Failure, Repository, Viewer};
-use frontend_code::CodePage;
+use frontend_code_ui::CodePage;
 use frontend_core::AppState;
 use frontend_core::permission::path_parameters;
 use frontend_core::request::encode_path;
@@ -23,7 +23,7 @@ use review_merge::Merger;
 use review_pulls::{HeadBranch, Pull, Pulls};
 use review_reviews::Reviews;
 use serde::Deserialize;
-use tracker_pages::{Context, Conversation, user_link};
+use tracker_ui::{Context, Conversation, user_link};
 
 /// A tab of a pull request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -32,7 +32,7 @@ use platform_db::Schema;
 use review_analysis::Analyzer;
 use review_merge::Merger;
 use tracker_core::Kind;
-use tracker_pages::Context;
+use tracker_ui::Context;
 
 /// Pages of pull requests.
 #[derive(Clone, Debug)]

@@ -3,7 +3,7 @@
 use domain::repositories::MergeOption;
 use domain::statuses::StatusState;
 use domain::{Action, Unit};
-use frontend_code::short_id;
+use frontend_content::short_id;
 use frontend_ui::components::{Alert, Button, Menu, Tone, code_block, icon};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Errors, Field};
@@ -11,7 +11,7 @@ use frontend_ui::format::plural;
 use frontend_ui::{Icon, icons};
 use maud::{Markup, Render, html};
 use review_merge::{PendingMerge, Requirement, RequirementKind, Requirements};
-use tracker_pages::user_link;
+use tracker_ui::user_link;
 
 use crate::frame::{Frame, PullPage, branch_link};
 use crate::merge_form::{self, MergeForm};

@@ -4,7 +4,8 @@ use axum::Extension;
 use axum::response::{IntoResponse, Response};
 use domain::repositories::{Filter, MergeOption};
 use domain::{Action, Repository, Unit};
-use frontend_code::{CodePage, read_decoded_commit, render_comparison, truncate_lossy};
+use frontend_code_ui::{CodePage, render_comparison};
+use frontend_content::{read_decoded_commit, truncate_lossy};
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, Link, Menu};
 use frontend_ui::error::PageError;
@@ -20,8 +21,8 @@ use review_merge::Merger;
 use review_pulls::{Analysis, Mergeability, NewPull, Proposal};
 use serde::Deserialize;
 use tracker_core::{Kind, NewIssue, authorize, authorize_participant};
-use tracker_pages::{Context, Editor, Selection, Uploads, files_field};
 use tracker_templates::PullTemplates;
+use tracker_ui::{Context, Editor, Selection, Uploads, files_field};
 
 use crate::limits::{SUGGESTED_BRANCHES, SUGGESTED_FORKS};
 

@@ -5,7 +5,8 @@ use axum::extract::Path;
 use axum::response::Response;
 use domain::Repository;
 use domain::statuses::StatusState;
-use frontend_code::{short_id, status_icon};
+use frontend_code_ui::status_icon;
+use frontend_content::short_id;
 use frontend_core::request::encode_path;
 use frontend_ui::components::{EmptyState, Heading, relative_time};
 use frontend_ui::error::PageError;
@@ -13,7 +14,7 @@ use frontend_ui::form::Errors;
 use frontend_ui::icons;
 use maud::html;
 use review_merge::Merger;
-use tracker_pages::{Context, user_link};
+use tracker_ui::{Context, user_link};
 
 use crate::frame::branch_link;
 

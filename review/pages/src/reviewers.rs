@@ -15,7 +15,7 @@ use maud::{Markup, Render, html};
 use platform_db::{SqlBuilder, sql};
 use review_reviews::{Permissions, StandingVerdict};
 use tracker_core::{Reviewer, Verdict};
-use tracker_pages::{picker, side_section, user_link};
+use tracker_ui::{picker, side_section, user_link};
 
 use crate::frame::{Frame, PullPage};
 use crate::limits::{OFFERED_REVIEWERS, SHOWN_OWNER_ERRORS, SUGGESTED_REVIEWERS};

@@ -2,7 +2,8 @@
 
 use axum::response::Response;
 use domain::statuses::{Status, StatusState};
-use frontend_code::{commit_list, short_id, status_icon, status_rows};
+use frontend_code_ui::{commit_list, status_icon, status_rows};
+use frontend_content::short_id;
 use frontend_ui::components::{EmptyState, Pager, Tone, badge};
 use frontend_ui::error::PageError;
 use frontend_ui::form::Errors;

@@ -3,7 +3,7 @@
 use std::sync::atomic::AtomicBool;
 
 use domain::Viewer;
-use frontend_code::CommitSignatures;
+use frontend_content::CommitSignatures;
 use frontend_core::AppState;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};

@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
-use frontend_code::short_id;
+use frontend_content::short_id;
 use frontend_core::AppState;
 use git_id::ObjectId;
 use git_pack::ReadError;

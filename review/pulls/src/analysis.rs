@@ -1,6 +1,6 @@
 //! Comparing a head with its base: merge base, counts and conflicts.
 
-use frontend_code::decode_path;
+use frontend_content::decode_path;
 use git_id::ObjectId;
 use git_pack::{Commit, Draft, ReadError, Signature};
 use git_services::{

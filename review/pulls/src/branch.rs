@@ -3,7 +3,7 @@
 use domain::permissions::AccessLevel;
 use domain::repositories::MergeOption;
 use domain::{Action, DbError, Repository, Unit, Viewer};
-use frontend_code::{create_branch, delete_branch};
+use frontend_content::{create_branch, delete_branch};
 use frontend_core::new_commit::{now, signature};
 use git_id::{ObjectId, RefName};
 use git_services::{ConflictStyle, Integrated, Integration, MergeOptions, MergeStyle, integrate};

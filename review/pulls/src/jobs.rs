@@ -2,9 +2,10 @@
 
 use std::collections::HashSet;
 
+use domain::lfs::parse_pointer;
 use domain::permissions::AccessLevel;
 use domain::{AccountId, DbError, Repository, RepositoryKey, Viewer};
-use frontend_code::{parse_pointer, read_blob};
+use frontend_content::read_blob;
 use git_id::ObjectId;
 use git_store::{Changes, PushOrigin, RefUpdate, View};
 use platform_db::{Batch, Db, SqlBuilder, sql};

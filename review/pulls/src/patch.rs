@@ -1,7 +1,7 @@
 //! A pull request as a diff or as a series of patches.
 
 use domain::Repository;
-use frontend_code::{CommitPatch, PatchFormat, format_diff};
+use frontend_content::{CommitPatch, PatchFormat, format_diff};
 use git_store::View;
 
 use crate::analysis::read_commit;

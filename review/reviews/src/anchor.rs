@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::atomic::Ordering;
 
-use frontend_code::{TreeNode, decode_path, read_text};
+use frontend_content::{TreeNode, decode_path, read_text};
 use git_id::ObjectId;
 use git_pack::ReadError;
 use git_services::{Change, FileChange, Mode, Services};

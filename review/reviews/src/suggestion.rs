@@ -6,7 +6,7 @@ use std::ops::Range;
 use domain::accounts::NO_REPLY_SUFFIX;
 use domain::{AccountId, Repository, Viewer};
 use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
-use frontend_code::{decode_path, read_blob};
+use frontend_content::{decode_path, read_blob};
 use frontend_core::new_commit::{self, NewCommit, signature};
 use frontend_markup::text::decode;
 use git_id::ObjectId;

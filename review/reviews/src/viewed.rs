@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use domain::{Repository, Viewer};
-use frontend_code::decode_path;
+use frontend_content::decode_path;
 use git_id::ObjectId;
 use git_services::FileChange;
 use platform_db::sql;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use domain::{Repository, RepositoryKey};
-use frontend_code::short_id;
+use frontend_content::short_id;
 use git_id::ObjectId;
 use git_store::View;
 use platform_db::Batch;

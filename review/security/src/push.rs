@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
 use domain::audit::{Actor, Event};
-use frontend_code::short_id;
+use frontend_content::short_id;
 use frontend_core::AppState;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};

@@ -3,7 +3,7 @@
 use std::sync::{Arc, LazyLock};
 
 use domain::{AccountId, Repository};
-use frontend_code::{SizedCache, Weight, decode_path, sized_cache};
+use frontend_content::{SizedCache, Weight, decode_path, sized_cache};
 use git_id::ObjectId;
 use git_pack::ReadError;
 use git_services::{DiffOptions, LogOptions, Services, diff_trees};

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use tracker_core::name_key;
-use tracker_pages::{Query, Term};
+use tracker_ui::{Query, Term};
 
 use crate::cards::{Card, Related};
 use crate::day::Day;

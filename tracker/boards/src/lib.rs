@@ -34,7 +34,7 @@ use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
 use tracker_core::{Tracker, TrackerError};
-use tracker_pages::Planning;
+use tracker_ui::Planning;
 use utoipa_axum::router::OpenApiRouter;
 
 type Result<T, E = TrackerError> = std::result::Result<T, E>;

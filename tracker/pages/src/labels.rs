@@ -21,9 +21,7 @@ use http::request::Parts;
 use maud::{Markup, html};
 use serde::Deserialize;
 use tracker_core::{Label, LabelEdit, LabelId, LabelOwner, Tracker, authorize_any};
-
-use crate::context::{Context, Result, extract, page_error, refusal};
-use crate::parts::{label_chip, open_with};
+use tracker_ui::{Context, Result, extract, label_chip, open_with, page_error, refusal};
 
 pub(crate) fn routes(base: &str) -> Router<Arc<AppState>> {
     Router::new()

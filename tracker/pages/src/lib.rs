@@ -1,21 +1,13 @@
-//! Pages of issues, labels and milestones, and the parts that pull requests share with them.
-//!
-//! * [`Context`] is a request for a page of a repository. It renders the list of either kind.
-//! * [`Conversation`] renders the header, timeline, reply form and side bar of one issue or pull
-//!   request. Their forms post to `/issues/{index}/…`, which serves both kinds.
-//! * [`CommentCard`], [`Editor`] and the functions here are for texts that other crates store.
+//! Pages of issues, labels and milestones, built from the components of `tracker-ui`.
 
-mod context;
+mod bulk;
 mod conversation;
 mod editor;
-mod extension;
 mod labels;
 mod limits;
 mod list;
 mod milestones;
 mod new;
-mod parts;
-mod triage;
 
 use std::sync::Arc;
 
@@ -26,16 +18,6 @@ use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
 use tracker_core::Tracker;
-
-pub use context::Context;
-pub use conversation::{CommentCard, Conversation, Timeline, event_row};
-pub use editor::{Editor, Uploads, files_field};
-pub use extension::{Planning, PlanningPages, TimeTracking};
-pub use list::query::{Query, Term};
-pub use parts::{
-    IssueState, due_date, label_chip, picker, progress, side_section, state_icon, user_link,
-};
-pub use triage::{Selection, Triage};
 
 use crate::conversation::{actions, posts};
 
@@ -63,7 +45,7 @@ impl Module for IssuePagesModule {
             .route("/issues", get(list::own_issues))
             .route("/pulls", get(list::own_pulls))
             .route(&issues(""), get(list::issues))
-            .route(&issues("/bulk"), post(list::bulk::apply))
+            .route(&issues("/bulk"), post(bulk::apply))
             .route(&issues("/preview"), post(editor::preview))
             .route(&issues("/attachments"), post(editor::upload))
             .route(&issues("/new"), get(new::show).post(new::submit))

@@ -16,11 +16,12 @@ use frontend_ui::visitor::CurrentUser;
 use maud::{Markup, html};
 use serde::Deserialize;
 use tracker_core::{Milestone, MilestoneEdit, MilestoneFilter, MilestoneId, State, authorize_any};
+use tracker_ui::{
+    Context, Planning, Result, due_date, format_day, open_with, page_error, parse_day,
+    percent_done, progress, refusal,
+};
 
-use crate::context::{Context, Result, page_error, refusal};
-use crate::extension::Planning;
 use crate::limits::TEXT_FORM_BYTES;
-use crate::parts::{due_date, format_day, open_with, parse_day, percent_done, progress};
 
 /// The id in a path. The form for a new milestone has none.
 #[derive(Deserialize)]

@@ -19,7 +19,7 @@ use frontend_core::{AppState, Module};
 use platform_db::Schema;
 use platform_jobs::Registry;
 use tracker_core::Tracker;
-use tracker_pages::TimeTracking;
+use tracker_ui::TimeTracking;
 use utoipa_axum::router::OpenApiRouter;
 
 /// An account has at most one stopwatch. Its `id` guards against stopping it twice.

@@ -16,7 +16,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use tracker_core::models::format_duration;
 use tracker_core::{Issue, TrackerError};
-use tracker_pages::{Context, PlanningPages, side_section};
+use tracker_ui::{Context, PlanningPages, side_section};
 
 use crate::stopwatch::Stopwatch;
 use crate::times::{Timekeeper, totals};

@@ -4,6 +4,7 @@
 pub(super) const FEATURE_BASE: &[&str] = &[
     "chunking",
     "domain",
+    "frontend-content",
     "frontend-core",
     "frontend-markup",
     "frontend-ui",
@@ -52,7 +53,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "ci-dispatch",
             "ci-engine",
             "ci-workflow",
-            "review-dashboard",
+            "review-findings-ui",
             "scan-core",
         ],
     ),
@@ -82,12 +83,18 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("frontend-accounts", &[]),
     ("frontend-admin", &[]),
-    ("frontend-code", &["frontend-accounts", "frontend-ssh"]),
+    (
+        "frontend-code",
+        &["frontend-code-ui", "frontend-repositories"],
+    ),
+    ("frontend-code-ui", &[]),
+    ("frontend-content", &["frontend-ssh"]),
     ("frontend-home", &[]),
     ("frontend-oauth", &[]),
     ("frontend-orgs", &[]),
     ("frontend-passkeys", &["frontend-accounts"]),
     ("frontend-releases", &[]),
+    ("frontend-repositories", &[]),
     ("frontend-sso", &["frontend-accounts"]),
     ("frontend-wiki", &[]),
     ("integrations-mcp", &[]),
@@ -109,10 +116,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         ],
     ),
     ("integrations-mirrors", &["git-client"]),
-    (
-        "integrations-gitea",
-        &["frontend-code", "review-protection", "review-pulls"],
-    ),
+    ("integrations-gitea", &["review-protection", "review-pulls"]),
     (
         "integrations-import",
         &[
@@ -132,7 +136,6 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "integrations-webhooks",
         &[
-            "frontend-code",
             "frontend-releases",
             "frontend-wiki",
             "registry-core",
@@ -153,12 +156,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     (
         "registry-management",
-        &[
-            "frontend-admin",
-            "registry-core",
-            "registry-protocol",
-            "registry-upstream",
-        ],
+        &["registry-core", "registry-protocol", "registry-upstream"],
     ),
     ("registry-models", PACKAGE_TYPES),
     ("registry-oci", &["registry-core", "registry-upstream"]),
@@ -178,7 +176,6 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "review-analysis",
         &[
-            "frontend-code",
             "review-findings",
             "review-model",
             "review-pulls",
@@ -192,22 +189,28 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     (
         "review-dashboard",
-        &["review-findings", "review-pulls", "scan-core"],
+        &[
+            "review-findings",
+            "review-findings-ui",
+            "review-pulls",
+            "scan-core",
+        ],
     ),
     (
         "review-dependencies",
         &[
             "platform-versions",
-            "review-dashboard",
             "review-findings",
+            "review-findings-ui",
             "scan-core",
             "scan-dependencies",
         ],
     ),
     (
         "review-findings",
-        &["frontend-code", "review-pulls", "scan-core", "tracker-core"],
+        &["review-pulls", "scan-core", "tracker-core"],
     ),
+    ("review-findings-ui", &["review-findings", "scan-core"]),
     (
         "review-images",
         &[
@@ -223,7 +226,6 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "review-merge",
         &[
-            "frontend-code",
             "review-findings",
             "review-protection",
             "review-pulls",
@@ -238,7 +240,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "review-pages",
         &[
-            "frontend-code",
+            "frontend-code-ui",
             "review-analysis",
             "review-findings",
             "review-merge",
@@ -247,16 +249,13 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "review-reviews",
             "scan-core",
             "tracker-core",
-            "tracker-pages",
             "tracker-templates",
+            "tracker-ui",
         ],
     ),
-    ("review-protection", &["frontend-code"]),
-    ("review-pulls", &["frontend-code", "tracker-core"]),
-    (
-        "review-reviews",
-        &["frontend-code", "review-pulls", "tracker-core"],
-    ),
+    ("review-protection", &[]),
+    ("review-pulls", &["tracker-core"]),
+    ("review-reviews", &["review-pulls", "tracker-core"]),
     (
         "review-sarif",
         &[
@@ -271,28 +270,27 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         "review-security",
         &[
             "ci-engine",
-            "frontend-code",
-            "review-dashboard",
             "review-findings",
             "scan-core",
             "scan-sast",
             "scan-secrets",
         ],
     ),
-    (
-        "review-suggestions",
-        &["frontend-code", "review-pulls", "tracker-core"],
-    ),
+    ("review-suggestions", &["review-pulls", "tracker-core"]),
     ("tracker-api", &["tracker-core", "tracker-templates"]),
-    ("tracker-boards", &["tracker-core", "tracker-pages"]),
+    ("tracker-boards", &["tracker-core", "tracker-ui"]),
     ("tracker-core", &[]),
     ("tracker-notifications", &["tracker-core"]),
-    ("tracker-pages", &["tracker-core", "tracker-templates"]),
+    (
+        "tracker-pages",
+        &["tracker-core", "tracker-templates", "tracker-ui"],
+    ),
     ("tracker-templates", &[]),
     (
         "tracker-time",
-        &["tracker-api", "tracker-core", "tracker-pages"],
+        &["tracker-api", "tracker-core", "tracker-ui"],
     ),
+    ("tracker-ui", &["tracker-core"]),
 ];
 
 /// The allowed dependencies of a crate of package types.

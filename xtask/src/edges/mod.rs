@@ -1,6 +1,7 @@
 //! Which crate may depend on which: the architecture, checked.
 
 mod features;
+mod pages;
 
 use std::fs;
 
@@ -52,10 +53,9 @@ const ALLOWED: &[(&str, &[&str])] = &[
         &[
             "domain",
             "frontend-accounts",
-            "frontend-code",
             "frontend-core",
             "frontend-git",
-            "frontend-home",
+            "frontend-repositories",
             "frontend-ssh",
             "frontend-ui",
             "platform-blobs",
@@ -309,6 +309,7 @@ pub(crate) fn check(members: &[Member], faults: &mut Vec<String>) {
             continue;
         };
         let manifest = fs::read_to_string(member.path.join("Cargo.toml")).unwrap_or_default();
+        faults.extend(pages::check(&member.name, &manifest));
         for (dependency, normal) in dependencies(&manifest) {
             let internal = members.iter().any(|other| other.name == dependency);
             let is_allowed = *allowed == ["*"]

@@ -7,7 +7,7 @@ use frontend_ui::form::Errors;
 use frontend_ui::format::plural;
 use frontend_ui::icons;
 use maud::{Markup, html};
-use review_dashboard::severity_badge;
+use review_findings_ui::severity_badge;
 
 use super::{PageContext, PageResult, Routes};
 

@@ -1,4 +1,4 @@
-//! SSH keys of accounts. Deploy keys share the request types and the listing.
+//! SSH keys of accounts.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -6,53 +6,20 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
-use domain::keys::{Key, KeyOwner, NewKey};
+use domain::keys::{Key, KeyOwner};
 use domain::tokens::{Category, Level};
-use domain::{KeyId, Page, User as Account, Viewer};
+use domain::{KeyId, User as Account, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
+use frontend_core::api::keys::{CreateKeyOption, KeyQuery, list_keys};
 use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, SiteAdmin, lookup};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
 use http::request::Parts;
-use serde::Deserialize;
-use utoipa::ToSchema;
 
 use crate::api::model::PublicKey;
-
-/// Options for adding an SSH key.
-#[derive(Debug, Deserialize, ToSchema)]
-pub struct CreateKeyOption {
-    title: String,
-    /// The public key, in OpenSSH or RFC 4716 format.
-    key: String,
-    /// Whether the key may only fetch.
-    #[serde(default)]
-    read_only: bool,
-}
-
-impl CreateKeyOption {
-    /// Returns the key to add.
-    pub fn new_key(&self) -> NewKey<'_> {
-        NewKey {
-            title: &self.title,
-            text: &self.key,
-            read_only: self.read_only,
-        }
-    }
-}
-
-/// The filters of a key list.
-#[derive(Debug, Deserialize, utoipa::IntoParams)]
-#[into_params(parameter_in = Query)]
-pub struct KeyQuery {
-    /// Only the key with this fingerprint.
-    pub(super) fingerprint: Option<String>,
-    /// Only the key with this id. Ignored if `fingerprint` is present.
-    pub(super) key_id: Option<i64>,
-}
 
 /// The state, viewer and base URL that all key handlers need.
 #[derive(Debug)]
@@ -132,25 +99,6 @@ impl KeyContext {
         self.state.forge.keys.remove(owner, KeyId(id)).await?;
         Ok(StatusCode::NO_CONTENT)
     }
-}
-
-/// Returns a page of the owner's keys, or the one key that the query selects.
-pub async fn list_keys(
-    state: &AppState,
-    owner: KeyOwner,
-    paging: &Paging,
-    query: &KeyQuery,
-) -> Result<Page<Key>, ApiError> {
-    let keys = &state.forge.keys;
-    let key = match (&query.fingerprint, query.key_id) {
-        (None, None) => return Ok(keys.list(owner, paging.slice()).await?),
-        (Some(fingerprint), _) => keys.find(owner, fingerprint).await?,
-        (None, Some(id)) => keys.get(owner, KeyId(id)).await?,
-    };
-    Ok(Page {
-        total: key.iter().count() as u64,
-        items: key.into_iter().collect(),
-    })
 }
 
 /// Lists the signed-in user's SSH keys.

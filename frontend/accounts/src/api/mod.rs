@@ -3,7 +3,7 @@
 mod admin;
 mod avatars;
 mod emails;
-pub mod keys;
+mod keys;
 mod model;
 mod rename;
 mod settings;

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use storage_node_memory::MemoryStorage;
 use storage_node_metadata::MemoryMetadata;
 
+use crate::site;
 use crate::support::{assert_page, audited, get, organization, texts};
 
 const REFERENCES: &str = "SELECT kind FROM blob_references ORDER BY kind";
@@ -35,7 +36,7 @@ fn avatar_path(model: &Value) -> String {
 
 #[tokio::test]
 async fn an_upload_is_checked_by_its_content() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let missing = forge.get("/avatars/alice").await;
     assert_eq!(missing.header("content-type"), Some("image/svg+xml"));
     assert_page(&missing, 200, ">A</text>");
@@ -57,7 +58,7 @@ async fn an_upload_is_checked_by_its_content() {
 
 #[tokio::test]
 async fn an_upload_is_served_and_hidden_with_its_account() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     let missing = forge.get("/avatars/alice").await;
     forge.user("alice").await;
@@ -113,7 +114,7 @@ async fn an_upload_is_served_and_hidden_with_its_account() {
 
 #[tokio::test]
 async fn organizations_and_repositories_have_avatars() {
-    let forge = TestForge::start_with(|config| config.undelete_hours = 0).await;
+    let forge = site::start_with(|config| config.undelete_hours = 0).await;
     organization(&forge, &forge.user("alice").await, "acme").await;
     forge.user("bob").await;
     send(

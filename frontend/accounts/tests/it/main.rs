@@ -8,4 +8,5 @@ mod mail;
 mod names;
 mod settings;
 mod sign_up;
+mod site;
 mod support;

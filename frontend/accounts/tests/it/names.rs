@@ -8,13 +8,14 @@ use platform_testkit::git::git;
 use platform_testkit::{Browser, PASSWORD, TestForge};
 use serde_json::json;
 
+use crate::site;
 use crate::support::{ACCOUNT, assert_page, audited, get, organization};
 
 const RENAME: &str = "/user/settings/account/rename";
 
 #[tokio::test]
 async fn look_alikes_are_refused_but_numbered_names_are_not() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let boss = forge.account("boss", true).await;
     for name in ["user1", "user2", "user10", "user01", "user11", "william"] {
         forge.user(name).await;
@@ -78,7 +79,7 @@ async fn look_alikes_are_refused_but_numbered_names_are_not() {
 
 /// Starts a forge in which alice became carol and then dana, and acme became apex and then zenith.
 async fn after_renames() -> TestForge {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     let user = forge.user("alice").await;
     organization(&forge, &user, "acme").await;
@@ -187,7 +188,7 @@ async fn a_redirect_ends_when_its_name_is_taken_and_reveals_no_hidden_account() 
 
 #[tokio::test]
 async fn a_rename_cannot_leave_the_storage_policy_of_the_account() {
-    let forge = TestForge::start_with(|config| {
+    let forge = site::start_with(|config| {
         config.domains = [("alice".to_owned(), 7), ("Alicia".to_owned(), 7)].into();
     })
     .await;

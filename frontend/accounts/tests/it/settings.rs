@@ -7,6 +7,7 @@ use platform_testkit::api::{call, send};
 use platform_testkit::{Browser, PASSWORD, Request, TestForge};
 use serde_json::json;
 
+use crate::site;
 use crate::support::{ACCOUNT, assert_page, audited, column, get, quoted, texts};
 
 const PROFILE: &str = "/user/settings";
@@ -15,7 +16,7 @@ const DELETE: &str = "/user/settings/account/delete";
 
 #[tokio::test]
 async fn the_profile_changes_on_its_page_and_over_rest() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let alice = Browser::sign_in(&forge, "alice").await;
     let long = &*"x".repeat(300);
@@ -72,7 +73,7 @@ async fn the_profile_changes_on_its_page_and_over_rest() {
 
 #[tokio::test]
 async fn the_address_is_hidden_until_its_user_shows_it() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     forge.user("bob").await;
     let alice = Browser::sign_in(&forge, "alice").await;
@@ -149,7 +150,7 @@ async fn a_token_is_shown_once_and_works_until_it_expires_or_is_revoked() {
 
 #[tokio::test]
 async fn a_token_can_be_limited_to_some_packages() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let alice = Browser::sign_in(&forge, "alice").await;
     let create = async |only: &str| {
@@ -177,7 +178,7 @@ async fn a_token_can_be_limited_to_some_packages() {
 
 #[tokio::test]
 async fn deleting_ones_account_needs_its_name_and_password() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     forge.user("alice").await;
     send(
@@ -249,7 +250,7 @@ async fn deleting_ones_account_needs_its_name_and_password() {
 
 #[tokio::test]
 async fn administrators_limit_and_filter_accounts() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     let alice = forge.user("alice").await;
     forge.user("carol").await;
@@ -314,7 +315,7 @@ async fn administrators_limit_and_filter_accounts() {
 
 #[tokio::test]
 async fn every_form_checks_its_token_and_every_route_is_described() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     let boss = Browser::sign_in(&forge, "boss").await;
     let actions = "/user/settings /user/settings/account /user/settings/account/email \
@@ -336,7 +337,7 @@ async fn every_form_checks_its_token_and_every_route_is_described() {
 
 #[tokio::test]
 async fn any_token_reads_public_users_and_only_a_user_token_the_others() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
     let edit = domain::accounts::AccountEdit {
         visibility: Some(domain::accounts::Visibility::Limited),
@@ -360,7 +361,7 @@ async fn any_token_reads_public_users_and_only_a_user_token_the_others() {
 
 #[tokio::test]
 async fn the_limit_of_repositories_holds_for_restores_and_transfers() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     let alice = forge.user("alice").await;
     let create = async |user| {

@@ -7,6 +7,7 @@ use platform_testkit::smtp::Sink;
 use platform_testkit::{Browser, Response, TestForge};
 use serde_json::json;
 
+use crate::site;
 use crate::support::{
     ACCOUNT, assert_page, audited, column, credentials, get, organization, quoted, texts,
 };
@@ -34,7 +35,7 @@ async fn invite(browser: &Browser, page: &str, email: &str) -> String {
 
 #[tokio::test]
 async fn an_unconfirmed_sign_up_does_not_hold_its_address() {
-    let forge = TestForge::start_with(|config| {
+    let forge = site::start_with(|config| {
         config.sign_up.enabled = true;
         config.sign_up.allowed_domains = vec!["Example.org".to_owned()];
     })
@@ -203,7 +204,7 @@ async fn an_invitation_works_once_until_it_expires_or_is_revoked() {
 
 #[tokio::test]
 async fn an_owner_invites_members_but_creates_no_accounts() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
     let acme = organization(&forge, &alice, "acme").await;
     organization(&forge, &bob, "other").await;
@@ -258,7 +259,7 @@ async fn an_owner_invites_members_but_creates_no_accounts() {
 
 #[tokio::test]
 async fn removing_a_member_revokes_their_unused_invitation() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
     let acme = organization(&forge, &alice, "acme").await.owner;
     let code = invite(

@@ -1,5 +1,6 @@
 use axum::Extension;
 use axum::response::Response;
+use frontend_core::cluster::{ClusterReport, Health, Node};
 use frontend_ui::components::{Alert, Chart, Heading, Stat, Tone, badge, meter};
 use frontend_ui::error::PageError;
 use frontend_ui::format::{byte_size, number};
@@ -8,7 +9,7 @@ use frontend_ui::layout::Page;
 use frontend_ui::visitor::{AdminUser, Visitor};
 use maud::{Markup, html};
 
-use crate::cluster::{Cluster, ClusterReport, Health, Node};
+use crate::cluster::Cluster;
 use crate::storage::history::{History, Series};
 
 const NODES_UP: [(&str, Series); 1] = [("Nodes", |sample| sample.nodes_up)];

@@ -1,6 +1,7 @@
 //! Reading samples for charts.
 
 use domain::Forge;
+use frontend_core::cluster::ClusterReport;
 use frontend_core::time::rfc3339;
 use frontend_ui::components::{Button, Chart};
 use frontend_ui::visitor::Visitor;
@@ -10,7 +11,6 @@ use runtime::Timestamp;
 use serde::Deserialize;
 
 use super::sample;
-use crate::cluster::ClusterReport;
 
 /// The ranges of the charts: label, days, and hours per point.
 const RANGES: [(&str, u64, u64); 3] = [("2 days", 2, 1), ("2 weeks", 14, 6), ("90 days", 90, 24)];

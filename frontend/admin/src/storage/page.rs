@@ -6,6 +6,7 @@ use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
 use frontend_core::AppState;
+use frontend_core::cluster::ClusterReport;
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, Stat, meter, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Form};
@@ -19,7 +20,7 @@ use platform_db::sql;
 
 use super::history::{History, Sample, Series};
 use super::sample;
-use crate::cluster::{Cluster, ClusterReport};
+use crate::cluster::Cluster;
 use crate::quotas::page::limits_path;
 
 const PATH: &str = "/-/admin/storage";

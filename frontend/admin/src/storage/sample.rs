@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 
 use domain::Forge;
+use frontend_core::cluster::ClusterReport;
 use platform_db::{Batch, DbError, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{Cluster, ClusterReport};
+use crate::cluster::Cluster;
 use crate::limits::{LARGEST_OWNERS, SAMPLE_INTERVAL, SAMPLE_LIFE};
 
 /// The cron job that takes a sample.

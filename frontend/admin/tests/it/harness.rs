@@ -5,8 +5,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use domain::Namespace;
 use domain::organizations::{NewOrganization, Role};
-use frontend_admin::{
-    AdminModule, ClusterError, ClusterReport, ClusterSource, Group, Health, Node, NodeUsage,
+use frontend_admin::AdminModule;
+use frontend_core::cluster::{
+    ClusterError, ClusterReport, ClusterSource, Group, Health, Node, NodeUsage,
 };
 use frontend_core::config::Config;
 use frontend_orgs::OrgsModule;

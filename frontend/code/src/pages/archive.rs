@@ -4,14 +4,13 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use domain::Viewer;
+use frontend_content::{ArchiveRequest, stream_archive};
 use frontend_core::AppState;
 use frontend_core::permission::Downloadable;
 use frontend_core::request::Peer;
 use frontend_ui::error::PageError;
 use git_store::View;
 use http::Extensions;
-
-use crate::content::{ArchiveRequest, stream_archive};
 
 /// `GET /{owner}/{repo}/archive/{ref}.{format}`: downloads an archive.
 pub(super) async fn download(

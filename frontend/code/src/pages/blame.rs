@@ -4,6 +4,9 @@ use std::sync::{Arc, LazyLock};
 
 use axum::extract::Path;
 use axum::response::Response;
+use frontend_code_ui::limits::SMALL_CACHE_BYTES;
+use frontend_code_ui::{CodePage, CommitSummary, Summaries, commit_url};
+use frontend_content::{SizedCache, TreeNode, Weight, decode_path, read_blob, sized_cache};
 use frontend_markup::highlight::{Highlighter, Language, line_number};
 use frontend_markup::text::decode_lossy;
 use frontend_ui::components::{Avatar, Button, icon, relative_seconds};
@@ -15,11 +18,7 @@ use git_services::{BlameError, Mode, Services};
 use http::StatusCode;
 use maud::{Markup, Render, html};
 
-use crate::content::{SizedCache, TreeNode, Weight, decode_path, read_blob, sized_cache};
-use crate::limits::{MAX_DISPLAYED_FILE_BYTES, MAX_DISPLAYED_LINES, SMALL_CACHE_BYTES};
-use crate::pages::context::CodePage;
-use crate::pages::location::commit_url;
-use crate::pages::summary::{CommitSummary, Summaries};
+use crate::limits::{MAX_DISPLAYED_FILE_BYTES, MAX_DISPLAYED_LINES};
 use crate::pages::toolbar;
 
 static BLAMES: LazyLock<SizedCache<(ObjectId, String), Blame>> =

@@ -6,6 +6,8 @@ use std::sync::LazyLock;
 use axum::response::{IntoResponse, Response};
 use domain::protection::BranchProtection;
 use domain::statuses::StatusState;
+use frontend_code_ui::{CodePage, CommitSummary, WritePage, status_link};
+use frontend_content::{Accounts, Expected, Revision, create_branch, delete_branch};
 use frontend_core::error::public_message;
 use frontend_core::request::encode_path;
 use frontend_ui::components::{
@@ -23,13 +25,8 @@ use maud::{Markup, html};
 use quick_cache::sync::Cache;
 use serde::Deserialize;
 
-use crate::api::Accounts;
-use crate::content::{Expected, Revision, create_branch, delete_branch};
 use crate::limits::{CACHED_DIVERGENCES, MAX_SUGGESTED_REFS};
 use crate::pages::compare::compare_url;
-use crate::pages::context::{CodePage, WritePage};
-use crate::pages::status::status_link;
-use crate::pages::summary::CommitSummary;
 use crate::pages::toolbar::{BRANCHES, ref_names};
 
 /// The numbers of commits by which the second commit is behind and ahead of the first.

@@ -1,6 +1,13 @@
 use axum::extract::Path;
 use axum::response::Response;
 use domain::Repository;
+use frontend_code_ui::{
+    CodePage, Person, commit_url, patch_response, render_diff, signature_badge, status_rows,
+};
+use frontend_content::{
+    CommitPatch, Expected, PatchFormat, Revision, Verification, read_decoded_commit, short_id,
+    truncate_lossy,
+};
 use frontend_core::permission::Downloadable;
 use frontend_ui::components::{Button, copy_button, relative_seconds};
 use frontend_ui::error::PageError;
@@ -8,18 +15,7 @@ use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
 use git_id::ObjectId;
 use git_pack::Commit;
-use http::StatusCode;
 use maud::{Markup, html};
-
-use crate::api::Verification;
-use crate::content::{
-    CommitPatch, Expected, PatchFormat, Revision, read_decoded_commit, truncate_lossy,
-};
-use crate::pages::context::CodePage;
-use crate::pages::diff;
-use crate::pages::location::{commit_url, short_id};
-use crate::pages::status::status_rows;
-use crate::pages::summary::{Person, signature_badge};
 
 /// `GET /{owner}/{repo}/commit/{id}`: shows a commit and its diff against the first parent. With
 /// `.diff` or `.patch` appended, returns the commit as text.
@@ -56,7 +52,7 @@ pub(super) async fn show(
         subject.to_owned()
     };
     let details = details(&page, &id, &commit, verification).await?;
-    let changes = diff::render(&page, commit.parents.first().copied(), id).await?;
+    let changes = render_diff(&page, commit.parents.first().copied(), id).await?;
     let browse = Button::link("Browse files", commit_url(&page.url, "src", &id, ""));
     let content = html! {
         section.card.commit-card aria-label="Commit" {
@@ -70,18 +66,6 @@ pub(super) async fn show(
     };
     let title: String = subject.chars().take(80).collect();
     page.render(&title, content).await
-}
-
-/// Responds with a patch, or with the reason why there is none.
-pub(crate) fn patch_response(patch: CommitPatch) -> Result<Response, PageError> {
-    match patch {
-        CommitPatch::Text(text) => Ok(CommitPatch::response(text)),
-        CommitPatch::NotFound => Err(PageError::not_found()),
-        CommitPatch::TooLarge => {
-            let message = "This patch is too large to be sent; fetch the commit instead.";
-            Err(PageError::new(StatusCode::PAYLOAD_TOO_LARGE, message))
-        }
-    }
 }
 
 /// Renders the people, the signature and the parents.

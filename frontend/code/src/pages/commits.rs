@@ -1,5 +1,7 @@
 use axum::extract::Path;
 use axum::response::Response;
+use frontend_code_ui::{CodePage, commit_list};
+use frontend_content::TreeNode;
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Button, Heading, Pager};
 use frontend_ui::error::PageError;
@@ -7,9 +9,6 @@ use frontend_ui::icons;
 use git_services::{LogOptions, Services};
 use maud::html;
 
-use crate::content::TreeNode;
-use crate::pages::context::CodePage;
-use crate::pages::summary::commit_list;
 use crate::pages::toolbar;
 
 /// `GET /{owner}/{repo}/commits/{kind}/{ref}/{path}`: lists the commits that changed a path, newest

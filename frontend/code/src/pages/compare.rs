@@ -2,23 +2,20 @@
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
+use frontend_code_ui::{CodePage, render_comparison};
+use frontend_content::{Expected, Revision, RevisionError};
 use frontend_core::request::encode_path;
-use frontend_ui::components::{Alert, Button, EmptyState, Heading};
+use frontend_ui::components::{Button, EmptyState, Heading};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Errors, Field};
-use frontend_ui::format::plural;
 use frontend_ui::icons;
 use frontend_ui::redirect::redirect;
 use git_id::ObjectId;
-use git_services::{Comparison, Services};
+use git_services::Services;
 use http::StatusCode;
 use maud::{Markup, Render, html};
 
-use crate::content::{Expected, Revision, RevisionError};
-use crate::limits::{MAX_DISPLAYED_COMMITS, MAX_SUGGESTED_REFS};
-use crate::pages::context::CodePage;
-use crate::pages::diff;
-use crate::pages::summary::commit_list;
+use crate::limits::MAX_SUGGESTED_REFS;
 use crate::pages::toolbar::{BRANCHES, TAGS, ref_names};
 
 /// Returns the address of the comparison of `head` with `base`.
@@ -101,7 +98,7 @@ pub(super) async fn show(
             let button = page
                 .pull_request_button(base, head)
                 .filter(|_| is_mergeable);
-            let changes = Box::pin(changes(&page, comparison, start, to)).await?;
+            let changes = Box::pin(render_comparison(&page, comparison, start, to)).await?;
             html! { @if let Some(button) = button { p { (button.primary()) } } (changes) }
         }
     };
@@ -121,36 +118,6 @@ async fn resolve(
         Err(error) => errors.add(field, error.to_string()),
     }
     Ok(None)
-}
-
-/// Renders the commits of a comparison and the changes from `start` to `end`.
-pub async fn changes(
-    page: &CodePage,
-    comparison: Comparison,
-    start: ObjectId,
-    end: ObjectId,
-) -> Result<Markup, PageError> {
-    let Comparison {
-        base,
-        mut ahead,
-        behind,
-    } = comparison;
-    let total = ahead.len();
-    ahead.truncate(MAX_DISPLAYED_COMMITS);
-    let commits = commit_list(page, ahead, "").await?;
-    let changes = diff::render(page, Some(start), end).await?;
-    Ok(html! {
-        @if base.is_none() { (Alert::info("These revisions have no common ancestor, so their files are compared directly.")) }
-        details.compare-commits open[total <= 10] {
-            summary {
-                strong { (plural(total as u64, "commit", "commits")) " ahead" }
-                @if behind > 0 { ", " (plural(behind as u64, "commit", "commits")) " behind" }
-                @if total > MAX_DISPLAYED_COMMITS { "; the newest " (MAX_DISPLAYED_COMMITS) " are listed" }
-            }
-            (commits)
-        }
-        (changes)
-    })
 }
 
 async fn respond(

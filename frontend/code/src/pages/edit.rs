@@ -2,6 +2,9 @@
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
+use frontend_code_ui::{CodePage, WritePage, page_url};
+use frontend_content::{TreeNode, is_text, read_blob};
+use frontend_core::new_commit::{NewCommit, now, signature};
 use frontend_core::request::encode_path;
 use frontend_markup::markdown::{RepositoryLinks, is_markdown};
 use frontend_ui::components::{Alert, Button, Heading};
@@ -17,11 +20,8 @@ use http::StatusCode;
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use crate::content::{NewCommit, TreeNode, is_text, now, read_blob, signature};
 use crate::limits::{MAX_EDIT_FORM_BYTES, MAX_EDITABLE_FILE_BYTES};
 use crate::pages::compare::compare_url;
-use crate::pages::context::{CodePage, WritePage};
-use crate::pages::location::page_url;
 use crate::pages::source::render_markdown;
 
 /// The editor's form.

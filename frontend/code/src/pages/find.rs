@@ -5,7 +5,11 @@ use std::sync::{Arc, LazyLock};
 
 use axum::extract::Path;
 use axum::response::Response;
+use frontend_code_ui::CodePage;
+use frontend_code_ui::limits::SMALL_CACHE_BYTES;
+use frontend_content::{SizedCache, TreeNode, Weight, decode_path, sized_cache};
 use frontend_markup::highlight::Line;
+use frontend_repositories::limits::MAX_TREE_ENTRIES;
 use frontend_ui::components::{EmptyState, Heading, icon};
 use frontend_ui::error::PageError;
 use frontend_ui::format::{number, plural};
@@ -15,9 +19,7 @@ use git_pack::ReadError;
 use git_services::{Mode, Services};
 use maud::html;
 
-use crate::content::{SizedCache, TreeNode, Weight, decode_path, sized_cache};
-use crate::limits::{MAX_FOUND_FILES, MAX_TREE_ENTRIES, SMALL_CACHE_BYTES};
-use crate::pages::context::CodePage;
+use crate::limits::MAX_FOUND_FILES;
 use crate::pages::toolbar;
 
 static FILES: LazyLock<SizedCache<ObjectId, Files>> =

@@ -2,13 +2,12 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::response::Response;
+use frontend_code_ui::Location;
+use frontend_content::{Download, RawFile, TreeNode};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::Downloadable;
 use git_store::View;
-
-use crate::content::{Download, RawFile, TreeNode};
-use crate::pages::location::Location;
 
 /// `GET /{owner}/{repo}/raw/{kind}/{ref}/{path}`: downloads a file as git stores it.
 pub(super) async fn raw(

@@ -5,7 +5,7 @@ use axum::routing::{get, post};
 use frontend_core::AppState;
 
 use crate::pages::{
-    aliases, archive, blame, branches, commit, commits, compare, diff, edit, find, raw, search,
+    aliases, archive, blame, branches, commit, commits, compare, edit, excerpt, find, raw, search,
     source, tags, toolbar,
 };
 
@@ -33,7 +33,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
         .route("/{owner}/{repo}/compare", get(compare::pick))
         .route("/{owner}/{repo}/compare/{*range}", get(compare::show))
-        .route("/{owner}/{repo}/blob_excerpt/{*rest}", get(diff::excerpt))
+        .route("/{owner}/{repo}/blob_excerpt/{*rest}", get(excerpt::show))
         .route(
             "/{owner}/{repo}/branches",
             get(branches::list).post(branches::create),

@@ -2,8 +2,11 @@
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
+use frontend_code_ui::{CodePage, Location};
+use frontend_content::{TreeNode, decode_path};
 use frontend_markup::highlight::{Highlighter, Language};
 use frontend_markup::text::decode_lossy;
+use frontend_repositories::limits::{MAX_SEARCH_MATCHES, SEARCH_TIMEOUT};
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, icon};
 use frontend_ui::error::PageError;
 use frontend_ui::form::Field;
@@ -13,10 +16,6 @@ use git_services::{Found, FoundLine, SearchError, SearchOptions, Services as _};
 use http::StatusCode;
 use maud::{Markup, html};
 
-use crate::content::{TreeNode, decode_path};
-use crate::limits::{MAX_SEARCH_MATCHES, SEARCH_TIMEOUT};
-use crate::pages::context::CodePage;
-use crate::pages::location::Location;
 use crate::pages::toolbar;
 
 /// `GET /{owner}/{repo}/search`: searches the default branch.

@@ -1,4 +1,6 @@
 use axum::response::Response;
+use frontend_code_ui::{CodePage, CommitSummary};
+use frontend_content::{tags_newest_first, truncate_lossy, unambiguous_name};
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, relative_seconds, search_form};
 use frontend_ui::error::PageError;
@@ -6,10 +8,6 @@ use frontend_ui::icons;
 use git_pack::{Kind, Objects, ReadError};
 use git_serve::Reference;
 use maud::{Markup, html};
-
-use crate::content::{tags_newest_first, truncate_lossy, unambiguous_name};
-use crate::pages::context::CodePage;
-use crate::pages::summary::CommitSummary;
 
 struct Tag {
     reference: Reference,

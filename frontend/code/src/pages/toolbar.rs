@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 
 use axum::extract::Path;
+use frontend_code_ui::{CodePage, Location, page_url};
+use frontend_content::{RefKind, TreeNode, version_key};
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Button, Link, Menu, breadcrumbs, copy_button, copy_field, icon};
 use frontend_ui::error::PageError;
@@ -10,10 +12,7 @@ use frontend_ui::icons;
 use frontend_ui::redirect::{Redirect, redirect};
 use maud::{Markup, Render, html};
 
-use crate::content::{RefKind, TreeNode, version_key};
 use crate::limits::MAX_MENU_REFS;
-use crate::pages::context::CodePage;
-use crate::pages::location::{Location, page_url};
 
 pub(super) const BRANCHES: &str = "refs/heads/";
 pub(super) const TAGS: &str = "refs/tags/";

@@ -7,6 +7,7 @@ pub mod caller;
 mod description;
 mod error;
 pub mod json;
+pub mod keys;
 mod lenient;
 pub mod lookup;
 mod middleware;

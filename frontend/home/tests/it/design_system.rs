@@ -5,7 +5,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::response::Response;
 use axum::routing::{get, post};
+use frontend_code::CodeModule;
 use frontend_core::{AppState, Asset, Module};
+use frontend_home::HomeModule;
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Field, Form, MultipartForm, check_confirmation};
 use frontend_ui::layout::Page;
@@ -75,7 +77,7 @@ impl Module for Sample {
 
 async fn start() -> TestForge {
     TestForge::builder()
-        .modules(|_| vec![Box::new(Sample)])
+        .modules(|_| vec![Box::new(CodeModule), Box::new(HomeModule), Box::new(Sample)])
         .start()
         .await
 }

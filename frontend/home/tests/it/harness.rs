@@ -1,4 +1,5 @@
-use frontend_home::ActivityModule;
+use frontend_code::CodeModule;
+use frontend_home::{ActivityModule, HomeModule};
 use platform_testkit::forge::Builder;
 use platform_testkit::{Request, Response, TestForge};
 use serde_json::json;
@@ -14,7 +15,13 @@ impl Harness {
     }
 
     pub(crate) async fn start_with(builder: Builder) -> Self {
-        let builder = builder.modules(|state| vec![Box::new(ActivityModule::new(state))]);
+        let builder = builder.modules(|state| {
+            vec![
+                Box::new(CodeModule),
+                Box::new(HomeModule),
+                Box::new(ActivityModule::new(state)),
+            ]
+        });
         let forge = builder.start().await;
         // Installs the subscriptions.
         forge.run_jobs().await;

@@ -1,5 +1,7 @@
 //! A forge with the users alice, bob and carol, and short forms of REST requests.
 
+use frontend_code::CodeModule;
+use frontend_home::HomeModule;
 use frontend_orgs::OrgsModule;
 use platform_db::sql;
 use platform_testkit::{Response, TestForge, api};
@@ -12,7 +14,13 @@ pub(crate) struct Harness {
 
 impl Harness {
     pub(crate) async fn start() -> Self {
-        let builder = TestForge::builder().modules(|state| vec![Box::new(OrgsModule::new(state))]);
+        let builder = TestForge::builder().modules(|state| {
+            vec![
+                Box::new(CodeModule),
+                Box::new(HomeModule),
+                Box::new(OrgsModule::new(state)),
+            ]
+        });
         let forge = builder.start().await;
         forge.user("alice").await;
         forge.user("carol").await;

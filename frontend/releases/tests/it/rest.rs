@@ -1,7 +1,7 @@
 //! Releases and their tags.
 
 use frontend_core::Module;
-use frontend_home::ActivityModule;
+use frontend_home::{ActivityModule, HomeModule};
 use frontend_releases::ReleasesModule;
 use platform_db::sql;
 use platform_testkit::api::{call, listed, send};
@@ -244,6 +244,7 @@ async fn a_deleted_release_leaves_the_feeds() {
     let modules = |state: &_| -> Vec<Box<dyn Module>> {
         vec![
             Box::new(ReleasesModule::new(state)),
+            Box::new(HomeModule),
             Box::new(ActivityModule::new(state)),
         ]
     };

@@ -16,6 +16,7 @@ use super::{
 use crate::forge::TestForge;
 use crate::git::{commit, git, sample};
 use crate::http::Request;
+use crate::site;
 
 /// More than what the system keeps of an answer for a client that does not read, in bytes.
 const SYSTEM_BUFFERS: usize = 8 << 20;
@@ -320,7 +321,7 @@ async fn the_dumb_protocol() {
 
 #[tokio::test]
 async fn a_request_that_is_none() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     for nonsense in [
         "GET / HTTP/9\r\n\r\n",
         "\0\0\0\r\n\r\n",

@@ -16,18 +16,19 @@ use runtime::ManualClock;
 
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
+use crate::site;
 
 const FETCH: &str = "application/x-git-upload-pack-request";
 
 async fn with_project(is_private: bool) -> TestForge {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", is_private).await;
     forge
 }
 
 async fn with_project_in_slow_motion() -> (TestForge, ManualClock) {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     (forge, clock)

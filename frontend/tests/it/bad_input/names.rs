@@ -1,11 +1,12 @@
 //! Names and other fields.
 
+use serde_json::json;
+
 use super::with_project;
 use crate::forge::PASSWORD;
-use crate::forge::TestForge;
 use crate::git::{fails, git, sample};
 use crate::http::Request;
-use serde_json::json;
+use crate::site;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn names_that_no_repository_can_have() {
@@ -82,7 +83,7 @@ async fn names_that_no_repository_can_have() {
 
 #[tokio::test]
 async fn user_names_and_other_fields_that_are_refused() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.account("boss", true).await;
     let long = "a".repeat(41);
     for name in ["api", "login", "a/b", "..", "", "a--b", long.as_str()] {

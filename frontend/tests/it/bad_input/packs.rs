@@ -2,13 +2,13 @@
 
 use super::{assert_nothing_is_left, with_project};
 use crate::clone_and_push::create;
-use crate::forge::TestForge;
 use crate::git::{fails, git, sample};
 use crate::http::Request;
+use crate::site;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn push_over_the_size_limit() {
-    let forge = TestForge::start_with(|config| config.max_push_bytes = 500).await;
+    let forge = site::start_with(|config| config.max_push_bytes = 500).await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let work = forge.path("work");
@@ -36,7 +36,7 @@ async fn push_that_announces_more_than_it_may_have_is_refused_unread() {
         (1_u64 << 40, 4_u64 << 30, 413, "push fewer commits"),
         (1 << 60, 1 << 61, 507, "disk"),
     ] {
-        let forge = TestForge::start_with(|config| config.max_push_bytes = most).await;
+        let forge = site::start_with(|config| config.max_push_bytes = most).await;
         let alice = forge.user("alice").await;
         create(&forge, &alice, "project", false).await;
         let refused = Request::new("POST", "/alice/project.git/git-receive-pack")

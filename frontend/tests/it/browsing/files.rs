@@ -2,8 +2,8 @@ use serde_json::json;
 
 use super::{API, GIF, PAGE, Project, assert_contains, utf16};
 use crate::clone_and_push::create;
-use crate::forge::TestForge;
 use crate::http::Request;
+use crate::site;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_front_page_describes_the_repository() {
@@ -267,7 +267,7 @@ async fn text_in_other_encodings_is_decoded_for_display() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_side_bar_names_topics_and_the_licence() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let options = json!({"name": "project", "auto_init": true, "license": "MIT"});
     let create = Request::new("POST", "/api/v1/user/repos").json(&options);

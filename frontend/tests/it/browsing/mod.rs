@@ -14,6 +14,7 @@ use platform_testkit::{Browser, TestForge};
 
 use crate::clone_and_push::create;
 use crate::git::git;
+use crate::site;
 
 const PAGE: &str = "/alice/project";
 const API: &str = "/api/v1/repos/alice/project";
@@ -28,7 +29,7 @@ struct Project {
 
 impl Project {
     async fn new() -> Self {
-        let forge = TestForge::start().await;
+        let forge = site::start().await;
         create(&forge, &forge.user("alice").await, "project", false).await;
         let work = forge.path("work");
         std::fs::create_dir(&work).unwrap();

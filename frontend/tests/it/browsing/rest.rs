@@ -1,7 +1,8 @@
-use platform_testkit::{Request, TestForge};
+use platform_testkit::Request;
 use serde_json::json;
 
 use super::{assert_contains, utf16};
+use crate::site;
 
 fn post(path: &str) -> Request {
     Request::new("POST", &format!("/api/v1/{path}"))
@@ -10,7 +11,7 @@ fn post(path: &str) -> Request {
 #[tokio::test]
 async fn anonymous_clients_can_render_markdown() {
     const SITE: &str = "http://forge.example/alice/project";
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let text = "[a](../a.md) ![b](b.png)\n[[Page]] <img src=x onerror=a>";
     let context = "/alice/project/src/branch/fix/1/docs";
     for (option, expected) in [
@@ -59,7 +60,7 @@ async fn anonymous_clients_can_render_markdown() {
 
 #[tokio::test]
 async fn texts_that_cannot_be_rendered_are_refused_with_the_cause() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     for (request, status, cause) in [
         (post("markup").json(&json!({"Mode": "other"})), 422, "mode"),
         (

@@ -14,6 +14,7 @@ use crate::forge::{PASSWORD, TestForge};
 use crate::git::{commit, git};
 use crate::http::{Request, Response};
 use crate::lfs::bytes;
+use crate::site;
 
 /// A connection from another address of this machine.
 async fn from(address: Ipv4Addr, to: SocketAddr) -> TcpStream {
@@ -33,7 +34,7 @@ async fn answer(mut stream: TcpStream) -> Response {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_thousand_connections_of_one_client_keep_no_one_else_out() {
     const GREEDY: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
-    let forge = TestForge::start_with(|config| {
+    let forge = site::start_with(|config| {
         config.max_connections = 200;
         config.max_connections_of_address = 100;
     })
@@ -93,7 +94,7 @@ async fn build(forge: &TestForge, token: &str, repository: &str, tip: &str) -> T
 
 #[tokio::test(flavor = "multi_thread")]
 async fn builds_leave_room_for_people() {
-    let (forge, _clock) = TestForge::start_with_manual_clock().await;
+    let (forge, _clock) = site::start_with_manual_clock().await;
     let alice = forge.user("alice").await;
     let mut tips = Vec::new();
     for (repository, seed) in [("one", 1), ("two", 2)] {
@@ -131,7 +132,7 @@ async fn builds_leave_room_for_people() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_does_nothing_makes_room() {
-    let forge = TestForge::start_with(|config| config.max_connections = 20).await;
+    let forge = site::start_with(|config| config.max_connections = 20).await;
     let mut idle = Vec::new();
     for _ in 0..20 {
         let mut stream = TcpStream::connect(forge.address).await.unwrap();

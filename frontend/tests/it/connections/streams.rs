@@ -9,6 +9,7 @@ use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::git;
 use crate::lfs::bytes;
+use crate::site;
 
 const FILE: &str = "/api/v1/repos/alice/project/raw/large.bin";
 const FILE_BYTES: usize = 4 << 20;
@@ -29,7 +30,7 @@ async fn push_large_file(forge: &TestForge) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_that_nobody_takes_is_given_up_and_the_others_go_on() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     push_large_file(&forge).await;
     let mut frames = Frames::open(forge.address).await;
     frames.get(1, FILE).await.unwrap();
@@ -66,7 +67,7 @@ async fn an_answer_that_nobody_takes_is_given_up_and_the_others_go_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_without_requests_is_told_to_leave() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     let mut frames = Frames::open(forge.address).await;
     assert_eq!(frames.whole(1, "/healthz").await, "ok\n");
     let left = tokio::spawn(async move { frames.next().await.map(|frame| frame.kind) });
@@ -84,7 +85,7 @@ const CANCEL: [u8; 4] = 8_u32.to_be_bytes();
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_takes_back_each_request_once_it_is_worked_on_is_cut() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let mut frames = Frames::open(forge.address).await;
     let mut sent = 0;
     for request in 0..3_000 {
@@ -108,7 +109,7 @@ async fn who_takes_back_each_request_once_it_is_worked_on_is_cut() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_taken_back_in_large_numbers_end_the_connection() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let mut frames = Frames::open(forge.address).await;
     let mut sent = 0;
     for request in 0..50_000 {

@@ -14,6 +14,7 @@ use crate::clone_and_push::create;
 use crate::forge::{PASSWORD, Server, TestForge};
 use crate::git::{commit, inventory, sample};
 use crate::lfs::{bytes, with_large_file};
+use crate::site;
 
 /// How long git may take for a clone or a push, on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -91,7 +92,7 @@ fn url(address: SocketAddr, repository: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn git_clones_over_http2_and_pushes_without() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let pair = Pair::new(&forge);
@@ -118,7 +119,7 @@ async fn git_clones_over_http2_and_pushes_without() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn large_files_come_and_go_over_https() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let pair = Pair::new(&forge);
@@ -137,7 +138,7 @@ async fn large_files_come_and_go_over_https() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn curl_speaks_every_version_and_is_told_its_own_address() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", false).await;
     let pair = Pair::new(&forge);
@@ -177,7 +178,7 @@ async fn curl_speaks_every_version_and_is_told_its_own_address() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_renewed_certificate_is_shown_without_a_restart() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let pair = Pair::new(&forge);
     let served = pair.serve(&forge).await;
     let address = format!("https://{}/healthz", served.http);

@@ -17,6 +17,7 @@ use super::held::HeldStorage;
 use super::{PATIENCE, begun, cached, clone, maintain, push_often, wait_for_artefacts};
 use crate::forge::TestForge;
 use crate::git::{commit, git};
+use crate::site;
 
 /// Where a cached repository keeps a derived file.
 fn path_of(repository: &Path, name: &str) -> std::path::PathBuf {
@@ -30,14 +31,14 @@ fn path_of(repository: &Path, name: &str) -> std::path::PathBuf {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_frontend_that_has_just_started_has_what_another_derived() {
     let storage = HeldStorage::new();
-    let forge = TestForge::start_on(storage.clone(), |_| {}).await;
+    let forge = site::start_on(storage.clone(), |_| {}).await;
     begun(&forge).await;
     push_often(&forge, 0..12).await;
     for (round, extent) in ["full", "geometric"].into_iter().enumerate() {
         maintain(&forge, extent).await;
         let listed = wait_for_artefacts(&forge).await;
         let before = clone(&forge, "alice", &format!("warm-{extent}")).await;
-        let cold = TestForge::start_on(storage.clone(), |_| {}).await;
+        let cold = site::start_on(storage.clone(), |_| {}).await;
         assert_eq!(clone(&cold, "alice", "cold").await, before);
         let repository = cached(&cold.cache());
         for file in &listed.files {
@@ -54,7 +55,7 @@ async fn a_frontend_that_has_just_started_has_what_another_derived() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_pushes_much_has_it_indexed_for_all() {
-    let forge = TestForge::start_with(|config| config.maintenance_packs = 100).await;
+    let forge = site::start_with(|config| config.maintenance_packs = 100).await;
     begun(&forge).await;
     let work = forge.path("work");
     let mut history = String::new();
@@ -139,7 +140,7 @@ async fn list(forge: &TestForge, listed: &Artefacts, spoil: impl Fn(Vec<u8>) -> 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_damage_to_a_derived_file_and_no_lack_of_it_changes_an_answer() {
     let storage = HeldStorage::new();
-    let forge = TestForge::start_on(storage.clone(), |_| {}).await;
+    let forge = site::start_on(storage.clone(), |_| {}).await;
     begun(&forge).await;
     push_often(&forge, 0..9).await;
     maintain(&forge, "full").await;
@@ -167,7 +168,7 @@ async fn no_damage_to_a_derived_file_and_no_lack_of_it_changes_an_answer() {
     .enumerate()
     {
         list(&forge, &listed, spoil).await;
-        let cold = TestForge::start_on(storage.clone(), |_| {}).await;
+        let cold = site::start_on(storage.clone(), |_| {}).await;
         assert_eq!(clone(&cold, "alice", "cold").await, before, "{number}");
         // A push and a fetch, which walk over history too.
         let work = forge.path("work");
@@ -178,7 +179,7 @@ async fn no_damage_to_a_derived_file_and_no_lack_of_it_changes_an_answer() {
         git(&work, &["reset", "-q", "--hard", "HEAD~1"]).await;
     }
     storage.forgets_artefacts.store(true, Ordering::Relaxed);
-    let cold = TestForge::start_on(storage.clone(), |_| {}).await;
+    let cold = site::start_on(storage.clone(), |_| {}).await;
     assert_eq!(clone(&cold, "alice", "cold").await, before);
     let graph = path_of(&cached(&cold.cache()), "commit-graph");
     assert!(!graph.exists());

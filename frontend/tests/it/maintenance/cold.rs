@@ -12,6 +12,7 @@ use super::{PATIENCE, begun, clone, maintain, packs, wait_for_artefacts};
 use crate::forge::TestForge;
 use crate::git::{git, run};
 use crate::http::{Request, Response};
+use crate::site;
 
 /// The bytes of the file that takes long to fetch.
 const LONG: usize = 24 << 20;
@@ -19,7 +20,7 @@ const LONG: usize = 24 << 20;
 /// A forge whose project is a pack with a long file that does not compress.
 async fn with_long_pack() -> (TestForge, Arc<HeldStorage>, String) {
     let storage = HeldStorage::new();
-    let forge = TestForge::start_on(storage.clone(), |_| {}).await;
+    let forge = site::start_on(storage.clone(), |_| {}).await;
     begun(&forge).await;
     let work = forge.path("work");
     let mut state = 1_u64;
@@ -106,7 +107,7 @@ fn pack_in(answer: &Response) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_clone_begins_before_the_last_bytes_of_its_pack_are_here() {
     let (forge, storage, tip) = with_long_pack().await;
-    let cold = TestForge::start_on(storage.clone(), |_| {}).await;
+    let cold = site::start_on(storage.clone(), |_| {}).await;
     let before = storage.read_bytes();
     let held = storage.hold_reads_after(2);
     let mut first = ask_for(&cold, &tip).await;
@@ -146,7 +147,7 @@ async fn a_clone_begins_before_the_last_bytes_of_its_pack_are_here() {
 #[tokio::test(flavor = "multi_thread")]
 async fn who_reads_a_pack_that_breaks_off_is_told_and_the_next_has_it_fetched_again() {
     let (_forge, storage, tip) = with_long_pack().await;
-    let cold = TestForge::start_on(storage.clone(), |_| {}).await;
+    let cold = site::start_on(storage.clone(), |_| {}).await;
     let held = storage.hold_reads_after(2);
     let mut first = ask_for(&cold, &tip).await;
     let mut got = read(&mut first, 1 << 20).await;

@@ -15,6 +15,7 @@ use super::{
 use crate::clone_and_push::{NULL, push_request};
 use crate::forge::TestForge;
 use crate::git::{fails, git};
+use crate::site;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
@@ -61,7 +62,7 @@ async fn objects_that_nothing_reaches_are_kept_as_long_as_is_configured() {
     clock.advance(2 * DAY);
     ask(&forge, "full").await;
     wait_for_objects(&forge, 12).await;
-    let cold = TestForge::start_on(storage.clone(), |_| {}).await;
+    let cold = site::start_on(storage.clone(), |_| {}).await;
     assert_ne!(clone(&cold, "alice", "after").await, before);
     fails(&cached(&cold.cache()), &["cat-file", "-e", &left]).await;
 }

@@ -21,6 +21,7 @@ use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::{commit, fails, git, inventory};
 use crate::http::Request;
+use crate::site;
 
 /// How long a test waits for what must come.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -152,7 +153,7 @@ fn cached(cache: &Path) -> std::path::PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn many_pushes_become_one_pack_that_clones_alike_everywhere() {
-    let mut forge = TestForge::start().await;
+    let mut forge = site::start().await;
     begun(&forge).await;
     push_often(&forge, 0..20).await;
     forge.user("bob").await;
@@ -187,7 +188,7 @@ async fn many_pushes_become_one_pack_that_clones_alike_everywhere() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_opens_a_repository_with_many_packs_has_it_maintained() {
-    let forge = TestForge::start_with(|config| config.maintenance_packs = 12).await;
+    let forge = site::start_with(|config| config.maintenance_packs = 12).await;
     begun(&forge).await;
     push_often(&forge, 0..12).await;
     let before = clone(&forge, "alice", "first").await;
@@ -208,7 +209,7 @@ async fn whoever_opens_a_repository_with_many_packs_has_it_maintained() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_who_administers_a_repository_asks_for_its_maintenance() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     begun(&forge).await;
     forge.user("bob").await;
     let path = format!("{REPOSITORY}/maintenance");
@@ -231,7 +232,7 @@ async fn only_who_administers_a_repository_asks_for_its_maintenance() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_nothing_reaches_is_dropped_for_good_when_asked() {
-    let mut forge = TestForge::start().await;
+    let mut forge = site::start().await;
     begun(&forge).await;
     push_often(&forge, 0..3).await;
     let work = forge.path("work");

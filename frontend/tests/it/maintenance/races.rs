@@ -9,11 +9,12 @@ use super::{ask, begun, clone, maintain, packs, push_often, wait_for_other};
 use crate::clone_and_push::{NULL, push_request};
 use crate::forge::TestForge;
 use crate::git::{commit, git};
+use crate::site;
 
 /// A forge over a storage that holds calls; alice has pushed so often.
 async fn pushed(times: usize) -> (TestForge, Arc<HeldStorage>) {
     let storage = HeldStorage::new();
-    let forge = TestForge::start_on(storage.clone(), |_| {}).await;
+    let forge = site::start_on(storage.clone(), |_| {}).await;
     begun(&forge).await;
     push_often(&forge, 0..times).await;
     (forge, storage)
@@ -140,7 +141,7 @@ async fn a_replacement_that_drops_nothing_and_a_push_do_not_meet() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cold_frontend_whose_packs_are_replaced_under_it_reads_the_list_again() {
     let (forge, storage) = pushed(5).await;
-    let cold = TestForge::start_on(storage.clone(), |_| {}).await;
+    let cold = site::start_on(storage.clone(), |_| {}).await;
     let before = clone(&forge, "alice", "before").await;
     let held = storage.hold(Call::Manifest);
     let cloned = clone(&cold, "alice", "after");
@@ -156,7 +157,7 @@ async fn a_cold_frontend_whose_packs_are_replaced_under_it_reads_the_list_again(
 #[tokio::test(flavor = "multi_thread")]
 async fn of_two_frontends_that_maintain_at_once_one_does_it() {
     let (forge, storage) = pushed(6).await;
-    let other = TestForge::start_on(storage.clone(), |_| {}).await;
+    let other = site::start_on(storage.clone(), |_| {}).await;
     let before = clone(&forge, "alice", "before").await;
     let listed = packs(&forge).await;
     let held = storage.hold(Call::Replace);

@@ -3,7 +3,9 @@
 use domain::User;
 use domain::accounts::Owner;
 use domain::organizations::{NewOrganization, Role};
-use frontend_code::LicenseModule;
+use frontend_code::CodeModule;
+use frontend_home::HomeModule;
+use frontend_repositories::LicenseModule;
 use serde_json::{Value, json};
 
 use crate::api_client::{call, listed, send};
@@ -11,10 +13,17 @@ use crate::forge::TestForge;
 use crate::git::{commit, git};
 use crate::http::Request;
 use crate::lfs::oid;
+use crate::site;
 
 #[tokio::test]
 async fn a_licence_is_filled_in_and_detected_again_after_a_push() {
-    let builder = TestForge::builder().modules(|state| vec![Box::new(LicenseModule::new(state))]);
+    let builder = TestForge::builder().modules(|state| {
+        vec![
+            Box::new(CodeModule),
+            Box::new(HomeModule),
+            Box::new(LicenseModule::new(state)),
+        ]
+    });
     let forge = builder.start().await;
     forge.user("alice").await;
     let offered = call(&forge, "", "GET /licenses", 200).await.text();
@@ -90,7 +99,7 @@ async fn a_licence_is_filled_in_and_detected_again_after_a_push() {
     reason = "one scenario, whose steps build on each other"
 )]
 async fn repositories_are_created_in_organizations_with_their_visibility_and_units() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
     forge.account("boss", true).await;
     let new = NewOrganization {
@@ -248,7 +257,7 @@ async fn check_visibility_changes(forge: &TestForge, created: &Value) {
     reason = "one scenario, whose steps build on each other"
 )]
 async fn a_template_gives_one_commit_its_lfs_files_and_its_topics() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     forge.user("bob").await;
     let new = json!({"name": "starter", "default_branch": "trunk", "auto_init": true});

@@ -1,12 +1,13 @@
 //! A repository's settings for issues and pull requests, over REST.
 
-use platform_testkit::TestForge;
 use platform_testkit::api::{call, send};
 use serde_json::json;
 
+use crate::site;
+
 #[tokio::test]
 async fn merge_settings_change_one_by_one_and_survive_a_restore() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let new = json!({"name": "app", "has_issues": false});
     let created = send(&forge, "alice", "POST /user/repos", new, 201)

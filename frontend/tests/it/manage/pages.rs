@@ -5,6 +5,7 @@ use serde_json::json;
 
 use crate::api_client::{call, listed, send};
 use crate::forge::TestForge;
+use crate::site;
 use crate::ssh::client::KeyFile;
 
 const CREATE: &str = "/repo/create";
@@ -16,7 +17,7 @@ const SETTINGS: &str = "/alice/project/settings";
     reason = "one scenario, whose steps build on each other"
 )]
 async fn repositories_are_created_generated_and_forked() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     forge.user("bob").await;
     let (alice, bob) = (
@@ -113,7 +114,7 @@ async fn repositories_are_created_generated_and_forked() {
 
 #[tokio::test]
 async fn settings_are_changed_and_a_deleted_repository_is_restored() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     forge.user("bob").await;
     let new = json!({"name": "project", "auto_init": true});

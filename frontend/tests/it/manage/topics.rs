@@ -4,10 +4,11 @@ use serde_json::json;
 
 use crate::api_client::{call, listed, send};
 use crate::forge::TestForge;
+use crate::site;
 
 #[tokio::test]
 async fn topics_are_validated_and_found_only_on_visible_repositories() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     forge.user("bob").await;
     for (name, private, topics) in [

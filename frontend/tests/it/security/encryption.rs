@@ -1,11 +1,12 @@
 use domain::secrets::{EncryptionKey, Keyring};
 use platform_db::sql;
-use platform_testkit::{Browser, TestForge};
+use platform_testkit::Browser;
 
 use crate::clone_and_push::filled;
 use crate::git::{commit, git};
 use crate::security::SECURITY;
 use crate::security::two_factor::{ENROLL, current_code, enroll, sign_in_with};
+use crate::site;
 use crate::ssh::client::{KeyFile, url};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -30,7 +31,7 @@ async fn a_frontend_without_the_key_serves_git_and_pages_and_changes_no_secret()
     let wrong = Keyring::new(vec![EncryptionKey::from_bytes([9; 32])]);
     for (keyring, recovery_code) in [Keyring::default(), wrong].into_iter().zip(&codes) {
         let storage = forge.storage.clone();
-        let other = TestForge::start_on(storage, |config| config.keyring = keyring).await;
+        let other = site::start_on(storage, |config| config.keyring = keyring).await;
         presented.push(other.host_keys.clone());
         let work = forge.path("work");
         commit(&work, "file", &presented.len().to_string()).await;

@@ -8,6 +8,7 @@ use crate::content::{API, forge_with_sample};
 use crate::git::git;
 use crate::revisions::{get_json, mirror, write_object};
 use crate::security::{between, events};
+use crate::site;
 
 const KEYS: &str = "/api/v1/user/gpg_keys";
 const PAGE: &str = "/user/settings/keys";
@@ -155,7 +156,7 @@ async fn a_signed_push_is_verified_by_the_pushers_key() {
 #[tokio::test]
 async fn rest_adds_updates_and_lists_keys_as_gitea_does() {
     let Some(gpg) = Gpg::new() else { return };
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     let id = gpg.generate("Alice <alice@example.org>", "ed25519");
@@ -220,7 +221,7 @@ async fn rest_adds_updates_and_lists_keys_as_gitea_does() {
 #[tokio::test]
 async fn the_page_asks_for_a_proof_and_never_repeats_a_private_key() {
     let Some(gpg) = Gpg::new() else { return };
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let browser = Browser::sign_in(&forge, "alice").await;
     let id = gpg.generate("Other <a&b@example.com>", "ed25519");

@@ -1,18 +1,19 @@
 use std::time::Duration;
 
 use frontend_core::limits::AUDITED_FAILURES_OF_ADDRESS;
-use platform_testkit::{Browser, PASSWORD, Request, TestForge};
+use platform_testkit::{Browser, PASSWORD, Request};
 use serde_json::json;
 
 use crate::clone_and_push::create;
 use crate::security::{SECURITY, between, events};
+use crate::site;
 use crate::ssh::client::KeyFile;
 
 const END: &str = "/user/settings/security/sessions/end";
 
 #[tokio::test]
 async fn signing_in_returns_only_to_pages_of_this_site() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     let credentials = [("name", " Alice "), ("password", PASSWORD)];
     for (page, expected) in [
@@ -57,7 +58,7 @@ async fn signing_in_returns_only_to_pages_of_this_site() {
 
 #[tokio::test]
 async fn sessions_are_listed_and_end_on_every_frontend() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     let other_frontend = forge.add_frontend("second").await;
     forge.user("alice").await;
     forge.user("bob").await;
@@ -118,7 +119,7 @@ async fn sessions_are_listed_and_end_on_every_frontend() {
 
 #[tokio::test]
 async fn keys_and_tokens_are_audited_and_public_keys_are_served_as_text() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     create(&forge, &forge.user("alice").await, "project", false).await;
     let own = KeyFile::new(&forge, "own").await.public();
     let deploy = KeyFile::new(&forge, "deploy").await.public();

@@ -9,6 +9,7 @@ use serde_json::json;
 use crate::clone_and_push::create;
 use crate::git::{fails, git};
 use crate::security::{SECURITY, between, events};
+use crate::site;
 
 pub(super) const ENROLL: &str = "/user/settings/security/two_factor/enroll";
 const DISABLE: &str = "/user/settings/security/two_factor/disable";
@@ -67,7 +68,7 @@ pub(super) async fn sign_in_with(browser: Browser, code: &str) -> Response {
 
 #[tokio::test]
 async fn the_pages_need_a_code_after_the_password() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     let second = forge.add_frontend("second").await;
     forge.user("alice").await;
     let earlier = Browser::sign_in(&forge, "alice").await;
@@ -125,7 +126,7 @@ async fn the_pages_need_a_code_after_the_password() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_need_a_token_and_rest_also_takes_a_code() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", true).await;
     let (seed, _) = enroll(&forge, &Browser::sign_in(&forge, "alice").await).await;

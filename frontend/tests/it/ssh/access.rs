@@ -3,13 +3,13 @@ use storage_node_api::event::Kind;
 use storage_node_api::order::{Answer, Query};
 
 use crate::clone_and_push::create;
-use crate::forge::TestForge;
 use crate::git::{fails, git, sample};
+use crate::site;
 use crate::ssh::client::{KeyFile, here, stderr, url};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_gets_in_without_a_key_and_no_name_is_told_from_another() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "public", false).await;
     let stranger = KeyFile::new(&forge, "stranger").await;
@@ -47,7 +47,7 @@ async fn nobody_gets_in_without_a_key_and_no_name_is_told_from_another() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_private_repository_answers_a_stranger_as_if_it_did_not_exist() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, bob) = (forge.user("alice").await, forge.user("bob").await);
     create(&forge, &alice, "secret", true).await;
     create(&forge, &alice, "public", false).await;
@@ -80,7 +80,7 @@ async fn a_private_repository_answers_a_stranger_as_if_it_did_not_exist() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_key_ends_at_once_also_on_an_open_connection() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "r", true).await;
     let file = KeyFile::new(&forge, "key").await;
@@ -118,7 +118,7 @@ async fn a_removed_key_ends_at_once_also_on_an_open_connection() {
 async fn a_removed_key_learns_of_no_new_refs_in_a_conversation_that_goes_on() {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "r", true).await;
     let work = forge.path("work");
@@ -166,7 +166,7 @@ async fn a_removed_key_learns_of_no_new_refs_in_a_conversation_that_goes_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deploy_key_is_let_into_its_repository_alone() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", true).await;
     let found = forge.forge.repositories.find("alice", "project").await;

@@ -1,12 +1,12 @@
 //! `git archive --remote`, with the real git.
 
-use crate::forge::TestForge;
 use crate::git::{git, run, sample};
+use crate::site;
 use crate::ssh::client::{KeyFile, here, url};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_remote_archive_is_the_local_one() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let ssh = key.git(&forge);
     let source = forge.path("source");

@@ -5,15 +5,15 @@ use frontend_ssh::limits::{LOGIN_GRACE, STALL};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
-use crate::forge::TestForge;
 use crate::git::{commit, git, sample};
 use crate::http::Request;
+use crate::site;
 use crate::ssh::client::{KeyFile, stderr, url};
 use crate::ssh::clone_and_push::noise;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_but_gits_commands_is_run() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     for (command, reason) in [
         ("ls -la", "\"ls\" is no command of this server"),
@@ -55,7 +55,7 @@ async fn nothing_but_gits_commands_is_run() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_forwarded() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let target = format!("127.0.0.1:{}", forge.address.port());
     let direct = key
@@ -74,7 +74,7 @@ async fn nothing_is_forwarded() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn weak_algorithms_are_not_spoken() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     for option in [
         "KexAlgorithms=diffie-hellman-group14-sha1",
@@ -118,7 +118,7 @@ async fn hear(mut stream: TcpStream) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_thousand_connections_are_bounded_and_others_still_get_in() {
-    let forge = TestForge::start_with(|config| {
+    let forge = site::start_with(|config| {
         config.ssh.max_connections_of_address = 40;
         // One address has half of them.
         config.ssh.max_strangers = 40;
@@ -156,7 +156,7 @@ async fn a_thousand_connections_are_bounded_and_others_still_get_in() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_does_not_say_who_it_is_is_cut() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     let silent = TcpStream::connect(forge.ssh).await.unwrap();
     let mut speaks = TcpStream::connect(forge.ssh).await.unwrap();
     tokio::io::AsyncWriteExt::write_all(&mut speaks, b"SSH-2.0-x\r\n")
@@ -181,7 +181,7 @@ async fn who_does_not_say_who_it_is_is_cut() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_takes_nothing_is_given_up() {
-    let (forge, clock) = TestForge::start_with_manual_clock().await;
+    let (forge, clock) = site::start_with_manual_clock().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let source = forge.path("source");
     sample(&source).await;

@@ -3,6 +3,7 @@ use std::fs;
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::git::{git, sample};
+use crate::site;
 use crate::ssh::client::{KeyFile, here, keygen, stderr, url};
 
 /// A forge that believes one authority, and the authority's key.
@@ -20,7 +21,7 @@ async fn certified_forge() -> (TestForge, KeyFile) {
     ])
     .await;
     let public = fs::read_to_string(path.with_extension("pub")).unwrap();
-    let forge = TestForge::start_with(|config| config.ssh.user_authorities = vec![public]).await;
+    let forge = site::start_with(|config| config.ssh.user_authorities = vec![public]).await;
     let kept = forge.path("ca");
     fs::copy(&path, &kept).unwrap();
     fs::copy(path.with_extension("pub"), kept.with_extension("pub")).unwrap();

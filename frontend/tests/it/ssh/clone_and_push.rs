@@ -1,11 +1,11 @@
 use crate::clone_and_push::create;
-use crate::forge::TestForge;
 use crate::git::{commit, fails, git, inventory, run, sample};
+use crate::site;
 use crate::ssh::client::{KeyFile, here, url};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_pushed_is_cloned_and_fetched_with_every_protocol_version() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let ssh = key.git(&forge);
     let source = forge.path("source");
@@ -43,7 +43,7 @@ async fn what_is_pushed_is_cloned_and_fetched_with_every_protocol_version() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_version_that_is_asked_for_is_spoken() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, key) = KeyFile::of_alice(&forge).await;
     create(&forge, &alice, "r", true).await;
     let command = "git-upload-pack '/alice/r.git'";
@@ -69,7 +69,7 @@ async fn the_version_that_is_asked_for_is_spoken() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_push_to_what_is_not_there_makes_it_and_looking_does_not() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     let key = KeyFile::new(&forge, "key")
@@ -93,7 +93,7 @@ async fn a_push_to_what_is_not_there_makes_it_and_looking_does_not() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_push_that_is_too_large_is_told_so() {
-    let forge = TestForge::start_with(|config| config.max_push_bytes = 64 << 10).await;
+    let forge = site::start_with(|config| config.max_push_bytes = 64 << 10).await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let ssh = key.git(&forge);
     let source = forge.path("source");
@@ -122,7 +122,7 @@ pub(crate) fn noise(bytes: usize) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_of_every_kind_sign_in() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "r", true).await;
     for (name, kind) in [

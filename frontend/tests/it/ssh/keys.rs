@@ -4,11 +4,12 @@ use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::http::{Request, Response};
 use crate::pages::{cookie, hidden, sign_in};
+use crate::site;
 use crate::ssh::client::KeyFile;
 
 #[tokio::test]
 async fn keys_of_an_account_are_managed_as_with_gitea() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     forge.user("alice").await;
     forge.user("bob").await;
     forge.account("root", true).await;
@@ -74,7 +75,7 @@ async fn keys_of_an_account_are_managed_as_with_gitea() {
 
 #[tokio::test]
 async fn a_token_needs_the_scope_to_change_keys() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     let reads = forge.token(&alice, &["read:user"]).await;
     let file = KeyFile::new(&forge, "key").await;
@@ -89,7 +90,7 @@ async fn a_token_needs_the_scope_to_change_keys() {
 
 #[tokio::test]
 async fn deploy_keys_are_managed_by_who_administers_the_repository() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     forge.user("bob").await;
     create(&forge, &alice, "project", false).await;
@@ -133,7 +134,7 @@ async fn send_form(forge: &TestForge, path: &str, session: &str, body: String) -
 #[tokio::test]
 async fn a_person_adds_and_removes_keys_on_a_page() {
     const PATH: &str = "/user/settings/keys";
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     let to_sign_in = Some("/login?redirect_to=%2Fuser%2Fsettings%2Fkeys");
     assert_eq!(forge.get(PATH).await.header("location"), to_sign_in);
@@ -182,7 +183,7 @@ async fn a_person_adds_and_removes_keys_on_a_page() {
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_read_as_people_paste_them() {
     const PAGE: &str = "/user/settings/keys";
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let alice = forge.user("alice").await;
     create(&forge, &alice, "project", true).await;
     let session = cookie(&sign_in(&forge, "alice", crate::forge::PASSWORD).await);

@@ -6,6 +6,7 @@ use crate::forge::TestForge;
 use crate::git::{fails, git};
 use crate::http::{Request, Response};
 use crate::lfs::{bytes, oid, with_large_file};
+use crate::site;
 use crate::ssh::client::{KeyFile, here, url};
 
 const FILTER: [&str; 4] = [
@@ -23,7 +24,7 @@ async fn cloned(forge: &TestForge, with: &[&str], address: &str, to: &str) -> Ve
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_file_is_pushed_and_cloned_over_the_connection_itself() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let ssh = key.git(&forge);
     let with = ["-c", ssh.as_str()];
@@ -54,7 +55,7 @@ async fn a_large_file_is_pushed_and_cloned_over_the_connection_itself() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_is_locked_over_ssh() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let ssh = key.git(&forge);
     let with = ["-c", ssh.as_str()];
@@ -75,7 +76,7 @@ async fn a_file_is_locked_over_ssh() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn fetching_a_missing_object_fails() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let (ssh, work) = (key.git(&forge), forge.path("work"));
     with_large_file(&work, &bytes(12, 1000)).await;
@@ -105,7 +106,7 @@ async fn fetching_a_missing_object_fails() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_foreign_lock_stops_a_push_and_an_administrator_can_break_it() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let (alice, work) = (key.git(&forge), forge.path("work"));
     let root = forge.account("root", true).await;
@@ -142,7 +143,7 @@ async fn a_foreign_lock_stops_a_push_and_an_administrator_can_break_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn credentials_name_the_http_listener_without_a_public_url() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     with_object(&forge, "project").await;
     let command = "git-lfs-authenticate alice/project.git download";
@@ -188,7 +189,7 @@ async fn ask(forge: &TestForge, name: &str, operation: &str, shown: &str) -> Res
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_key_is_given_for_http_is_for_one_repository_and_ends_with_the_key() {
-    let forge = TestForge::start_with(|config| {
+    let forge = site::start_with(|config| {
         config.public_url = Some("http://forge.example".to_owned());
     })
     .await;
@@ -240,7 +241,7 @@ async fn what_a_key_is_given_for_http_is_for_one_repository_and_ends_with_the_ke
 async fn a_conversation_that_lies_is_told_and_goes_on() {
     use git_wire::pkt::{put_data, put_delimiter, put_flush, put_line};
 
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, key) = KeyFile::of_alice(&forge).await;
     crate::clone_and_push::create(&forge, &alice, "project", true).await;
     let (content, other) = (bytes(10, 3000), bytes(11, 3000));

@@ -1,12 +1,12 @@
 use std::fs;
 
-use crate::forge::TestForge;
 use crate::git::{git, sample};
+use crate::site;
 use crate::ssh::client::{KeyFile, stderr, url};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_frontend_is_known_by_the_same_keys() {
-    let mut forge = TestForge::start().await;
+    let mut forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let first = forge.host_keys.clone();
     assert_eq!(first.len(), 2);
@@ -29,7 +29,7 @@ async fn another_frontend_is_known_by_the_same_keys() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_under_way_ends_before_the_frontend_does() {
-    let mut forge = TestForge::start().await;
+    let mut forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let source = forge.path("source");
     sample(&source).await;
@@ -62,8 +62,7 @@ async fn a_command_under_way_ends_before_the_frontend_does() {
 async fn rest_and_pages_show_the_ssh_url_without_a_setting() {
     for configured in [None, Some("ssh://git@ssh.example")] {
         let forge =
-            TestForge::start_with(|config| config.ssh.public_url = configured.map(str::to_owned))
-                .await;
+            site::start_with(|config| config.ssh.public_url = configured.map(str::to_owned)).await;
         let alice = forge.user("alice").await;
         crate::clone_and_push::create(&forge, &alice, "project", false).await;
         let derived = format!("ssh://git@forge.example:{}", forge.ssh.port());

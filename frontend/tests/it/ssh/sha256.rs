@@ -2,14 +2,14 @@
 
 use serde_json::json;
 
-use crate::forge::TestForge;
 use crate::git::{commit, git, inventory, sample};
 use crate::http::Request;
+use crate::site;
 use crate::ssh::client::{KeyFile, here, url};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn they_are_made_pushed_cloned_and_fetched_over_http_and_ssh() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     let ssh = key.git(&forge);
     let source = forge.path("source");

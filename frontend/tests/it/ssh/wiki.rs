@@ -1,13 +1,13 @@
 //! Wikis over SSH.
 
 use crate::clone_and_push::create;
-use crate::forge::TestForge;
 use crate::git::{commit, fails, git};
+use crate::site;
 use crate::ssh::client::{KeyFile, here, url};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wiki_is_pushed_and_cloned_but_has_no_lfs() {
-    let forge = TestForge::start().await;
+    let forge = site::start().await;
     let (alice, key) = KeyFile::of_alice(&forge).await;
     create(&forge, &alice, "project", true).await;
     let (ssh, wiki) = (key.git(&forge), url(&forge, "alice/project.wiki.git"));

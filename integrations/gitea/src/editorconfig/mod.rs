@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::extract::Path;
-use frontend_code::{TreeNode, read_blob, resolve_commit};
+use frontend_content::{TreeNode, read_blob, resolve_commit};
 use frontend_core::api::{ApiError, Query};
 use frontend_markup::text::decode_lossy;
 use git_id::ObjectId;

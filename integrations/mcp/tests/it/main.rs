@@ -15,6 +15,8 @@ use ci_logs::{Logs, Row};
 use ci_testkit::Harness;
 use ci_web::RunsModule;
 use domain::Viewer;
+use frontend_code::CodeModule;
+use frontend_home::HomeModule;
 use integrations_mcp::McpModule;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::Request;
@@ -92,6 +94,8 @@ impl Site {
                         &upstreams,
                         registry_languages::ALL,
                     ))),
+                    Box::new(CodeModule),
+                    Box::new(HomeModule),
                     Box::new(McpModule::new(state)),
                 ]
             },

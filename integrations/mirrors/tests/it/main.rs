@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use frontend_code::CodeModule;
 use frontend_core::Module;
 use frontend_wiki::WikiModule;
 use integrations_mirrors::MirrorsModule;
@@ -51,8 +52,11 @@ impl World {
             };
             let module = MirrorsModule::new(Arc::clone(state), HttpClient::new(&config).unwrap());
             slot.get_or_init(|| module.clone());
-            let modules: [Box<dyn Module>; 2] =
-                [Box::new(WikiModule::new(state)), Box::new(module)];
+            let modules: [Box<dyn Module>; 3] = [
+                Box::new(CodeModule),
+                Box::new(WikiModule::new(state)),
+                Box::new(module),
+            ];
             modules.into()
         });
         let forge = builder.start().await;

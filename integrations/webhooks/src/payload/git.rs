@@ -2,7 +2,7 @@
 
 use domain::statuses::Status;
 use domain::{Failure, Repository};
-use frontend_code::{BranchCommit, Verification, attribute_tips, parent_tree, truncate_lossy};
+use frontend_content::{BranchCommit, Verification, attribute_tips, parent_tree, truncate_lossy};
 use frontend_core::time::rfc3339;
 use git_id::{ObjectId, RefName};
 use git_pack::ReadError;

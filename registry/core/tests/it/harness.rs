@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use domain::Viewer;
+use frontend_home::HomeModule;
 use platform_blobs::Blobs;
 use platform_db::{Db, sql};
 use platform_testkit::{Request, Response, TestForge, manual_clock};
@@ -67,9 +68,12 @@ impl Harness {
                     undelete_window: 3 * DAY,
                     ..Config::default()
                 };
-                vec![Box::new(RegistryModule::new(
-                    shared.get_or_init(|| Registry::new(state, config)),
-                ))]
+                vec![
+                    Box::new(HomeModule),
+                    Box::new(RegistryModule::new(
+                        shared.get_or_init(|| Registry::new(state, config)),
+                    )),
+                ]
             });
         let forge = builder.start().await;
         forge.user("bob").await;

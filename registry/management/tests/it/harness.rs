@@ -8,7 +8,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use axum::response::{IntoResponse, Response as Reply};
 use domain::{User, Viewer};
-use frontend_admin::{ClusterError, ClusterReport, ClusterSource, Health, Node, NodeUsage};
+use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource, Health, Node, NodeUsage};
+use frontend_home::HomeModule;
 use platform_blobs::Expected;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::{Request, Response, TestForge, api, manual_clock};
@@ -180,6 +181,7 @@ impl Harness {
             let server = PackageServer::new(&upstreams, formats);
             slot.get_or_init(|| Arc::clone(&server));
             vec![
+                Box::new(HomeModule),
                 Box::new(RegistryModule::new(&registry)),
                 Box::new(UpstreamModule::new(&upstreams)),
                 Box::new(ProtocolModule::new(&server)),

@@ -19,10 +19,11 @@ use platform_db::sql;
 use review_findings::DismissReason::{self, FalsePositive, Revoked, UsedInTests, WontFix};
 use review_findings::limits::TEXT_CHARS;
 use review_findings::{Scope, State, StoredFinding, read_file};
+use review_findings_ui::severity_badge;
 use scan_core::{Category, MAX_SOURCE_BYTES, TextFile, excerpt};
 use serde::Deserialize;
 
-use super::{commit_link, severity_badge};
+use super::commit_link;
 use crate::context::{Context, Result};
 use crate::entry::Entry;
 

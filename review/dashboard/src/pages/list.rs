@@ -14,10 +14,10 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::{Markup, html};
 use platform_db::sql;
 use review_findings::{Scope, State};
+use review_findings_ui::severity_badge;
 use scan_core::{Category, Severity};
 
 use super::finding::{Dismissal, LongForm};
-use super::severity_badge;
 use crate::context::{Result, Selection};
 use crate::entry::Entry;
 

@@ -11,18 +11,18 @@ use axum::Router;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use domain::permissions::Audience;
-use domain::{Action, Repository, Unit};
+use domain::{Action, Unit};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
-use frontend_ui::components::{Heading, Link, Tone, tabs};
-use frontend_ui::error::PageError;
+use frontend_ui::components::Heading;
 use frontend_ui::form::Errors;
 use frontend_ui::icons;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
-use scan_core::Severity;
+use review_findings::may_read;
+use review_findings_ui::{frame, sections};
 
-use crate::context::{Context, may_read};
+use crate::context::Context;
 use crate::report;
 
 /// The path of the settings, below a repository, an organisation or `/user`.
@@ -62,46 +62,6 @@ pub(crate) fn navigation() -> Vec<NavigationEntry> {
         settings(NavigationArea::UserSettings, USER_SETTINGS_PATH),
     ];
     entries.map(|it| it.icon(icons::LuShieldCheck)).into()
-}
-
-/// Renders a page of a repository's "Security" tab. The content has the `h1`. It checks no permission, and
-/// leaves out the tab's own links for a visitor who may not follow them.
-pub async fn frame(
-    visitor: &Visitor,
-    repository: &Repository,
-    title: &str,
-    content: Markup,
-) -> Result<Response, PageError> {
-    let root = format!("/{}/security", repository.full_name());
-    let content = html! { @if may_read(&visitor.viewer, repository) { (sections(visitor, &root, 3)) } (content) };
-    let title = &format!("{title} · {}", repository.full_name());
-    Box::pin(Page { title, content }.in_repository(visitor, repository)).await
-}
-
-/// Renders the first `count` links of the tab at `root`.
-fn sections(visitor: &Visitor, root: &str, count: usize) -> Markup {
-    let rest = visitor.path().get(root.len()..).unwrap_or_default();
-    let links = ["Overview", "Findings", "Dependencies"].into_iter();
-    let links = links.zip(["", "/findings", "/dependencies"]).take(count);
-    let link = |(label, path): (&str, &str)| {
-        let is_current = rest.starts_with(path) && rest.is_empty() == path.is_empty();
-        Link::new(label, format!("{root}{path}")).current(is_current)
-    };
-    tabs("Security", links.map(link))
-}
-
-fn tone(severity: Severity) -> Tone {
-    match severity {
-        Severity::Critical | Severity::High => Tone::Danger,
-        Severity::Medium => Tone::Warning,
-        Severity::Low => Tone::Info,
-        Severity::Info => Tone::Neutral,
-    }
-}
-
-/// Renders a severity as a coloured label.
-pub fn severity_badge(severity: Severity) -> Markup {
-    html! { span class={ "badge " (tone(severity).class()) " security-" (severity) } { (severity) } }
 }
 
 fn commit_link(repository: &str, commit: &str) -> Markup {

@@ -15,11 +15,12 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::{Markup, html};
 use platform_db::{SqlBuilder, sql};
 use review_findings::{Scan, ScanStatus, Scope};
+use review_findings_ui::severity_tone;
 use runtime::Timestamp;
 use scan_core::Severity;
 use serde::Deserialize;
 
-use super::{SETTINGS_PATH, commit_link, tone};
+use super::{SETTINGS_PATH, commit_link};
 use crate::context::{Context, Result, Selection};
 use crate::summary::{SecurityTrendDay, TREND_DAYS};
 
@@ -168,7 +169,7 @@ async fn figures(selection: &Selection) -> Result<Markup> {
         div.grid.security-figures { @for severity in Severity::ALL.iter().rev() {
             @let count = summary.open_by_severity.get(severity.as_str()).copied().unwrap_or(0);
             (Stat::new(severity.as_str(), number(count)).href(format!("{list}?severity={severity}"))
-                .tone(if count > 0 { tone(*severity) } else { Tone::Neutral }))
+                .tone(if count > 0 { severity_tone(*severity) } else { Tone::Neutral }))
         } }
         div.tools {
             a href=(list) { (plural(summary.open, "open finding", "open findings")) }

@@ -2,7 +2,7 @@
 
 use axum::response::{IntoResponse, Response};
 use domain::Failure;
-use frontend_code::short_id;
+use frontend_content::short_id;
 use frontend_core::error::public_message;
 use frontend_ui::error::PageError;
 use frontend_ui::form::CsrfForm;

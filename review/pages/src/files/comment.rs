@@ -11,7 +11,7 @@ use review_reviews::{
     CommentId, NewComment, Position, ReviewError, ReviewInput, Side, Target, Thread,
 };
 use serde::Deserialize;
-use tracker_pages::Editor;
+use tracker_ui::Editor;
 
 use super::actions::is_refusal;
 use super::limits::FORM_BYTES;

@@ -3,7 +3,8 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 
-use frontend_code::{SizedCache, Weight, load_file_diff, read_decoded_commit, sized_cache};
+use frontend_code_ui::load_file_diff;
+use frontend_content::{SizedCache, Weight, read_decoded_commit, sized_cache};
 use frontend_markup::diff::{Body, FileDiff, Hunk, Layout, LineKind, RenderedFile};
 use frontend_markup::highlight::Highlighter;
 use frontend_ui::error::PageError;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use axum::response::{IntoResponse, Response};
-use frontend_code::short_id;
+use frontend_content::short_id;
 use frontend_ui::components::{Button, Heading, Menu, Tone, badge};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Choice, Confirm, CsrfForm, Errors, Field, Form};
@@ -14,7 +14,7 @@ use maud::{Markup, html};
 use review_reviews::{Review, ReviewId, ReviewInput, Span, Thread};
 use serde::Deserialize;
 use tracker_core::{Change, EntryId, TimelineEntry, Verdict};
-use tracker_pages::{CommentCard, Editor, event_row};
+use tracker_ui::{CommentCard, Editor, event_row};
 
 use super::actions::is_refusal;
 use super::limits::FORM_BYTES;

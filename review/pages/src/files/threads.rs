@@ -12,7 +12,7 @@ use frontend_ui::icons;
 use maud::{Markup, html};
 use review_reviews::{CommentId, Permissions, ReviewComment, Side, Suggestion, Thread};
 use tracker_core::Accounts;
-use tracker_pages::CommentCard;
+use tracker_ui::CommentCard;
 
 use crate::frame::PullPage;
 

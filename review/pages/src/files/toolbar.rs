@@ -1,6 +1,6 @@
 //! The controls above the changed files.
 
-use frontend_code::short_id;
+use frontend_content::short_id;
 use frontend_markup::diff::Layout;
 use frontend_ui::components::{Button, Link, Menu, counter};
 use frontend_ui::form::{Confirm, Errors, Field};

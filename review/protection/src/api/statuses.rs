@@ -11,7 +11,7 @@ use domain::accounts::{OWNER_COLUMNS, read_owner};
 use domain::permissions::Reason;
 use domain::statuses::{HistoryFilter, NewStatus, Status, StatusState};
 use domain::{Action, DbError, Repository, Viewer};
-use frontend_code::resolve_commit;
+use frontend_content::resolve_commit;
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};

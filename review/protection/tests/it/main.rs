@@ -9,6 +9,7 @@ mod statuses;
 
 use std::sync::{Arc, OnceLock};
 
+use frontend_code::CodeModule;
 use frontend_orgs::OrgsModule;
 use frontend_releases::ReleasesModule;
 use frontend_wiki::WikiModule;
@@ -30,6 +31,7 @@ async fn start_on(storage: Arc<dyn Storage>) -> (Project, Protection) {
         let protection = Protection::new(state);
         filled.get_or_init(|| protection.clone());
         vec![
+            Box::new(CodeModule),
             Box::new(protection),
             Box::new(OrgsModule::new(state)),
             Box::new(ReleasesModule::new(state)),

@@ -1,7 +1,7 @@
 //! Routes for a pull request's commits and files.
 
 use axum::response::Response;
-use frontend_code::{Commit, CommitDetails, RepoUrls, attribute_commits, decode_path};
+use frontend_content::{Commit, CommitDetails, RepoUrls, attribute_commits, decode_path};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, require_one_of};
 use frontend_core::request::encode_path;

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use frontend_code::{CommitPatch, PatchFormat};
+use frontend_content::{CommitPatch, PatchFormat};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, Unsupported, require_one_of};
 use git_id::ObjectId;

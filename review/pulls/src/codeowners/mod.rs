@@ -7,19 +7,20 @@ use std::sync::atomic::Ordering;
 
 use domain::permissions::Rights;
 use domain::{AccountId, DbError, Repository, TeamId, Unit};
-use frontend_code::{TreeNode, decode_path, read_blob};
+use frontend_content::{TreeNode, decode_path, read_blob};
 use frontend_markup::text::decode;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
 use git_store::View;
+use parse::{Rule, parse};
 use platform_db::{SqlBuilder, sql};
 use tracker_core::Reviewer;
 
 use crate::error::Result;
 use crate::limits::{CHUNK, CODE_OWNERS, CODEOWNERS_BYTES, CODEOWNERS_ERRORS, REVIEWERS};
 use crate::{Analysis, Pull, Pulls};
+
 pub use parse::LineError;
-use parse::{Rule, parse};
 
 /// The directories that may have the file. The first one counts.
 const DIRECTORIES: [&str; 5] = [".devflow", ".gitea", ".github", "", "docs"];

@@ -56,7 +56,7 @@ pub(super) async fn get(
     repository: Repo<Read>,
     Path(CommitPath { sha }): Path<CommitPath>,
 ) -> Result<Json<DeploymentScan>, ApiError> {
-    if !review_dashboard::may_read(&viewer, &repository) {
+    if !review_findings::may_read(&viewer, &repository) {
         let message = "security data needs write access to the code";
         return Err(ApiError::new(StatusCode::FORBIDDEN, message));
     }

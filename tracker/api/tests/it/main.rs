@@ -7,7 +7,7 @@ mod issues;
 mod privacy;
 mod triage;
 
-use frontend_home::ActivityModule;
+use frontend_home::{ActivityModule, HomeModule};
 use frontend_orgs::OrgsModule;
 use platform_testkit::script::Script;
 use platform_testkit::{TestForge, manual_clock};
@@ -21,6 +21,7 @@ async fn start_with_clock() -> (Script, ManualClock) {
     let builder = TestForge::builder().runtime(runtime).modules(|state| {
         let tracker = Tracker::new(state);
         vec![
+            Box::new(HomeModule),
             Box::new(OrgsModule::new(state)),
             Box::new(ActivityModule::new(state)),
             Box::new(tracker.clone()),

@@ -11,12 +11,12 @@ use domain::{AccountId, Repository, RepositoryKey};
 use platform_db::id_type;
 use runtime::Timestamp;
 use tracker_core::{IssueId, Label, LabelId, MilestoneId};
-use tracker_pages::IssueState;
+use tracker_ui::IssueState;
+
+use crate::layout::{PartId, Values};
 
 pub(crate) use read::for_rules;
 pub(crate) use write::{CardEdit, Place, encode_values, insert, place};
-
-use crate::layout::{PartId, Values};
 
 id_type! {
     /// The id of a card.

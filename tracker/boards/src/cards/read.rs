@@ -12,7 +12,7 @@ use tracker_core::{
     CloseReason, IssueId, Kind, Label, LabelId, MilestoneId, Tracker, TrackerError, authorize,
     readable_condition,
 };
-use tracker_pages::IssueState;
+use tracker_ui::IssueState;
 
 use super::{Card, CardId, Cards, Readable, Related};
 use crate::Result;

@@ -5,7 +5,7 @@ use frontend_ui::components::{Button, Chart, Heading, Stat};
 use frontend_ui::form::Errors;
 use frontend_ui::icons;
 use maud::html;
-use tracker_pages::{Context, due_date, progress};
+use tracker_ui::{Context, due_date, progress};
 
 use super::{Result, page_error};
 use crate::burndown::{Point, burndown};

@@ -3,7 +3,7 @@
 use frontend_ui::components::{Avatar, icon};
 use frontend_ui::{Icon, icons};
 use maud::{Markup, html};
-use tracker_pages::label_chip;
+use tracker_ui::label_chip;
 
 use crate::cards::{Card, Related};
 use crate::layout::{Color, Field, FieldType, Trigger, View};

@@ -9,7 +9,7 @@ use frontend_ui::redirect::{redirect, redirect_back};
 use frontend_ui::visitor::CurrentUser;
 use maud::{Markup, Render, html};
 use tracker_core::{Issue, TrackerError};
-use tracker_pages::{Context, PlanningPages, picker, side_section};
+use tracker_ui::{Context, PlanningPages, picker, side_section};
 
 use super::parts::{chip, faint_icon};
 use super::{Result, Submitted, page_error};

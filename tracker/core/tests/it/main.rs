@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use domain::{Repository, Slice, Viewer};
+use frontend_home::HomeModule;
 use frontend_orgs::OrgsModule;
 use platform_db::sql;
 use platform_testkit::api::{request, send};
@@ -55,7 +56,11 @@ impl World {
         let builder = builder.modules(move |state| {
             let tracker = Tracker::new(state);
             *slot.lock().unwrap() = Some(tracker.clone());
-            vec![Box::new(tracker), Box::new(OrgsModule::new(state))]
+            vec![
+                Box::new(tracker),
+                Box::new(HomeModule),
+                Box::new(OrgsModule::new(state)),
+            ]
         });
         let forge = builder
             .start_with(|config| config.quotas.packages_bytes = Some(QUOTA_BYTES))

@@ -7,7 +7,7 @@ mod inbox;
 mod mail;
 
 use frontend_core::config::Config;
-use frontend_home::ActivityModule;
+use frontend_home::{ActivityModule, HomeModule};
 use frontend_orgs::OrgsModule;
 use platform_db::sql;
 use platform_testkit::script::Script;
@@ -27,6 +27,7 @@ async fn start_with(change: impl FnOnce(&mut Config)) -> (Script, ManualClock) {
             NotificationsModule::new(&tracker),
         );
         vec![
+            Box::new(HomeModule),
             Box::new(OrgsModule::new(state)),
             Box::new(ActivityModule::new(state)),
             Box::new(tracker),

@@ -10,10 +10,7 @@ use frontend_ui::redirect::redirect;
 use frontend_ui::visitor::CurrentUser;
 use serde::Deserialize;
 use tracker_core::{IssueEdit, LabelId, MilestoneId, Relation, SetEdit, TrackerError};
-
-use super::Conversation;
-use crate::context::{Result, refusal};
-use crate::parts::parse_day;
+use tracker_ui::{Conversation, Result, parse_day, refusal};
 
 #[derive(Deserialize)]
 pub(crate) struct ActionPath {
@@ -27,7 +24,7 @@ pub(crate) struct Input {
     title: String,
     assignee: Vec<AccountId>,
     label: Vec<LabelId>,
-    #[serde(deserialize_with = "crate::triage::milestone_or_none")]
+    #[serde(deserialize_with = "tracker_ui::milestone_or_none")]
     milestone: Option<MilestoneId>,
     due: String,
     reason: String,

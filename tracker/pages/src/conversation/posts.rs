@@ -14,13 +14,12 @@ use tracker_core::{
     AttachmentId, CloseReason, Comment, EntryId, IssueEdit, Post, State, TrackerError,
     authorize_participant,
 };
+use tracker_ui::{
+    Conversation, Editor, Result, files_field, page_error, post_action, post_anchor, refusal,
+    user_link,
+};
 
-use super::Conversation;
-use super::card::{action, anchor};
-use crate::context::{Result, page_error, refusal};
-use crate::editor::{Editor, files_field};
 use crate::limits::VERSIONS_PER_PAGE;
-use crate::parts::user_link;
 
 /// The id of a comment, or `body`.
 #[derive(Deserialize)]
@@ -42,33 +41,31 @@ pub(crate) struct Input {
     remove: String,
 }
 
-impl Conversation {
-    /// Finds the comment that a path names, or `None` for the description.
-    async fn find(&self, path: &PostPath) -> Result<Option<Comment>> {
-        if path.post == "body" {
-            return Ok(None);
-        }
-        let (tracker, viewer, repo, issue) = self.parts();
-        let id = EntryId(path.post.parse().map_err(|_| PageError::not_found())?);
-        let (_, comment) = tracker
-            .comment(viewer, repo, id)
-            .await
-            .map_err(page_error)?;
-        (comment.issue_id == issue.id)
-            .then_some(Some(comment))
-            .ok_or_else(PageError::not_found)
+/// Finds the comment that a path names, or `None` for the description.
+async fn find_comment(page: &Conversation, path: &PostPath) -> Result<Option<Comment>> {
+    if path.post == "body" {
+        return Ok(None);
     }
+    let (tracker, viewer, repo, issue) = page.parts();
+    let id = EntryId(path.post.parse().map_err(|_| PageError::not_found())?);
+    let (_, comment) = tracker
+        .comment(viewer, repo, id)
+        .await
+        .map_err(page_error)?;
+    (comment.issue_id == issue.id)
+        .then_some(Some(comment))
+        .ok_or_else(PageError::not_found)
+}
 
-    fn post<'a>(&'a self, comment: &'a Option<Comment>) -> Post<'a> {
-        Post {
-            issue: self.issue(),
-            comment: comment.as_ref(),
-        }
+fn post_of<'a>(page: &'a Conversation, comment: &'a Option<Comment>) -> Post<'a> {
+    Post {
+        issue: page.issue(),
+        comment: comment.as_ref(),
     }
+}
 
-    fn back_to(&self, post: Post<'_>) -> Redirect {
-        redirect(format!("{}#{}", self.path(), anchor(post)))
-    }
+fn back_to(page: &Conversation, post: Post<'_>) -> Redirect {
+    redirect(format!("{}#{}", page.path(), post_anchor(post)))
 }
 
 /// Returns a post's text and its version.
@@ -126,8 +123,8 @@ pub(crate) async fn show_edit(
     page: Conversation,
     Path(path): Path<PostPath>,
 ) -> Result {
-    let comment = page.find(&path).await?;
-    let post = page.post(&comment);
+    let comment = find_comment(&page, &path).await?;
+    let post = post_of(&page, &comment);
     post.authorize_edit(page.context.viewer(), &page.context.repo)?;
     let (text, version) = content(post);
     let input = Input {
@@ -149,14 +146,14 @@ async fn edit_page(page: &Conversation, post: Post<'_>, input: &Input, errors: &
         .values(input.detach.iter().map(ToString::to_string));
     let (present, version) = content(post);
     let form = page
-        .form(&action(post, "edit"))
+        .form(&post_action(post, "edit"))
         .errors(errors)
         .hidden("version", version)
         .markup(Editor::new(repo, "body", "Text").value(&input.body).tall())
         .field_if(!files.is_empty(), detach)
         .field(files_field())
         .submit("Save")
-        .cancel(format!("{}#{}", page.path(), anchor(post)));
+        .cancel(format!("{}#{}", page.path(), post_anchor(post)));
     let content = html! {
         div.issue-edit { (form) }
         @if input.version.is_some_and(|it| it != version) { h2 { "The text that saving replaces" } pre.box.wrap { (present) } }
@@ -181,8 +178,8 @@ pub(crate) async fn edit(
     mut body: MultipartForm,
 ) -> Result {
     let (tracker, viewer, repo, issue) = page.parts();
-    let comment = page.find(&path).await?;
-    let post = page.post(&comment);
+    let comment = find_comment(&page, &path).await?;
+    let post = post_of(&page, &comment);
     post.authorize_edit(viewer, repo)?;
     let (_, mut errors) = page.context.receive_files(&mut body, Some(post)).await?;
     let input: Input = body.fields()?;
@@ -206,7 +203,7 @@ pub(crate) async fn edit(
     };
     if errors.is_empty() {
         errors = match Box::pin(save).await {
-            Ok(()) => return Ok(page.back_to(post).into_response()),
+            Ok(()) => return Ok(back_to(&page, post).into_response()),
             Err(error @ TrackerError::Changed) => {
                 let message = "Somebody changed this text meanwhile. Compare yours with it below, then save again.";
                 Errors::of("", message).with_status(frontend_core::error::status(error.failure()))
@@ -225,7 +222,9 @@ pub(crate) async fn delete(
     _: CsrfForm,
 ) -> Result {
     let (tracker, viewer, repo, issue) = page.parts();
-    let comment = page.find(&path).await?.ok_or_else(PageError::not_found)?;
+    let comment = find_comment(&page, &path)
+        .await?
+        .ok_or_else(PageError::not_found)?;
     tracker
         .delete_comment(viewer, repo, issue, &comment)
         .await?;
@@ -242,30 +241,30 @@ pub(crate) async fn react(
     CsrfForm(input): CsrfForm<Input>,
 ) -> Result {
     let (tracker, viewer, repo, _) = page.parts();
-    let comment = page.find(&path).await?;
+    let comment = find_comment(&page, &path).await?;
     let (post, name) = (
-        page.post(&comment),
+        post_of(&page, &comment),
         input.add.as_ref().unwrap_or(&input.remove),
     );
     tracker
         .react(viewer, repo, post, name, input.add.is_some())
         .await?;
-    Ok(page.back_to(post).into_response())
+    Ok(back_to(&page, post).into_response())
 }
 
 /// `GET …/posts/{post}/history`
 pub(crate) async fn history(page: Conversation, Path(path): Path<PostPath>) -> Result {
     let (tracker, viewer, repo, _) = page.parts();
-    let (comment, visitor) = (page.find(&path).await?, &page.context.visitor);
+    let (comment, visitor) = (find_comment(&page, &path).await?, &page.context.visitor);
     let (post, pager) = (
-        page.post(&comment),
+        post_of(&page, &comment),
         Pager::new(visitor).rows(VERSIONS_PER_PAGE),
     );
     let versions = tracker.history(viewer, repo, post, pager.slice()).await?;
     let delete = |version: u64| {
         let confirm = Confirm::new(
             visitor,
-            page.action_path(&action(post, "history")),
+            page.action_path(&post_action(post, "history")),
             "Delete version",
         );
         confirm
@@ -298,12 +297,12 @@ pub(crate) async fn delete_version(
     CsrfForm(input): CsrfForm<Input>,
 ) -> Result {
     let (tracker, viewer, repo, _) = page.parts();
-    let comment = page.find(&path).await?;
+    let comment = find_comment(&page, &path).await?;
     tracker
         .delete_version(
             viewer,
             repo,
-            page.post(&comment),
+            post_of(&page, &comment),
             input.version.ok_or_else(PageError::not_found)?,
         )
         .await?;

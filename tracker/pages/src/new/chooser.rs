@@ -9,9 +9,9 @@ use frontend_ui::icons;
 use frontend_ui::redirect::redirect;
 use frontend_ui::visitor::CurrentUser;
 use maud::html;
+use tracker_ui::{Context, Result};
 
 use super::{allows_blank, templates};
-use crate::context::{Context, Result};
 
 /// `GET /{owner}/{repo}/issues/new/choose`
 pub(crate) async fn choose(_: CurrentUser, context: Context) -> Result {

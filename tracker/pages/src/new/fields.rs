@@ -5,10 +5,7 @@ use frontend_ui::form::Errors;
 use frontend_ui::icons;
 use maud::{Markup, html};
 use tracker_templates::{FieldKind, FormField, IssueTemplate, Place};
-
-use crate::context::{Context, Result};
-use crate::editor::Editor;
-use crate::parts::picker;
+use tracker_ui::{Context, Editor, Result, picker};
 
 /// Returns the name of the control of the field at a position.
 pub(super) fn name(index: usize) -> String {

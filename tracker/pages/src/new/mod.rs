@@ -16,11 +16,9 @@ use serde::Deserialize;
 use tracker_core::limits::ASSIGNEES;
 use tracker_core::{Kind, NewIssue, authorize, authorize_participant};
 use tracker_templates::{IssueTemplate, IssueTemplates};
+use tracker_ui::{Context, Editor, Result, Selection, Uploads, files_field, refusal};
 
 pub(crate) use self::chooser::choose;
-use crate::context::{Context, Result, refusal};
-use crate::editor::{Editor, Uploads, files_field};
-use crate::triage::Selection;
 
 /// The content of the form.
 #[derive(Default, Deserialize)]

@@ -12,10 +12,12 @@ use platform_testkit::api::send;
 use platform_testkit::{Browser, TestForge};
 use serde_json::json;
 use tracker_core::{Change, NewIssue, Reviewer, Tracker, Verdict};
-use tracker_pages::{Conversation, IssuePagesModule};
+use tracker_pages::IssuePagesModule;
 use tracker_templates::PullTemplates;
+use tracker_ui::Conversation;
 
-use crate::{FIRST, SCRIPT, check, templates::push};
+use crate::templates::push;
+use crate::{FIRST, SCRIPT, check};
 
 const PULL: &str = "/alice/project/pulls/1";
 

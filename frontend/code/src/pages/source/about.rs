@@ -1,16 +1,14 @@
 //! The side bar of a repository's front page.
 
 use domain::{Action, Unit};
+use frontend_code_ui::{CodePage, Location};
+use frontend_repositories::licenses;
 use frontend_ui::components::{Button, external_link, icon};
 use frontend_ui::error::PageError;
 use frontend_ui::format::{encode_query, plural};
 use frontend_ui::{Icon, icons};
 use git_services::LanguageSize;
 use maud::{Markup, html};
-
-use crate::manage::licenses;
-use crate::pages::context::CodePage;
-use crate::pages::location::Location;
 
 /// The most languages that are named. The rest count as "Other".
 const MAX_LANGUAGES: usize = 6;

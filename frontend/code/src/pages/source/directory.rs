@@ -1,6 +1,8 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use frontend_code_ui::{CodePage, CommitSummary, Location, Summaries, parent};
+use frontend_content::{TreeNode, Weight, decode_path, read_submodule_urls, short_id};
 use frontend_ui::components::{Button, icon, relative_seconds};
 use frontend_ui::error::PageError;
 use frontend_ui::format::{number, plural};
@@ -12,11 +14,7 @@ use maud::{Markup, html};
 use super::about;
 use super::readme::Readme;
 use super::submodule::Submodule;
-use crate::content::{TreeNode, Weight, decode_path, read_submodule_urls};
 use crate::limits::MAX_DISPLAYED_ENTRIES;
-use crate::pages::context::CodePage;
-use crate::pages::location::{Location, parent, short_id};
-use crate::pages::summary::{CommitSummary, Summaries};
 use crate::pages::toolbar::{self, BRANCHES, TAGS};
 
 /// The bytes that an entry takes beside its name and URL, with its commit.

@@ -1,11 +1,11 @@
 //! The front page of a repository whose default branch does not exist.
 
+use frontend_code_ui::CodePage;
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Button, Heading, code_block};
 use frontend_ui::icons;
 use maud::{Markup, html};
 
-use crate::pages::context::CodePage;
 use crate::pages::toolbar::{clone_urls, http_url};
 
 pub(super) fn render(page: &CodePage) -> Markup {

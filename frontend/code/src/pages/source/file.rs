@@ -1,7 +1,12 @@
 use std::sync::Arc;
 
 use axum::body::{Body, to_bytes};
-use domain::lfs::LfsObject;
+use domain::lfs::{LfsObject, parse_pointer};
+use frontend_code_ui::{CodePage, Location};
+use frontend_content::limits::MAX_SYMLINK_BYTES;
+use frontend_content::{
+    RefKind, TreeNode, Weight, blob_size, decode_path, read_blob, read_submodule_urls, short_id,
+};
 use frontend_markup::media_type;
 use frontend_ui::components::{Button, Tone, badge};
 use frontend_ui::error::PageError;
@@ -16,13 +21,7 @@ use maud::{Markup, html};
 
 use super::preview::{Format, Preview, Request, notice};
 use super::submodule::Submodule;
-use crate::content::{
-    RefKind, TreeNode, Weight, blob_size, decode_path, parse_pointer, read_blob,
-    read_submodule_urls,
-};
-use crate::limits::{MAX_DISPLAYED_FILE_BYTES, MAX_EDITABLE_FILE_BYTES, MAX_SYMLINK_BYTES};
-use crate::pages::context::CodePage;
-use crate::pages::location::{Location, short_id};
+use crate::limits::{MAX_DISPLAYED_FILE_BYTES, MAX_EDITABLE_FILE_BYTES};
 use crate::pages::toolbar;
 
 const SVG: &str = "image/svg+xml";

@@ -15,6 +15,12 @@ use std::sync::{Arc, LazyLock};
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
+use directory::Directory;
+use file::File;
+use frontend_code_ui::{CodePage, CommitSummary, Location};
+use frontend_content::{
+    Accounts, RevisionError, SizedCache, TreeNode, Weight, decode_path, sized_cache,
+};
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::encode_path;
@@ -28,14 +34,8 @@ use git_services::{LogOptions, Mode, Services};
 use http::StatusCode;
 use maud::{Markup, html};
 
-use crate::api::Accounts;
-use crate::content::{RevisionError, SizedCache, TreeNode, Weight, decode_path, sized_cache};
 use crate::limits::LARGE_CACHE_BYTES;
-use crate::pages::context::CodePage;
-use crate::pages::location::Location;
-use crate::pages::summary::CommitSummary;
-use directory::Directory;
-use file::File;
+
 pub(super) use preview::render_markdown;
 
 /// Sources by their location, and by whether a document is shown as source text.

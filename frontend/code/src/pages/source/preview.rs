@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, LazyLock};
 
+use frontend_code_ui::{Location, parent};
+use frontend_content::{SizedCache, Weight, sized_cache};
 use frontend_markup::markdown::{self, Options, RepositoryLinks, is_markdown};
 use frontend_markup::table::{self, is_table};
 use frontend_markup::{highlight, text};
@@ -9,9 +11,7 @@ use frontend_ui::components::Alert;
 use git_id::ObjectId;
 use maud::{Markup, Render, html};
 
-use crate::content::{SizedCache, Weight, sized_cache};
 use crate::limits::{LARGE_CACHE_BYTES, MAX_DISPLAYED_LINES};
-use crate::pages::location::{Location, parent};
 
 static PREVIEWS: LazyLock<SizedCache<Request, Preview>> =
     LazyLock::new(|| sized_cache(LARGE_CACHE_BYTES));

@@ -1,5 +1,7 @@
 use std::sync::Arc;
 
+use frontend_code_ui::{CodePage, Location};
+use frontend_content::{RefKind, TreeNode, Weight, decode_path, read_blob};
 use frontend_markup::markdown::is_markdown;
 use frontend_ui::components::{Button, icon};
 use frontend_ui::format::byte_size;
@@ -9,10 +11,7 @@ use git_services::Mode;
 use maud::{Markup, html};
 
 use super::preview::{Format, Preview, Request, notice};
-use crate::content::{RefKind, TreeNode, Weight, decode_path, read_blob};
 use crate::limits::MAX_DISPLAYED_FILE_BYTES;
-use crate::pages::context::CodePage;
-use crate::pages::location::Location;
 
 /// The directories in which the README of the root is looked for, in GitHub's order.
 const ROOT_PLACES: [&str; 3] = [".github", "", "docs"];

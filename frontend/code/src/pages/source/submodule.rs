@@ -1,9 +1,8 @@
 use std::collections::HashMap;
 
+use frontend_code_ui::CodePage;
+use frontend_content::TreeNode;
 use git_id::ObjectId;
-
-use crate::content::TreeNode;
-use crate::pages::context::CodePage;
 
 /// The longest URL of a submodule that is used, in bytes.
 const MAX_URL_BYTES: usize = 400;

@@ -1,0 +1,19 @@
+//! The page components that code and pull requests share: commit lists, diffs and statuses. Their routes
+//! and assets are in `frontend-code`.
+
+mod comparison;
+mod context;
+mod diff;
+pub mod limits;
+mod location;
+mod patch;
+mod status;
+mod summary;
+
+pub use comparison::render_comparison;
+pub use context::{CodePage, WritePage};
+pub use diff::{diff_layout, diff_links, load_file_diff, render_diff};
+pub use location::{Location, commit_url, page_url, parent};
+pub use patch::patch_response;
+pub use status::{status_icon, status_link, status_rows};
+pub use summary::{CommitSummary, Person, Summaries, commit_list, signature_badge};

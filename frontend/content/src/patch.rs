@@ -1,0 +1,103 @@
+use axum::response::{IntoResponse, Response};
+use frontend_core::time::rfc2822;
+use git_id::ObjectId;
+use git_pack::{Commit, ReadError, Signature};
+use git_services::Services;
+use http::header;
+
+use crate::changes::{format_diff, parent_tree};
+use crate::raw::text_type;
+use crate::text::read_decoded_commit;
+
+/// The text format of a commit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PatchFormat {
+    /// The output of `git diff`.
+    Diff,
+    /// An email that `git am` accepts.
+    Mail,
+}
+
+impl PatchFormat {
+    /// Splits a `.diff` or `.patch` suffix off a name.
+    pub fn split_suffix(name: &str) -> Option<(Self, &str)> {
+        let diff = name.strip_suffix(".diff").map(|rest| (Self::Diff, rest));
+        diff.or_else(|| Some((Self::Mail, name.strip_suffix(".patch")?)))
+    }
+}
+
+/// A commit as a patch against its first parent.
+#[derive(Debug)]
+pub enum CommitPatch {
+    /// There is no such commit.
+    NotFound,
+    /// The patch exceeds the size limit.
+    TooLarge,
+    /// The patch.
+    Text(Vec<u8>),
+}
+
+impl CommitPatch {
+    /// Reads a commit as a patch.
+    pub fn read(
+        services: &dyn Services,
+        id: &ObjectId,
+        format: PatchFormat,
+    ) -> Result<Self, ReadError> {
+        let Some(commit) = read_decoded_commit(services.objects(), id)? else {
+            return Ok(Self::NotFound);
+        };
+        let before = parent_tree(services, &commit)?;
+        let Some(diff) = format_diff(services, before.as_ref(), &commit.tree)? else {
+            return Ok(Self::TooLarge);
+        };
+        Ok(Self::Text(match format {
+            PatchFormat::Diff => diff,
+            PatchFormat::Mail => format_mail(id, &commit, &diff),
+        }))
+    }
+
+    /// Returns a patch as a plain-text response. Its lines keep their encoding, so that it applies.
+    pub fn response(text: Vec<u8>) -> Response {
+        let content_type = text_type(&text).unwrap_or_else(|| "text/plain".to_owned());
+        let headers = [
+            (header::CONTENT_TYPE, content_type.as_str()),
+            (header::CACHE_CONTROL, "private, no-cache"),
+            (
+                header::CONTENT_SECURITY_POLICY,
+                "default-src 'none'; sandbox",
+            ),
+        ];
+        (headers, text).into_response()
+    }
+}
+
+/// Formats a commit like git-format-patch(1).
+fn format_mail(id: &ObjectId, commit: &Commit, diff: &[u8]) -> Vec<u8> {
+    let Signature {
+        name,
+        email,
+        time,
+        offset_minutes,
+    } = &commit.author;
+    let (name, email) = (
+        String::from_utf8_lossy(name),
+        String::from_utf8_lossy(email),
+    );
+    let message = String::from_utf8_lossy(&commit.message);
+    // The first paragraph is the subject.
+    let (subject, body) = message.split_once("\n\n").unwrap_or((&message, ""));
+    let subject: Vec<&str> = subject.lines().map(str::trim).collect();
+    let (subject, body) = (subject.join(" "), body.trim_end());
+    let date = rfc2822(*time, *offset_minutes);
+    let mut mail = format!(
+        "From {id} Mon Sep 17 00:00:00 2001\nFrom: {name} <{email}>\nDate: {date}\n\
+         Subject: [PATCH] {subject}\n\n"
+    );
+    if !body.is_empty() {
+        mail.push_str(body);
+        mail.push('\n');
+    }
+    mail.push_str("---\n\n");
+    [mail.as_bytes(), diff, b"-- \nDevFlow Code\n\n"].concat()
+}

@@ -1,0 +1,43 @@
+//! Checks whether commits are signed by their committers.
+
+use domain::{DbError, Viewer};
+use frontend_core::AppState;
+use git_id::ObjectId;
+use git_pack::{Objects, ReadError};
+
+use crate::attribution::Accounts;
+use crate::model::verification::Verification;
+use crate::text::read_decoded_commit;
+
+/// The signatures of some commits, read but not yet traced to accounts.
+#[derive(Debug)]
+pub struct CommitSignatures(Vec<(ObjectId, String, Verification)>);
+
+impl CommitSignatures {
+    /// Reads and checks the signatures. This blocks.
+    pub fn read(objects: &Objects, commits: &[ObjectId]) -> Result<Self, ReadError> {
+        let read = |id: &ObjectId| {
+            let email = read_decoded_commit(objects, id)?.map(|commit| commit.committer.email);
+            let email = String::from_utf8_lossy(&email.unwrap_or_default()).into_owned();
+            Ok((*id, email, Verification::read(objects, id)?))
+        };
+        commits.iter().map(read).collect::<Result<_, _>>().map(Self)
+    }
+
+    /// Returns the first commit that pages would not show to the viewer as verified.
+    pub async fn first_unverified(
+        self,
+        state: &AppState,
+        viewer: &Viewer,
+    ) -> Result<Option<ObjectId>, DbError> {
+        let emails = self.0.iter().map(|(_, email, _)| email.as_str()).collect();
+        let mut accounts = Accounts::load(state, viewer, emails).await?;
+        for (id, email, mut verification) in self.0 {
+            accounts.verify(&mut verification, &email).await?;
+            if verification.verified_by().is_none() {
+                return Ok(Some(id));
+            }
+        }
+        Ok(None)
+    }
+}

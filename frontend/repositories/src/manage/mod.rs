@@ -1,0 +1,14 @@
+//! The use cases that create repositories, shared by the REST routes and the forms.
+
+mod create;
+mod error;
+pub mod gitignores;
+mod license_index;
+pub mod licenses;
+mod template;
+
+pub(crate) use create::remove_on_error;
+pub use create::{InitialFiles, authorize_owner, create};
+pub use error::FieldError;
+pub use license_index::LicenseModule;
+pub use template::{TemplateItems, generate, may_copy};
