@@ -5,5 +5,5 @@ export default [
   { ignores: ['.cargo', 'dist', 'target'] },
   js.configs.recommended,
   { files: ['ci/web/assets/*.js', 'frontend/**/*.js', 'registry/**/*.js', 'reporting/**/*.js', 'review/**/*.js', 'tracker/**/*.js'], languageOptions: { globals: globals.browser } },
-  { files: ['e2e/**/*.js'], languageOptions: { globals: globals.node } },
+  { files: ['e2e/**/*.js', 'jepsen/**/*.js'], languageOptions: { globals: globals.node } },
 ];

@@ -1,9 +1,11 @@
-//! Data that a release stored opens in today's binary. `generate.sh` made the archive and describes it.
+//! Data that a release stored opens in today's binary.
 //!
+//! The tests here cover git and accounts in the archive of baeeba3, which `generate.sh` made and describes.
 //! Nothing in the archive expires before 2126: `devflow serve` uses no certificates, and the deadlines of the tokens and
 //! of the deleted repository are stored with them.
 
 mod forge;
+mod modules;
 
 use std::fs;
 use std::path::Path;
@@ -32,7 +34,7 @@ const STORED_FIELDS: &str = "id login full_name email is_admin active created na
 
 #[test]
 fn a_released_data_directory_opens_whole_and_takes_writes() {
-    let directory = unpack();
+    let directory = unpack("baeeba3.tar.gz");
     let mut forge = Forge::start(directory.path(), "data");
     check_responses(&forge);
     check_repositories(&forge);
@@ -48,7 +50,7 @@ fn a_released_data_directory_opens_whole_and_takes_writes() {
 
 #[test]
 fn a_released_backup_restores_whole_and_takes_writes() {
-    let directory = unpack();
+    let directory = unpack("baeeba3.tar.gz");
     let [backup, data] = ["backup", "restored"].map(|name| directory.path().join(name));
     let [backup, data] = [&backup, &data].map(|path| path.to_str().unwrap());
     run(None, &["admin", "verify", backup]).unwrap();
@@ -60,10 +62,10 @@ fn a_released_backup_restores_whole_and_takes_writes() {
     check_writes(&mut forge);
 }
 
-fn unpack() -> TempDir {
+fn unpack(archive: &str) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     let mut tar = Command::new("tar");
-    tar.args(["-xzf", "tests/it/released/baeeba3.tar.gz", "-C"]);
+    tar.args(["-xf", &format!("tests/it/released/{archive}"), "-C"]);
     assert!(tar.arg(directory.path()).status().unwrap().success());
     directory
 }

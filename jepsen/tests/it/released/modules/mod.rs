@@ -1,0 +1,57 @@
+//! Archives in which a release used every module. `generator/main.sh` makes them and describes their layout.
+
+mod ci;
+mod client;
+mod collaboration;
+mod forge;
+mod integrations;
+mod packages;
+mod proxy;
+mod recorded;
+mod sign_in;
+
+use std::fs;
+
+use jepsen::harness::run;
+
+use self::forge::Forge;
+use super::unpack;
+
+#[test]
+fn every_module_reads_and_writes_the_data_directory_of_62e4a923() {
+    check_data_directory("62e4a923.tar.xz");
+}
+
+#[test]
+fn every_module_reads_and_writes_the_restored_backup_of_62e4a923() {
+    check_backup("62e4a923.tar.xz");
+}
+
+fn check_data_directory(archive: &str) {
+    let directory = unpack(archive);
+    recorded::check_cached(&Forge::start(directory.path(), "data"));
+
+    // The released caches must not hide content that is no longer readable from storage.
+    let directory = unpack(archive);
+    fs::remove_dir_all(directory.path().join("data/cache")).unwrap();
+    check_modules(&Forge::start(directory.path(), "data"));
+}
+
+fn check_backup(archive: &str) {
+    let directory = unpack(archive);
+    let paths = ["backup", "restored", "client/passphrase"].map(|name| directory.path().join(name));
+    let [backup, data, passphrase] = paths.each_ref().map(|path| path.to_str().unwrap());
+    let key = &format!("--passphrase-file={passphrase}");
+    run(None, &["admin", "verify", backup, key]).unwrap();
+    run(None, &["admin", "restore", backup, key, "--data", data]).unwrap();
+    check_modules(&Forge::start(directory.path(), "restored"));
+}
+
+fn check_modules(forge: &Forge) {
+    recorded::check(forge);
+    sign_in::check(forge);
+    ci::check(forge);
+    packages::check(forge);
+    collaboration::check(forge);
+    integrations::check(forge);
+}
