@@ -76,9 +76,13 @@ fn recorded(
 fn statements(active: &Active, rules: &'static Rules, sql: &str) -> Result<(), Failure> {
     let pieces = dialect::split(sql).map_err(|error| refused(0, error.to_string()))?;
     let connection = &active.connection;
-    schema::remove_triggers(connection).map_err(Fault::sqlite("open the tables of"))?;
+    // Replacing every trigger would make the cost of each migration grow with the whole schema.
+    let keeps_triggers = pieces.iter().all(only_adds);
+    if !keeps_triggers {
+        schema::remove_triggers(connection).map_err(Fault::sqlite("open the tables of"))?;
+    }
     let doing = "check the tables of";
-    let before = schema::own_tables(connection).map_err(Fault::sqlite(doing))?;
+    let before = schema::definitions(connection).map_err(Fault::sqlite(doing))?;
     // Discards what a refused migration left behind.
     active.gate.take_changed();
     active.gate.allow_ops(rules.migration_ops);
@@ -98,22 +102,35 @@ fn statements(active: &Active, rules: &'static Rules, sql: &str) -> Result<(), F
             .map_err(|stop| Failure::of(stop, position))?;
         last = position;
     }
-    let mut wrong = schema::check(connection).map_err(Fault::sqlite(doing))?;
+    let after = schema::definitions(connection).map_err(Fault::sqlite(doing))?;
+    let outdated: Vec<String> = after
+        .iter()
+        .filter(|(table, sql)| !keeps_triggers || before.get(*table) != Some(*sql))
+        .map(|(table, _)| table.clone())
+        .collect();
+    let mut wrong = schema::check(connection, &outdated).map_err(Fault::sqlite(doing))?;
     let touches_rows = |piece: &dialect::Piece<'_>| !["create", "drop"].contains(&&*piece.verb);
     if wrong.is_none() && pieces.iter().any(touches_rows) {
-        let mut tables = schema::own_tables(connection).map_err(Fault::sqlite(doing))?;
+        let mut tables: Vec<String> = after.into_keys().collect();
         if !rules.scans_all_tables {
             // A renamed table has a new name, or that of a table that was renamed or dropped.
             let changed = active.gate.take_changed();
-            tables.retain(|table| changed.contains(table) || !before.contains(table));
+            tables.retain(|table| changed.contains(table) || !before.contains_key(table));
         }
         wrong = schema::mistyped(connection, tables).map_err(Fault::sqlite(doing))?;
     }
     if let Some(message) = wrong {
         return Err(refused(last, message));
     }
-    schema::make_triggers(connection).map_err(Fault::sqlite("close the tables of"))?;
+    schema::make_triggers(connection, &outdated).map_err(Fault::sqlite("close the tables of"))?;
     Ok(())
+}
+
+/// Returns whether a statement creates something or adds a column, and so neither fires nor rewrites a trigger.
+fn only_adds(piece: &dialect::Piece<'_>) -> bool {
+    let text = piece.text.to_ascii_lowercase();
+    piece.verb == "create"
+        || piece.verb == "alter" && !text.contains("rename") && !text.contains("drop")
 }
 
 fn refused(statement: u32, message: String) -> Failure {

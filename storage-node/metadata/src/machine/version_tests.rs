@@ -7,6 +7,7 @@ use storage_node_api::metadata::{
 };
 
 use crate::MemoryMetadata;
+use crate::sql::schema;
 
 const TABLES: &str = "
     CREATE TABLE a (id BIGINT NOT NULL PRIMARY KEY, v BIGINT, body TEXT);
@@ -115,5 +116,38 @@ async fn a_mistyped_value_is_found_through_renames_and_foreign_keys() {
             message.contains(&format!("table {table} would hold")),
             "{sql}: {message}"
         );
+    }
+}
+
+#[tokio::test]
+async fn an_additive_migration_keeps_other_triggers_and_gives_the_state_of_earlier_releases() {
+    let (_, new) = versions().await;
+    let store = &new.machine().store;
+    let schema_changes = || -> i64 {
+        let connection = &store.lock().connection;
+        connection
+            .query_row("PRAGMA schema_version", [], |row| row.get(0))
+            .unwrap()
+    };
+    let steps = [
+        ("CREATE INDEX a_by_v ON a (v)", Some(1)),
+        ("CREATE TABLE e (id BIGINT NOT NULL PRIMARY KEY)", Some(3)),
+        ("ALTER TABLE A ADD COLUMN w TEXT", Some(5)),
+        ("ALTER TABLE a RENAME COLUMN w TO x", None),
+        ("ALTER TABLE a DROP COLUMN x", None),
+    ];
+    for (number, (sql, expected)) in (2..).zip(steps) {
+        let before = schema_changes();
+        new.execute(step(number, sql).into_batch()).await.unwrap();
+        if let Some(expected) = expected {
+            assert_eq!(schema_changes() - before, expected, "{sql}");
+        }
+        // Earlier releases replace every trigger, and must arrive at the same hash.
+        let connection = &store.lock().connection;
+        let hash = super::state_hash(connection).unwrap();
+        let tables = Vec::from_iter(schema::definitions(connection).unwrap().into_keys());
+        schema::remove_triggers(connection).unwrap();
+        schema::make_triggers(connection, &tables).unwrap();
+        assert_eq!(super::state_hash(connection).unwrap(), hash, "{sql}");
     }
 }

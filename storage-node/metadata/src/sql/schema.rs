@@ -5,6 +5,8 @@
 //! that refuse rows whose values are not of the declared types. They also refuse
 //! the greatest row id, after which SQLite would choose row ids at random.
 
+use std::collections::BTreeMap;
+
 use rusqlite::Connection;
 
 use super::dialect::INTERNAL;
@@ -22,13 +24,16 @@ const TYPES: &[(&str, &str)] = &[
     ("TEXT", "text"),
 ];
 
-/// What is wrong with the tables, if anything is.
+/// Returns the first fault in the definitions of these tables.
 ///
 /// Every table needs a primary key: rows without one have no name but SQLite's
 /// implicit row id, and the state hash no order.
-pub(crate) fn check(connection: &Connection) -> Result<Option<String>, rusqlite::Error> {
-    for table in own_tables(connection)? {
-        if let Some(wrong) = judge(&table, &columns(connection, &table)?) {
+pub(crate) fn check(
+    connection: &Connection,
+    tables: &[String],
+) -> Result<Option<String>, rusqlite::Error> {
+    for table in tables {
+        if let Some(wrong) = judge(table, &columns(connection, table)?) {
             return Ok(Some(wrong));
         }
     }
@@ -76,12 +81,15 @@ pub(crate) fn remove_triggers(connection: &Connection) -> Result<(), rusqlite::E
     Ok(())
 }
 
-/// Makes the triggers of all tables.
-pub(crate) fn make_triggers(connection: &Connection) -> Result<(), rusqlite::Error> {
-    for table in own_tables(connection)? {
+/// Creates or replaces the triggers of these tables.
+pub(crate) fn make_triggers(
+    connection: &Connection,
+    tables: &[String],
+) -> Result<(), rusqlite::Error> {
+    for table in tables {
         let mut checks =
             String::from("WHEN new.rowid = 9223372036854775807 THEN RAISE(ABORT, 'row id')");
-        for column in columns(connection, &table)? {
+        for column in columns(connection, table)? {
             let message = format!("{table}.{} takes {} only", column.name, column.declared);
             checks.push_str(&format!(
                 " WHEN typeof(new.{}) NOT IN ('null', '{}') THEN RAISE(ABORT, '{}')",
@@ -91,10 +99,11 @@ pub(crate) fn make_triggers(connection: &Connection) -> Result<(), rusqlite::Err
             ));
         }
         for event in ["insert", "update"] {
+            let trigger = quote(&format!("{INTERNAL}{event}_{table}"));
             connection.execute_batch(&format!(
-                "CREATE TRIGGER {} AFTER {event} ON {} BEGIN SELECT CASE {checks} END; END",
-                quote(&format!("{INTERNAL}{event}_{table}")),
-                quote(&table),
+                "DROP TRIGGER IF EXISTS {trigger}; \
+                 CREATE TRIGGER {trigger} AFTER {event} ON {} BEGIN SELECT CASE {checks} END; END",
+                quote(table),
             ))?;
         }
     }
@@ -136,10 +145,18 @@ pub(crate) fn tables(connection: &Connection) -> Result<Vec<String>, rusqlite::E
         .collect()
 }
 
-/// The names of the application's tables, in order.
-pub(crate) fn own_tables(connection: &Connection) -> Result<Vec<String>, rusqlite::Error> {
-    let mut tables = tables(connection)?;
-    tables.retain(|table| !table.starts_with(INTERNAL));
+/// Returns the `CREATE TABLE` statement of each of the application's tables, by name.
+pub(crate) fn definitions(
+    connection: &Connection,
+) -> Result<BTreeMap<String, String>, rusqlite::Error> {
+    let mut tables: BTreeMap<String, String> = connection
+        .prepare_cached(
+            "SELECT name, sql FROM sqlite_schema WHERE type = 'table' \
+             AND substr(name, 1, 7) <> 'sqlite_'",
+        )?
+        .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
+        .collect::<Result<_, _>>()?;
+    tables.retain(|table, _| !table.starts_with(INTERNAL));
     Ok(tables)
 }
 
