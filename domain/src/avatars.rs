@@ -129,6 +129,7 @@ impl<'a> AvatarHolder<'a> {
 
 impl Forge {
     /// Checks an image by its content and makes it the holder's avatar.
+    #[boxed::future]
     pub async fn set_avatar(
         &self,
         holder: AvatarHolder<'_>,
@@ -144,7 +145,7 @@ impl Forge {
             WriteOptions::new(domain.unwrap_or(DedupDomain(0))),
             Expected::default(),
         );
-        let staged = Box::pin(self.blobs.put_bytes(&options, &expected, image)).await?;
+        let staged = self.blobs.put_bytes(&options, &expected, image).await?;
         let batch = holder.replace(self, "avatar.set", Some(staged.blob.digest.to_string()));
         let reference = holder.reference();
         self.blobs.commit(&staged, &reference, batch).await?;
@@ -152,6 +153,7 @@ impl Forge {
     }
 
     /// Removes the holder's uploaded avatar, if there is one.
+    #[boxed::future]
     pub async fn remove_avatar(&self, holder: AvatarHolder<'_>) -> Result<(), AvatarError> {
         if holder.version().is_some() {
             let batch = holder.replace(self, "avatar.remove", None);
@@ -161,6 +163,7 @@ impl Forge {
     }
 
     /// Reads the holder's uploaded avatar. Without one, it does not touch the blob tables.
+    #[boxed::future]
     pub async fn avatar(&self, holder: AvatarHolder<'_>) -> Result<Option<Avatar>, AvatarError> {
         if holder.version().is_none() {
             return Ok(None);
@@ -168,7 +171,7 @@ impl Forge {
         let Some(blob) = self.blobs.find_referenced(&holder.reference()).await? else {
             return Ok(None);
         };
-        let bytes = Box::pin(self.blobs.read_to_bytes(&blob, AVATAR_BYTES as u64)).await?;
+        let bytes = self.blobs.read_to_bytes(&blob, AVATAR_BYTES as u64).await?;
         let media_type = inspect(&bytes)?;
         Ok(Some(Avatar { media_type, bytes }))
     }

@@ -140,6 +140,7 @@ impl Forge {
 
     /// Brings the schema up to date. Safe to call from many processes at once
     /// and at every start.
+    #[boxed::future]
     pub async fn migrate(&self) -> Result<(), MigrateError> {
         self.storage.migrate(&migrations()).await
     }

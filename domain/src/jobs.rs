@@ -41,6 +41,7 @@ impl Forge {
     }
 
     /// Runs the reconcilers once. A frontend calls this itself while the job tables do not exist.
+    #[boxed::future]
     pub async fn reconcile(&self) -> Result<Progress, JobError> {
         let repositories = self.repositories.reconcile().await;
         let released = self.lfs.reconcile().await?;

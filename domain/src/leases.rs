@@ -21,6 +21,7 @@ impl Leases {
 
     /// Takes the lease of that name for so long, unless another process has it. Whoever has it
     /// already has it for longer.
+    #[boxed::future]
     pub async fn take(&self, name: &str, lasts: Duration) -> Result<bool, DbError> {
         let now = self.db.now();
         let lasts = u64::try_from(lasts.as_millis()).unwrap_or(u64::MAX);
@@ -41,6 +42,7 @@ impl Leases {
     }
 
     /// Gives a lease back before its time.
+    #[boxed::future]
     pub async fn give_back(&self, name: &str) -> Result<(), DbError> {
         let delete = Statement::new(
             "DELETE FROM leases WHERE name = $1 AND holder = $2",

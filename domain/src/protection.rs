@@ -49,6 +49,7 @@ impl ProtectedBranches {
     }
 
     /// Returns the protection of each branch, in order. Without a source, none is protected.
+    #[boxed::future]
     pub async fn describe(
         &self,
         viewer: &Viewer,

@@ -61,6 +61,7 @@ impl PushCertificates {
 
     /// Writes it down for a push that is about to be proposed under that id, instead of an earlier
     /// one that did not happen.
+    #[boxed::future]
     pub async fn begin(
         &self,
         certificate: &NewPushCertificate,
@@ -89,6 +90,7 @@ impl PushCertificates {
     }
 
     /// The push has happened.
+    #[boxed::future]
     pub async fn confirm(&self, request: RequestId) -> Result<(), DbError> {
         let sql = "UPDATE push_certificates SET is_confirmed = 1 WHERE request = $1";
         let confirm = Statement::new(sql, [request.to_string().into()]);
@@ -99,12 +101,14 @@ impl PushCertificates {
     }
 
     /// The push has not happened and will not.
+    #[boxed::future]
     pub async fn forget(&self, request: RequestId) -> Result<(), DbError> {
         self.db.execute_raw(vec![delete(request)]).await?;
         Ok(())
     }
 
     /// Those of a repository, the newest first.
+    #[boxed::future]
     pub async fn list(
         &self,
         repository: RepositoryKey,

@@ -1,4 +1,5 @@
 use std::future::Future;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use axum::Router;
@@ -8,6 +9,7 @@ use frontend_core::request::Scheme;
 use frontend_core::{AppState, Endpoints, Module};
 use frontend_git::{GitModule, OpenSshError, SshListener};
 use frontend_repositories::RepositoriesModule;
+use platform_db::Schema;
 use platform_jobs::Worker;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
@@ -138,17 +140,25 @@ impl Frontend {
         Arc::clone(&self.metrics)
     }
 
+    /// Returns the schemas of the platform and the modules, in the order in which they are migrated.
+    pub fn schemas(&self) -> &[Schema] {
+        &self.migrator.schemas
+    }
+
     /// Brings the database schema up to date. Call it before serving.
+    #[boxed::future]
     pub async fn migrate(&self) -> Result<(), SchemaError> {
         self.migrator.migrate().await
     }
 
     /// Writes what the modules have gathered in memory, such as download counts.
+    #[boxed::future]
     pub async fn flush(&self) {
         background::flush(&self.modules).await;
     }
 
     /// Prepares an SSH listener. The schema must be up to date.
+    #[boxed::future]
     pub async fn open_ssh(&self, listener: TcpListener) -> Result<SshListener, OpenSshError> {
         self.git.open_ssh(listener).await
     }
@@ -160,7 +170,15 @@ impl Frontend {
         listeners: impl Into<Listeners>,
         shutdown: impl Future<Output = ()> + Send,
     ) {
-        let listeners = listeners.into();
+        self.serve_until(listeners.into(), Box::pin(shutdown)).await;
+    }
+
+    #[boxed::future]
+    async fn serve_until(
+        &self,
+        listeners: Listeners,
+        shutdown: Pin<Box<dyn Future<Output = ()> + Send + '_>>,
+    ) {
         if let Some(endpoints) = listeners.endpoints() {
             self.state.endpoints.get_or_init(|| endpoints);
         }

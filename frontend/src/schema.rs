@@ -41,7 +41,7 @@ pub enum SchemaError {
 #[derive(Debug)]
 pub(crate) struct Migrator {
     state: Arc<AppState>,
-    schemas: Vec<Schema>,
+    pub(crate) schemas: Vec<Schema>,
     is_ready: watch::Sender<bool>,
 }
 

@@ -54,6 +54,7 @@ impl fmt::Debug for Raft {
 impl Raft {
     /// Starts this node's part of all groups. `log` is a store of this alone, with the families
     /// [`FAMILIES`](crate::FAMILIES); it remembers whose it is.
+    #[boxed::future]
     pub async fn start(
         config: Checked,
         node: NodeId,
@@ -113,6 +114,7 @@ impl Raft {
     }
 
     /// Opens this node's replica of a group, new or as it was left, and lets it take part.
+    #[boxed::future]
     pub async fn open(
         &self,
         group: GroupId,

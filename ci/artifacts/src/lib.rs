@@ -70,6 +70,7 @@ impl Artifacts {
     }
 
     /// Returns all artifacts of a run by name.
+    #[boxed::future]
     pub async fn of_run(&self, run: &Run) -> Result<Vec<Artifact>, DbError> {
         let rest = "WHERE run_id = $1 AND kind = 'artifact' AND state <> 'uploading' ORDER BY name";
         let archives: Vec<Archive> = self

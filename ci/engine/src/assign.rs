@@ -24,6 +24,7 @@ impl Engine {
     /// Gives a queued job to a runner, together with the caller's statements, and returns its task.
     /// Returns `None` if the job has changed since it was read, if a guard of the caller failed, if its
     /// owner has too many running jobs, or if the job cannot run and has failed instead.
+    #[boxed::future]
     pub async fn assign(
         &self,
         job: &Job,
@@ -87,6 +88,7 @@ impl Engine {
     }
 
     /// Queues a job again whose task did not reach its runner.
+    #[boxed::future]
     pub async fn release(&self, job: &Job, runner: i64) -> Result<(), DbError> {
         let update = "UPDATE ci_jobs SET version = version + 1, status = 'queued', runner_id = NULL, \
             runner_name = '', started = NULL WHERE id = $1 AND runner_id = $2 \

@@ -19,6 +19,7 @@ impl Engine {
 
     /// Cancels a run for a reason that its page shows. Jobs whose `if` stays true continue, and runners
     /// get time to run their last steps, unless `force` is set.
+    #[boxed::future]
     pub async fn cancel_run(&self, run: &Run, reason: &str, force: bool) -> Result<()> {
         let update = "UPDATE ci_runs SET version = version + 1, message = $2, \
             cancellations = CASE WHEN cancellations > $3 THEN cancellations ELSE $3 END \
@@ -30,6 +31,7 @@ impl Engine {
 
     /// Requires a job's runner to stop it, and makes it fail for a reason that its page shows. Does
     /// nothing to a job that has ended or is being stopped.
+    #[boxed::future]
     pub async fn fail_job(&self, job: &Job, reason: &str) -> Result<()> {
         let update = "UPDATE ci_jobs SET version = version + 1, stopped = $2, conclusion = 'failure', \
                       message = $3 WHERE id = $1 AND status = 'in_progress' AND stopped IS NULL";
@@ -41,6 +43,7 @@ impl Engine {
     }
 
     /// Lets a run from a fork start.
+    #[boxed::future]
     pub async fn approve_run(&self, run: &Run) -> Result<()> {
         let update = "UPDATE ci_runs SET version = version + 1, needs_approval = 0 \
                       WHERE id = $1 AND needs_approval = 1 AND cancellations = 0";
@@ -53,6 +56,7 @@ impl Engine {
     }
 
     /// Deletes a completed run with its jobs, logs and artifacts.
+    #[boxed::future]
     pub async fn delete_run(&self, run: &Run) -> Result<()> {
         let is_completed = sql!(
             "SELECT id FROM ci_runs WHERE id = $1 AND status = 'completed'",

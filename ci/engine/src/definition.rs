@@ -133,6 +133,7 @@ fn check_calls(files: &[File], workflows: &[Workflow], default: &Permissions) ->
 
 /// Reads a file of a commit. Of a file larger than a workflow may be, it returns that many spaces and
 /// one more, which [`Workflow::parse`] refuses.
+#[boxed::future]
 pub async fn read_file(
     view: &View,
     commit: ObjectId,
@@ -165,6 +166,7 @@ impl Engine {
     }
 
     /// Returns the commit of the `@REF` of `uses`: a full commit id, else a tag, else a branch.
+    #[boxed::future]
     pub async fn resolve_reference(
         &self,
         view: &View,

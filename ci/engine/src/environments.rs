@@ -72,6 +72,7 @@ impl EnvironmentRules {
 
 impl Engine {
     /// Finds an environment by its name in any letter case.
+    #[boxed::future]
     pub async fn environment(
         &self,
         repository: RepositoryKey,
@@ -88,6 +89,7 @@ impl Engine {
     }
 
     /// Returns whether the viewer is a reviewer of an environment for this run.
+    #[boxed::future]
     pub async fn may_review(
         &self,
         viewer: &Viewer,
@@ -117,6 +119,7 @@ impl Engine {
     }
 
     /// Returns the environments for which jobs of a run wait, each with those jobs.
+    #[boxed::future]
     pub async fn pending_deployments(
         &self,
         run: &Run,
@@ -140,6 +143,7 @@ impl Engine {
     }
 
     /// Approves or rejects the jobs of a run that wait for an environment, if the viewer may review it.
+    #[boxed::future]
     pub async fn review_deployment(
         &self,
         viewer: &Viewer,

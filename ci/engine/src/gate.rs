@@ -33,6 +33,7 @@ impl Engine {
     }
 
     /// Returns the verdict of the deployment gate. Without a gate, it refuses.
+    #[boxed::future]
     pub async fn check_deployment(
         &self,
         repository: &Repository,

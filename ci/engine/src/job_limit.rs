@@ -28,6 +28,7 @@ impl Engine {
     }
 
     /// Returns those of the owners who may start no further job at present.
+    #[boxed::future]
     pub async fn owners_at_job_limit(
         &self,
         owners: BTreeSet<i64>,

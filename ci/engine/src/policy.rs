@@ -74,6 +74,7 @@ pub(crate) fn month(time: Timestamp) -> String {
 
 impl Engine {
     /// Returns the settings that are stored for a scope.
+    #[boxed::future]
     pub async fn own_policy(&self, scope: Scope) -> Result<Policy, DbError> {
         let query = sql!(
             "SELECT policy FROM ci_policies WHERE holder_id = $1",
@@ -84,6 +85,7 @@ impl Engine {
     }
 
     /// Returns the settings in effect for a repository. `retention_days` and `monthly_minutes` are set.
+    #[boxed::future]
     pub async fn policy(&self, repository: &Repository) -> Result<Policy, DbError> {
         let (own, owner) = tokio::try_join!(
             self.own_policy(Scope::Repository(repository.key)),
@@ -104,6 +106,7 @@ impl Engine {
     }
 
     /// Returns whether the workflows of `user` may use the actions and workflows of `provider`.
+    #[boxed::future]
     pub async fn may_use(&self, user: &Repository, provider: &Repository) -> Result<bool, DbError> {
         Ok(provider.is_public()
             || provider.key == user.key
@@ -113,6 +116,7 @@ impl Engine {
     }
 
     /// Returns the minutes of an owner's jobs that ended in this month, each rounded up.
+    #[boxed::future]
     pub async fn used_minutes(&self, owner: AccountId) -> Result<u64, DbError> {
         let query = "SELECT minutes FROM ci_usage WHERE owner_id = $1 AND period = $2";
         let minutes = self

@@ -56,6 +56,7 @@ impl Engine {
     /// Stores a report and returns the job. The runner must stop if the job is completed or has
     /// [`stopped`](Job::stopped) set. A job that the runner does not have is [`Error::NotFound`].
     /// Nothing is written unless there is news, or the last contact is [`HEARTBEAT_INTERVAL`] old.
+    #[boxed::future]
     pub async fn report(&self, id: JobId, runner: i64, progress: &Progress) -> Result<Job> {
         loop {
             let stored = self

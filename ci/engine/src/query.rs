@@ -37,6 +37,7 @@ pub fn select_jobs(rest: Statement) -> Statement {
 
 impl Engine {
     /// Returns a run of a repository.
+    #[boxed::future]
     pub async fn run(&self, repository: RepositoryKey, id: RunId) -> Result<Run> {
         let run = self.find_run(id).await?;
         run.filter(|run| run.repository_id == repository)
@@ -44,6 +45,7 @@ impl Engine {
     }
 
     /// Returns a job of a repository.
+    #[boxed::future]
     pub async fn job(&self, repository: RepositoryKey, id: JobId) -> Result<Job> {
         let job = self.find_job(id).await?;
         job.filter(|job| job.repository_id == repository)
@@ -51,6 +53,7 @@ impl Engine {
     }
 
     /// Finds a run of any repository.
+    #[boxed::future]
     pub async fn find_run(&self, id: RunId) -> Result<Option<Run>, DbError> {
         self.db
             .fetch_optional(select_runs(sql!("WHERE id = $1", id)))
@@ -58,6 +61,7 @@ impl Engine {
     }
 
     /// Finds a job of any repository.
+    #[boxed::future]
     pub async fn find_job(&self, id: JobId) -> Result<Option<Job>, DbError> {
         self.db
             .fetch_optional(select_jobs(sql!("WHERE id = $1", id)))
@@ -65,6 +69,7 @@ impl Engine {
     }
 
     /// Returns all jobs of an attempt, by scope and then in the file's order.
+    #[boxed::future]
     pub async fn jobs(&self, run: RunId, attempt: u32) -> Result<Vec<Job>, DbError> {
         let rest = "WHERE run_id = $1 AND attempt <= $2 AND (superseded IS NULL OR superseded > $2) \
                     ORDER BY scope, ordinal, combination";

@@ -117,6 +117,7 @@ impl Attempt<'_> {
 
 impl Engine {
     /// Runs a completed run again, with the same commit and event.
+    #[boxed::future]
     pub async fn rerun(&self, run: &Run, which: Rerun, actor: Option<AccountId>) -> Result<()> {
         let conflict = |problem: &str| Error::Conflict(problem.to_owned());
         if run.status != Status::Completed {

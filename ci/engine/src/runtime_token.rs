@@ -86,6 +86,7 @@ impl Engine {
     }
 
     /// Returns the job whose runtime token a request has as its bearer token.
+    #[boxed::future]
     pub async fn running_job(&self, headers: &HeaderMap) -> Result<RunningJob> {
         let key = self.token_key().await?;
         let verify = || {

@@ -95,6 +95,7 @@ impl NewRun {
 impl Engine {
     /// Starts a run, or returns the one that this occurrence has started. A faulty workflow gives a
     /// failed run. Returns `None` if the workflow is disabled.
+    #[boxed::future]
     pub async fn start_run(&self, repository: &Repository, new: NewRun) -> Result<Option<Run>> {
         let (payload, inputs) = (Json(&new.payload).text(), Json(&new.inputs).text());
         if payload.len() > PAYLOAD_BYTES || inputs.len() > INPUT_BYTES {

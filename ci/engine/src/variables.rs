@@ -68,6 +68,7 @@ fn check(kind: &str, name: &str, value: &str, description: &str) -> Result<()> {
 impl Engine {
     /// Creates or replaces a secret or a variable, whose name is stored in upper case, together with
     /// the caller's statements.
+    #[boxed::future]
     pub async fn set_variable(
         &self,
         (scope, kind): (Scope, VariableKind),

@@ -193,6 +193,7 @@ pub trait Executor: fmt::Debug + Send + Sync {
 }
 
 /// Prepares the environment of a job, with its services healthy. A failure leaves nothing behind.
+#[boxed::future]
 pub async fn start(
     kind: &Kind,
     settings: &Settings,

@@ -90,6 +90,7 @@ impl Logs {
     /// Stores the rows from `index` on, skipping those that it has, and returns the number of stored
     /// rows. After a gap it stores nothing. A log that would exceed `ci.max_log_bytes` ends with a row
     /// that says so, and this and all later calls return [`LogError::TooLarge`].
+    #[boxed::future]
     pub async fn append(
         &self,
         job: &Job,
@@ -163,7 +164,10 @@ impl Logs {
             WriteOptions::new(self.engine.state.dedup_domain(&owner.name)),
             Expected::default(),
         );
-        let staged = Box::pin(self.blobs.put_bytes(&options, &expected, text.into())).await?;
+        let staged = self
+            .blobs
+            .put_bytes(&options, &expected, text.into())
+            .await?;
         Ok(staged.attach(&Reference::new(REFERENCE_KIND, holder)))
     }
 

@@ -35,6 +35,7 @@ pub struct Excerpt {
 
 impl Logs {
     /// Returns up to `limit` rows from the row `from` on, and fewer if they exceed about a megabyte.
+    #[boxed::future]
     pub async fn read(&self, job: &Job, from: u64, limit: usize) -> Result<Excerpt, LogError> {
         self.excerpt(job.id, job.is_completed(), from, limit).await
     }
@@ -94,11 +95,12 @@ impl Logs {
             .find_referenced(&Reference::new(REFERENCE_KIND, holder))
             .await?;
         let blob = blob.ok_or(LogError::Removed)?;
-        let bytes = Box::pin(self.blobs.read_to_bytes(&blob, blob.size)).await?;
+        let bytes = self.blobs.read_to_bytes(&blob, blob.size).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
     /// Waits until the log has more than `total` rows or is complete, at most for `timeout` of real time.
+    #[boxed::future]
     pub async fn wait(&self, job: &Job, total: u64, timeout: Duration) -> Result<(), LogError> {
         let query = "SELECT j.id FROM ci_jobs j LEFT JOIN ci_logs l ON l.job_id = j.id WHERE j.id = $1 \
                      AND j.status <> $2 AND (l.job_id IS NULL OR (l.state = 'open' AND l.row_count <= $3))";

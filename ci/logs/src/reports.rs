@@ -25,6 +25,7 @@ fn shorten(text: &str, bytes: usize) -> String {
 
 impl Logs {
     /// Replaces a job's annotations. Those over the limit are dropped, and long texts are cut.
+    #[boxed::future]
     pub async fn set_annotations(
         &self,
         job: &Job,
@@ -54,6 +55,7 @@ impl Logs {
     }
 
     /// Returns the annotations of a run's jobs in all attempts, the latest attempt first, up to a limit.
+    #[boxed::future]
     pub async fn annotations(&self, run: RunId) -> Result<Vec<(JobId, Annotation)>, LogError> {
         let query = "SELECT job_id, annotation FROM ci_annotations WHERE run_id = $1 \
                      ORDER BY attempt DESC, job_id, number LIMIT $2";
@@ -66,6 +68,7 @@ impl Logs {
     }
 
     /// Stores the summary of a step under the number that orders the job's summaries.
+    #[boxed::future]
     pub async fn add_summary(
         &self,
         job: &Job,
@@ -107,6 +110,7 @@ impl Logs {
     }
 
     /// Returns the Markdown summaries of these jobs in order, up to a number and a total size.
+    #[boxed::future]
     pub async fn summaries(&self, jobs: &[JobId]) -> Result<Vec<(JobId, String)>, LogError> {
         let mut all: Vec<(JobId, u64, String)> = Vec::new();
         for jobs in jobs.chunks(JOBS_PER_QUERY) {

@@ -75,6 +75,7 @@ impl Harness {
 
     /// Commits files to a branch of a repository such as `alice/app`, pushes it as the owner with git,
     /// and returns the commit. A new branch starts at the previous commit.
+    #[boxed::future]
     pub async fn push(&self, repository: &str, branch: &str, files: &[(&str, &str)]) -> String {
         let clone = self.forge.path(repository);
         if !clone.exists() {
@@ -123,29 +124,34 @@ impl Harness {
     }
 
     /// Starts a run in the repository, and returns it once its first jobs are queued.
+    #[boxed::future]
     pub async fn start_run(&self, new: NewRun) -> Run {
-        let run = Box::pin(self.engine.start_run(&self.repository, new)).await;
+        let run = self.engine.start_run(&self.repository, new).await;
         self.reload(&run.unwrap().unwrap()).await
     }
 
     /// Starts a workflow as [`Self::new_run`] describes it.
+    #[boxed::future]
     pub async fn run(&self, workflow: &str) -> Run {
         self.start_run(self.new_run(workflow)).await
     }
 
     /// Runs the background jobs and returns the run's present state.
+    #[boxed::future]
     pub async fn reload(&self, run: &Run) -> Run {
-        Box::pin(self.forge.run_jobs()).await;
+        self.forge.run_jobs().await;
         self.engine.find_run(run.id).await.unwrap().unwrap()
     }
 
     /// Runs the background jobs and returns the jobs of the run's latest attempt.
+    #[boxed::future]
     pub async fn jobs(&self, run: &Run) -> Vec<Job> {
         let run = self.reload(run).await;
         self.engine.jobs(run.id, run.attempt).await.unwrap()
     }
 
     /// Returns the job with a name.
+    #[boxed::future]
     pub async fn job(&self, run: &Run, name: &str) -> Job {
         let jobs = self.jobs(run).await;
         let job = jobs.iter().find(|job| job.name == name);
@@ -154,6 +160,7 @@ impl Harness {
     }
 
     /// Gives a queued job to the pretended runner, which reports that it has it.
+    #[boxed::future]
     pub async fn take(&self, run: &Run, name: &str) -> Task {
         let job = self.job(run, name).await;
         let server_url = format!("http://{}", self.forge.address);
@@ -162,7 +169,9 @@ impl Harness {
             name: "pretended",
             server_url: &server_url,
         };
-        let task = Box::pin(self.engine.assign(&job, runner, Batch::new()))
+        let task = self
+            .engine
+            .assign(&job, runner, Batch::new())
             .await
             .unwrap();
         let task = task.unwrap_or_else(|| panic!("the job was not assigned: {job:#?}"));
@@ -171,16 +180,18 @@ impl Harness {
     }
 
     /// Reports on a task as the pretended runner, and runs the background jobs.
+    #[boxed::future]
     pub async fn report(&self, task: &Task, progress: Progress) -> Job {
         let job = self
             .engine
             .report(ci_engine::JobId(task.id), RUNNER, &progress)
             .await;
-        Box::pin(self.forge.run_jobs()).await;
+        self.forge.run_jobs().await;
         job.unwrap()
     }
 
     /// Ends a task.
+    #[boxed::future]
     pub async fn finish(&self, task: &Task, conclusion: Conclusion) {
         let progress = Progress {
             conclusion: Some(conclusion),
@@ -190,12 +201,14 @@ impl Harness {
     }
 
     /// Takes a queued job and ends it.
+    #[boxed::future]
     pub async fn complete(&self, run: &Run, name: &str, conclusion: Conclusion) {
         self.finish(&self.take(run, name).await, conclusion).await;
     }
 }
 
 /// Creates an empty repository.
+#[boxed::future]
 pub async fn create_repository(
     forge: &TestForge,
     owner: &User,
@@ -208,7 +221,10 @@ pub async fn create_repository(
         visibility,
         ..NewRepository::default()
     };
-    Box::pin(forge.forge.repositories.create(owner.into(), new))
+    forge
+        .forge
+        .repositories
+        .create(owner.into(), new)
         .await
         .unwrap()
 }

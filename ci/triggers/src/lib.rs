@@ -59,6 +59,7 @@ impl Triggers {
 
     /// Updates `ci_workflows` from the default branch before a page lists it. An error is only logged,
     /// because the stored rows can still be shown.
+    #[boxed::future]
     pub async fn refresh_workflows(self, repository: Repository) {
         if let Err(error) = self.refresh(&repository, None).await {
             tracing::warn!(%error, repo = %repository.key, "cannot update the list of workflows");

@@ -116,7 +116,7 @@ impl Triggers {
                 title: title.clone(),
                 ..run.clone()
             };
-            runs.extend(Box::pin(self.engine.start_run(repository, new)).await?);
+            runs.extend(self.engine.start_run(repository, new).await?);
         }
         Ok(runs)
     }

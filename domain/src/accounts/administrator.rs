@@ -22,6 +22,7 @@ impl Accounts {
     /// Makes the first administrator if there is none. Returns the password if
     /// it was generated: show it once, it is nowhere else. With several
     /// processes starting at once exactly one makes the account.
+    #[boxed::future]
     pub async fn ensure_administrator(
         &self,
         name: &str,

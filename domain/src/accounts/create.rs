@@ -89,6 +89,7 @@ impl CreateUserError {
 
 impl Accounts {
     /// Creates an account atomically.
+    #[boxed::future]
     pub async fn create(&self, new: NewUser<'_>) -> Result<User, CreateUserError> {
         let (user, change) = self.plan_create(&new).await?;
         self.commit_create(user, change).await

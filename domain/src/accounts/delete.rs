@@ -98,6 +98,7 @@ impl Accounts {
 
     /// Deletes an account for good and frees its name and address. Unless `purge` is set, fails
     /// while the account owns anything.
+    #[boxed::future]
     pub async fn delete(&self, user: &User, purge: bool) -> Result<(), DeleteUserError> {
         let mut kinds = vec![REPOSITORIES];
         kinds.extend(

@@ -122,6 +122,7 @@ impl Accounts {
     ///
     /// A new password, and being disabled or enabled, end all its sessions. Its tokens and keys
     /// stay, and are refused while it is disabled.
+    #[boxed::future]
     pub async fn edit(&self, user: &User, edit: AccountEdit<'_>) -> Result<User, EditAccountError> {
         let mut change = Change::new();
         let edited = self.plan_edit(user, edit, &mut change).await?;

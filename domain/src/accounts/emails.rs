@@ -87,12 +87,14 @@ impl EmailError {
 
 impl Accounts {
     /// Lists an account's addresses, the primary one first.
+    #[boxed::future]
     pub async fn emails(&self, account: AccountId) -> Result<Vec<EmailAddress>, DbError> {
         let query = format!("{ADDRESSES} WHERE e.account = $1 ORDER BY e.is_primary DESC, e.email");
         self.db.fetch_all(sql!(query, account)).await
     }
 
     /// Lists the addresses of all users that contain `text`, or whose user's name does.
+    #[boxed::future]
     pub async fn search_emails(
         &self,
         text: &str,
@@ -108,6 +110,7 @@ impl Accounts {
     }
 
     /// Adds unverified addresses, all or none. With `send_mail`, each gets a verification link.
+    #[boxed::future]
     pub async fn add_emails(
         &self,
         user: &User,
@@ -145,6 +148,7 @@ impl Accounts {
     }
 
     /// Removes secondary addresses, all or none, with the links that were sent to them.
+    #[boxed::future]
     pub async fn remove_emails(&self, user: &User, emails: &[&str]) -> Result<(), EmailError> {
         let (mut change, own) = (unchanged(user), self.emails(user.id).await?);
         for email in by_key(emails).into_values() {
@@ -162,6 +166,7 @@ impl Accounts {
     }
 
     /// Makes a verified address primary. The former primary address stays as a secondary one.
+    #[boxed::future]
     pub async fn set_primary_email(&self, user: &User, email: &str) -> Result<(), EmailError> {
         let own = self.emails(user.id).await?;
         let address = find(&own, email)?;
@@ -190,6 +195,7 @@ impl Accounts {
     }
 
     /// Creates a verification link, unless the address was verified or removed meanwhile.
+    #[boxed::future]
     pub async fn issue_verification(
         &self,
         account: AccountId,
@@ -206,6 +212,7 @@ impl Accounts {
 
     /// Returns the address that a link verifies. The link works only for the user who added the
     /// address, so that its real owner cannot be tricked into verifying it for someone else.
+    #[boxed::future]
     pub async fn email_of_link(
         &self,
         user: &User,
@@ -219,6 +226,7 @@ impl Accounts {
 
     /// Verifies an address by the link that was sent to it or, without one, by an administrator's
     /// decision.
+    #[boxed::future]
     pub async fn verify_email(
         &self,
         user: &User,
@@ -251,6 +259,7 @@ impl Accounts {
     }
 
     /// Returns the active account that has verified an address.
+    #[boxed::future]
     pub async fn by_verified_email(&self, email: &str) -> Result<Option<User>, DbError> {
         if !email.contains('@') || !is_storable(email) {
             return Ok(None);

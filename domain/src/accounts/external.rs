@@ -21,12 +21,14 @@ impl Accounts {
     }
 
     /// Returns whether an account has a password.
+    #[boxed::future]
     pub async fn has_password(&self, account: AccountId) -> Result<bool, DbError> {
         let query = "SELECT id FROM users WHERE id = $1 AND password <> ''";
         Ok(!self.db.query(query, [account.into()]).await?.is_empty())
     }
 
     /// Removes a password that an administrator chose and that its user has yet to change.
+    #[boxed::future]
     pub async fn remove_temporary_password(&self, user: &User) -> Result<(), DbError> {
         let updated = self.db.now().max(Timestamp(user.updated.millis() + 1));
         let remove = sql!(

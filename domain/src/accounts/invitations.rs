@@ -71,6 +71,7 @@ pub struct NewInvitation<'a> {
 impl Accounts {
     /// Creates an invitation, which replaces the inviter's earlier one for the same address and
     /// organisation. Returns its secret unless it is mailed.
+    #[boxed::future]
     pub async fn invite(
         &self,
         new: NewInvitation<'_>,
@@ -121,6 +122,7 @@ impl Accounts {
     }
 
     /// Gives an invitation a new secret for its mail. Returns `None` if it is no longer valid.
+    #[boxed::future]
     pub async fn issue_invitation(
         &self,
         id: InvitationId,
@@ -140,6 +142,7 @@ impl Accounts {
     }
 
     /// Finds a valid invitation by its secret.
+    #[boxed::future]
     pub async fn invitation(&self, secret: &LinkSecret) -> Result<Invitation, CreateUserError> {
         let query = self.valid(sql!("AND i.hash = $1", secret.hash()));
         let found = self.db.fetch_optional(query).await?;
@@ -147,6 +150,7 @@ impl Accounts {
     }
 
     /// Lists the valid invitations to an organisation, or else all, the newest first.
+    #[boxed::future]
     pub async fn invitations(
         &self,
         organization: Option<AccountId>,
@@ -158,6 +162,7 @@ impl Accounts {
     }
 
     /// Revokes one of the invitations that [`invitations`](Self::invitations) lists.
+    #[boxed::future]
     pub async fn revoke_invitation(
         &self,
         organization: Option<AccountId>,
@@ -180,6 +185,7 @@ impl Accounts {
 
     /// Creates an account with the invited address, and makes it a member of the invitation's
     /// organisation. The caller decides whether the invitation admits a new user.
+    #[boxed::future]
     pub async fn create_invited(
         &self,
         invitation: &Invitation,
@@ -196,6 +202,7 @@ impl Accounts {
     }
 
     /// Makes an existing user a member of the invitation's organisation.
+    #[boxed::future]
     pub async fn accept_invitation(
         &self,
         invitation: &Invitation,

@@ -65,6 +65,7 @@ impl UserFilter<'_> {
 impl Accounts {
     /// Lists the matching accounts that the viewer may see. Administrators also see deactivated
     /// ones.
+    #[boxed::future]
     pub async fn list(
         &self,
         viewer: &Viewer,
@@ -111,6 +112,7 @@ impl Accounts {
     }
 
     /// Lists all accounts by name, for an operator.
+    #[boxed::future]
     pub async fn list_all(&self, slice: Slice) -> Result<Page<User>, DbError> {
         self.page(sql!("1 = 1"), "u.name_key", slice).await
     }

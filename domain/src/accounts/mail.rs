@@ -41,6 +41,7 @@ impl Job for AccountMail {
 
 impl Accounts {
     /// Enqueues a mail that belongs to no other change.
+    #[boxed::future]
     pub async fn enqueue_mail(&self, mail: &AccountMail) -> Result<(), DbError> {
         let mut batch = Batch::new();
         mail.enqueue(&self.db, &mut batch)?;

@@ -9,6 +9,7 @@ use crate::organizations::Change;
 
 impl Accounts {
     /// Renames a user or an organisation, unless it was renamed or deleted since it was read.
+    #[boxed::future]
     pub async fn rename(&self, account: &Owner, name: &str) -> Result<(), CreateUserError> {
         if name == account.name {
             return Ok(());

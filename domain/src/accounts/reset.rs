@@ -10,6 +10,7 @@ use crate::organizations::Change;
 impl Accounts {
     /// Creates a reset link if an active account has verified this address. An account without a
     /// password gets none, because a password would outlast its removal at the identity provider.
+    #[boxed::future]
     pub async fn issue_password_reset(
         &self,
         email: &str,
@@ -27,6 +28,7 @@ impl Accounts {
     }
 
     /// Returns the active account of a reset link that is still valid.
+    #[boxed::future]
     pub async fn by_password_reset(&self, secret: &LinkSecret) -> Result<Option<User>, DbError> {
         match self.find_link(Purpose::PasswordReset, secret).await? {
             Some((account, _)) => self.by_id(account, ReadPoint::Linearizable).await,
@@ -36,6 +38,7 @@ impl Accounts {
 
     /// Sets the password, and ends all sessions and reset links. It opens no session, so the user
     /// still has to pass every step of signing in.
+    #[boxed::future]
     pub async fn reset_password(
         &self,
         secret: &LinkSecret,

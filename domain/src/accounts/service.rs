@@ -34,12 +34,14 @@ impl Accounts {
     }
 
     /// The active account of that name, in any case.
+    #[boxed::future]
     pub async fn by_name(&self, name: &str) -> Result<Option<User>, DbError> {
         let user = self.by_name_even_disabled(name).await?;
         Ok(user.filter(|user| user.is_active))
     }
 
     /// Finds an account by name if the viewer may see it.
+    #[boxed::future]
     pub async fn find_visible(&self, viewer: &Viewer, name: &str) -> Result<Option<User>, DbError> {
         let user = self.by_name_even_disabled(name).await?;
         let is_admin = viewer.user().is_some_and(|current| current.is_admin);
@@ -48,6 +50,7 @@ impl Accounts {
     }
 
     /// The account of that name, in any case, for who administers accounts.
+    #[boxed::future]
     pub async fn by_name_even_disabled(&self, name: &str) -> Result<Option<User>, DbError> {
         if !is_plain(name) {
             return Ok(None);
@@ -66,6 +69,7 @@ impl Accounts {
     }
 
     /// The active account of that id.
+    #[boxed::future]
     pub async fn by_id(&self, id: AccountId, point: ReadPoint) -> Result<Option<User>, DbError> {
         let sql = format!("SELECT {USER_COLUMNS} FROM users u WHERE u.id = $1 AND u.is_active = 1");
         let rows = self.db.query_at(point, &sql, [id.into()]).await?;

@@ -36,6 +36,7 @@ impl SignInError {
 impl Accounts {
     /// Returns the account with this name or primary address, if the password is right and
     /// sufficient. Takes as long for unknown names as for known ones.
+    #[boxed::future]
     pub async fn sign_in(&self, name: &str, password: &str) -> Result<User, SignInError> {
         let found = self.find_login(name).await?;
         let stored = found.as_ref().map(|login| login.password_hash.as_str());
@@ -51,6 +52,7 @@ impl Accounts {
 
     /// Records a failed sign-in in the audit log, with the number of failures that the caller left
     /// out before it. An unknown name is not recorded, because it may be a mistyped password.
+    #[boxed::future]
     pub async fn record_failed_sign_in(
         &self,
         name: &str,

@@ -93,6 +93,7 @@ impl Event {
     }
 
     /// Records an event that belongs to no other change.
+    #[boxed::future]
     pub async fn record(self, db: &Db) -> Result<(), DbError> {
         db.execute(self.statement(db)).await.map(drop)
     }

@@ -147,6 +147,7 @@ pub struct AuditLog<'a>(pub &'a Db);
 
 impl AuditLog<'_> {
     /// Returns up to `limit` matching events that precede `cursor`.
+    #[boxed::future]
     pub async fn search(
         self,
         scope: Scope,
@@ -181,6 +182,7 @@ impl AuditLog<'_> {
     }
 
     /// Lists the distinct actions in the log, with one index lookup for each.
+    #[boxed::future]
     pub async fn actions(self) -> Result<Vec<String>, DbError> {
         let select = sql!(
             "WITH RECURSIVE seen (name) AS (SELECT min(action) FROM audit_events UNION ALL \

@@ -60,6 +60,7 @@ impl GpgKeyError {
 
 impl GpgKeys {
     /// Adds a key, or replaces the account's copy by one with other subkeys, expiry or revocations.
+    #[boxed::future]
     pub async fn add(&self, user: &User, new: NewGpgKey<'_>) -> Result<GpgKey, GpgKeyError> {
         let (tasks, text) = (&*self.db.runtime().tasks, new.armored.to_owned());
         let public = run_blocking(tasks, "import a GPG key", move || import(&text)).await;
@@ -108,6 +109,7 @@ impl GpgKeys {
     }
 
     /// Marks a key as verified, given its key id or fingerprint and a signature of the token.
+    #[boxed::future]
     pub async fn verify(
         &self,
         user: &User,
@@ -126,6 +128,7 @@ impl GpgKeys {
     }
 
     /// Returns those of a key's addresses that the user has verified.
+    #[boxed::future]
     pub async fn verified_emails(
         &self,
         user: &User,

@@ -43,6 +43,7 @@ impl GpgKeys {
     }
 
     /// Returns all keys of an account, the oldest first.
+    #[boxed::future]
     pub async fn list(&self, account: AccountId) -> Result<Vec<GpgKey>, DbError> {
         let query = "SELECT id, content, is_verified, created FROM gpg_keys WHERE user_id = $1 \
                      ORDER BY created, id";
@@ -60,6 +61,7 @@ impl GpgKeys {
     }
 
     /// Finds a key of an account by its long key id or its fingerprint.
+    #[boxed::future]
     pub async fn find(&self, account: AccountId, key_id: &str) -> Result<GpgKey, GpgKeyError> {
         let wanted = key_id.trim().to_ascii_uppercase();
         let wanted = wanted.trim_start_matches("0X").trim_start_matches('0');
@@ -75,6 +77,7 @@ impl GpgKeys {
     }
 
     /// Removes a key. Its signatures are no longer verified.
+    #[boxed::future]
     pub async fn remove(&self, account: AccountId, id: KeyId) -> Result<(), RemoveKeyError> {
         let row = "gpg_keys WHERE user_id = $1 AND id = $2";
         let find = sql!(format!("SELECT fingerprint FROM {row}"), account, id);

@@ -57,6 +57,7 @@ const TITLE_GUARD: usize = 0;
 
 impl Keys {
     /// Adds a key; effective at once everywhere.
+    #[boxed::future]
     pub async fn add(&self, owner: KeyOwner, new: NewKey<'_>) -> Result<Key, AddKeyError> {
         let public = PublicKey::parse(new.text)?;
         let title = match new.title.trim() {

@@ -48,6 +48,7 @@ impl Keys {
     /// Whom the key with this fingerprint stands for. That someone holds it is
     /// for the caller to check. A repository's key outlives the account that
     /// added it.
+    #[boxed::future]
     pub async fn holder(&self, fingerprint: &str) -> Result<Option<Holder>, DbError> {
         let sql = format!(
             "SELECT {USER_COLUMNS}, {KEY_COLUMNS} FROM keys k JOIN users u ON u.id = k.user_id \

@@ -6,6 +6,7 @@ use crate::{KeyId, Page, Slice};
 
 impl Keys {
     /// An owner's keys in the order in which they were added.
+    #[boxed::future]
     pub async fn list(&self, owner: KeyOwner, slice: Slice) -> Result<Page<Key>, DbError> {
         let (of_owner, parameter) = owner.condition();
         let sql = format!(
@@ -25,11 +26,13 @@ impl Keys {
     }
 
     /// The owner's key of that id.
+    #[boxed::future]
     pub async fn get(&self, owner: KeyOwner, id: KeyId) -> Result<Option<Key>, DbError> {
         self.one(owner, "k.id = $2", id.into()).await
     }
 
     /// The owner's key with that fingerprint.
+    #[boxed::future]
     pub async fn find(&self, owner: KeyOwner, fingerprint: &str) -> Result<Option<Key>, DbError> {
         // No database takes every text; these are no key's anyway.
         if fingerprint.chars().any(char::is_control) {

@@ -29,6 +29,7 @@ impl RemoveKeyError {
 impl Keys {
     /// Removes the owner's key of that id. Nothing begins with it any more, and
     /// what was begun with it changes nothing any more.
+    #[boxed::future]
     pub async fn remove(&self, owner: KeyOwner, id: KeyId) -> Result<(), RemoveKeyError> {
         let key = self.get(owner, id).await?;
         let key = key.ok_or(RemoveKeyError::NotFound)?;

@@ -22,6 +22,7 @@ impl Keys {
 
     /// Writes the last-used times that have gathered. Call it every minute or
     /// so and at the end; a crash in between forgets them.
+    #[boxed::future]
     pub async fn flush_last_used(&self) -> Result<(), DbError> {
         self.last_used.flush(&self.db).await
     }

@@ -8,6 +8,7 @@ use crate::lfs::{Lfs, LfsObject, REFERENCE_KIND, StoreError};
 impl Lfs {
     /// Gives `to` objects that [`Self::find`] returned for `from`. The caller must be allowed to
     /// read `from`.
+    #[boxed::future]
     pub async fn copy(
         &self,
         from: &Repository,

@@ -122,6 +122,7 @@ fn read_lock(mut row: Columns) -> Result<Lock, DbError> {
 
 impl Lfs {
     /// Locks a file for somebody. Of several who try at once one succeeds.
+    #[boxed::future]
     pub async fn lock(&self, new: NewLock<'_>) -> Result<Lock, LockError> {
         let path = new.path;
         let is_plain = !path.starts_with('/') && !path.chars().any(char::is_control);
@@ -175,6 +176,7 @@ impl Lfs {
     }
 
     /// Locks of a repository in the order of their ids.
+    #[boxed::future]
     pub async fn locks(
         &self,
         repository: RepositoryKey,
@@ -207,6 +209,7 @@ impl Lfs {
     }
 
     /// Unlocks a file: one's own, or anybody's with `force`.
+    #[boxed::future]
     pub async fn unlock(
         &self,
         repository: RepositoryKey,

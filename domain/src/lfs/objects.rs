@@ -22,6 +22,7 @@ pub struct LfsObject {
 
 impl Lfs {
     /// Returns those of the first [`LFS_BATCH`] objects that the repository has.
+    #[boxed::future]
     pub async fn find(
         &self,
         repository: RepositoryKey,
@@ -42,6 +43,7 @@ impl Lfs {
     }
 
     /// Returns the number of the repository's objects and their total size.
+    #[boxed::future]
     pub async fn size(&self, repository: RepositoryKey) -> Result<(u64, u64), DbError> {
         let query = sql!(
             "SELECT count(*), coalesce(sum(size), 0) FROM lfs_objects WHERE repository_id = $1",
@@ -51,6 +53,7 @@ impl Lfs {
     }
 
     /// Returns the blob of an object that [`Self::find`] returned for this repository.
+    #[boxed::future]
     pub async fn blob(
         &self,
         repository: &Repository,
@@ -79,6 +82,7 @@ impl Lfs {
 
     /// Gives a fork the objects that its origin has gained, which newer commits may point to.
     /// The caller must be allowed to read the origin.
+    #[boxed::future]
     pub async fn catch_up(&self, fork: RepositoryKey) -> Result<(), DbError> {
         self.db.execute(copy_to_fork(fork, "active")).await?;
         Ok(())

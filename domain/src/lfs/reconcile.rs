@@ -17,6 +17,7 @@ impl Lfs {
     /// Handles up to [`LFS_RECONCILE_BATCH`] of the ids queued in `lfs_owners`, releasing the blob
     /// reference or removing the owner record of each. Returns how many. Several processes may
     /// run it at once.
+    #[boxed::future]
     pub async fn reconcile(&self) -> Result<u64, BlobError> {
         self.queue_abandoned().await?;
         self.release_queued().await

@@ -54,6 +54,7 @@ impl From<LfsObject> for Expected {
 impl Lfs {
     /// Returns the options for writing a repository's objects. New blobs go to the repository's
     /// slot, where reads look first.
+    #[boxed::future]
     pub async fn write_options(
         &self,
         repository: &Repository,
@@ -66,6 +67,7 @@ impl Lfs {
 
     /// Adds written content to the repository. Storing an object again succeeds. After a crash
     /// the repository either has the object, or nothing remains once collection has run.
+    #[boxed::future]
     pub async fn store(
         &self,
         repository: &Repository,
@@ -79,6 +81,7 @@ impl Lfs {
     }
 
     /// Adds a staged blob to the repository.
+    #[boxed::future]
     pub async fn attach(
         &self,
         repository: RepositoryKey,

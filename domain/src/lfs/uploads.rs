@@ -49,6 +49,7 @@ impl UploadKey {
 
 impl Lfs {
     /// Returns the session of an upload, which is empty if no part has arrived.
+    #[boxed::future]
     pub async fn session(
         &self,
         key: &UploadKey,
@@ -63,6 +64,7 @@ impl Lfs {
 
     /// Lists the parts that have arrived for some uploads. If there are very many, some are left
     /// out and the client sends them again.
+    #[boxed::future]
     pub async fn received_parts(&self, keys: &[UploadKey]) -> Result<ReceivedParts, StoreError> {
         let owners: Vec<_> = keys.iter().map(UploadKey::owner).collect();
         let parts = self.blobs.named_session_parts(&owners).await?;
@@ -77,6 +79,7 @@ impl Lfs {
 
     /// Joins a session's parts for [`Self::attach`]. If they are not the announced object, the
     /// session is cancelled so that the client can start again.
+    #[boxed::future]
     pub async fn complete(
         &self,
         session: &UploadSession,

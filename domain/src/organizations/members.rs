@@ -59,6 +59,7 @@ fn read_member(row: &mut Columns) -> Result<Member, DbError> {
 
 impl Organizations {
     /// Lists members by name: all of them for a fellow member, and otherwise the public ones.
+    #[boxed::future]
     pub async fn members(
         &self,
         viewer: &Viewer,
@@ -73,6 +74,7 @@ impl Organizations {
     }
 
     /// Lists by name the public members whose accounts the viewer may see.
+    #[boxed::future]
     pub async fn public_members(
         &self,
         viewer: &Viewer,
@@ -87,6 +89,7 @@ impl Organizations {
     }
 
     /// Reads one membership, public or not.
+    #[boxed::future]
     pub async fn member(
         &self,
         organization: AccountId,
@@ -100,6 +103,7 @@ impl Organizations {
     }
 
     /// Returns the sum of the rights that a user's role and teams give anywhere in an organisation.
+    #[boxed::future]
     pub async fn rights_anywhere(
         &self,
         organization: AccountId,
@@ -127,6 +131,7 @@ impl Organizations {
 
     /// Adds a user with a concealed membership, or changes the role. The billing role ends the user's
     /// team memberships and collaborations in the organisation.
+    #[boxed::future]
     pub async fn set_role(
         &self,
         organization: &Owner,
@@ -154,6 +159,7 @@ impl Organizations {
     }
 
     /// Removes a user from an organisation, its teams and the collaborators of its repositories.
+    #[boxed::future]
     pub async fn remove_member(
         &self,
         organization: &Owner,
@@ -180,6 +186,7 @@ impl Organizations {
     }
 
     /// Makes a membership public or conceals it.
+    #[boxed::future]
     pub async fn set_public(
         &self,
         organization: &Owner,

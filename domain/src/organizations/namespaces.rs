@@ -11,6 +11,7 @@ use crate::{Access, AccountId, Namespace, RepositoryKey, Viewer};
 
 impl Organizations {
     /// Finds a user or an organisation by name, if the viewer may see it.
+    #[boxed::future]
     pub async fn namespace(
         &self,
         viewer: &Viewer,
@@ -21,6 +22,7 @@ impl Organizations {
     }
 
     /// Like [`namespace`](Self::namespace), but the caller decides what to reveal of the result.
+    #[boxed::future]
     pub async fn namespace_even_hidden(
         &self,
         viewer: &Viewer,
@@ -30,6 +32,7 @@ impl Organizations {
     }
 
     /// Like [`namespace`](Self::namespace), but also finds it by a former name.
+    #[boxed::future]
     pub async fn follow_namespace(
         &self,
         viewer: &Viewer,
@@ -41,6 +44,7 @@ impl Organizations {
     }
 
     /// Finds a user or an organisation by id, if the viewer may see it.
+    #[boxed::future]
     pub async fn namespace_by_id(
         &self,
         viewer: &Viewer,
@@ -52,6 +56,7 @@ impl Organizations {
 
     /// Lists the viewer's own namespace, then by name the organisations in which the viewer may
     /// create repositories as an owner or a member.
+    #[boxed::future]
     pub async fn creatable_namespaces(&self, viewer: &Viewer) -> Result<Vec<Namespace>, DbError> {
         let Some(user) = viewer.user() else {
             return Ok(Vec::new());
@@ -67,6 +72,7 @@ impl Organizations {
     }
 
     /// Reads the viewer's grant on an owner and, if given, on one of its repositories.
+    #[boxed::future]
     pub async fn grant(
         &self,
         viewer: &Viewer,

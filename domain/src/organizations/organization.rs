@@ -55,6 +55,7 @@ fn read_organization(row: &mut Columns) -> Result<Organization, DbError> {
 
 impl Organizations {
     /// Reads an organisation's settings.
+    #[boxed::future]
     pub async fn get(&self, id: AccountId) -> Result<Option<Organization>, DbError> {
         let query = format!("SELECT {} {FROM} u.id = $1", columns());
         let mut rows = self.db.query(&query, [id.into()]).await?;
@@ -62,6 +63,7 @@ impl Organizations {
     }
 
     /// Lists by name the matching organisations that the viewer may see.
+    #[boxed::future]
     pub async fn list(
         &self,
         viewer: &Viewer,

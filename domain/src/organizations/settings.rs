@@ -125,6 +125,7 @@ impl OrganizationEdit<'_> {
 
 impl Organizations {
     /// Creates an organisation with one owner, and returns it with that owner's grant.
+    #[boxed::future]
     pub async fn create(
         &self,
         owner: &User,
@@ -170,6 +171,7 @@ impl Organizations {
     }
 
     /// Changes an organisation's settings.
+    #[boxed::future]
     pub async fn edit(
         &self,
         organization: &Owner,
@@ -188,6 +190,7 @@ impl Organizations {
     }
 
     /// Deletes an organisation with its teams, and frees its name. Fails while it owns anything.
+    #[boxed::future]
     pub async fn delete(&self, organization: &Owner) -> Result<(), OrganizationError> {
         let query =
             format!("SELECT {USER_COLUMNS} FROM users u WHERE u.id = $1 AND u.is_organization = 1");

@@ -120,12 +120,14 @@ fn select(condition: Statement) -> SqlBuilder {
 
 impl Organizations {
     /// Finds a team by id.
+    #[boxed::future]
     pub async fn team(&self, id: TeamId) -> Result<Option<Team>, DbError> {
         let query = select(sql!("t.id = $1", id)).build();
         self.db.fetch_optional(query).await
     }
 
     /// Finds a team by name, in any case.
+    #[boxed::future]
     pub async fn team_by_name(
         &self,
         organization: AccountId,
@@ -140,6 +142,7 @@ impl Organizations {
     }
 
     /// Lists the matching teams by name, "Owners" first.
+    #[boxed::future]
     pub async fn teams(
         &self,
         filter: &TeamFilter<'_>,
@@ -174,12 +177,14 @@ impl Organizations {
     }
 
     /// Lists a team's own members by name.
+    #[boxed::future]
     pub async fn team_members(&self, team: TeamId, slice: Slice) -> Result<Page<User>, DbError> {
         let from = "FROM team_members m JOIN users u ON u.id = m.account_id WHERE m.team_id = $1";
         page_of_accounts(&self.db, USER_COLUMNS, sql!(from, team), slice, read_user).await
     }
 
     /// Returns whether a user belongs to the team directly.
+    #[boxed::future]
     pub async fn team_has_member(&self, team: TeamId, account: AccountId) -> Result<bool, DbError> {
         let query = "SELECT team_id FROM team_members WHERE team_id = $1 AND account_id = $2";
         let found: Option<TeamId> = self.db.fetch_optional(sql!(query, team, account)).await?;
@@ -187,6 +192,7 @@ impl Organizations {
     }
 
     /// Returns whether a team has a repository of its organisation, without regard to its ancestors.
+    #[boxed::future]
     pub async fn team_has_repository(
         &self,
         team: &Team,

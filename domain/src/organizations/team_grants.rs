@@ -14,6 +14,7 @@ use crate::{AccountId, Repository, RepositoryKey, TeamId, User, social};
 impl Organizations {
     /// Adds a user to a team, and if necessary to the organisation. Joining "Owners" gives the owner
     /// role.
+    #[boxed::future]
     pub async fn add_team_member(
         &self,
         organization: &Owner,
@@ -51,6 +52,7 @@ impl Organizations {
 
     /// Removes a user from a team; the user stays in the organisation. Leaving "Owners" gives the
     /// member role.
+    #[boxed::future]
     pub async fn remove_team_member(
         &self,
         organization: &Owner,
@@ -76,6 +78,7 @@ impl Organizations {
     }
 
     /// Gives a team one repository of its organisation. No effect if the team has it.
+    #[boxed::future]
     pub async fn add_team_repository(
         &self,
         team: &Team,
@@ -96,6 +99,7 @@ impl Organizations {
     }
 
     /// Takes a chosen repository from a team. No effect if the team does not have it.
+    #[boxed::future]
     pub async fn remove_team_repository(
         &self,
         team: &Team,

@@ -68,6 +68,7 @@ pub(super) fn team_event(action: &'static str, organization: &Owner, team: &str)
 
 impl Organizations {
     /// Creates a team without members or chosen repositories.
+    #[boxed::future]
     pub async fn create_team(
         &self,
         organization: &Owner,
@@ -101,6 +102,7 @@ impl Organizations {
 
     /// Replaces a team's settings, unless its rights have changed since it was read. A team that gets
     /// all repositories loses its list of chosen ones.
+    #[boxed::future]
     pub async fn edit_team(
         &self,
         organization: &Owner,
@@ -170,6 +172,7 @@ impl Organizations {
     }
 
     /// Deletes a team that has no child teams. Its members stay in the organisation.
+    #[boxed::future]
     pub async fn delete_team(
         &self,
         organization: &Owner,

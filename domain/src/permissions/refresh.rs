@@ -11,6 +11,7 @@ impl Forge {
     /// The viewer and a repository as they are now, both read at once.
     ///
     /// For long requests, before what they lead to takes effect.
+    #[boxed::future]
     pub async fn refresh(
         &self,
         viewer: &Viewer,
@@ -26,6 +27,7 @@ impl Forge {
     /// The viewer as it is now: with the account's present rights, and nobody
     /// in particular if the account, token, session, key or certificate has
     /// ended since.
+    #[boxed::future]
     pub async fn present(&self, viewer: &Viewer, point: ReadPoint) -> Result<Viewer, DbError> {
         match viewer {
             Viewer::Anonymous => Ok(Viewer::Anonymous),
@@ -48,6 +50,7 @@ impl Forge {
     /// Who proved so to have that account, as [`Forge::present`] has it. `known`
     /// is when the account had been changed last then: a later change ends what
     /// was proved by its password.
+    #[boxed::future]
     pub async fn viewer_of(
         &self,
         account: AccountId,
@@ -84,6 +87,7 @@ impl Forge {
     }
 
     /// Who holds the key of that id: an account, one repository's deploy key, or nobody any more.
+    #[boxed::future]
     pub async fn viewer_of_key(&self, id: KeyId, point: ReadPoint) -> Result<Viewer, DbError> {
         if let Some(user) = self.key_holder(id, point).await? {
             return Ok(Viewer::with_key(user, id));

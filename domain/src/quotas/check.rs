@@ -67,6 +67,7 @@ impl QuotaKind {
 
 impl Quotas {
     /// Fails if `bytes` more would exceed the owner's quota. Call it before receiving an upload.
+    #[boxed::future]
     pub async fn check(
         &self,
         owner: &Owner,
@@ -85,6 +86,7 @@ impl Quotas {
     }
 
     /// Like [`check`](Self::check), and counts the bytes. Call it just before they become visible.
+    #[boxed::future]
     pub async fn charge(
         &self,
         owner: &Owner,
@@ -95,6 +97,7 @@ impl Quotas {
     }
 
     /// Charges a pushed pack to the repository's owner.
+    #[boxed::future]
     pub async fn charge_push(&self, repository: &Repository, bytes: u64) -> Result<(), QuotaError> {
         let (owner, key) = (&repository.owner, Some(repository.key));
         self.charge_for(owner, QuotaKind::Git, bytes, key).await
@@ -102,6 +105,7 @@ impl Quotas {
 
     /// Charges a repository's packs and LFS objects to an owner who is about to get it by a fork, a
     /// transfer or a restore.
+    #[boxed::future]
     pub async fn charge_repository(
         &self,
         owner: &Owner,
@@ -119,7 +123,7 @@ impl Quotas {
                            FROM lfs_objects WHERE repository_id = $1";
                 self.db.fetch_one::<u64>(sql!(sum, repository.key)).await?
             };
-            Box::pin(self.charge(owner, kind, bytes)).await?;
+            self.charge(owner, kind, bytes).await?;
         }
         Ok(())
     }

@@ -75,6 +75,7 @@ impl fmt::Display for Limit {
 
 impl Quotas {
     /// Changes some of an account's limits. Data above a new limit stays.
+    #[boxed::future]
     pub async fn set_limits(
         &self,
         owner: &Owner,

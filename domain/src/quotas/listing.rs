@@ -32,6 +32,7 @@ pub struct SizedRepository {
 impl Quotas {
     /// Lists repositories whose `owner/name` contains `text`, whatever their visibility. The order is
     /// by name, or by size, which leaves out those that are not measured yet.
+    #[boxed::future]
     pub async fn list_repositories(
         &self,
         text: &str,

@@ -23,6 +23,7 @@ const STORE: &str = "INSERT INTO repository_sizes (repository_id, git_bytes, tot
 
 impl Quotas {
     /// Measures these repositories again.
+    #[boxed::future]
     pub async fn refresh_sizes(&self, keys: &[RepositoryKey]) -> Result<(), DbError> {
         for keys in keys.chunks(SIZE_BATCH) {
             let select = SqlBuilder::new(sql!(SELECT))
@@ -35,6 +36,7 @@ impl Quotas {
 
     /// Measures up to [`SIZE_SWEEP`] repositories whose size is unknown or older than [`SIZE_LIFE`], and
     /// forgets deleted ones.
+    #[boxed::future]
     pub async fn refresh_old_sizes(&self) -> Result<(), DbError> {
         let oldest = self
             .db

@@ -63,6 +63,7 @@ impl Quotas {
 
     /// Measures an account's usage and returns it with the limits, in the order of
     /// [`QuotaKind::ALL`].
+    #[boxed::future]
     pub async fn of(&self, owner: AccountId) -> Result<[Quota; 3], DbError> {
         let [git, lfs, packages] = QuotaKind::ALL.map(|kind| self.quota(owner, kind));
         Ok(tokio::try_join!(git, lfs, packages)?.into())
@@ -80,6 +81,7 @@ impl Quotas {
 
     /// Returns the bytes that each account stores, in the order of [`QuotaKind::ALL`]. It reads all
     /// usage rows, a range of accounts at a time.
+    #[boxed::future]
     pub async fn survey(&self) -> Result<HashMap<AccountId, [u64; 3]>, DbError> {
         let mut usage: HashMap<AccountId, [u64; 3]> = HashMap::new();
         let mut after = AccountId(0);

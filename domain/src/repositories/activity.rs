@@ -18,6 +18,7 @@ impl Repositories {
     }
 
     /// Returns the latest time that any source reports, or else the epoch.
+    #[boxed::future]
     pub async fn last_module_activity(&self, key: RepositoryKey) -> Result<Timestamp, DbError> {
         let sources = self
             .activity_sources

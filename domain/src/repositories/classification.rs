@@ -18,6 +18,7 @@ pub struct Classification {
 
 impl Repositories {
     /// Reads the topics and licences of repositories in one query. Those with neither are left out.
+    #[boxed::future]
     pub async fn classify(
         &self,
         keys: &[RepositoryKey],
@@ -44,6 +45,7 @@ impl Repositories {
     }
 
     /// Records the licences that were detected. Writes nothing if they are unchanged.
+    #[boxed::future]
     pub async fn set_licenses(&self, key: RepositoryKey, licenses: &[&str]) -> Result<(), DbError> {
         let stored = self
             .classify(&[key])

@@ -28,6 +28,7 @@ fn read_collaborator(row: &mut Columns) -> Result<Collaborator, DbError> {
 
 impl Repositories {
     /// Adds a collaborator, or changes the level.
+    #[boxed::future]
     pub async fn put_collaborator(
         &self,
         repository: &Repository,
@@ -73,6 +74,7 @@ impl Repositories {
     }
 
     /// Removes a collaborator. No effect if the user is none.
+    #[boxed::future]
     pub async fn remove_collaborator(
         &self,
         repository: &Repository,
@@ -96,6 +98,7 @@ impl Repositories {
     }
 
     /// Lists a repository's collaborators by name.
+    #[boxed::future]
     pub async fn collaborators(
         &self,
         repository: RepositoryKey,
@@ -115,6 +118,7 @@ impl Repositories {
     }
 
     /// Returns a collaborator's level.
+    #[boxed::future]
     pub async fn collaborator_level(
         &self,
         repository: RepositoryKey,
@@ -127,6 +131,7 @@ impl Repositories {
     }
 
     /// Lists by name the active users who own a repository or were granted any of `rights` on it.
+    #[boxed::future]
     pub async fn granted_users(
         &self,
         repository: &Repository,

@@ -33,6 +33,7 @@ impl ContentError {
 
 impl Repositories {
     /// The group's record: HEAD, size, version.
+    #[boxed::future]
     pub async fn record(
         &self,
         repository: &Repository,
@@ -57,6 +58,7 @@ impl Repositories {
     }
 
     /// HEAD and all refs.
+    #[boxed::future]
     pub async fn refs(&self, repository: &Repository) -> Result<RefList, ContentError> {
         let query = Query::Refs {
             repository: repository.storage,

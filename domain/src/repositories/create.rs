@@ -92,6 +92,7 @@ impl CreateRepositoryError {
 
 impl Repositories {
     /// Returns the repository that [`Self::create`] would create, with other ids. Stores nothing.
+    #[boxed::future]
     pub async fn preview(
         &self,
         namespace: Namespace,
@@ -149,6 +150,7 @@ impl Repositories {
     /// [`reconcile`](Self::reconcile) completes the interrupted work.
     ///
     /// A member who creates one in an organisation without owning it becomes its administrator.
+    #[boxed::future]
     pub async fn create(
         &self,
         namespace: Namespace,

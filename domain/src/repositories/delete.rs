@@ -33,6 +33,7 @@ impl DeleteRepositoryError {
 impl Repositories {
     /// Deletes a repository. Once this returns `Ok` nobody sees it any more;
     /// what a crash leaves of it the reconciler removes.
+    #[boxed::future]
     pub async fn delete(&self, repository: &Repository) -> Result<(), DeleteRepositoryError> {
         let sql = "UPDATE repositories SET state = 'deleting', updated = $1 \
                    WHERE id = $2 AND state = 'active'";

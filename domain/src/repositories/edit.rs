@@ -184,6 +184,7 @@ impl Repositories {
     /// Changes settings. Everything is checked before anything changes; HEAD
     /// moves first, all else together afterwards. What is not named stays as it is
     /// then, whatever somebody else has made of it meanwhile.
+    #[boxed::future]
     pub async fn edit(
         &self,
         repository: &Repository,
@@ -220,6 +221,7 @@ impl Repositories {
     }
 
     /// Points HEAD to a branch, which must exist unless the repository has no branches.
+    #[boxed::future]
     pub async fn set_head(
         &self,
         repository: &Repository,

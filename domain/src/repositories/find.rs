@@ -37,6 +37,7 @@ impl Repositories {
 
     /// Like [`find_as`](Self::find_as) without a grant: teams and collaborators get no access to
     /// the result. Requests use `find_as`.
+    #[boxed::future]
     pub async fn find(&self, owner: &str, name: &str) -> Result<Option<Repository>, DbError> {
         self.find_as(Subject::Nobody, owner, name).await
     }
@@ -52,10 +53,12 @@ impl Repositories {
     }
 
     /// Like [`by_key_as`](Self::by_key_as) without a grant, for jobs.
+    #[boxed::future]
     pub async fn by_key(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
         self.by_key_as(Subject::Nobody, key).await
     }
 
+    #[boxed::future]
     pub(crate) async fn by_key_at(
         &self,
         subject: Subject<'_>,
@@ -72,6 +75,7 @@ impl Repositories {
 
     /// Returns a repository that was looked up before its viewer was known, with that viewer's
     /// grant. It reads again only if the viewer has an account whose grant is missing and matters.
+    #[boxed::future]
     pub async fn with_grant(
         &self,
         viewer: &Viewer,
@@ -88,6 +92,7 @@ impl Repositories {
     }
 
     /// Finds the repository with this id in the storage tier, in any state, also if it was removed.
+    #[boxed::future]
     pub async fn by_storage(&self, id: RepositoryId) -> Result<Option<Repository>, DbError> {
         let (live, removed) = ("WHERE r.storage = $1", "AND r.storage = $1");
         self.first_row([
@@ -122,6 +127,7 @@ impl Repositories {
         Ok(self.rows(query).await?.pop())
     }
 
+    #[boxed::future]
     pub(super) async fn rows(&self, query: Statement) -> Result<Vec<Row>, DbError> {
         let mut rows = self.db.query(&query.sql, query.params).await?;
         rows.iter_mut().map(read_row).collect()

@@ -65,6 +65,7 @@ impl Repositories {
     /// Makes a repository of another's refs and packs, in constant time: all
     /// bytes are shared. The fork has its origin's visibility, or is private if the origin's owner
     /// is not public.
+    #[boxed::future]
     pub async fn fork(
         &self,
         from: &Repository,

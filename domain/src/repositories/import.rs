@@ -40,11 +40,13 @@ impl Repositories {
     }
 
     /// Finds a repository that is being imported.
+    #[boxed::future]
     pub async fn importing(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
         Ok(self.importing_row(key).await?.map(|row| row.repository))
     }
 
     /// Creates the storage record of a repository that is being imported, unless it exists.
+    #[boxed::future]
     pub async fn prepare_import(&self, key: RepositoryKey) -> Result<(), CreateRepositoryError> {
         if let Some(row) = self.importing_row(key).await? {
             self.finish_create(&row).await?;
@@ -68,6 +70,7 @@ impl Repositories {
 
     /// Erases a repository that is being imported, and commits `batch` with that. A guard fails if
     /// it was published or abandoned meanwhile.
+    #[boxed::future]
     pub async fn abandon_import(
         &self,
         repository: &Repository,

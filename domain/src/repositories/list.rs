@@ -85,6 +85,7 @@ impl Sort {
 
 impl Repositories {
     /// Lists the matching repositories that the viewer may see.
+    #[boxed::future]
     pub async fn list(
         &self,
         viewer: &Viewer,
@@ -105,6 +106,7 @@ impl Repositories {
     }
 
     /// Like [`list`](Self::list) without the total, for which every match must be read.
+    #[boxed::future]
     pub async fn list_uncounted(
         &self,
         viewer: &Viewer,
@@ -121,6 +123,7 @@ impl Repositories {
     }
 
     /// Returns those of the given repositories that the viewer may see.
+    #[boxed::future]
     pub async fn visible(
         &self,
         viewer: &Viewer,
@@ -136,6 +139,7 @@ impl Repositories {
     }
 
     /// Counts the forks that the viewer may see. Repositories without any are left out.
+    #[boxed::future]
     pub async fn count_forks(
         &self,
         viewer: &Viewer,

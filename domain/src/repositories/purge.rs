@@ -33,6 +33,7 @@ impl Repositories {
     /// Purges a removed repository at once, whatever is left of its window.
     /// Once this returns `Ok` it cannot be had back; what a crash leaves of it
     /// the reconciler removes.
+    #[boxed::future]
     pub async fn purge(&self, removed: &RemovedRepository) -> Result<(), PurgeError> {
         self.begin_purge(removed).await?;
         self.erase_or_defer(&removed.repository).await;

@@ -49,6 +49,7 @@ impl Repositories {
     /// Finishes or undoes the creations, deletions and purges that a crash interrupted, and purges
     /// removed repositories whose window has ended. One run handles at most [`RECONCILED`] of each,
     /// and leaves large repositories to the purge job. Several processes may run it at once.
+    #[boxed::future]
     pub async fn reconcile(&self) -> Result<Reconciled, DbError> {
         let mut reconciled = self.reconcile_creations().await?;
         for row in self.unfinished("deleting").await? {
@@ -60,6 +61,7 @@ impl Repositories {
 
     /// Finishes or undoes interrupted creations only. This is the part of [`Self::reconcile`] that is
     /// safe in a process that has not registered the modules' purge steps.
+    #[boxed::future]
     pub async fn reconcile_creations(&self) -> Result<Reconciled, DbError> {
         let mut reconciled = Reconciled::default();
         for row in self.unfinished("creating").await? {

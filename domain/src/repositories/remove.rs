@@ -27,6 +27,7 @@ impl Repositories {
 
     /// Like [`Self::remove`], if the deletion policy allows it. Returns the window, which the policy
     /// may lengthen.
+    #[boxed::future]
     pub async fn remove_by_policy(
         &self,
         repository: &Repository,
@@ -43,6 +44,7 @@ impl Repositories {
     /// Removes a repository so that it can be had back for this long: nobody
     /// sees it any more, and its name is free. One batch; a window of nothing
     /// is [`Self::delete`].
+    #[boxed::future]
     pub async fn remove(
         &self,
         repository: &Repository,

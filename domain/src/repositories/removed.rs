@@ -54,12 +54,14 @@ impl Repositories {
     }
 
     /// Like [`removed_as`](Self::removed_as) without a grant.
+    #[boxed::future]
     pub async fn removed(&self, key: RepositoryKey) -> Result<Option<RemovedRepository>, DbError> {
         self.removed_as(Subject::Nobody, key).await
     }
 
     /// Lists the removed repositories that the viewer owns, of one owner or of all, the most
     /// recently removed first.
+    #[boxed::future]
     pub async fn list_removed(
         &self,
         viewer: &Viewer,

@@ -47,6 +47,7 @@ impl RestoreError {
 impl Repositories {
     /// Makes a removed repository visible again, under its old name or a new
     /// one. One batch: of a restore and a purge at one time one wins.
+    #[boxed::future]
     pub async fn restore(
         &self,
         removed: &RemovedRepository,

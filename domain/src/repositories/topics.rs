@@ -89,12 +89,14 @@ pub(super) fn normalize_topic(name: &str) -> Result<String, TopicError> {
 
 impl Repositories {
     /// Lists a repository's topics in alphabetical order.
+    #[boxed::future]
     pub async fn topics(&self, repository: RepositoryKey) -> Result<Vec<String>, DbError> {
         let query = "SELECT topic FROM repository_topics WHERE repository_id = $1 ORDER BY topic";
         self.db.fetch_all(sql!(query, repository)).await
     }
 
     /// Replaces a repository's topics.
+    #[boxed::future]
     pub async fn set_topics(
         &self,
         repository: &Repository,
@@ -113,6 +115,7 @@ impl Repositories {
     }
 
     /// Adds a topic. Adding it again succeeds.
+    #[boxed::future]
     pub async fn add_topic(&self, repository: &Repository, name: &str) -> Result<(), TopicError> {
         let name = normalize_topic(name)?;
         let changes = vec![self.insert_topic(repository, &name)];
@@ -121,6 +124,7 @@ impl Repositories {
     }
 
     /// Removes a topic.
+    #[boxed::future]
     pub async fn remove_topic(
         &self,
         repository: &Repository,
@@ -134,6 +138,7 @@ impl Repositories {
     }
 
     /// Lists the topics that contain `text`, the most used first.
+    #[boxed::future]
     pub async fn search_topics(
         &self,
         viewer: &Viewer,

@@ -93,6 +93,7 @@ impl Repositories {
     ///
     /// It loses its teams and keeps its collaborators. Its audience does not widen: if only the former
     /// owner's visibility limited it, it becomes internal or private.
+    #[boxed::future]
     pub async fn transfer(
         &self,
         repository: &Repository,
@@ -118,6 +119,7 @@ impl Repositories {
     }
 
     /// Offers a repository to an owner, who accepts or rejects it.
+    #[boxed::future]
     pub async fn offer_transfer(
         &self,
         repository: &Repository,
@@ -142,6 +144,7 @@ impl Repositories {
 
     /// Completes the pending transfer to `to` like [`transfer`](Self::transfer), if its sender may
     /// still transfer the repository.
+    #[boxed::future]
     pub async fn accept_transfer(
         &self,
         repository: &Repository,
@@ -156,6 +159,7 @@ impl Repositories {
 
     /// Ends a pending transfer without moving the repository: its recipient rejects it, or its owner
     /// withdraws it.
+    #[boxed::future]
     pub async fn cancel_transfer(
         &self,
         repository: &Repository,
@@ -170,6 +174,7 @@ impl Repositories {
     }
 
     /// Returns a repository's pending transfer.
+    #[boxed::future]
     pub async fn pending_transfer(
         &self,
         key: RepositoryKey,
@@ -179,6 +184,7 @@ impl Repositories {
     }
 
     /// Lists the pending transfers that a user may accept, the newest first.
+    #[boxed::future]
     pub async fn incoming_transfers(
         &self,
         account: AccountId,

@@ -23,6 +23,7 @@ impl Repositories {
     /// were made between its backup's reading of facts and of groups, and so does
     /// who finishes a creation that was deleted meanwhile. A row comes before its
     /// record, so that nothing with a name is removed. A wiki counts as named by its repository's row.
+    #[boxed::future]
     pub async fn remove_unnamed(&self, ids: &[RepositoryId]) -> Result<u32, RemoveUnnamedError> {
         let mut removed = 0;
         for id in ids {

@@ -92,6 +92,7 @@ impl Repository {
 
 impl Repositories {
     /// Creates a repository's wiki, empty, unless it exists.
+    #[boxed::future]
     pub async fn ensure_wiki(&self, repository: &Repository) -> Result<(), CreateWikiError> {
         let wiki = repository.wiki();
         match self.record(&wiki).await {
@@ -116,6 +117,7 @@ impl Repositories {
     }
 
     /// Finds the wiki with this id in the storage tier. [`Self::by_storage`] finds no wikis.
+    #[boxed::future]
     pub async fn wiki_by_storage(&self, id: RepositoryId) -> Result<Option<Repository>, DbError> {
         let found = self.by_storage(wiki_counterpart(id)).await?;
         Ok(found.as_ref().map(Repository::wiki))

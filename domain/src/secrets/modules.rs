@@ -18,6 +18,7 @@ fn purpose(kind: &str, holder: i64) -> String {
 impl Secrets {
     /// Returns the statement that sets the secret of a module's row, such as a `webhook`. The module
     /// must [`delete`](Self::delete) it together with that row.
+    #[boxed::future]
     pub async fn store(
         &self,
         kind: &str,
@@ -34,6 +35,7 @@ impl Secrets {
     }
 
     /// Returns a secret that [`store`](Self::store) has set.
+    #[boxed::future]
     pub async fn load(&self, kind: &str, holder: i64) -> Result<Option<String>, SecretError> {
         let query = "SELECT encrypted FROM module_secrets WHERE kind = $1 AND holder = $2";
         let stored: Option<String> = self.db.fetch_optional(sql!(query, kind, holder)).await?;

@@ -49,6 +49,7 @@ impl Secrets {
     ///
     /// With `accept_loss` it proceeds without the old key: host keys that cannot be decrypted are
     /// replaced by the temporary ones.
+    #[boxed::future]
     pub async fn rotate(&self, accept_loss: bool) -> Result<Rotation, RotateError> {
         let key = self.keyring.keys().pop().ok_or(RotateError::NoKey)?;
         let mut rotation = Rotation {
@@ -72,6 +73,7 @@ impl Secrets {
     }
 
     /// Counts the stored secrets by the id of their key. `None` stands for plain text.
+    #[boxed::future]
     pub async fn count_by_key(&self) -> Result<BTreeMap<Option<String>, u64>, DbError> {
         let mut counts = BTreeMap::new();
         let mut count = |stored: &str| {

@@ -57,6 +57,7 @@ impl Secrets {
     }
 
     /// Returns the id of the key that encrypts new secrets, if the installation has one.
+    #[boxed::future]
     pub async fn current_key_id(&self) -> Result<Option<String>, DbError> {
         let query = sql!("SELECT key_id FROM current_encryption_key WHERE id = 1");
         self.db.fetch_optional(query).await
@@ -64,6 +65,7 @@ impl Secrets {
 
     /// Makes this process's newest key current if the installation is new. An older installation
     /// may have frontends without the key, so it waits for [`rotate`](Self::rotate).
+    #[boxed::future]
     pub async fn initialize(&self) -> Result<(), DbError> {
         let Some(key) = self.keyring.keys().pop() else {
             return Ok(());
@@ -80,11 +82,13 @@ impl Secrets {
     }
 
     /// Checks that this process holds the current key.
+    #[boxed::future]
     pub async fn check(&self) -> Result<(), SecretError> {
         self.current_key().await.map(drop)
     }
 
     /// Encrypts a value with the current key. `purpose` names its table and row.
+    #[boxed::future]
     pub async fn encrypt(&self, purpose: &str, plaintext: &str) -> Result<String, SecretError> {
         let key = self.current_key().await?;
         Ok(key.encrypt(purpose, plaintext, &*self.db.runtime().random))

@@ -182,6 +182,7 @@ pub(crate) fn on_create(db: &Db, repository: &Repository) -> Vec<Statement> {
 
 impl Social {
     /// Gives the activities of an issue or a pull request a new title, or deletes them for `None`.
+    #[boxed::future]
     pub async fn retitle_issue(
         &self,
         repository: RepositoryKey,
@@ -205,6 +206,7 @@ impl Social {
     }
 
     /// Records activities, and the time of a push. Does nothing if the repository was deleted.
+    #[boxed::future]
     pub async fn record(
         &self,
         repository: RepositoryKey,

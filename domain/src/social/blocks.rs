@@ -41,6 +41,7 @@ pub(crate) async fn blocks_caller(db: &Db, blocker: AccountId) -> Result<bool, D
 impl Social {
     /// Blocks a user, or changes the note. The two stop following each other, and the user loses
     /// stars, watches and collaborations on the blocker's repositories, and pending transfers to it.
+    #[boxed::future]
     pub async fn block(&self, blocker: &Owner, user: &User, note: &str) -> Result<(), SocialError> {
         let (id, target, note) = (blocker.id, user.id, note.trim());
         if id == target {
@@ -82,6 +83,7 @@ impl Social {
     }
 
     /// Unblocks a user. Returns whether the user was blocked.
+    #[boxed::future]
     pub async fn unblock(&self, blocker: AccountId, user: &Owner) -> Result<bool, SocialError> {
         let mut change = Change::new();
         let delete = "DELETE FROM blocks WHERE account_id = $1 AND target_id = $2";
@@ -94,6 +96,7 @@ impl Social {
     }
 
     /// Finds a user by name among those that an account has blocked, even one that is hidden since.
+    #[boxed::future]
     pub async fn find_blocked(
         &self,
         blocker: AccountId,
@@ -109,6 +112,7 @@ impl Social {
     }
 
     /// Lists the users that an account has blocked.
+    #[boxed::future]
     pub async fn blocked(
         &self,
         blocker: AccountId,

@@ -76,6 +76,7 @@ impl PurgeStep for PurgeSocial {
 
 impl Social {
     /// Deletes a bounded amount of activity that is past its retention or by deleted users.
+    #[boxed::future]
     pub async fn sweep(&self) -> Result<Progress, DbError> {
         let by_deleted = "actor_id IN (SELECT id FROM users WHERE is_deleted = $1)";
         let statements = vec![

@@ -142,6 +142,7 @@ struct Row {
 impl Social {
     /// Lists activities, the latest first. `day` limits them to the 24 hours from that time.
     /// The total of a long feed is a lower bound that reaches past the page.
+    #[boxed::future]
     pub async fn feed(
         &self,
         viewer: &Viewer,
@@ -224,6 +225,7 @@ impl Social {
     }
 
     /// Counts the retained activities in each hour that has any. Returns the hours' starts in order.
+    #[boxed::future]
     pub async fn heatmap(
         &self,
         viewer: &Viewer,

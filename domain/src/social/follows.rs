@@ -40,6 +40,7 @@ pub(super) fn set_following(
 
 impl Social {
     /// Follows a user or an organisation, or stops following. Repeating it has no effect.
+    #[boxed::future]
     pub async fn set_following(
         &self,
         account: AccountId,
@@ -61,6 +62,7 @@ impl Social {
     }
 
     /// Returns whether `account` follows `target`.
+    #[boxed::future]
     pub async fn is_following(
         &self,
         account: AccountId,
@@ -74,6 +76,7 @@ impl Social {
     }
 
     /// Lists an account's followers.
+    #[boxed::future]
     pub async fn followers(
         &self,
         viewer: &Viewer,
@@ -88,6 +91,7 @@ impl Social {
     }
 
     /// Lists the accounts that a user follows.
+    #[boxed::future]
     pub async fn following(
         &self,
         viewer: &Viewer,

@@ -89,6 +89,7 @@ impl Mark {
 
 impl Social {
     /// Adds or removes a user's mark. Repeating it has no effect.
+    #[boxed::future]
     pub async fn set_mark(
         &self,
         mark: Mark,
@@ -117,6 +118,7 @@ impl Social {
     }
 
     /// Returns a user's marks on a repository, with the times at which they were set.
+    #[boxed::future]
     pub async fn marks(
         &self,
         account: AccountId,
@@ -136,6 +138,7 @@ impl Social {
     }
 
     /// Lists the users who have marked a repository.
+    #[boxed::future]
     pub async fn marked_by(
         &self,
         viewer: &Viewer,
@@ -151,6 +154,7 @@ impl Social {
     }
 
     /// Lists the repositories that a user has marked, the latest first.
+    #[boxed::future]
     pub async fn marked(
         &self,
         viewer: &Viewer,

@@ -32,12 +32,14 @@ fn of_commit(repository: RepositoryKey, commit: &ObjectId) -> SqlBuilder {
 
 impl Statuses {
     /// Loads a status.
+    #[boxed::future]
     pub async fn get(&self, id: StatusId) -> Result<Option<Status>, DbError> {
         let query = select(sql!("WHERE id = $1", id));
         self.db.fetch_optional(query.build()).await
     }
 
     /// Lists all statuses that were set on a commit.
+    #[boxed::future]
     pub async fn history(
         &self,
         repository: RepositoryKey,
@@ -55,6 +57,7 @@ impl Statuses {
     }
 
     /// Returns the latest status of each of a commit's contexts, ordered by context.
+    #[boxed::future]
     pub async fn latest(
         &self,
         repository: RepositoryKey,
@@ -66,6 +69,7 @@ impl Statuses {
     }
 
     /// Returns the [combined](StatusState::combine) state of each commit that has statuses.
+    #[boxed::future]
     pub async fn combined(
         &self,
         repository: RepositoryKey,
@@ -94,6 +98,7 @@ impl Statuses {
     }
 
     /// Returns the contexts of a repository's last [`RECENT_STATUSES`] statuses.
+    #[boxed::future]
     pub async fn recent_contexts(
         &self,
         repository: RepositoryKey,

@@ -76,6 +76,7 @@ impl NewStatus<'_> {
 
 impl Statuses {
     /// Adds a status to a commit and publishes [`StatusSet`]. It needs the job tables.
+    #[boxed::future]
     pub async fn set(
         &self,
         repository: RepositoryKey,

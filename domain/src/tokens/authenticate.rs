@@ -48,6 +48,7 @@ impl AuthenticateError {
 
 impl Tokens {
     /// Whose access token this is.
+    #[boxed::future]
     pub async fn authenticate(
         &self,
         secret: &TokenSecret,
@@ -56,6 +57,7 @@ impl Tokens {
     }
 
     /// Whose session this is.
+    #[boxed::future]
     pub async fn resume_session(
         &self,
         secret: &TokenSecret,

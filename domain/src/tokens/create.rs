@@ -50,6 +50,7 @@ impl CreateTokenError {
 
 impl Tokens {
     /// Makes an access token. The secret is nowhere else: show it once.
+    #[boxed::future]
     pub async fn create(
         &self,
         account: AccountId,

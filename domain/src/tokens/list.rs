@@ -6,6 +6,7 @@ use crate::{AccountId, Page, Slice};
 
 impl Tokens {
     /// An account's access tokens, newest first.
+    #[boxed::future]
     pub async fn list(&self, account: AccountId, slice: Slice) -> Result<Page<Token>, DbError> {
         let sql = format!(
             "SELECT {TOKEN_COLUMNS} FROM tokens t WHERE t.user_id = $1 AND t.kind = 'access' \

@@ -29,6 +29,7 @@ impl RevokeTokenError {
 impl Tokens {
     /// Revokes the account's access token of that id or name; effective at once
     /// everywhere. A name that is a number is taken as the id first.
+    #[boxed::future]
     pub async fn revoke(&self, account: AccountId, token: &str) -> Result<(), RevokeTokenError> {
         let not_found = || RevokeTokenError::NotFound(token.to_owned());
         if token.chars().any(char::is_control) {

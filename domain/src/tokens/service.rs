@@ -26,11 +26,13 @@ impl Tokens {
 
     /// Writes the last-used times that have gathered. Call it every minute or
     /// so and at the end; a crash in between forgets them.
+    #[boxed::future]
     pub async fn flush_last_used(&self) -> Result<(), DbError> {
         self.last_used.flush(&self.db).await
     }
 
     /// Deletes up to [`DELETE_BATCH`] expired sessions and tokens of jobs and applications.
+    #[boxed::future]
     pub async fn sweep_sessions(&self) -> Result<Progress, DbError> {
         let delete = sql!(
             "DELETE FROM tokens WHERE id IN \

@@ -30,6 +30,7 @@ pub struct SessionInfo {
 
 impl Tokens {
     /// Like [`open_browser_session`](Self::open_browser_session), for an unknown browser.
+    #[boxed::future]
     pub async fn open_session(&self, user: &User) -> Result<TokenSecret, SignInError> {
         self.open_browser_session(user, "").await
     }
@@ -37,6 +38,7 @@ impl Tokens {
     /// Opens a session of [`SESSION_LIFE`] for a user who has passed every step of signing in, and
     /// returns the secret for the cookie. Fails if the account has changed since it was read,
     /// because its password may have.
+    #[boxed::future]
     pub async fn open_browser_session(
         &self,
         user: &User,
@@ -73,6 +75,7 @@ impl Tokens {
     }
 
     /// Signs out. Does nothing if the session has ended.
+    #[boxed::future]
     pub async fn close_session(&self, secret: &TokenSecret) -> Result<(), DbError> {
         let actor = Actor::current();
         let mut event = Event::new("user.sign_out", &actor.name);
@@ -86,6 +89,7 @@ impl Tokens {
     }
 
     /// Lists an account's sessions: `current` first, then the most recently used.
+    #[boxed::future]
     pub async fn list_sessions(
         &self,
         account: AccountId,
@@ -104,11 +108,13 @@ impl Tokens {
     }
 
     /// Ends one of a user's sessions. Returns whether it existed.
+    #[boxed::future]
     pub async fn end_session(&self, user: &User, id: TokenId) -> Result<bool, DbError> {
         self.end_sessions("session.end", user, "=", id).await
     }
 
     /// Ends all of a user's sessions but one. Returns whether there were any.
+    #[boxed::future]
     pub async fn end_other_sessions(&self, user: &User, current: TokenId) -> Result<bool, DbError> {
         self.end_sessions("session.end_others", user, "<>", current)
             .await

@@ -17,6 +17,7 @@ pub(super) const RECOVERY_CODE_CHARS: usize = 16;
 
 impl TwoFactor {
     /// Replaces all recovery codes and returns the new ones, which cannot be read again.
+    #[boxed::future]
     pub async fn regenerate_recovery_codes(
         &self,
         user: &User,

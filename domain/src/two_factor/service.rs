@@ -78,6 +78,7 @@ impl TwoFactor {
     }
 
     /// Returns an account's state, or `None` if two-factor authentication is off.
+    #[boxed::future]
     pub async fn status(&self, account: AccountId) -> Result<Option<TwoFactorStatus>, DbError> {
         let query = sql!(
             "SELECT f.created, \
@@ -89,11 +90,13 @@ impl TwoFactor {
     }
 
     /// Returns whether an account has two-factor authentication.
+    #[boxed::future]
     pub async fn is_enabled(&self, account: AccountId) -> Result<bool, DbError> {
         Ok(self.status(account).await?.is_some())
     }
 
     /// Checks that this process can store a seed.
+    #[boxed::future]
     pub async fn check_available(&self) -> Result<(), TwoFactorError> {
         let checked = self.secrets.check().await;
         checked.map_err(TwoFactorError::Unavailable)
@@ -101,6 +104,7 @@ impl TwoFactor {
 
     /// Turns it on if `code` is the seed's current one, and returns the recovery codes. All sessions
     /// but `current` end, and so does everything else that the password alone authenticated.
+    #[boxed::future]
     pub async fn enable(
         &self,
         user: &User,
@@ -144,6 +148,7 @@ impl TwoFactor {
     }
 
     /// Turns it off, for the user or an administrator. Returns whether it was on.
+    #[boxed::future]
     pub async fn disable(&self, user: &User) -> Result<bool, DbError> {
         let batch = vec![
             sql!("DELETE FROM two_factor WHERE user_id = $1", user.id).guarded(Guard::Rows(1)),

@@ -24,6 +24,7 @@ struct Row {
 impl TwoFactor {
     /// Consumes a code from the account's authenticator app, or one of its recovery codes. The
     /// latter cannot be guessed and are not throttled, so an attacker cannot lock the user out.
+    #[boxed::future]
     pub async fn verify(&self, user: &User, code: &str) -> Result<(), TwoFactorError> {
         let code = normalize(code);
         if code.len() == RECOVERY_CODE_CHARS {

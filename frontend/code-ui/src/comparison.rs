@@ -13,6 +13,7 @@ use crate::limits::MAX_DISPLAYED_COMMITS;
 use crate::summary::commit_list;
 
 /// Renders the commits of a comparison and the changes from `start` to `end`.
+#[boxed::future]
 pub async fn render_comparison(
     page: &CodePage,
     comparison: Comparison,

@@ -36,6 +36,7 @@ pub struct CodePage {
 
 impl CodePage {
     /// Opens a repository that the visitor may read.
+    #[boxed::future]
     pub async fn open(visitor: Visitor, repo: Repository) -> Result<Self, PageError> {
         Ok(Self {
             view: View::open(&visitor.state().git, &repo).await?,
@@ -46,6 +47,7 @@ impl CodePage {
     }
 
     /// Resolves the revision and path at the end of an address.
+    #[boxed::future]
     pub async fn locate(&self, text: &str) -> Result<Location, RevisionError> {
         let location = Location::find(&self.view, &self.repo, text).await?;
         // A page repeats its path in many links.
@@ -93,11 +95,13 @@ impl CodePage {
     }
 
     /// Loads the accounts that have these addresses, in one query.
+    #[boxed::future]
     pub async fn accounts(&self, emails: Vec<&str>) -> Result<Accounts<'_>, PageError> {
         Ok(Accounts::load(self.visitor.state(), &self.visitor.viewer, emails).await?)
     }
 
     /// Renders content in the repository's frame. The repository's name is added to the title.
+    #[boxed::future]
     pub async fn render(&self, title: &str, content: Markup) -> Result<Response, PageError> {
         let title = &match title {
             "" => self.repo.full_name(),

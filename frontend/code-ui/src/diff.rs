@@ -60,6 +60,7 @@ pub fn diff_layout(page: &CodePage) -> Layout {
 }
 
 /// Renders the changes from `old` to `new`, as the parameters `style`, `whitespace` and `page` ask.
+#[boxed::future]
 pub async fn render_diff(
     page: &CodePage,
     old: Option<ObjectId>,

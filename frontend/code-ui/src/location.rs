@@ -27,6 +27,7 @@ pub struct Location {
 impl Location {
     /// Resolves `branch/{name}/{path}`, `tag/{name}/{path}`, `commit/{id}/{path}` or just
     /// `{revision}/{path}`.
+    #[boxed::future]
     pub async fn find(view: &View, repo: &Repository, text: &str) -> Result<Self, RevisionError> {
         let (revision, path) = match text.split_once('/') {
             Some(("branch", rest)) => Revision::split_ref(view, "refs/heads/", rest).await?,

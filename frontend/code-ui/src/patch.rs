@@ -10,6 +10,7 @@ use crate::context::CodePage;
 
 impl CodePage {
     /// Responds with the changes between two commits as `git diff` prints them.
+    #[boxed::future]
     pub async fn diff_text(&self, old: ObjectId, new: ObjectId) -> Result<Response, PageError> {
         let read = self.view.run(move |services| {
             let [old, new] = [old, new].map(|commit| TreeNode::root(services.objects, &commit));

@@ -137,6 +137,7 @@ pub fn signature_badge(verification: &Verification) -> Markup {
 }
 
 /// Renders commits in groups by day. Each links to `path` as it was then.
+#[boxed::future]
 pub async fn commit_list(
     page: &CodePage,
     ids: Vec<ObjectId>,

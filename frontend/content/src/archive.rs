@@ -24,6 +24,7 @@ pub struct ArchiveRequest {
 
 impl ArchiveRequest {
     /// Resolves `REVISION.EXTENSION`.
+    #[boxed::future]
     pub async fn resolve(
         view: &View,
         text: &str,
@@ -49,6 +50,7 @@ impl ArchiveRequest {
 }
 
 /// Streams an archive while it is built, holding a fetch permit until the end.
+#[boxed::future]
 pub async fn stream_archive(
     state: &Arc<AppState>,
     view: &View,

@@ -16,6 +16,7 @@ use crate::model::commit::Commit;
 use crate::model::verification::Verification;
 
 /// Adds the accounts of authors and committers to commits.
+#[boxed::future]
 pub async fn attribute_commits(
     state: &AppState,
     viewer: &Viewer,
@@ -46,6 +47,7 @@ pub async fn attribute_commits(
 }
 
 /// Adds the account names of authors and committers to the tips of branches.
+#[boxed::future]
 pub async fn attribute_tips(
     state: &AppState,
     viewer: &Viewer,
@@ -77,6 +79,7 @@ pub struct Accounts<'a> {
 
 impl<'a> Accounts<'a> {
     /// Loads the accounts with these email addresses, in one query.
+    #[boxed::future]
     pub async fn load(
         state: &'a AppState,
         viewer: &Viewer,
@@ -96,6 +99,7 @@ impl<'a> Accounts<'a> {
     }
 
     /// Checks a signature against the keys of the account with the signer's address.
+    #[boxed::future]
     pub async fn verify(
         &mut self,
         verification: &mut Verification,

@@ -63,11 +63,13 @@ type Lookup = fn(&Objects, &ObjectId, &str) -> Result<Option<TreeNode>, ReadErro
 
 impl RawFile {
     /// Reads the file or symbolic link at a path of a commit. Returns `None` if there is neither.
+    #[boxed::future]
     pub async fn read(view: &View, tip: ObjectId, path: &str) -> Result<Option<Self>, ViewError> {
         Self::read_with(view, tip, path, TreeNode::find).await
     }
 
     /// Like [`Self::read`], with another way to find the path.
+    #[boxed::future]
     pub async fn read_with(
         view: &View,
         tip: ObjectId,
@@ -136,6 +138,7 @@ impl Download {
     }
 
     /// Like [`Self::raw`], but responds with the LFS object if the file is a pointer.
+    #[boxed::future]
     pub async fn media(self, repo: &Repository, file: RawFile) -> Result<Response, ApiError> {
         let Some(pointer) = file.content.as_deref().and_then(parse_pointer) else {
             return self.raw(file);

@@ -23,6 +23,7 @@ use crate::text::{read_decoded_commit, truncate_lossy};
 use crate::tree::{TreeNode, decode_path, read_blob, read_submodule_urls};
 
 /// Reads a file or a directory. Returns `None` if the revision has nothing at the path.
+#[boxed::future]
 pub async fn read_path(
     view: &View,
     urls: RepoUrls,

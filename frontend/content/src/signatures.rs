@@ -25,6 +25,7 @@ impl CommitSignatures {
     }
 
     /// Returns the first commit that pages would not show to the viewer as verified.
+    #[boxed::future]
     pub async fn first_unverified(
         self,
         state: &AppState,

@@ -5,6 +5,7 @@ use git_serve::Reference;
 use git_store::{View, ViewError};
 
 /// Lists the tags, newest first. Tags of the same second are in descending order of version.
+#[boxed::future]
 pub async fn tags_newest_first(view: &View) -> Result<Vec<Reference>, ViewError> {
     let tags = view.refs().beginning_with("refs/tags/").to_vec();
     if tags.len() < 2 {

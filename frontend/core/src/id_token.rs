@@ -66,12 +66,14 @@ impl IdTokenSigner {
     }
 
     /// Returns the JSON Web Key Set that verifies the tokens.
+    #[boxed::future]
     pub async fn key_set(&self, forge: &Forge) -> Result<Value, IdTokenError> {
         let key = self.key(forge).await?;
         Ok(json!({"keys": [public_key(&key)]}))
     }
 
     /// Returns a signed JSON Web Token.
+    #[boxed::future]
     pub async fn sign(&self, forge: &Forge, claims: &Value) -> Result<String, IdTokenError> {
         let key = self.key(forge).await?;
         let head = json!({"alg": "RS256", "typ": "JWT", "kid": public_key(&key)["kid"]});

@@ -61,6 +61,7 @@ impl Purpose {
 
 impl SigningKey {
     /// Returns the key of a purpose, reading the secret on first use.
+    #[boxed::future]
     pub async fn of(state: &AppState, purpose: Purpose) -> Result<Self, DbError> {
         let secret = state.secret.0.get_or_try_init(|| read(state)).await?;
         Ok(Self::derived(secret, purpose))

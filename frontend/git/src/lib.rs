@@ -55,11 +55,13 @@ impl GitModule {
     }
 
     /// Prepares an SSH listener. Reads the host keys, which the first frontend generates.
+    #[boxed::future]
     pub async fn open_ssh(&self, listener: TcpListener) -> Result<SshListener, OpenSshError> {
         SshListener::open(&self.state, listener).await
     }
 
     /// Serves SSH until `closing` is cancelled.
+    #[boxed::future]
     pub async fn serve_ssh(&self, listener: SshListener, closing: &CancellationToken) {
         listener.serve(&self.state, closing).await;
     }

@@ -75,7 +75,7 @@ async fn begin(
     CsrfForm(form): CsrfForm<NameForm>,
 ) -> Result<Response, PageError> {
     let begun = async {
-        let confirmed = Box::pin(confirm_identity(&visitor, &user, &form.password, peer)).await;
+        let confirmed = confirm_identity(&visitor, &user, &form.password, peer).await;
         confirmed.map_err(|error| Errors::from_page_error("password", error))?;
         let form = registration_form(&visitor, &user, &form.name).await;
         form.map_err(|error| Errors::from_failure("name", &error))

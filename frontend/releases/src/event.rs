@@ -60,6 +60,7 @@ impl ReleaseChanged {
     }
 
     /// Returns the release as the REST API shows it to `viewer`, with its present notes and assets.
+    #[boxed::future]
     pub async fn model(
         &self,
         state: &AppState,

@@ -15,6 +15,7 @@ use maud::{DOCTYPE, html};
 ///
 /// The response is computed from the path alone. It needs no credentials, and is the same for a
 /// private repository and a missing one.
+#[boxed::future]
 pub async fn go_import(
     Extension(base): Extension<BaseUrl>,
     request: Request,

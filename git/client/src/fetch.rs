@@ -78,6 +78,7 @@ struct Fetch<'a> {
 impl GitClient {
     /// Makes refs of a repository equal to those of a remote, also if that loses commits. Up to
     /// 50,000 updates take effect together or not at all. It fetches no LFS objects.
+    #[boxed::future]
     pub async fn fetch(
         &self,
         remote: &Remote,

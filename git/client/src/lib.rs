@@ -61,6 +61,7 @@ impl GitClient {
     }
 
     /// Lists the refs of a remote.
+    #[boxed::future]
     pub async fn list_refs(&self, remote: &Remote) -> Result<RemoteRefs, ClientError> {
         let (connection, advertised) =
             Connection::open(&self.http, remote, Service::UploadPack).await?;

@@ -32,6 +32,7 @@ impl GitClient {
     /// Makes a remote's branches and tags equal to the repository's, by force pushes and deletions.
     /// With `lfs`, the LFS objects of new commits are uploaded first. An empty repository changes
     /// nothing.
+    #[boxed::future]
     pub async fn push(
         &self,
         remote: &Remote,

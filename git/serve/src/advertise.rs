@@ -21,6 +21,7 @@ pub enum Transport {
 }
 
 /// Says what the server has and can do.
+#[boxed::future]
 pub async fn advertise(
     repository: &dyn Repository,
     policy: &Policy,

@@ -263,10 +263,10 @@ impl CommitWriter {
     where
         W: Fn(&EditContext<'_>) -> Result<Changes, CommitWriteError> + Send + Sync + 'static,
     {
-        // Boxed because the future is large and would inflate every caller's.
-        Box::pin(self.write_with_retries(Arc::new(build))).await
+        self.write_with_retries(Arc::new(build)).await
     }
 
+    #[boxed::future]
     async fn write_with_retries(&self, build: Build) -> Result<Vec<RefUpdate>, CommitWriteError> {
         let mut attempt = 0;
         loop {
@@ -318,6 +318,7 @@ impl CommitWriter {
     }
 
     /// Pushes one prepared update, without retries.
+    #[boxed::future]
     pub async fn push(
         &self,
         update: &RefUpdate,
@@ -329,6 +330,7 @@ impl CommitWriter {
 
     /// Pushes prepared updates atomically, without retries. Once started, the push runs to
     /// completion even if the caller is dropped.
+    #[boxed::future]
     pub async fn push_all(
         &self,
         updates: &[RefUpdate],

@@ -58,6 +58,7 @@ impl PackCache {
 
 impl GitStore {
     /// Reads a repository's record, with the same HEAD that a clone would get.
+    #[boxed::future]
     pub async fn record(&self, repository: &Repository) -> Result<Record, ContentError> {
         let repositories = &self.forge.repositories;
         let checked = || {

@@ -60,6 +60,7 @@ impl ViewError {
 
 impl View {
     /// Opens the repository at its current refs. Packs are downloaded only when objects are read.
+    #[boxed::future]
     pub async fn open(store: &GitStore, repository: &Repository) -> Result<Self, ViewError> {
         let entry = store.cache.entry(repository.storage, repository.hash);
         let refs = store.cache.refs(&entry).await?;
@@ -83,6 +84,7 @@ impl View {
     }
 
     /// Returns the objects, once all packs are cached.
+    #[boxed::future]
     pub async fn objects(&self) -> Result<Objects, ViewError> {
         Ok(self.cache.objects(&self.entry, self.version).await?)
     }

@@ -108,7 +108,7 @@ impl Platform {
         day: u64,
         is_complete: bool,
     ) -> Result<(), JobError> {
-        let metrics = Box::pin(self.insights.metrics_of_day(repository, day)).await?;
+        let metrics = self.insights.metrics_of_day(repository, day).await?;
         if is_complete && metrics.is_empty() {
             return Ok(());
         }

@@ -115,14 +115,7 @@ impl Code {
         path: &str,
         details: ContentsDetails,
     ) -> Result<Option<PathContents>, ApiError> {
-        Box::pin(read_path(
-            &self.view,
-            self.urls.clone(),
-            revision,
-            path,
-            details,
-        ))
-        .await
+        read_path(&self.view, self.urls.clone(), revision, path, details).await
     }
 
     async fn describe(

@@ -54,7 +54,7 @@ pub(crate) async fn run_imports(
     };
     let result = if import.state == State::Failed {
         let batch = import.is_unchanged().into();
-        Box::pin(repositories.abandon_import(&repository, batch)).await
+        repositories.abandon_import(&repository, batch).await
     } else {
         let mut run = Run::new(&module, import, repository);
         match Box::pin(run.advance()).await {

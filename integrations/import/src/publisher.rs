@@ -72,7 +72,7 @@ impl Publisher {
 
     /// Returns whether a package exists and is not private.
     pub(crate) async fn is_shared(&self, key: &PackageKey) -> Result<bool, RegistryError> {
-        let target = Box::pin(self.server.registry.open_for_job(key.clone())).await?;
+        let target = self.server.registry.open_for_job(key.clone()).await?;
         Ok((target.package()).is_ok_and(|it| it.visibility != Visibility::Private))
     }
 
@@ -130,7 +130,7 @@ impl Publisher {
         let packages: Vec<(String, String)> = registry.db.fetch_all(select).await?;
         for (kind, name) in &packages {
             let key = self.key(&repository.owner.name, kind, name);
-            let target = Box::pin(registry.open_for_job(key)).await?;
+            let target = registry.open_for_job(key).await?;
             let quiet = Migration {
                 viewer: Viewer::Anonymous,
                 repository: None,

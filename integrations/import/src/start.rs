@@ -227,7 +227,7 @@ impl ImportModule {
         };
         let source = self.source(service, &origin.address, &origin.credentials);
         let source = source.map_err(refusal)?;
-        let mut projects = Box::pin(source.projects()).await.map_err(refusal)?;
+        let mut projects = source.projects().await.map_err(refusal)?;
         rename_duplicates(&mut projects);
         Ok(projects)
     }
@@ -250,7 +250,7 @@ impl ImportModule {
         };
         let remote = plan.remote(&origin.credentials);
         let remote = remote.map_err(|error| invalid("clone_addr", error))?;
-        let refs = Box::pin(self.git.list_refs(&remote)).await;
+        let refs = self.git.list_refs(&remote).await;
         Ok((plan, refs.map_err(|it| ApiError::invalid(it.to_string()))?))
     }
 

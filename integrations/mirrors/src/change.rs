@@ -19,6 +19,7 @@ use crate::{MirrorError, MirrorsModule, PullMirror};
 impl MirrorsModule {
     /// Makes an imported repository a read-only pull mirror, whatever it holds, and queues a sync.
     /// The repository may still be hidden. Calling it again replaces the settings.
+    #[boxed::future]
     pub async fn make_pull_mirror(
         &self,
         repository: &Repository,

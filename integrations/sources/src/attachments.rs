@@ -59,6 +59,7 @@ pub fn count_linked_files(text: &str) -> u64 {
 
 impl Source {
     /// Starts the download of an attachment.
+    #[boxed::future]
     pub async fn download_attachment(&self, attachment: &Attachment) -> Result<HttpResponse> {
         let url = on_origin(&format!("{}/", self.base()), &attachment.path)?;
         self.client.download(&url).await

@@ -74,6 +74,7 @@ impl Application {
     }
 
     /// Exchanges the code of a callback for a token.
+    #[boxed::future]
     pub async fn redeem(
         &self,
         (http, runtime): (HttpClient, Runtime),
@@ -91,6 +92,7 @@ impl Application {
     }
 
     /// Exchanges a refresh token for a new token. The source may then refuse both old ones.
+    #[boxed::future]
     pub async fn refresh(
         &self,
         (http, runtime): (HttpClient, Runtime),

@@ -105,6 +105,7 @@ impl Source {
     }
 
     /// Reads the repository at the address, which also proves the credentials.
+    #[boxed::future]
     pub async fn project(&self) -> Result<Project> {
         if self.address.segments.len() < 2 {
             let message = "the address must name an owner and a repository".to_owned();
@@ -116,6 +117,7 @@ impl Source {
 
     /// Lists the repository at the address, or those of the owner at the address. For a server's
     /// address, it lists those to which the credentials give access.
+    #[boxed::future]
     pub async fn projects(&self) -> Result<Vec<Project>> {
         let mut missing = SourceError::NotFound(self.address.to_string());
         if self.address.segments.len() >= 2 {
@@ -149,6 +151,7 @@ impl Source {
     }
 
     /// Reads one page of a list. Issues and pull requests still need [`Self::complete`].
+    #[boxed::future]
     pub async fn page(&self, listing: Listing, cursor: &Cursor) -> Result<Page<Item>> {
         let (reader, base) = (self.reader(), self.base());
         let endpoint = reader.endpoint(&base, listing);
@@ -160,6 +163,7 @@ impl Source {
     }
 
     /// Reads the reviews of a pull request, and the comments if there is no [`Listing::Comments`].
+    #[boxed::future]
     pub async fn complete(&self, issue: &mut Issue) -> Result<()> {
         let (reader, base) = (self.reader(), self.base());
         let result = reader.complete(&self.client, &base, issue).await;
@@ -172,6 +176,7 @@ impl Source {
     }
 
     /// Starts the download of a release's file.
+    #[boxed::future]
     pub async fn download(&self, asset: &Asset) -> Result<HttpResponse> {
         let url = on_origin(&self.base(), &asset.url)?;
         self.client.download(&url).await

@@ -246,6 +246,7 @@ impl WebhooksModule {
     /// Copies a template's hooks to a new repository. Their URLs and secrets are confidential, so
     /// the caller must check that the user administers the template. A hook whose secrets cannot be
     /// decrypted is copied without them, and inactive.
+    #[boxed::future]
     pub async fn copy_from_template(
         &self,
         template: &Repository,

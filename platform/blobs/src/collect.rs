@@ -48,6 +48,7 @@ impl Blobs {
     /// Does the cron job's work now: expires sessions and removes the owner records of blobs that
     /// have had no reference for the grace period. Several passes may run at once, and a pass
     /// that finds nothing writes nothing.
+    #[boxed::future]
     pub async fn collect(&self) -> Result<Collected, BlobError> {
         let mut collected = Collected::default();
         while self.collect_batch(&mut collected).await? == Progress::More {}
@@ -65,6 +66,7 @@ impl Blobs {
     }
 
     /// Removes an owner record. Returns false if it has to stay until a backup has finished.
+    #[boxed::future]
     pub async fn remove_owner(
         &self,
         slot: Slot,

@@ -40,6 +40,7 @@ impl Blobs {
     }
 
     /// Reads a whole blob of at most `limit` bytes into memory.
+    #[boxed::future]
     pub async fn read_to_bytes(&self, blob: &Blob, limit: u64) -> Result<Bytes, BlobError> {
         if blob.size > limit {
             return Err(BlobError::TooLarge { limit });
@@ -58,6 +59,7 @@ impl Blobs {
 
 impl BlobReader {
     /// Returns the next bytes, or `None` at the end of the range.
+    // Not boxed: called for every chunk.
     pub async fn next(&mut self) -> Result<Option<Bytes>, BlobError> {
         let Range { start, end } = self.remaining;
         if start >= end {
@@ -87,12 +89,13 @@ impl BlobReader {
             self.blobs.0.metrics.cache_hits.inc();
             return Ok(bytes);
         }
-        let bytes = Box::pin(self.read_block(0)).await?;
+        let bytes = self.read_block(0).await?;
         self.blobs.0.cache.insert_small(digest, bytes.clone());
         Ok(bytes)
     }
 
     /// Reads the block that contains `offset`.
+    #[boxed::future]
     async fn read_block(&mut self, offset: u64) -> Result<Bytes, BlobError> {
         let key = SegmentKey {
             digest: self.blob.digest,

@@ -108,6 +108,7 @@ impl Blobs {
     }
 
     /// Returns the blob of a holder that references at most one.
+    #[boxed::future]
     pub async fn find_referenced(&self, reference: &Reference) -> Result<Option<Blob>, BlobError> {
         let query = sql!(
             "SELECT b.domain, b.sha256, b.size FROM blob_references r \
@@ -155,6 +156,7 @@ impl Blobs {
     }
 
     /// Drops all references of `holders` in a batch of its own, and returns those that had any.
+    #[boxed::future]
     pub async fn release_now(
         &self,
         kind: &str,

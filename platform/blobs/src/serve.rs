@@ -60,6 +60,7 @@ impl Blobs {
     ///
     /// The first block is read before this returns, so an unreadable blob is an error and not a
     /// truncated response.
+    #[boxed::future]
     pub async fn serve(
         &self,
         blob: &Blob,
@@ -71,6 +72,7 @@ impl Blobs {
     }
 
     /// Like [`Self::serve`] with the caller's entity tag, given without quotes.
+    #[boxed::future]
     pub async fn serve_tagged(
         &self,
         blob: &Blob,

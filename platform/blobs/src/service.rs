@@ -50,6 +50,7 @@ impl Blobs {
 
     /// Returns whether the tables exist. They do not during a rolling upgrade from machine
     /// version 13; only content with a slot hint can be read then.
+    #[boxed::future]
     pub async fn is_ready(&self) -> Result<bool, BlobError> {
         if !self.0.is_ready.load(Ordering::Relaxed) {
             let probe = sql!("SELECT id FROM blobs LIMIT 1");

@@ -54,6 +54,7 @@ impl Blobs {
     }
 
     /// Stores bytes that are in memory as a blob.
+    #[boxed::future]
     pub async fn put_bytes(
         &self,
         options: &WriteOptions,
@@ -65,6 +66,7 @@ impl Blobs {
     }
 
     /// Copies a blob into the domain of `options`. Within a domain, use [`Self::link`].
+    #[boxed::future]
     pub async fn copy(&self, blob: &Blob, options: &WriteOptions) -> Result<StagedBlob, BlobError> {
         let expected = Expected {
             sha256: Some(blob.digest),
@@ -77,13 +79,14 @@ impl Blobs {
     }
 
     /// Gives written content its row and its owner record.
+    #[boxed::future]
     pub async fn stage(&self, content: &BlobContent) -> Result<StagedBlob, BlobError> {
         let Self(inner) = self;
         for _ in 0..OWNER_ATTEMPTS {
             let started = inner.db.now();
             let reservation = self.reserve(content).await?;
             let Reservation { row, slot, owner } = reservation;
-            let added = Box::pin(self.add_owner(content, slot, owner)).await;
+            let added = self.add_owner(content, slot, owner).await;
             let was_slow = inner.db.now().since(started) >= inner.config.grace / 2;
             let is_reserved = !was_slow || self.renew(&reservation, content.digest()).await?;
             added?;
@@ -172,6 +175,7 @@ impl Blobs {
 
     /// Writes an owner record without a row. This is for content that the caller tracks and
     /// removes itself, with [`Self::remove_owner`]; everything else uses [`Self::stage`].
+    #[boxed::future]
     pub async fn add_owner(
         &self,
         content: &BlobContent,

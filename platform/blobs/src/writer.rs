@@ -121,6 +121,7 @@ impl BlobContent {
 
 impl Blobs {
     /// Starts writing a blob. [`Self::put`] does this and the following steps for a stream.
+    #[boxed::future]
     pub async fn writer(
         &self,
         options: &WriteOptions,
@@ -158,6 +159,7 @@ impl BlobWriter {
     }
 
     /// Writes the next bytes, waiting while the storage tier is behind.
+    #[boxed::future]
     pub async fn write(&mut self, bytes: Bytes) -> Result<(), BlobError> {
         self.size = self.size.saturating_add(bytes.len() as u64);
         if let Some(expected) = self.expected.size.filter(|size| self.size > *size) {
@@ -184,6 +186,7 @@ impl BlobWriter {
     }
 
     /// Waits until all chunks are durable, and verifies size and digests.
+    #[boxed::future]
     pub async fn finish(self) -> Result<BlobContent, BlobError> {
         let finished = Box::pin(self.upload.finish()).await?;
         self.expected.verify(self.size, &finished.hashes)?;

@@ -56,6 +56,7 @@ impl Commits {
     }
 
     /// Picks a slot for new data of a domain, in a group that satisfies the domain's placement policy.
+    #[boxed::future]
     pub async fn slot_for(&self, domain: DedupDomain) -> Result<Slot, ReadError> {
         let map = self.storage.map().await?;
         Ok(map.slot_for(domain, &*self.runtime.random))
@@ -63,12 +64,14 @@ impl Commits {
 
     /// Commits a command under a new request id. Temporary failures and unknown outcomes are retried
     /// under the same id for [`WRITE_TIMEOUT`].
+    #[boxed::future]
     pub async fn commit(&self, slot: Slot, command: Command) -> Result<Committed, CommitError> {
         let id = RequestId::random(&*self.runtime.random);
         self.commit_as(id, slot, command).await
     }
 
     /// Commits a command under the caller's request id, which the command's events will carry.
+    #[boxed::future]
     pub async fn commit_as(
         &self,
         id: RequestId,

@@ -60,6 +60,7 @@ impl Db {
 
     /// Applies a module's missing migrations. Safe at every start and from many processes at once.
     /// Fails with [`MigrateError::UpgradePending`] until every storage node is upgraded.
+    #[boxed::future]
     pub async fn migrate(&self, schema: &Schema) -> Result<(), MigrateError> {
         let migrations = schema.numbered();
         self.storage
@@ -148,8 +149,13 @@ impl Db {
 
     /// Like [`execute`](Self::execute), with the storage tier's own result and error types.
     pub async fn execute_raw(&self, batch: impl Into<Batch>) -> Result<Vec<Rows>, ExecuteError> {
+        self.execute_with_retries(batch.into()).await
+    }
+
+    #[boxed::future]
+    async fn execute_with_retries(&self, batch: Batch) -> Result<Vec<Rows>, ExecuteError> {
         let id = RequestId::random(&*self.runtime.random);
-        let Batch { statements, topics } = batch.into();
+        let Batch { statements, topics } = batch;
         let batch = metadata::Batch::new(id, statements).with_topics(topics);
         let clock = &self.runtime.clock;
         let deadline = clock.monotonic() + WRITE_TIMEOUT;

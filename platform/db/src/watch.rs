@@ -24,6 +24,7 @@ impl Watch {
 
     /// Waits until a batch has notified the topic since the previous return, or for `timeout`.
     /// Returns whether it was woken. Cancelling the call loses no notification.
+    #[boxed::future]
     pub async fn wait(&mut self, timeout: Duration) -> bool {
         let previous = self.cursor;
         self.cursor = self.storage.watch(&self.topic, previous, timeout).await;

@@ -29,6 +29,7 @@ pub struct DeadJobs<'a>(pub &'a Db);
 
 impl DeadJobs<'_> {
     /// Lists dead jobs, the latest failure first.
+    #[boxed::future]
     pub async fn list(self, slice: Slice) -> Result<Page<DeadJob>, DbError> {
         let select = sql!(
             "SELECT id, name, substr(payload, 1, 4096) AS payload, attempts, last_error, created, \

@@ -44,6 +44,7 @@ pub struct Queue<'a>(pub &'a Db);
 
 impl Queue<'_> {
     /// Counts the jobs by name and state.
+    #[boxed::future]
     pub async fn depths(self) -> Result<Vec<QueueDepth>, DbError> {
         let select = sql!(
             "SELECT name, count(CASE WHEN state = 'queued' AND run_at <= $1 THEN 1 END) AS queued, \
@@ -57,6 +58,7 @@ impl Queue<'_> {
     }
 
     /// Lists the cron jobs by name.
+    #[boxed::future]
     pub async fn cron_jobs(self) -> Result<Vec<CronStatus>, DbError> {
         let select = sql!(
             "SELECT name, schedule, CASE WHEN state = 'queued' THEN run_at END AS next, started, \

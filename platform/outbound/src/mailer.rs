@@ -113,6 +113,7 @@ impl Mailer {
     }
 
     /// Makes one attempt to hand a mail to the server.
+    #[boxed::future]
     pub async fn send(&self, runtime: &Runtime, mail: &Mail) -> Result<(), SendError> {
         let sending = Box::pin(self.transport.send(self.message(runtime, mail)?));
         // The transport's own timeout covers only connecting.

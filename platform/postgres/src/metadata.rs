@@ -40,6 +40,7 @@ pub struct Postgres {
 
 impl Postgres {
     /// Connects and checks the database. At most `read_connections` queries run at a time.
+    #[boxed::future]
     pub async fn connect(
         url: &DatabaseUrl,
         read_connections: u32,
@@ -52,6 +53,7 @@ impl Postgres {
     }
 
     /// Like [`connect`](Self::connect), but creates no tables in a new database.
+    #[boxed::future]
     pub async fn inspect(url: &DatabaseUrl, runtime: Runtime) -> Result<Self, ConnectError> {
         let failed = |error| ConnectError::failed(url, &error);
         let mut connection = connect::open(url).await.map_err(failed)?;

@@ -16,6 +16,7 @@ pub fn request(user: &str, line: &str) -> Request {
 }
 
 /// Sends a request with a JSON body and asserts the status.
+#[boxed::future]
 pub async fn send(forge: &TestForge, user: &str, line: &str, body: Value, status: u16) -> Response {
     let response = forge.send(request(user, line).json(&body)).await;
     assert_eq!(
@@ -28,6 +29,7 @@ pub async fn send(forge: &TestForge, user: &str, line: &str, body: Value, status
 }
 
 /// Sends a request without a body and asserts the status.
+#[boxed::future]
 pub async fn call(forge: &TestForge, user: &str, line: &str, status: u16) -> Response {
     let response = forge.send(request(user, line)).await;
     assert_eq!(
@@ -41,6 +43,7 @@ pub async fn call(forge: &TestForge, user: &str, line: &str, status: u16) -> Res
 
 /// Returns one field of each item of a list or search result, joined by spaces, and checks the
 /// total against it.
+#[boxed::future]
 pub async fn listed(forge: &TestForge, user: &str, path: &str, field: &str) -> String {
     let response = call(forge, user, &format!("GET {path}"), 200).await;
     let body = response.json();

@@ -30,6 +30,7 @@ impl Browser {
     }
 
     /// Creates a browser and signs in with [`PASSWORD`].
+    #[boxed::future]
     pub async fn sign_in(forge: &TestForge, name: &str) -> Self {
         let browser = Self::new(forge);
         let fields = [("name", name), ("password", PASSWORD)];
@@ -46,6 +47,7 @@ impl Browser {
     }
 
     /// Sends a request with the cookies, and stores those of the response.
+    #[boxed::future]
     pub async fn send(&self, request: Request) -> Response {
         let cookies = self.cookies.lock().unwrap().clone();
         let pairs: Vec<_> = cookies.into_values().collect();
@@ -68,11 +70,13 @@ impl Browser {
     }
 
     /// Sends a GET request.
+    #[boxed::future]
     pub async fn get(&self, path: &str) -> Response {
         self.send(Request::get(path)).await
     }
 
     /// Returns the HTML of a page that must have status 200.
+    #[boxed::future]
     pub async fn page(&self, path: &str) -> String {
         let response = self.get(path).await;
         assert_eq!(response.status, 200, "{path}: {}", response.text());
@@ -80,18 +84,21 @@ impl Browser {
     }
 
     /// Returns the HTML of the page to which a response must redirect.
+    #[boxed::future]
     pub async fn follow(&self, response: &Response) -> String {
         assert_eq!(response.status, 303, "{}", response.text());
         self.page(response.header("location").unwrap()).await
     }
 
     /// Returns the browser's CSRF token.
+    #[boxed::future]
     pub async fn token(&self) -> String {
         let page = self.page("/-/theme").await;
         form_fields(&page, "/-/theme", &[]).remove(0).1
     }
 
     /// Posts these fields and the CSRF token, without needing a page that has such a form.
+    #[boxed::future]
     pub async fn post(&self, action: &str, fields: &[(&str, &str)]) -> Response {
         let token = self.token().await;
         let fields = [&[("token", token.as_str())], fields].concat();
@@ -99,6 +106,7 @@ impl Browser {
     }
 
     /// Posts exactly these fields, as a form of another site would.
+    #[boxed::future]
     pub async fn post_without_token(&self, action: &str, fields: &[(&str, &str)]) -> Response {
         self.send(url_encoded(action, fields)).await
     }
@@ -106,6 +114,7 @@ impl Browser {
     /// Loads `page` and submits its form for `action`, with the values that the page filled in.
     /// `fields` replace those of the same name; uncheck a checkbox with `"false"`. Among several
     /// forms for one action, hidden fields in `fields` choose.
+    #[boxed::future]
     pub async fn submit(&self, page: &str, action: &str, fields: &[(&str, &str)]) -> Response {
         let fields = form_fields(&self.page(page).await, action, fields);
         let request = url_encoded(action, &fields);
@@ -114,6 +123,7 @@ impl Browser {
     }
 
     /// Like [`submit`](Self::submit), with files given as field, file name and content.
+    #[boxed::future]
     pub async fn upload(
         &self,
         page: &str,

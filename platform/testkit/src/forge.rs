@@ -10,6 +10,8 @@ use domain::{Forge, PasswordCost, Slice, User};
 use frontend::{AppState, Config, Frontend, Module, ServerCertificate};
 use runtime::{ManualClock, Runtime};
 use storage_node_api::Storage;
+use storage_node_memory::MemoryStorage;
+use storage_node_metadata::MemoryMetadata;
 use tempfile::TempDir;
 
 use crate::http::{Request, Response};
@@ -42,10 +44,11 @@ pub struct TestForge {
 pub struct Builder(Setup);
 
 impl Builder {
-    /// Uses this storage, for example a `MemoryStorage` that the test makes fail.
+    /// Uses this storage, for example a `MemoryStorage` that the test makes fail. Every migration runs on it.
     #[must_use]
     pub fn storage(mut self, storage: Arc<dyn Storage>) -> Self {
         self.0.storage = storage;
+        self.0.new_database = None;
         self
     }
 
@@ -67,17 +70,19 @@ impl Builder {
     }
 
     /// Starts the first frontend.
+    #[boxed::future]
     pub async fn start(self) -> TestForge {
         self.start_with(|_| {}).await
     }
 
     /// Starts the first frontend with changed settings.
-    pub async fn start_with(self, change: impl FnOnce(&mut Config)) -> TestForge {
+    pub async fn start_with(mut self, change: impl FnOnce(&mut Config)) -> TestForge {
         let storage = Arc::clone(&self.0.storage);
         let caches = TempDir::new().unwrap();
         let mut config = Config::for_testing(caches.path().join("first"));
         change(&mut config);
         let server = Server::start(&self.0, config, None).await;
+        self.0.new_database = None;
         TestForge {
             forge: Forge::new(Arc::clone(&storage), Runtime::real(), PasswordCost::Testing),
             storage,
@@ -105,14 +110,21 @@ pub fn manual_clock() -> (Runtime, ManualClock) {
 impl TestForge {
     /// Returns the default options: fresh [`storage`](crate::storage), the real clock and no feature modules.
     pub fn builder() -> Builder {
+        let uses_sqlite = !platform_postgres::testing::is_selected();
+        let new_database = uses_sqlite.then(|| MemoryMetadata::new(Runtime::real()));
         Builder(Setup {
-            storage: Arc::new(crate::storage(Runtime::real())),
+            storage: Arc::new(match &new_database {
+                Some(database) => MemoryStorage::with_metadata(Arc::new(database.clone())),
+                None => crate::storage(Runtime::real()),
+            }),
+            new_database,
             runtime: Runtime::real(),
             modules: Arc::new(|_| Vec::new()),
         })
     }
 
     /// Starts with the default options.
+    #[boxed::future]
     pub async fn start() -> Self {
         Self::builder().start().await
     }
@@ -123,6 +135,7 @@ impl TestForge {
     }
 
     /// Starts with a [`manual_clock`].
+    #[boxed::future]
     pub async fn start_with_manual_clock() -> (Self, ManualClock) {
         let (runtime, clock) = manual_clock();
         (Self::builder().runtime(runtime).start().await, clock)
@@ -150,6 +163,7 @@ impl TestForge {
 
     /// Runs due jobs, and waits for those that the frontends' own workers have claimed. Advance the
     /// clock first to reach retries and cron ticks.
+    #[boxed::future]
     pub async fn run_jobs(&self) {
         let worker = self.frontend().worker();
         loop {
@@ -162,6 +176,7 @@ impl TestForge {
     }
 
     /// Replaces the first frontend by one with default settings and the cache of that name.
+    #[boxed::future]
     pub async fn restart(&mut self, cache: &str) {
         self.stop().await;
         let server = self.add_frontend(cache).await;
@@ -182,12 +197,14 @@ impl TestForge {
     }
 
     /// Starts another frontend, with the cache of that name.
+    #[boxed::future]
     pub async fn add_frontend(&self, cache: &str) -> Server {
         let config = Config::for_testing(self.caches.path().join(cache));
         Server::start(&self.setup, config, None).await
     }
 
     /// Shuts the first frontend down.
+    #[boxed::future]
     pub async fn stop(&mut self) {
         if let Some(server) = self.server.take() {
             server.stop().await;
@@ -200,11 +217,13 @@ impl TestForge {
     }
 
     /// Creates an ordinary account.
+    #[boxed::future]
     pub async fn user(&self, name: &str) -> User {
         self.account(name, false).await
     }
 
     /// Creates an account with [`PASSWORD`].
+    #[boxed::future]
     pub async fn account(&self, name: &str, is_admin: bool) -> User {
         let email = format!("{name}@example.org");
         let new = NewUser {
@@ -218,6 +237,7 @@ impl TestForge {
     }
 
     /// Creates an access token with these scopes.
+    #[boxed::future]
     pub async fn token(&self, user: &User, scopes: &[&str]) -> String {
         let scopes = Scopes::parse(scopes.iter().copied()).unwrap();
         let first = Slice {
@@ -255,11 +275,13 @@ impl TestForge {
     }
 
     /// Sends an anonymous GET request.
+    #[boxed::future]
     pub async fn get(&self, path: &str) -> Response {
         self.send(Request::get(path)).await
     }
 
     /// Sends a request to the first frontend.
+    #[boxed::future]
     pub async fn send(&self, request: Request) -> Response {
         request.send(self.address).await
     }

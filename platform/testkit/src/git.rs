@@ -6,6 +6,7 @@ use std::process::Output;
 use tokio::process::Command;
 
 /// Runs git in a directory, without any configuration but this.
+#[boxed::future]
 pub async fn run(directory: &Path, args: &[&str]) -> Output {
     Command::new("git")
         .current_dir(directory)
@@ -33,6 +34,7 @@ pub async fn run(directory: &Path, args: &[&str]) -> Output {
 }
 
 /// Runs git and returns its standard output; panics if it fails.
+#[boxed::future]
 pub async fn git(directory: &Path, args: &[&str]) -> String {
     let output = run(directory, args).await;
     let stdout = String::from_utf8_lossy(&output.stdout).trim().to_owned();
@@ -42,6 +44,7 @@ pub async fn git(directory: &Path, args: &[&str]) -> String {
 }
 
 /// Runs git, which must fail, and returns its standard error.
+#[boxed::future]
 pub async fn fails(directory: &Path, args: &[&str]) -> String {
     let output = run(directory, args).await;
     assert!(!output.status.success(), "git {args:?} succeeded");
@@ -49,6 +52,7 @@ pub async fn fails(directory: &Path, args: &[&str]) -> String {
 }
 
 /// Creates a repository with a few commits, files and an annotated tag.
+#[boxed::future]
 pub async fn sample(directory: &Path) {
     std::fs::create_dir_all(directory.join("docs")).unwrap();
     git(directory, &["init", "-q"]).await;
@@ -68,6 +72,7 @@ pub async fn sample(directory: &Path) {
 }
 
 /// Writes a file and commits everything.
+#[boxed::future]
 pub async fn commit(directory: &Path, file: &str, content: &str) {
     std::fs::write(directory.join(file), content).unwrap();
     git(directory, &["add", "-A"]).await;
@@ -79,6 +84,7 @@ pub async fn commit(directory: &Path, file: &str, content: &str) {
 }
 
 /// Lists a repository's refs and all objects reachable from them.
+#[boxed::future]
 pub async fn inventory(directory: &Path) -> (String, String) {
     let refs = git(
         directory,

@@ -30,6 +30,7 @@ pub struct GiteaServer {
 impl GiteaServer {
     /// Starts Gitea with one administrator, who has [`PASSWORD`]. `sections` are added to its
     /// settings, and `root_url` replaces its own address in links.
+    #[boxed::future]
     pub async fn start(program: &Path, user: &str, root_url: Option<&str>, sections: &str) -> Self {
         let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let [http, ssh] = listeners.map(|listener| listener.local_addr().unwrap());

@@ -95,6 +95,7 @@ impl Request {
     }
 
     /// Sends the request and reads the whole response.
+    #[boxed::future]
     pub async fn send(self, address: SocketAddr) -> Response {
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(self.head.as_bytes()).await.unwrap();

@@ -4,6 +4,7 @@
 
 pub mod api;
 mod browser;
+mod database;
 pub mod forge;
 pub mod git;
 pub mod gitea;

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::{Request, TestForge};
 
 /// Asserts that every operation is described completely and has a route, and returns the operation ids.
+#[boxed::future]
 pub async fn check(forge: &TestForge) -> Vec<String> {
     let description = description(forge).await;
     assert_complete(&description);
@@ -19,6 +20,7 @@ pub async fn check(forge: &TestForge) -> Vec<String> {
 }
 
 /// Fetches the description.
+#[boxed::future]
 pub async fn description(forge: &TestForge) -> Value {
     let response = forge.get("/api/openapi.json").await;
     assert_eq!(response.status, 200);

@@ -23,6 +23,7 @@ pub struct Project {
 
 impl Project {
     /// Creates the accounts and the repository.
+    #[boxed::future]
     pub async fn create(forge: TestForge) -> Self {
         forge.user("alice").await;
         let bob = forge.user("bob").await;
@@ -47,27 +48,32 @@ impl Project {
     }
 
     /// Returns the repository's row.
+    #[boxed::future]
     pub async fn repository(&self) -> Repository {
         let found = self.forge.forge.repositories.find("alice", "project");
         found.await.unwrap().unwrap()
     }
 
     /// Sends a request such as `PATCH /pulls/1` below the repository's path, and asserts the status.
+    #[boxed::future]
     pub async fn send(&self, user: &str, line: &str, body: Value, status: u16) -> Response {
         api::send(&self.forge, user, &in_project(line), body, status).await
     }
 
     /// Like [`Self::send`], without a body.
+    #[boxed::future]
     pub async fn call(&self, user: &str, line: &str, status: u16) -> Response {
         api::call(&self.forge, user, &in_project(line), status).await
     }
 
     /// Returns the JSON that alice gets at a path below the repository's.
+    #[boxed::future]
     pub async fn get(&self, path: &str) -> Value {
         self.call("alice", &format!("GET {path}"), 200).await.json()
     }
 
     /// Runs git in the working copy and returns its output.
+    #[boxed::future]
     pub async fn git(&self, args: &[&str]) -> String {
         git(&self.work, args).await
     }
@@ -78,17 +84,20 @@ impl Project {
     }
 
     /// Forks the repository for a user.
+    #[boxed::future]
     pub async fn fork(&self, user: &str) {
         self.send(user, "POST /forks", json!({}), 202).await;
     }
 
     /// Returns the commit of a ref, such as `refs/pull/1/head`, in an owner's repository.
+    #[boxed::future]
     pub async fn tip(&self, owner: &str, name: &str) -> Option<String> {
         let listed = self.git(&["ls-remote", &self.url(owner), name]).await;
         listed.split_whitespace().next().map(str::to_owned)
     }
 
     /// Checks out the server's state of a branch, or alice's `main` if it does not exist.
+    #[boxed::future]
     pub async fn checkout(&self, branch: &str) {
         let (owner, name) = split(branch);
         let name = format!("refs/heads/{name}");
@@ -102,6 +111,7 @@ impl Project {
     }
 
     /// Writes files in the working copy and commits everything. Returns the commit.
+    #[boxed::future]
     pub async fn commit_here(&self, files: &[(&str, &str)]) -> String {
         for (path, content) in files {
             let path = self.work.join(path);
@@ -116,6 +126,7 @@ impl Project {
     }
 
     /// Force-pushes the working copy's commit to a branch, as the owner of its repository.
+    #[boxed::future]
     pub async fn push(&self, branch: &str) {
         let (owner, name) = split(branch);
         let refspec = format!("+HEAD:refs/heads/{name}");
@@ -123,6 +134,7 @@ impl Project {
     }
 
     /// Commits files on a branch, which starts at `main` if it is new, and pushes. Returns the commit.
+    #[boxed::future]
     pub async fn commit(&self, branch: &str, files: &[(&str, &str)]) -> String {
         self.checkout(branch).await;
         let commit = self.commit_here(files).await;
@@ -131,6 +143,7 @@ impl Project {
     }
 
     /// Opens a pull request from a branch into `main`, and returns its number.
+    #[boxed::future]
     pub async fn open(&self, user: &str, head: &str) -> u64 {
         let new = json!({ "title": format!("Change {head}"), "head": head, "base": "main" });
         let created = self.send(user, "POST /pulls", new, 201).await;
@@ -138,6 +151,7 @@ impl Project {
     }
 
     /// Waits until a pull request has this head and the jobs that follow have run. Returns it.
+    #[boxed::future]
     pub async fn wait_for_head(&self, number: u64, commit: &str) -> Value {
         for _ in 0..3000 {
             self.forge.run_jobs().await;

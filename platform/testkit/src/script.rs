@@ -52,6 +52,7 @@ impl Script {
     }
 
     /// Runs all lines, and then fails if any response was not the expected one.
+    #[boxed::future]
     pub async fn run(&mut self, script: &str) {
         let mut failures = Vec::new();
         for line in script
@@ -84,6 +85,7 @@ impl Script {
     }
 
     /// Sends the request of a line without `=>`.
+    #[boxed::future]
     pub async fn send(&self, call: &str) -> Response {
         let expanded = self.expand(call);
         let mut words = expanded.splitn(4, ' ');

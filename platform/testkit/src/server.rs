@@ -7,6 +7,7 @@ use git_store::CacheError;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::Storage;
+use storage_node_metadata::MemoryMetadata;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -16,6 +17,8 @@ type ModuleFactory = dyn Fn(&Arc<AppState>) -> Vec<Box<dyn Module>> + Send + Syn
 /// The parts that all frontends of a test share.
 pub(crate) struct Setup {
     pub(crate) storage: Arc<dyn Storage>,
+    /// The database of `storage`, while it is new and can be replaced by a migrated copy.
+    pub(crate) new_database: Option<MemoryMetadata>,
     pub(crate) runtime: Runtime,
     pub(crate) modules: Arc<ModuleFactory>,
 }
@@ -33,12 +36,16 @@ pub struct Server {
 }
 
 impl Server {
+    #[boxed::future]
     pub(crate) async fn start(
         setup: &Setup,
         config: Config,
         certificate: Option<ServerCertificate>,
     ) -> Self {
         let frontend = open(setup, config).await;
+        if let Some(database) = &setup.new_database {
+            crate::database::fill(database, frontend.schemas()).await;
+        }
         frontend.migrate().await.unwrap();
         // Cron jobs must exist before a test advances the clock. At machine version 13 they cannot.
         let _installed = frontend.worker().install().await;
@@ -71,6 +78,7 @@ impl Server {
     }
 
     /// Shuts the frontend down and waits for that.
+    #[boxed::future]
     pub async fn stop(self) {
         self.stop.send(()).unwrap();
         self.task.await.unwrap();

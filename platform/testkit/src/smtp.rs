@@ -57,6 +57,7 @@ pub struct Sink {
 impl Sink {
     /// Starts the server, or reports the test as skipped.
     #[expect(clippy::print_stdout, reason = "the test runner reads this line")]
+    #[boxed::future]
     pub async fn start(encryption: &str) -> Option<Self> {
         if !Path::new("/usr/lib/python3/dist-packages/aiosmtpd").exists() {
             println!("SKIPPED: python3-aiosmtpd is not installed");
@@ -103,6 +104,7 @@ impl Sink {
     }
 
     /// Starts a forge with a manual clock that sends mail to this server.
+    #[boxed::future]
     pub async fn forge(&self, change: fn(&mut Config)) -> (TestForge, ManualClock) {
         let (runtime, clock) = manual_clock();
         let forge = TestForge::builder().runtime(runtime).start_with(|config| {
@@ -114,6 +116,7 @@ impl Sink {
     }
 
     /// Returns the oldest mail that was not read yet.
+    #[boxed::future]
     pub async fn next(&mut self) -> Received {
         let line =
             tokio::time::timeout(std::time::Duration::from_secs(120), self.lines.next_line());
@@ -121,6 +124,7 @@ impl Sink {
     }
 
     /// Runs the forge's jobs and returns the oldest unread mail, which must be for `to`.
+    #[boxed::future]
     pub async fn receive(&mut self, forge: &TestForge, to: &str) -> Received {
         forge.run_jobs().await;
         let mail = self.next().await;

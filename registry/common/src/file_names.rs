@@ -33,6 +33,7 @@ impl<'a> Readings<'a> {
 
     /// Returns the package and the version, preferring a local one. An upstream's package comes from
     /// the catalog `section` if there is one.
+    #[boxed::future]
     pub async fn find(
         &self,
         context: &Context,
@@ -58,6 +59,7 @@ impl<'a> Readings<'a> {
     }
 
     /// Fails if a local package other than `name` has a file of this name.
+    #[boxed::future]
     pub async fn check_unused(&self, context: &Context, name: &str) -> Result<()> {
         match self.find_ambiguous_local(context).await? {
             Some((other, version)) if other.name != name => Err(Error::conflict(format!(

@@ -163,6 +163,7 @@ impl Registry {
 
     /// Opens a package for a job that applies a rule of its owner. No permission is checked, and
     /// the changes are attributed to no account.
+    #[boxed::future]
     pub async fn open_for_job(&self, key: PackageKey) -> Result<Authorized<Write>, RegistryError> {
         self.locate(&Viewer::Anonymous, key).await
     }
@@ -223,6 +224,7 @@ impl Registry {
 
     /// Checks that the viewer may read something that an owner has besides packages, such as a
     /// remote registry, as if it were the package `key`.
+    #[boxed::future]
     pub async fn check_read(
         &self,
         viewer: &Viewer,

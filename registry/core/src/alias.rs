@@ -12,6 +12,7 @@ use crate::{Authorized, Change, PackageId, Registry, RegistryError};
 
 impl Registry {
     /// Points an alias at a live version, or removes it.
+    #[boxed::future]
     pub async fn set_alias(
         &self,
         target: &Authorized<Write>,
@@ -40,6 +41,7 @@ impl Registry {
     }
 
     /// Points a new alias at a live version. Returns `false` if the alias exists.
+    #[boxed::future]
     pub async fn add_alias(
         &self,
         target: &Authorized<Write>,

@@ -142,6 +142,7 @@ fn head_columns() -> String {
 
 impl Registry {
     /// Finds the packages of a name with one query.
+    #[boxed::future]
     pub async fn find_by_name(
         &self,
         owners: &Owners,
@@ -170,12 +171,14 @@ impl Registry {
     }
 
     /// Returns the name of an account, whatever its visibility.
+    #[boxed::future]
     pub async fn owner_name(&self, id: AccountId) -> Result<Option<String>, RegistryError> {
         let query = format!("SELECT u.name FROM users u WHERE u.id = $1 AND {USER_IS_LISTED}");
         Ok(self.db.fetch_optional(sql!(query, id)).await?)
     }
 
     /// Summarises the packages that the viewer sees.
+    #[boxed::future]
     pub async fn catalog_state(
         &self,
         viewer: &Viewer,
@@ -198,6 +201,7 @@ impl Registry {
     }
 
     /// Returns all packages that the viewer sees, in no particular order.
+    #[boxed::future]
     pub async fn catalog_heads(
         &self,
         viewer: &Viewer,
@@ -224,6 +228,7 @@ impl Registry {
     }
 
     /// Returns the [similar keys](similar_key) of all packages, even hidden and deleted ones.
+    #[boxed::future]
     pub async fn taken_names(
         &self,
         owners: &Owners,
@@ -238,6 +243,7 @@ impl Registry {
     }
 
     /// Whether any live package is hidden from anonymous clients.
+    #[boxed::future]
     pub async fn has_restricted_packages(
         &self,
         owners: &Owners,
@@ -251,6 +257,7 @@ impl Registry {
     }
 
     /// Finds a package that the viewer sees and that has a file of this name in a live version.
+    #[boxed::future]
     pub async fn find_by_file(
         &self,
         viewer: &Viewer,
@@ -270,6 +277,7 @@ impl Registry {
 
     /// Finds the packages with a live version whose name or description has every word of `text`.
     /// An exact name comes first, then the most downloaded.
+    #[boxed::future]
     pub async fn search_heads(
         &self,
         viewer: &Viewer,

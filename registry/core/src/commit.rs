@@ -64,6 +64,7 @@ pub(crate) fn alias_is(package: PackageId, alias: &str, expected: Option<&str>) 
 impl Registry {
     /// Finds the blobs, by hexadecimal SHA-256, that wait for a version of the package or that one of
     /// its versions uses. Those of a deleted package of the same name are not found.
+    #[boxed::future]
     pub async fn usable_blobs(
         &self,
         target: &Authorized<Write>,
@@ -95,6 +96,7 @@ impl Registry {
 
     /// Publishes a commit and moves its branch in one batch, creating the package if needed. Returns
     /// `false` if the branch, the package or a blob has changed since the caller read it.
+    #[boxed::future]
     pub async fn publish_commit(
         &self,
         target: &Authorized<Write>,

@@ -141,6 +141,7 @@ impl Registry {
     }
 
     /// Finds a downloadable blob with one query.
+    #[boxed::future]
     pub async fn find_blob(
         &self,
         key: &PackageKey,
@@ -152,6 +153,7 @@ impl Registry {
     }
 
     /// Finds a blob in any package of the target's owner and type that the viewer may read.
+    #[boxed::future]
     pub async fn find_blob_of_owner(
         &self,
         target: &Authorized<Write>,
@@ -174,6 +176,7 @@ impl Registry {
 
     /// Returns the blobs with these digests that a new version can claim. They include blobs of
     /// deleted versions, so a push survives a delete that happens while it runs.
+    #[boxed::future]
     pub async fn claimable_blobs(
         &self,
         target: &Authorized<Write>,
@@ -207,6 +210,7 @@ impl Registry {
     }
 
     /// Adds uploaded content to a package name. It expires unless a version claims it.
+    #[boxed::future]
     pub async fn add_blob(
         &self,
         target: &Authorized<Write>,
@@ -221,6 +225,7 @@ impl Registry {
 
     /// Adds a blob of another package, as [`add_blob`](Self::add_blob) does. Content is copied only
     /// between deduplication domains. Returns `false` if the blob was collected meanwhile.
+    #[boxed::future]
     pub async fn mount_blob(
         &self,
         target: &Authorized<Write>,
@@ -287,6 +292,7 @@ impl Registry {
 
     /// Postpones the expiry of an unclaimed blob that a publisher has just found and will not
     /// upload again. It writes at most once per half of the expiry period.
+    #[boxed::future]
     pub async fn keep_blob(
         &self,
         viewer: &domain::Viewer,
@@ -310,6 +316,7 @@ impl Registry {
 
     /// Deletes a blob that no live version uses, and returns whether there was one. The bytes of
     /// a deleted version stay until it is purged, so that it can be restored whole.
+    #[boxed::future]
     pub async fn delete_blob(
         &self,
         target: &Authorized<Write>,

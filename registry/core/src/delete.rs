@@ -50,6 +50,7 @@ fn no_broken_edges(end: &str, ids: &BTreeSet<VersionId>) -> Statement {
 
 impl Registry {
     /// Deletes a version or tag. It can be restored until the undelete window ends.
+    #[boxed::future]
     pub async fn delete_version(
         &self,
         mut target: Authorized<Write>,
@@ -130,6 +131,7 @@ impl Registry {
     }
 
     /// Restores a deleted version with everything that was deleted with it or that it needs.
+    #[boxed::future]
     pub async fn restore_version(
         &self,
         target: &Authorized<Write>,
@@ -166,6 +168,7 @@ impl Registry {
 
     /// Ends the undelete window of a deleted version, of those deleted with it, and of the deleted
     /// versions that need it.
+    #[boxed::future]
     pub async fn purge_version(
         &self,
         target: &Authorized<Administer>,

@@ -77,6 +77,7 @@ impl Details {
 
 impl Registry {
     /// Returns a version's details. They are empty if its type has none.
+    #[boxed::future]
     pub async fn details(&self, version: &Version) -> Result<Details, RegistryError> {
         let query = "SELECT details FROM registry_details WHERE version_id = $1";
         let text: Option<String> = self

@@ -76,6 +76,7 @@ impl PendingDownloads {
 
 impl Registry {
     /// Finds a file of a live version or tag.
+    #[boxed::future]
     pub async fn find_download(
         &self,
         key: &PackageKey,
@@ -140,6 +141,7 @@ impl Registry {
     /// Writes the counted downloads to the database. Counts that were certainly not written are
     /// kept for the next flush. It first waits for a flush in progress, so that all earlier counts are
     /// written when it returns.
+    #[boxed::future]
     pub async fn flush_downloads(&self) {
         let _flushing = self.flushing.lock().await;
         let counts: Vec<_> = std::mem::take(&mut *self.downloads.lock())

@@ -199,6 +199,7 @@ impl FileRow {
 
 impl Registry {
     /// Reads the files of one live version, ordered by name.
+    #[boxed::future]
     pub async fn read_files(
         &self,
         package: &PackageHead,
@@ -221,6 +222,7 @@ impl Registry {
 
     /// Reads the indexes of at most 1,000 packages, in their order and with the oldest version
     /// first. An index may include changes that are newer than its head's revision.
+    #[boxed::future]
     pub async fn read_indexes(
         &self,
         packages: &[&PackageHead],

@@ -65,6 +65,7 @@ impl PackageFilter {
 
 impl Registry {
     /// Lists an owner's packages, most recently published first.
+    #[boxed::future]
     pub async fn packages(
         &self,
         access: &OwnerAccess<Read>,
@@ -126,6 +127,7 @@ impl Registry {
     }
 
     /// Lists an owner's packages that can still be restored.
+    #[boxed::future]
     pub async fn deleted_packages(
         &self,
         access: &OwnerAccess<Write>,
@@ -141,6 +143,7 @@ impl Registry {
 
     /// Lists as `owner/name` the non-empty packages of a type that the viewer may read, ordered by
     /// owner and then name, starting after `last`.
+    #[boxed::future]
     pub async fn catalog(
         &self,
         viewer: &Viewer,
@@ -168,6 +171,7 @@ impl Registry {
     }
 
     /// Returns the linked repository if the viewer may read it.
+    #[boxed::future]
     pub async fn repository(
         &self,
         viewer: &Viewer,
@@ -258,6 +262,7 @@ impl Registry {
     }
 
     /// Lists the versions and tags that can still be restored, without their parts.
+    #[boxed::future]
     pub async fn deleted_versions(
         &self,
         access: &Authorized<Write>,
@@ -325,6 +330,7 @@ impl Registry {
     }
 
     /// Lists a version's dependencies in their declared order.
+    #[boxed::future]
     pub async fn dependencies(
         &self,
         version: &Version,

@@ -119,6 +119,7 @@ struct Attempt<'a> {
 
 impl Registry {
     /// Publishes a version and moves its tags, creating the package if needed.
+    #[boxed::future]
     pub async fn publish(
         &self,
         mut target: Authorized<Write>,

@@ -19,6 +19,7 @@ pub(crate) const USAGE: UsageSource = UsageSource {
 
 impl Registry {
     /// Fails if `bytes` more would exceed the owner's quota. Call it before receiving an upload.
+    #[boxed::future]
     pub async fn check_quota(
         &self,
         target: &Authorized<Write>,
@@ -31,6 +32,7 @@ impl Registry {
     }
 
     /// Like [`check_quota`](Self::check_quota), and counts the bytes.
+    #[boxed::future]
     pub async fn charge_quota(
         &self,
         target: &Authorized<Write>,

@@ -105,6 +105,7 @@ type Existing = (VersionId, String, Option<i64>, u64);
 
 impl Registry {
     /// Publishes files, creating their version and package if needed, in one batch.
+    #[boxed::future]
     pub async fn publish_release(
         &self,
         mut target: Authorized<Write>,
@@ -129,6 +130,7 @@ impl Registry {
     }
 
     /// Fails if the version is invalid or the named files would conflict. Call it before storing them.
+    #[boxed::future]
     pub async fn check_release(
         &self,
         target: &Authorized<Write>,
@@ -295,6 +297,7 @@ impl Registry {
 
     /// Removes files from a version for good. If they are all its files, it deletes the version
     /// instead, which can be undone.
+    #[boxed::future]
     pub async fn delete_files(
         &self,
         target: Authorized<Write>,

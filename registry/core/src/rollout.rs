@@ -56,6 +56,7 @@ impl Rollouts {
 
 impl Registry {
     /// Reads the rollouts of a package.
+    #[boxed::future]
     pub async fn rollouts(&self, package: PackageId) -> Result<Rollouts, RegistryError> {
         let query = "SELECT rollouts FROM registry_packages WHERE id = $1";
         let text: Option<String> = self.db.fetch_optional(sql!(query, package)).await?;
@@ -64,6 +65,7 @@ impl Registry {
 
     /// Replaces the rollouts of a package, together with the caller's statements. Returns `false`
     /// if they are no longer `old`.
+    #[boxed::future]
     pub async fn replace_rollouts(
         &self,
         target: &Authorized<Write>,

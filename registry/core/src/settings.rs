@@ -19,6 +19,7 @@ use crate::{
 
 impl Registry {
     /// Changes the given settings and returns the package.
+    #[boxed::future]
     pub async fn configure(
         &self,
         target: &Authorized<Administer>,
@@ -53,6 +54,7 @@ impl Registry {
     ///
     /// A link gives the repository's administrators control of the package, so only an administrator
     /// of an existing package finds any.
+    #[boxed::future]
     pub async fn linkable_repository(
         &self,
         target: &Authorized<Write>,
@@ -75,6 +77,7 @@ impl Registry {
 
     /// Links the package to the named repository of its owner, or unlinks it. A caller who may not
     /// change the visibility cannot reveal the package this way.
+    #[boxed::future]
     pub async fn link(
         &self,
         target: &Authorized<Write>,
@@ -105,6 +108,7 @@ impl Registry {
     }
 
     /// Marks a version or tag as active, deprecated or yanked.
+    #[boxed::future]
     pub async fn set_state(
         &self,
         target: &Authorized<Write>,
@@ -148,6 +152,7 @@ impl Registry {
     }
 
     /// Deletes a package and frees its name. It can be restored until the undelete window ends.
+    #[boxed::future]
     pub async fn delete_package(&self, target: &Authorized<Write>) -> Result<(), RegistryError> {
         let package = target.package()?;
         if !package.immutable_tags.as_str().is_empty() {
@@ -171,6 +176,7 @@ impl Registry {
     }
 
     /// Restores a deleted package under its old name.
+    #[boxed::future]
     pub async fn restore_package(
         &self,
         owner: &OwnerAccess<Write>,
@@ -189,6 +195,7 @@ impl Registry {
     }
 
     /// Ends the undelete window of a deleted package.
+    #[boxed::future]
     pub async fn purge_package(
         &self,
         owner: &OwnerAccess<Administer>,
@@ -211,6 +218,7 @@ impl Registry {
     }
 
     /// Sets the visibility that an owner's new packages get.
+    #[boxed::future]
     pub async fn set_default_visibility(
         &self,
         access: &OwnerAccess<Administer>,

@@ -72,7 +72,9 @@ pub(crate) async fn create_first(
     visibility: Option<VisibilitySetting>,
 ) -> Result<bool> {
     let (path, content) = (ATTRIBUTES.0, ATTRIBUTES.1.as_bytes());
-    Box::pin(context.add_blobs(&repo.name, vec![Bytes::from_static(content)])).await?;
+    context
+        .add_blobs(&repo.name, vec![Bytes::from_static(content)])
+        .await?;
     let metadata = CommitMetadata {
         title: "Initial commit".to_owned(),
         author: context.user_name()?.to_owned(),
@@ -92,7 +94,7 @@ pub(crate) async fn create_first(
         )],
         ..NewCommit::default()
     };
-    Box::pin(context.publish_commit(&repo.name, &commit)).await
+    context.publish_commit(&repo.name, &commit).await
 }
 
 /// Returns the files that result from changes.
@@ -165,7 +167,7 @@ impl Request<'_> {
     /// Returns the stored content among the additions. Fails if that of an LFS file is missing.
     async fn find_blobs(&self, added: &[&Addition]) -> Result<HashMap<String, Blob>> {
         let digests = Vec::from_iter(added.iter().map(|it| it.sha256.to_string()));
-        let blobs = Box::pin(self.context.usable_blobs(&self.repo.name, &digests)).await?;
+        let blobs = self.context.usable_blobs(&self.repo.name, &digests).await?;
         for (
             Addition {
                 path, size, inline, ..
@@ -217,7 +219,7 @@ impl Request<'_> {
                 bytes += size;
             }
             let contents = self.inline_contents(offsets).await?;
-            Box::pin(self.context.add_blobs(&self.repo.name, contents)).await?;
+            self.context.add_blobs(&self.repo.name, contents).await?;
         }
         Ok(())
     }
@@ -236,9 +238,9 @@ impl Request<'_> {
         };
         match (&addition.inline, blobs.get(&addition.sha256.to_string())) {
             (Some((_, offset)), _) => Ok(self.inline_contents(vec![*offset]).await?.pop()),
-            (None, Some(blob)) if blob.size <= MAX_MANIFEST_BYTES => Ok(Some(
-                Box::pin(self.context.read_blob(blob, blob.size)).await?,
-            )),
+            (None, Some(blob)) if blob.size <= MAX_MANIFEST_BYTES => {
+                Ok(Some(self.context.read_blob(blob, blob.size).await?))
+            }
             _ => Ok(None),
         }
     }
@@ -308,7 +310,7 @@ impl Request<'_> {
                 .cloned()
                 .collect(),
         };
-        let is_published = Box::pin(context.publish_commit(&self.repo.name, &commit)).await?;
+        let is_published = context.publish_commit(&self.repo.name, &commit).await?;
         Ok(is_published.then_some(commit.version))
     }
 }
@@ -316,7 +318,7 @@ impl Request<'_> {
 /// `POST /commit/{branch}`.
 pub(crate) async fn create(context: &Context, repo: &Repo, branch: &str) -> Outcome {
     refs::branch(&repo.open(context).await?, branch)?;
-    let body = Box::pin(context.upload_at_most(MAX_BODY_BYTES)).await?;
+    let body = context.upload_at_most(MAX_BODY_BYTES).await?;
     let copy = body.clone();
     let request = Request {
         context,

@@ -91,7 +91,7 @@ pub(crate) async fn list(context: &Context, kind: Kind) -> Outcome {
     }
     let mut found = Vec::new();
     let text = context.query("search").unwrap_or_default();
-    for package in Box::pin(context.search_all(&text)).await? {
+    for package in context.search_all(&text).await? {
         if let Ok(commit) = refs::resolve(&package, MAIN)
             && Repo::of_package(&package.name)?.kind == kind
         {

@@ -113,7 +113,7 @@ pub(crate) async fn batch(context: &Context, repo: &Repo) -> Outcome {
     digests
         .iter()
         .try_for_each(|oid| parse_oid(oid).map(drop))?;
-    let known = Box::pin(context.usable_blobs(&repo.name, &digests)).await?;
+    let known = context.usable_blobs(&repo.name, &digests).await?;
     // The client sends no token with the content, so the URL has a grant.
     let (url, grant, _) = repo.grant(context, "lfs").await?;
     let (mut objects, mut sizes) = (Vec::new(), Vec::new());
@@ -126,7 +126,7 @@ pub(crate) async fn batch(context: &Context, repo: &Repo) -> Outcome {
         }
         objects.push(object);
     }
-    Box::pin(context.check_sizes(&repo.name, &sizes)).await?;
+    context.check_sizes(&repo.name, &sizes).await?;
     let body = Json(json!({"transfer": "basic", "objects": objects}));
     Ok(([("content-type", "application/vnd.git-lfs+json")], body).into_response())
 }
@@ -134,6 +134,8 @@ pub(crate) async fn batch(context: &Context, repo: &Repo) -> Outcome {
 /// `PUT /lfs/{oid}/{size}`.
 pub(crate) async fn receive(context: &Context, repo: &Repo, oid: &str, size: &str) -> Outcome {
     let size = size.parse::<u64>().or_invalid("the size is invalid")?;
-    Box::pin(context.receive_blob(&repo.name, parse_oid(oid)?, size)).await?;
+    context
+        .receive_blob(&repo.name, parse_oid(oid)?, size)
+        .await?;
     Ok(().into_response())
 }

@@ -166,7 +166,9 @@ async fn create(
     }
     let commit = &resolve(&package, start)?.version;
     let is_new = resolve(&package, name).is_err()
-        && Box::pin(context.add_alias(&repo.name, &kind.alias(name), commit)).await?;
+        && context
+            .add_alias(&repo.name, &kind.alias(name), commit)
+            .await?;
     match is_new {
         true => Ok(Json(json!({})).into_response()),
         false => Err(Error::conflict(format!("a branch or tag {name} already exists")).into()),
@@ -182,9 +184,9 @@ pub(crate) async fn delete(context: &Context, repo: &Repo, kind: RefKind, name: 
     if !package.aliases.contains_key(&alias) || name.starts_with(TAGS) {
         return Err(Failure::NoRevision(name.to_owned()));
     }
-    if matches!(kind, RefKind::Tag) && Box::pin(context.is_immutable_tag(&repo.name, name)).await? {
+    if matches!(kind, RefKind::Tag) && context.is_immutable_tag(&repo.name, name).await? {
         return Err(Error::forbidden(format!("the tag {name} is immutable")).into());
     }
-    Box::pin(context.set_alias(&repo.name, &alias, None)).await?;
+    context.set_alias(&repo.name, &alias, None).await?;
     Ok(Json(json!({})).into_response())
 }

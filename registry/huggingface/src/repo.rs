@@ -106,7 +106,7 @@ impl Repo {
 
     /// Returns its package, which the viewer must be allowed to write.
     pub(crate) async fn open(&self, context: &Context) -> Result<Package> {
-        let package = Box::pin(context.writable_package(&self.name)).await?;
+        let package = context.writable_package(&self.name).await?;
         package.ok_or_else(|| self.missing())
     }
 

@@ -65,9 +65,7 @@ pub(crate) async fn create(context: &Context) -> Outcome {
         request.repo(context)?,
         visibility(request.visibility.as_deref(), request.private)?,
     );
-    let is_created = Box::pin(context.writable_package(&repo.name))
-        .await?
-        .is_none()
+    let is_created = context.writable_package(&repo.name).await?.is_none()
         && Box::pin(commit::create_first(context, &repo, visibility)).await?;
     let mut body = json!({"name": repo.id(), "url": repo.url(context)});
     if is_created {
@@ -82,7 +80,7 @@ pub(crate) async fn create(context: &Context) -> Outcome {
 pub(crate) async fn delete(context: &Context) -> Outcome {
     let repo = json_body::<RepoRequest>(context).await?.repo(context)?;
     repo.open(context).await?;
-    Box::pin(context.delete_package(&repo.name)).await?;
+    context.delete_package(&repo.name).await?;
     Ok(Json(json!({})).into_response())
 }
 
@@ -94,7 +92,7 @@ pub(crate) async fn configure(context: &Context, repo: &Repo) -> Outcome {
         return Err(unsupported("gated repositories; make it private instead").into());
     }
     if let Some(visibility) = visibility(settings.visibility.as_deref(), settings.private)? {
-        Box::pin(context.set_visibility(&repo.name, visibility)).await?;
+        context.set_visibility(&repo.name, visibility).await?;
     }
     Ok(Json(json!({})).into_response())
 }

@@ -89,11 +89,14 @@ pub(crate) async fn download(context: &Context, repo: &Repo, name: &str, path: &
     let tag = identity.etag();
     let mut response = match &origin {
         Origin::Local(package) => {
-            Box::pin(context.download_tagged(package, (file, tag), freshness)).await?
+            context
+                .download_tagged(package, (file, tag), freshness)
+                .await?
         }
         Origin::Remote(upstream, _) => {
             let fetch = remote::file_request(repo, &commit.version, file, tag);
-            Box::pin(context.download_upstream(upstream, &fetch, (file.size, tag), freshness))
+            context
+                .download_upstream(upstream, &fetch, (file.size, tag), freshness)
                 .await?
         }
     };

@@ -47,6 +47,7 @@ pub struct StoredImage {
 
 impl StoredImage {
     /// Finds an image by its digest. Indexes, signatures, attestations and other artifacts are none.
+    #[boxed::future]
     pub async fn find(
         registry: &Registry,
         access: &Authorized<Write>,

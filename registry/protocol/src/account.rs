@@ -117,6 +117,7 @@ fn is_within(inner: &Scopes, outer: &Scopes, package_type: &str) -> bool {
 impl Context {
     /// Returns the secret of a new token that reads and writes this type's packages. If the
     /// password is an access token, as for an account with single sign-on, it returns that.
+    #[boxed::future]
     pub async fn log_in(&self, name: &str, password: Password<'_>) -> Result<String> {
         if TokenSecret::parse(password.password).is_some() {
             let state = &self.registry().state;
@@ -140,12 +141,14 @@ impl Context {
 
     /// Returns the viewer's own token and, if that may write, the tokens for this type that allow no
     /// more. The newest comes first.
+    #[boxed::future]
     pub async fn list_tokens(&self) -> Result<Vec<TokenInfo>> {
         let tokens = self.manageable_tokens().await?;
         Ok(tokens.into_iter().map(TokenInfo::from).collect())
     }
 
     /// Creates a token that allows no more than the viewer's, and returns it with its secret.
+    #[boxed::future]
     pub async fn create_token(
         &self,
         request: &TokenRequest,
@@ -180,6 +183,7 @@ impl Context {
 
     /// Revokes a token of [`list_tokens`](Self::list_tokens). If the path ends in
     /// `/token/{secret}`, it revokes that token instead, which anyone who has it may do.
+    #[boxed::future]
     pub async fn revoke_token(&self, key: &str) -> Result<()> {
         let tokens = self.tokens();
         let Some(secret) = self.parts.extensions.get::<TokenSecret>() else {

@@ -27,6 +27,7 @@ impl Weighed for Release {
 
 impl PackageServer {
     /// Returns a version with its files, which the index of a type with commits leaves out.
+    #[boxed::future]
     pub async fn whole_release(
         &self,
         package: &Package,
@@ -49,6 +50,7 @@ impl PackageServer {
 
 impl Context {
     /// Returns a version with its files, ordered by name.
+    #[boxed::future]
     pub async fn whole_release(
         &self,
         package: &Package,
@@ -58,10 +60,11 @@ impl Context {
     }
 
     /// Publishes a commit. Returns `false` if its branch has moved or some content has expired.
+    #[boxed::future]
     pub async fn publish_commit(&self, name: &str, commit: &NewCommit) -> Result<bool> {
         let target = self.target(name).await?;
         check_visibility(&target, commit.visibility)?;
-        let is_published = Box::pin(self.registry().publish_commit(&target, commit)).await?;
+        let is_published = self.registry().publish_commit(&target, commit).await?;
         if is_published {
             let package_type = self.format.name();
             let publishes = &self.server.metrics.publishes;
@@ -71,12 +74,14 @@ impl Context {
     }
 
     /// Points a new alias at a version. Returns `false` if the alias exists.
+    #[boxed::future]
     pub async fn add_alias(&self, name: &str, alias: &str, version: &str) -> Result<bool> {
         let target = self.target(name).await?;
         Ok(self.registry().add_alias(&target, alias, version).await?)
     }
 
     /// Changes a package's visibility, which the viewer must administer.
+    #[boxed::future]
     pub async fn set_visibility(&self, name: &str, visibility: VisibilitySetting) -> Result<()> {
         let (registry, key) = (self.registry(), self.target(name).await?.package()?.key());
         let target = Box::pin(registry.open::<Administer>(&self.viewer, key)).await?;
@@ -85,6 +90,7 @@ impl Context {
     }
 
     /// Finds content by SHA-256 that was uploaded to a package or that one of its versions has.
+    #[boxed::future]
     pub async fn usable_blobs(
         &self,
         name: &str,
@@ -95,12 +101,14 @@ impl Context {
     }
 
     /// Reads content of at most `limit` bytes into memory.
+    #[boxed::future]
     pub async fn read_blob(&self, blob: &Blob, limit: u64) -> Result<Bytes> {
         let blobs = &self.registry().state.forge.blobs;
         Ok(blobs.read_to_bytes(blob, limit).await?)
     }
 
     /// Fails if files of these sizes are too large or exceed the owner's quota.
+    #[boxed::future]
     pub async fn check_sizes(&self, name: &str, sizes: &[u64]) -> Result<()> {
         self.check_sizes_for(&self.target(name).await?, sizes).await
     }
@@ -115,6 +123,7 @@ impl Context {
     }
 
     /// Stores a few small contents at once. Each expires unless a commit claims it.
+    #[boxed::future]
     pub async fn add_blobs(&self, name: &str, contents: Vec<Bytes>) -> Result<()> {
         let target = self.target(name).await?;
         let sizes = Vec::from_iter(contents.iter().map(|bytes| bytes.len() as u64));
@@ -134,6 +143,7 @@ impl Context {
     }
 
     /// Streams the body into the blob store. It expires unless a commit claims it.
+    #[boxed::future]
     pub async fn receive_blob(&self, name: &str, sha256: BlobId, size: u64) -> Result<()> {
         let target = self.target(name).await?;
         let mut writer = self.start_blob(&target, sha256, size).await?;

@@ -160,6 +160,7 @@ impl Context {
     }
 
     /// Whether the registry, or any local package in it, is hidden from anonymous clients.
+    #[boxed::future]
     pub async fn has_private_packages(&self) -> Result<bool> {
         let (owners, format) = (&self.source.owners, self.format.name());
         Ok(!self.source.is_public()

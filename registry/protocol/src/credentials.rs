@@ -58,6 +58,7 @@ impl Context {
     /// credentials to it. For ten minutes it allows `GET` and `HEAD` of that path as the viewer,
     /// whose permission is checked again. An anonymous viewer gets a URL without a query. Never put
     /// it in a cached document.
+    #[boxed::future]
     pub async fn signed_url(&self, path: &[&str]) -> Result<String> {
         let url = self.url_of(path);
         if self.is_anonymous() {

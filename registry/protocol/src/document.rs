@@ -154,6 +154,7 @@ impl Context {
     }
 
     /// Responds with a small document that is not worth caching.
+    #[boxed::future]
     pub async fn respond(&self, mut document: Document) -> Result<Response> {
         document.prepare();
         self.send(&document).await
@@ -168,6 +169,7 @@ impl Context {
             .inc();
     }
 
+    #[boxed::future]
     pub(crate) async fn send(&self, document: &Document) -> Result<Response> {
         let request = &self.parts.headers;
         let wants_gzip = self

@@ -19,6 +19,7 @@ use crate::{
 
 impl Context {
     /// Responds with a package's main file, which never changes, and counts the download.
+    #[boxed::future]
     pub async fn download(&self, package: &Package, file: &ReleaseFile) -> Result<Response> {
         let response = self.serve_file(package, file, Freshness::Immutable).await?;
         self.count_response(&response, file);
@@ -27,6 +28,7 @@ impl Context {
 
     /// Like [`download`](Self::download) for a file whose upstream may sign its address again each time.
     /// It is cached by its version and by the address without the query.
+    #[boxed::future]
     pub async fn download_signed(
         &self,
         package: &Package,
@@ -48,6 +50,7 @@ impl Context {
     }
 
     /// Like [`download`](Self::download) with an entity tag, at an address whose content may change.
+    #[boxed::future]
     pub async fn download_tagged(
         &self,
         package: &Package,
@@ -76,6 +79,7 @@ impl Context {
     }
 
     /// Responds with a file without counting it, as for a manifest beside the main file.
+    #[boxed::future]
     pub async fn serve_file(
         &self,
         package: &Package,
@@ -91,6 +95,7 @@ impl Context {
     }
 
     /// Reads a file of at most `limit` bytes into memory.
+    #[boxed::future]
     pub async fn read_file(
         &self,
         package: &Package,
@@ -159,6 +164,7 @@ impl Context {
 
     /// Responds with the upstream's own bytes at the request's path, so that its signatures stay
     /// valid. Only a remote does this; a virtual registry's rules need package names.
+    #[boxed::future]
     pub async fn mirror(&self, freshness: Freshness, expected: Checksums) -> Result<Response> {
         let remote = self.source.remotes.first().filter(|_| self.is_mirror());
         let fetch = Fetch {
@@ -175,6 +181,7 @@ impl Context {
     }
 
     /// Returns the local package of a name, or `None` if the name may come from the remotes.
+    #[boxed::future]
     pub async fn local_package(&self, name: &str) -> Result<Option<Package>> {
         Ok(match self.look_up(name).await? {
             Lookup::Local(package) => Some(package),
@@ -185,6 +192,7 @@ impl Context {
     /// Caches and returns an upstream's file in the directory of the request's path, for a type whose
     /// indexes do not list files. The path must belong to the package `name`, whose rules apply. The
     /// minimum age goes by `Last-Modified`. An immutable file must match a `.sha1` file beside it.
+    #[boxed::future]
     pub async fn upstream_file(
         &self,
         name: &str,
@@ -197,6 +205,7 @@ impl Context {
     }
 
     /// Like [`upstream_file`](Self::upstream_file), which looks for the `.sha1` file only if `has_sha1`.
+    #[boxed::future]
     pub async fn find_upstream_file(
         &self,
         name: &str,
@@ -250,6 +259,7 @@ impl Context {
 
     /// Like [`upstream_file`](Self::upstream_file) for an index, which has no minimum age. Returns
     /// the content from every remote that has it.
+    #[boxed::future]
     pub async fn upstream_indexes(
         &self,
         name: &str,

@@ -9,6 +9,7 @@ use crate::{Context, Document, Error, FileSource, ReleaseFile, Result};
 impl Context {
     /// Responds with a binary, detached signature of a local file by the registry's owner. The first
     /// request on each frontend reads the whole file.
+    #[boxed::future]
     pub async fn file_signature(&self, file: &ReleaseFile) -> Result<Response> {
         let FileSource::Stored(blob, ..) = &file.source else {
             return Err(Error::internal("an upstream's file is never signed here"));

@@ -20,6 +20,7 @@ type Claims = (Proof, String, Vec<String>);
 impl Context {
     /// Returns a grant and its expiry. As a bearer token or as the query parameter `grant`, it stands
     /// for the viewer in requests at or below a path. The permission is checked again then.
+    #[boxed::future]
     pub async fn grant(&self, path: &[&str]) -> Result<(String, Timestamp)> {
         let key = SigningKey::of(&self.registry().state, PURPOSE).await?;
         let expires = self.now().plus(GRANT_LIFETIME);

@@ -125,6 +125,7 @@ pub(crate) fn older_than(index: &Arc<PackageIndex>, cutoff: Timestamp) -> Arc<Pa
 
 impl PackageServer {
     /// Returns the indexes of local packages whose heads the viewer may read.
+    #[boxed::future]
     pub async fn load(
         &self,
         format: &'static dyn Format,
@@ -180,6 +181,7 @@ fn missing(name: &str) -> Error {
 
 impl Context {
     /// Returns a package with at least one version, or a 404 error.
+    #[boxed::future]
     pub async fn package(&self, name: &str) -> Result<Package> {
         match self.look_up(name).await? {
             Lookup::Local(package) => Ok(package),
@@ -190,6 +192,7 @@ impl Context {
     }
 
     /// Like [`package`](Self::package) for a type whose upstreams list packages only in catalogs.
+    #[boxed::future]
     pub async fn catalog_package(&self, section: &str, name: &str) -> Result<Package> {
         match self.look_up(name).await? {
             Lookup::Local(package) => Ok(package),
@@ -200,6 +203,7 @@ impl Context {
     }
 
     /// Finds local packages by words of their name or description. An empty text finds all.
+    #[boxed::future]
     pub async fn search(&self, text: &str, offset: u64, limit: u32) -> Result<SearchResults> {
         // A write already holds a permit.
         let _permit = match self.parts.method.is_safe() {
@@ -224,6 +228,7 @@ impl Context {
     }
 
     /// Returns the first 5,000 matches of [`search`](Self::search), for a type that filters them.
+    #[boxed::future]
     pub async fn search_all(&self, text: &str) -> Result<Vec<Package>> {
         let mut packages = Vec::new();
         for offset in (0..MAX_FILTERED_RESULTS).step_by(MAX_SEARCH_RESULTS as usize) {
@@ -237,6 +242,7 @@ impl Context {
     }
 
     /// Finds a local package by the name of one of its files.
+    #[boxed::future]
     pub async fn package_with_file(&self, file_name: &str) -> Result<Option<Package>> {
         let _permit = self.admit().await?;
         let scope = (&self.source.owners, self.format.name());

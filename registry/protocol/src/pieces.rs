@@ -89,11 +89,14 @@ impl Context {
         let scope = self.piece_scope(&target, registry.config.unclaimed_blob_expiry);
         let upstreams = &self.server.upstreams;
         upstreams.cache_blob(&scope, &keys[0], &staged).await?;
-        Ok(Box::pin(upstreams.cache_bytes(&scope, &keys[1], "", index.into())).await?)
+        Ok(upstreams
+            .cache_bytes(&scope, &keys[1], "", index.into())
+            .await?)
     }
 
     /// Returns a piece that is about to be joined. It no longer counts towards the quota, and expires
     /// soon.
+    #[boxed::future]
     pub async fn take_piece(&self, name: &str, key: &str) -> Result<Option<Piece>> {
         let (target, upstreams) = (self.target(name).await?, &self.server.upstreams);
         let (scope, keys) = (
@@ -114,6 +117,7 @@ impl Context {
     }
 
     /// Streams ranges of pieces into a blob, as [`receive_blob`](Self::receive_blob) does with a body.
+    #[boxed::future]
     pub async fn join_pieces(
         &self,
         name: &str,

@@ -7,6 +7,7 @@ use crate::{Context, Error, Fetch, FileSource, Package, ReleaseFile, Result};
 impl Context {
     /// Returns the response header `header` of an upstream's file, or else its short body. It is
     /// revalidated like an index, since an address can expire. A local file gives `None`.
+    #[boxed::future]
     pub async fn read_pointer(
         &self,
         package: &Package,

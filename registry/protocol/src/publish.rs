@@ -73,6 +73,7 @@ impl PublishedFile {
 
 impl Context {
     /// Stores the files, then makes them visible in one step.
+    #[boxed::future]
     pub async fn publish(&self, publication: Publication) -> Result<()> {
         Box::pin(self.store_and_publish(publication)).await
     }
@@ -156,11 +157,13 @@ impl Context {
     }
 
     /// Checks that the viewer may write a name.
+    #[boxed::future]
     pub async fn check_write(&self, name: &str) -> Result<()> {
         self.target(name).await.map(drop)
     }
 
     /// Checks that the viewer may write a name, and returns its local package if that has versions.
+    #[boxed::future]
     pub async fn writable_package(&self, name: &str) -> Result<Option<Package>> {
         self.target(name).await?;
         match self.local_package(name).await {
@@ -172,6 +175,7 @@ impl Context {
     }
 
     /// Marks a version as active, deprecated or yanked. An active one has no reason.
+    #[boxed::future]
     pub async fn set_state(
         &self,
         name: &str,
@@ -186,6 +190,7 @@ impl Context {
     }
 
     /// Points an alias at a version, or removes it.
+    #[boxed::future]
     pub async fn set_alias(&self, name: &str, alias: &str, version: Option<&str>) -> Result<()> {
         Ok(self
             .registry()
@@ -194,24 +199,31 @@ impl Context {
     }
 
     /// Whether the patterns in a package's `immutable_tags` match a name.
+    #[boxed::future]
     pub async fn is_immutable_tag(&self, name: &str, tag: &str) -> Result<bool> {
         let target = self.target(name).await?;
         Ok(target.package()?.immutable_tags.matches(tag))
     }
 
     /// Deletes a version. It can be restored, and its name stays taken until it is purged.
+    #[boxed::future]
     pub async fn delete_version(&self, name: &str, version: &str) -> Result<()> {
         let target = self.target(name).await?;
-        Ok(Box::pin(self.registry().delete_version(target, version, Cascade::No)).await?)
+        Ok(self
+            .registry()
+            .delete_version(target, version, Cascade::No)
+            .await?)
     }
 
     /// Removes files for good, or deletes the version if they are all that it has.
+    #[boxed::future]
     pub async fn delete_files(&self, name: &str, version: &str, files: &[String]) -> Result<()> {
         let target = self.target(name).await?;
-        Ok(Box::pin(self.registry().delete_files(target, version, files)).await?)
+        Ok(self.registry().delete_files(target, version, files).await?)
     }
 
     /// Deletes a package with all its versions. It can be restored.
+    #[boxed::future]
     pub async fn delete_package(&self, name: &str) -> Result<()> {
         Ok(self
             .registry()

@@ -145,6 +145,7 @@ impl Trickle {
 
 impl Context {
     /// Returns the local package of a name, or else the upstreams that the rules allow for it.
+    #[boxed::future]
     pub async fn locate(&self, name: &str) -> Result<Location> {
         let upstream = |remote: &registry_upstream::Remote| Upstream {
             server: Arc::clone(&self.server),
@@ -171,6 +172,7 @@ impl Context {
 
     /// Responds with an upstream's file whose size and entity tag are known, so `HEAD` fetches nothing.
     /// While a large file is being cached, the client gets a byte now and then, and does not time out.
+    #[boxed::future]
     pub async fn download_upstream(
         &self,
         upstream: &Upstream,

@@ -7,6 +7,7 @@ use crate::{Context, Package, PackageIndex, Result};
 
 impl Context {
     /// Returns the package with its aliases moved by the rollouts that include this client.
+    #[boxed::future]
     pub async fn with_rollouts(&self, package: Package) -> Result<Package> {
         let peer = Peer::of(&self.parts.extensions);
         let mut rollouts = (package.head()).map_or_else(Vec::new, |head| head.rollouts.list());

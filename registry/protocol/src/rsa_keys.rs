@@ -149,6 +149,7 @@ fn parse_block(block: &str) -> Option<PublicKeyComponents<Vec<u8>>> {
 
 impl Context {
     /// Like [`signer`](Self::signer) for the owner's RSA key, which is also created on first use.
+    #[boxed::future]
     pub async fn rsa_signer(&self) -> Result<Arc<RsaSigner>> {
         (self.owner_key(SECRET_KIND, RsaSigner::generate, RsaSigner::parse)).await
     }

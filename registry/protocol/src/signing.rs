@@ -59,6 +59,7 @@ impl Signer {
 
 impl Context {
     /// Returns the key of the registry's owner, or a 404 error if the viewer sees nothing of the owner.
+    #[boxed::future]
     pub async fn signer(&self) -> Result<Arc<Signer>> {
         let user_id = format!("Package registry of {}", self.site.owner);
         let created = self.now().seconds().saturating_sub(CLOCK_SKEW_SECONDS);

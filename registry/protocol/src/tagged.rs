@@ -67,6 +67,7 @@ impl Tags {
 
 impl Context {
     /// Whether an account is one of those whose packages the address serves.
+    #[boxed::future]
     pub async fn serves_owner(&self, name: &str) -> Result<bool> {
         let ids = match &self.source.owners {
             Owners::Named(owner) => return Ok(owner.eq_ignore_ascii_case(name)),
@@ -82,12 +83,14 @@ impl Context {
     }
 
     /// Whether an owner has a package of this or a similar name, even a hidden or deleted one.
+    #[boxed::future]
     pub async fn is_name_taken(&self, name: &str) -> Result<bool> {
         Ok(self.find_local(name).await?.is_taken)
     }
 
     /// Fails if a repository exists and the viewer may not push to it. An upload that takes the place
     /// of its tags needs the same right as a tag.
+    #[boxed::future]
     pub async fn check_may_tag(&self, (owner, name): (&str, &str)) -> Result<()> {
         let repositories = &self.registry().state.forge.repositories;
         let found = repositories.find_as(&self.viewer, owner, name).await?;

@@ -177,17 +177,20 @@ impl Multipart {
 
 impl Context {
     /// Reads a small body, such as a form, into memory. Anonymous clients may send one too.
+    #[boxed::future]
     pub async fn body(&self, limit: usize) -> Result<Bytes> {
         self.check_length(limit as u64)?;
         Ok(read_body(self.take_body(), &self.registry().state.runtime, limit).await?)
     }
 
     /// Receives the body as a file. The viewer must have a token that may publish.
+    #[boxed::future]
     pub async fn upload(&self) -> Result<Upload> {
         self.upload_at_most(u64::MAX).await
     }
 
     /// Like [`upload`](Self::upload), with a lower limit than `registry.max_upload_bytes`.
+    #[boxed::future]
     pub async fn upload_at_most(&self, limit: u64) -> Result<Upload> {
         let limit = limit.min(self.registry().config.max_upload_bytes);
         let body = self.start_upload(limit)?;
@@ -202,6 +205,7 @@ impl Context {
     }
 
     /// Receives a multipart body. The viewer must have a token that may publish.
+    #[boxed::future]
     pub async fn multipart(&self) -> Result<Multipart> {
         let limit = self.registry().config.max_upload_bytes;
         let body = self.start_upload(limit)?;

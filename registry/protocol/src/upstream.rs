@@ -40,6 +40,7 @@ impl Upstream {
     }
 
     /// Reads a document through the cache. `None` means that the upstream does not have it.
+    #[boxed::future]
     pub async fn get(&self, fetch: Fetch) -> Result<Option<Bytes>> {
         if self.reads().len() >= MAX_UPSTREAM_DOCUMENTS {
             return Err(Error::invalid(format!(

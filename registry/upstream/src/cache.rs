@@ -146,6 +146,7 @@ impl Row {
 
 impl Upstreams {
     /// Looks up an entry and keeps it from expiring.
+    #[boxed::future]
     pub async fn cached(
         &self,
         scope: &CacheScope,
@@ -169,6 +170,7 @@ impl Upstreams {
     }
 
     /// Stores bytes under a key, replacing its entry.
+    #[boxed::future]
     pub async fn cache_bytes(
         &self,
         scope: &CacheScope,
@@ -204,6 +206,7 @@ impl Upstreams {
     }
 
     /// Stores a blob of the scope's domain under a key, replacing its entry.
+    #[boxed::future]
     pub async fn cache_blob(
         &self,
         scope: &CacheScope,
@@ -215,6 +218,7 @@ impl Upstreams {
     }
 
     /// Takes entries off their owner's quota and sets their expiry, unless that was done before.
+    #[boxed::future]
     pub async fn discharge(
         &self,
         scope: &CacheScope,
@@ -231,6 +235,7 @@ impl Upstreams {
 
     /// Caches a fetched entry, whose content is `bytes`, as the response to another request too.
     /// Returns that request's entry, which stays if there is one.
+    #[boxed::future]
     pub async fn cache_copy(
         &self,
         remote: &Remote,
@@ -311,6 +316,7 @@ impl Upstreams {
     }
 
     /// Returns the number of entries and their bytes for each of the scopes that has any.
+    #[boxed::future]
     pub async fn cache_sizes(&self, scopes: &[i64]) -> Result<Vec<(i64, u64, u64)>, UpstreamError> {
         let select = "SELECT scope, count(*) AS entries, CAST(sum(size) AS BIGINT) AS bytes FROM registry_cache";
         let mut query = SqlBuilder::new(sql!(select));

@@ -12,7 +12,7 @@ use http::{HeaderValue, Method, StatusCode, header};
 use platform_blobs::{BlobError, Expected};
 use platform_db::{Failure, sql};
 use platform_outbound::{HttpRequest, HttpResponse};
-use registry_core::{Checksums, search_text};
+use registry_core::search_text;
 use runtime::Timestamp;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -22,84 +22,12 @@ use crate::limits::{
     DOWNLOAD_TIMEOUT, FAILURE_PAUSE, MAX_FLIGHTS, MAX_OWNER_FLIGHTS, MAX_TEXT_BYTES, RECENT_PERIOD,
 };
 use crate::store::SECRET_KIND;
-use crate::{Cached, Remote, UpstreamError, Upstreams};
+use crate::{Cached, Fetch, Freshness, Remote, UpstreamError, Upstreams};
 
 type Outcome = Result<Option<Cached>, UpstreamError>;
 
 /// A download that other requests for the same content wait for.
 pub(crate) type Flight = watch::Receiver<Option<Outcome>>;
-
-/// Whether the content at an address can change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Freshness {
-    /// It never changes, like a published file.
-    Immutable,
-    /// It is revalidated after the remote's maximum age, like an index.
-    Revalidate,
-}
-
-/// A request for content of an upstream.
-#[derive(Clone, Debug)]
-pub struct Fetch {
-    /// An absolute URL, or a percent-encoded path below the upstream's address.
-    pub location: String,
-    /// The `Accept` header; may be empty.
-    pub accept: &'static str,
-    /// A response header that counts as the content if the upstream sends it; may be empty.
-    pub header: &'static str,
-    /// Whether the content can change.
-    pub freshness: Freshness,
-    /// Hashes that the content must have. Cached content that differs is fetched again.
-    pub expected: Checksums,
-    /// The key in the cache, if several addresses have this content; may be empty.
-    pub key: String,
-    /// Whether the upstream responds with 401 to an anonymous request for content that it lacks.
-    pub hides_missing: bool,
-}
-
-impl Fetch {
-    /// Requests content that can change.
-    pub fn index(location: impl Into<String>) -> Self {
-        Self {
-            location: location.into(),
-            accept: "",
-            header: "",
-            freshness: Freshness::Revalidate,
-            expected: Checksums::default(),
-            key: String::new(),
-            hides_missing: false,
-        }
-    }
-
-    /// Requests content that never changes.
-    pub fn file(location: impl Into<String>, expected: Checksums) -> Self {
-        Self {
-            freshness: Freshness::Immutable,
-            expected,
-            ..Self::index(location)
-        }
-    }
-
-    /// Sets the `Accept` header.
-    #[must_use]
-    pub fn accept(self, accept: &'static str) -> Self {
-        Self { accept, ..self }
-    }
-
-    /// Returns the URL and the key in the cache.
-    pub(crate) fn locate(&self, remote: &Remote) -> Result<(Url, String), UpstreamError> {
-        let url = remote.url(&self.location)?;
-        let key = match self.key.as_str() {
-            "" => format!("{url} {}", self.accept),
-            key => format!("{} {key}", remote.settings.url),
-        };
-        Ok((url, key))
-    }
-
-    fn accepts(&self, entry: &Cached) -> bool {
-        entry.checksums.verify(&self.expected).is_ok()
-    }
-}
 
 /// One read through a remote.
 pub(crate) struct Read {
@@ -122,6 +50,7 @@ impl Drop for FlightGuard {
 impl Upstreams {
     /// Returns content from the cache, fetching or revalidating it if needed. `None` means that the
     /// upstream does not have it. The download continues if the caller goes away.
+    #[boxed::future]
     pub async fn fetch(self: &Arc<Self>, remote: &Remote, fetch: &Fetch) -> Outcome {
         let (url, key) = fetch.locate(remote)?;
         let id = remote.scope.entry_id(&key);
@@ -164,6 +93,7 @@ impl Upstreams {
     }
 
     /// Whether the cache has the content, however old.
+    #[boxed::future]
     pub async fn is_cached(&self, remote: &Remote, fetch: &Fetch) -> Result<bool, UpstreamError> {
         let (_, key) = fetch.locate(remote)?;
         Ok(self.cached(&remote.scope, &key).await?.is_some())

@@ -15,6 +15,7 @@ mod model;
 mod module;
 mod policy;
 mod range;
+mod request;
 mod schema;
 mod store;
 
@@ -28,10 +29,10 @@ use runtime::Timestamp;
 pub use cache::{CacheScope, Cached};
 pub use docker::{bearer_parameters, parse_realm};
 pub use error::UpstreamError;
-pub use fetch::{Fetch, Freshness};
 pub use model::{NamedRegistry, RegistryId, Remote, RemoteSettings, Settings, VirtualSettings};
 pub use module::UpstreamModule;
 pub use policy::Policy;
+pub use request::{Fetch, Freshness};
 pub use store::Definition;
 
 /// The remote and virtual registries of one frontend.

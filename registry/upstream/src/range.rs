@@ -13,6 +13,7 @@ use crate::{Fetch, Remote, UpstreamError, Upstreams};
 
 impl Upstreams {
     /// Returns a short range of a file. The bytes are neither verified nor cached.
+    #[boxed::future]
     pub async fn fetch_range(
         self: &Arc<Self>,
         remote: &Remote,

@@ -54,6 +54,7 @@ fn event(action: &'static str, registry: &NamedRegistry) -> Event {
 
 impl Upstreams {
     /// Finds a registry, without a permission check.
+    #[boxed::future]
     pub async fn find(
         &self,
         owner: &str,
@@ -65,6 +66,7 @@ impl Upstreams {
     }
 
     /// Finds the instance's default registry of a type, without a permission check.
+    #[boxed::future]
     pub async fn find_default(
         &self,
         package_type: &str,
@@ -83,6 +85,7 @@ impl Upstreams {
     }
 
     /// Checks that the viewer may use a registry. Its local packages have checks of their own.
+    #[boxed::future]
     pub async fn check_read(
         &self,
         viewer: &Viewer,
@@ -100,6 +103,7 @@ impl Upstreams {
     }
 
     /// Returns a virtual registry's remotes in order, or a remote itself.
+    #[boxed::future]
     pub async fn remotes(&self, named: &NamedRegistry) -> Result<Vec<Remote>, UpstreamError> {
         let members = match &named.settings {
             Settings::Remote(_) => vec![named.clone()],
@@ -133,6 +137,7 @@ impl Upstreams {
     }
 
     /// Creates a registry, or replaces the definition of `existing`, whose name, type and kind stay.
+    #[boxed::future]
     pub async fn save(
         &self,
         access: &OwnerAccess<Administer>,
@@ -272,6 +277,7 @@ impl Upstreams {
     }
 
     /// Deletes a registry. A job removes its cached content.
+    #[boxed::future]
     pub async fn delete(
         &self,
         access: &OwnerAccess<Administer>,
@@ -299,6 +305,7 @@ impl Upstreams {
 
     /// Makes a registry the instance's default of its type, or ends that. The caller must be a site
     /// administrator.
+    #[boxed::future]
     pub async fn set_default(
         &self,
         named: &NamedRegistry,

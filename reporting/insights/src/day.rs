@@ -61,6 +61,7 @@ impl DayMetrics {
 impl InsightsModule {
     /// Returns a repository's figures for a day, counted from the Unix epoch. It checks no permission. Call it from
     /// a job: if the index of commits is behind, it first runs a round of the update.
+    #[boxed::future]
     pub async fn metrics_of_day(
         &self,
         repository: &Repository,

@@ -57,11 +57,10 @@ async fn of_repository(
     let path = format!("/{}/insights", repo.full_name());
     let content = render(&visitor, Heading::page("Insights"), &path, &report);
     let title = &format!("Insights · {}", repo.full_name());
-    Ok(
-        Box::pin(Page { title, content }.in_repository(&visitor, &repo))
-            .await
-            .into_response(),
-    )
+    Ok(Page { title, content }
+        .in_repository(&visitor, &repo)
+        .await
+        .into_response())
 }
 
 async fn of_organization(
@@ -77,11 +76,10 @@ async fn of_organization(
     // The frame of an owner has its own `h1`.
     let content = render(&visitor, Heading::section("Insights"), &path, &report);
     let title = &format!("Insights · {}", org.owner.name);
-    Ok(
-        Box::pin(Page { title, content }.in_owner(&visitor, &org.owner))
-            .await
-            .into_response(),
-    )
+    Ok(Page { title, content }
+        .in_owner(&visitor, &org.owner)
+        .await
+        .into_response())
 }
 
 fn render(visitor: &Visitor, heading: Heading, path: &str, report: &Report) -> Markup {

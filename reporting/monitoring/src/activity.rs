@@ -60,6 +60,7 @@ impl Activity {
     }
 
     /// Refreshes the gauges until the future is dropped.
+    #[boxed::future]
     pub async fn run(self) {
         loop {
             // A cluster upgrade delays the tables of modules.
@@ -71,6 +72,7 @@ impl Activity {
     }
 
     /// Refreshes the gauges once. While the database is down, the others keep their values.
+    #[boxed::future]
     pub async fn refresh(&self) -> Result<(), DbError> {
         let is_up = tokio::select! {
             result = self.db.query_at(ReadPoint::Linearizable, "SELECT 1", []) => result.is_ok(),

@@ -78,6 +78,7 @@ impl Inventory {
     }
 
     /// Refreshes the gauges until the future is dropped.
+    #[boxed::future]
     pub async fn run(self) {
         let clock = &self.db.runtime().clock;
         loop {
@@ -95,6 +96,7 @@ impl Inventory {
     }
 
     /// Makes one pass.
+    #[boxed::future]
     pub async fn refresh(&self) -> Result<(), DbError> {
         self.count_repositories().await?;
         self.measure_packages().await?;

@@ -138,6 +138,7 @@ fn examine(
 
 impl Analyzer {
     /// Starts another review, as a writer or as the author of the pull request.
+    #[boxed::future]
     pub async fn request(
         &self,
         viewer: &Viewer,
@@ -320,7 +321,7 @@ impl Analyzer {
         let has_failed = result.is_err();
         let (report, analysis, delta) =
             result.unwrap_or_else(|error| (failure(&error), Analysis::default(), None));
-        Box::pin(self.findings.record(&target, SOURCE, report)).await?;
+        self.findings.record(&target, SOURCE, report).await?;
         let columns = sql!(
             "analyzed, analysis_version, has_failed, complexity_score, complexity_delta, breaking_changes, notes, \
              test_coverage_delta",
@@ -341,8 +342,7 @@ impl Analyzer {
         db.execute(batch).await?;
         // The side bar shows these on every visit, and can do without them.
         if row.analyzed != revision
-            && let Ok(reviewers) =
-                Box::pin(self.suggestions.reviewers(&target.repository, &pull)).await
+            && let Ok(reviewers) = self.suggestions.reviewers(&target.repository, &pull).await
         {
             let ids = Vec::from_iter(reviewers.iter().map(|it| it.user.id));
             let statement = self.set(&pull, sql!("reviewers", Json(ids)));

@@ -92,7 +92,7 @@ async fn get(
 ) -> Result<Response, ApiError> {
     let pull = analyzer.pull(&viewer, &repo, &index).await?;
     let review = Box::pin(analyzer.review(&repo, &pull, paging.slice())).await?;
-    let related = Box::pin(analyzer.suggestions.related(&viewer, &repo, &pull)).await?;
+    let related = analyzer.suggestions.related(&viewer, &repo, &pull).await?;
     let related = related.into_iter().map(|it| RelatedIssue {
         number: it.issue.number,
         html_url: format!("{}{}", base.as_str(), it.issue.path(&repo)),
@@ -127,7 +127,7 @@ async fn create(
     }
     let Body(choices) =
         Body::<ReviewRequest>::from_request(request, &analyzer.findings.state).await?;
-    Box::pin(analyzer.request(&viewer, &repo, &pull, choices)).await?;
+    analyzer.request(&viewer, &repo, &pull, choices).await?;
     let status = Status::Queued;
     Ok((StatusCode::ACCEPTED, Json(Queued { status })))
 }

@@ -285,7 +285,9 @@ impl Analyzer {
             };
             let is_open = finding.state == State::Open;
             if thread.resolver_id == is_open.then_some(BOT_ACCOUNT) {
-                Box::pin(reviews.resolve(&bot, repository, pull, first.id, !is_open)).await?;
+                reviews
+                    .resolve(&bot, repository, pull, first.id, !is_open)
+                    .await?;
             }
         }
         Ok(())

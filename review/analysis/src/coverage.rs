@@ -123,7 +123,7 @@ impl Analyzer {
             self.state().dedup_domain(&repository.owner.name),
         );
         let (options, expected) = (WriteOptions::new(domain), Expected::default());
-        let staged = Box::pin(blobs.put_bytes(&options, &expected, json.into())).await?;
+        let staged = blobs.put_bytes(&options, &expected, json.into()).await?;
         match blobs
             .commit(&staged, &Reference::new(KIND, id), batch)
             .await
@@ -150,11 +150,7 @@ impl Analyzer {
         let (blobs, mut reports) = (&self.state().forge.blobs, Vec::new());
         for (id, _) in &rows {
             if let Some(blob) = blobs.find_referenced(&Reference::new(KIND, id)).await? {
-                reports.push(
-                    Box::pin(blobs.read_to_bytes(&blob, COVERAGE_BYTES))
-                        .await?
-                        .into(),
-                );
+                reports.push(blobs.read_to_bytes(&blob, COVERAGE_BYTES).await?.into());
             }
         }
         Ok((reports, rows.into_iter().rev().find_map(|it| it.1)))

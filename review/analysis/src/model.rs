@@ -135,7 +135,7 @@ impl Analyzer {
             return Ok(Progress::Done);
         };
         let report = Box::pin(self.review_changes(model, &target, &pull, &mut row)).await?;
-        Box::pin(self.findings.record(&target, SOURCE, report)).await?;
+        self.findings.record(&target, SOURCE, report).await?;
         let names = "model_reviewed, model_state, ai_summary";
         batch.push(self.set(
             &pull,

@@ -294,6 +294,7 @@ impl Analyzer {
     }
 
     /// Returns the review of a pull request with one page of its findings. Checks no permission.
+    #[boxed::future]
     pub async fn review(
         &self,
         repository: &Repository,
@@ -361,11 +362,13 @@ impl Analyzer {
     }
 
     /// Returns the number of open findings in a pull request's review.
+    #[boxed::future]
     pub async fn open_count(&self, pull: &Pull) -> Result<u64, DbError> {
         Ok(self.open(pull, &self.row(pull).await?).await?.len() as u64)
     }
 
     /// Returns the reviewers that were suggested at the last analysis, the best first.
+    #[boxed::future]
     pub async fn stored_reviewers(&self, pull: &Pull) -> Result<Vec<AccountId>, DbError> {
         Ok(self.row(pull).await?.reviewers)
     }

@@ -148,7 +148,7 @@ impl Context {
                 false => Err(self.refusal()),
             },
             (Some(repository), Scope::Pull(number)) => {
-                let pull = Box::pin(self.pulls.find(repository, number)).await?;
+                let pull = self.pulls.find(repository, number).await?;
                 let is_allowed = repository.allows(&self.viewer, Action::Read, Unit::Pulls);
                 let pull = pull.filter(|_| is_allowed).ok_or_else(ApiError::not_found);
                 pull.map(Some)

@@ -174,6 +174,7 @@ fn open(mut file: File) -> Result<Records, String> {
 impl Advisories {
     /// Stores OSV records and publishes [`AdvisoriesChanged`](crate::AdvisoriesChanged). It fails if any
     /// is invalid, after storing the others.
+    #[boxed::future]
     pub async fn import(&self, records: Vec<serde_json::Value>) -> Result<(), JobError> {
         let outcome = self
             .write_all(numbered(records.into_iter()), u64::MAX)

@@ -64,6 +64,7 @@ fn with_base(ecosystem: &str) -> BTreeSet<&str> {
 
 impl Advisories {
     /// Returns the vulnerabilities of each package, in the order of `packages`.
+    #[boxed::future]
     pub async fn matches(&self, packages: &[Package]) -> Result<Vec<Vec<Vulnerability>>, DbError> {
         let (mut names, mut rows) = (BTreeMap::<String, BTreeSet<String>>::new(), Vec::new());
         for (ecosystem, name) in packages.iter().map(Package::key) {
@@ -112,6 +113,7 @@ impl Advisories {
     }
 
     /// Returns whether any advisory is about an ecosystem, such as `npm` or `Debian:12`.
+    #[boxed::future]
     pub async fn has_ecosystem(&self, ecosystem: &str) -> Result<bool, DbError> {
         let package = Package {
             ecosystem: ecosystem.replace('\0', ""),
@@ -125,6 +127,7 @@ impl Advisories {
     }
 
     /// Returns a text that changes with the database. It is empty until advisories are first stored.
+    #[boxed::future]
     pub async fn revision(&self) -> Result<String, DbError> {
         let query = sql!("SELECT revision FROM advisory_revision WHERE id = 1");
         Ok(self.db.fetch_optional(query).await?.unwrap_or_default())

@@ -11,6 +11,7 @@ use review_findings::may_read;
 
 /// Renders a page of a repository's "Security" tab. The content has the `h1`. It checks no permission, and
 /// leaves out the tab's own links for a visitor who may not follow them.
+#[boxed::future]
 pub async fn frame(
     visitor: &Visitor,
     repository: &Repository,
@@ -20,7 +21,9 @@ pub async fn frame(
     let root = format!("/{}/security", repository.full_name());
     let content = html! { @if may_read(&visitor.viewer, repository) { (sections(visitor, &root, 3)) } (content) };
     let title = &format!("{title} · {}", repository.full_name());
-    Box::pin(Page { title, content }.in_repository(visitor, repository)).await
+    Page { title, content }
+        .in_repository(visitor, repository)
+        .await
 }
 
 /// Renders the first `count` links of the tab at `root`.

@@ -33,6 +33,7 @@ impl Scan {
 
 impl Findings {
     /// Returns the verdict on a pull request, and requests a scan if its changes have none.
+    #[boxed::future]
     pub async fn gate(&self, repository: &Repository, pull: &Pull) -> Result<Gate, DbError> {
         if !self.policy(repository).await?.scanning {
             return Ok(Gate::Disabled);

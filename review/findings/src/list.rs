@@ -89,6 +89,7 @@ impl StoredFinding {
 
 impl Findings {
     /// Returns a finding of a repository, in any scope.
+    #[boxed::future]
     pub async fn get(
         &self,
         repository: RepositoryKey,
@@ -101,6 +102,7 @@ impl Findings {
     }
 
     /// Lists the findings of a scope, the most severe first.
+    #[boxed::future]
     pub async fn list(
         &self,
         repository: RepositoryKey,
@@ -123,6 +125,7 @@ impl Findings {
     }
 
     /// Dismisses a finding in all scopes of its repository, or with `None` reopens it.
+    #[boxed::future]
     pub async fn set_dismissal(
         &self,
         repository: &Repository,

@@ -140,6 +140,7 @@ impl Findings {
     /// Stores the report of a source, completes its scan and publishes
     /// [`FindingsChanged`](crate::FindingsChanged). Repeating it changes nothing. The caller makes sure that
     /// the reports of one source and scope come in order.
+    #[boxed::future]
     pub async fn record(
         &self,
         target: &Target,

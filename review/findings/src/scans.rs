@@ -24,6 +24,7 @@ impl Target {
 
 impl Findings {
     /// Deletes the record of a source's scan. Its findings are kept.
+    #[boxed::future]
     pub async fn delete_scan(
         &self,
         repository: RepositoryKey,
@@ -37,6 +38,7 @@ impl Findings {
     }
 
     /// Lists the latest scan of each source in a scope.
+    #[boxed::future]
     pub async fn scans(
         &self,
         repository: RepositoryKey,

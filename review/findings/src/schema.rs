@@ -96,6 +96,7 @@ pub(crate) const OWNED_DATA: OwnedData = OwnedData {
 };
 
 /// Deletes some of a repository's rows from tables that have the columns `id` and `repository_id`.
+#[boxed::future]
 pub async fn purge_rows(
     forge: &Forge,
     tables: &[&str],

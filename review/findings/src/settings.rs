@@ -56,6 +56,7 @@ pub struct Policy {
 
 impl Policy {
     /// Loads a repository's policy in one query. It needs no [`Findings`], which a push check cannot hold.
+    #[boxed::future]
     pub async fn load(db: &Db, config: &Config, repository: &Repository) -> Result<Self, DbError> {
         let query = "SELECT settings FROM security_settings WHERE (repository_id = $1 AND owner_id = 0) \
                      OR (repository_id = 0 AND owner_id = $2) ORDER BY owner_id DESC";
@@ -92,11 +93,13 @@ fn parse(json: &str) -> Result<Settings, DbError> {
 
 impl Findings {
     /// Returns the settings in force for a repository.
+    #[boxed::future]
     pub async fn policy(&self, repository: &Repository) -> Result<Policy, DbError> {
         Policy::load(&self.db, &self.config, repository).await
     }
 
     /// Returns a holder's own settings.
+    #[boxed::future]
     pub async fn settings(&self, holder: Holder) -> Result<Settings, DbError> {
         let (repository, owner) = holder.columns();
         let query =
@@ -109,6 +112,7 @@ impl Findings {
     }
 
     /// Replaces a holder's settings, records the audit event, and requests the scans that they affect.
+    #[boxed::future]
     pub async fn save_settings(
         &self,
         holder: Holder,

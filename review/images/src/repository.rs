@@ -43,7 +43,9 @@ impl ImageScanner {
             && (Some(*old), old_source) != (repository, &source)
         {
             if let Some(target) = self.target(*old).await? {
-                Box::pin(self.findings.record(&target, old_source, Report::default())).await?;
+                self.findings
+                    .record(&target, old_source, Report::default())
+                    .await?;
             }
             self.db
                 .execute(sql!("DELETE FROM image_links WHERE id = $1", id))
@@ -75,7 +77,7 @@ impl ImageScanner {
             return Ok(false);
         }
         let report = self.report(&name, scans).await?;
-        Box::pin(self.findings.record(&target, &source, report)).await?;
+        self.findings.record(&target, &source, report).await?;
         let upsert = "INSERT INTO image_links (id, repository_id, source, scans) VALUES ($1, $2, $3, $4) \
                       ON CONFLICT (id) DO UPDATE SET scans = excluded.scans";
         self.db

@@ -123,8 +123,10 @@ impl Merger {
             };
             after = last.number();
             for pull in stacked {
-                let moved =
-                    Box::pin(self.pulls().retarget(repository, pull, &base, Some(actor))).await;
+                let moved = self
+                    .pulls()
+                    .retarget(repository, pull, &base, Some(actor))
+                    .await;
                 unless_refused(moved.map(drop).map_err(Into::into))?;
             }
         }

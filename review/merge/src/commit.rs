@@ -69,6 +69,7 @@ fn default_title(pull: &Pull, method: MergeMethod) -> String {
 impl Merger {
     /// Returns the message that a merge has unless the user writes one. The caller must have loaded
     /// the pull request for a viewer.
+    #[boxed::future]
     pub async fn default_message(
         &self,
         repository: &Repository,

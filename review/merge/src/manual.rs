@@ -22,6 +22,7 @@ pub(crate) const MANUALLY_MERGED: &str = "manually-merged";
 
 impl Merger {
     /// Marks a pull request as merged by a commit of its base branch, given by its full id.
+    #[boxed::future]
     pub async fn mark_merged(
         &self,
         viewer: &Viewer,

@@ -97,6 +97,7 @@ impl Requirements {
 impl Merger {
     /// Merges a pull request. If its base branch has a merge queue, it joins the queue instead. If
     /// requirements are unmet and the request says so, auto-merge is enabled.
+    #[boxed::future]
     pub async fn merge(
         &self,
         viewer: &Viewer,

@@ -203,6 +203,7 @@ impl Merger {
     }
 
     /// Lists the merge queue of a branch, next to merge first.
+    #[boxed::future]
     pub async fn queue(
         &self,
         viewer: &Viewer,
@@ -246,6 +247,7 @@ impl Merger {
     }
 
     /// Returns the auto-merge or queue entry of a pull request that the caller loaded for a viewer.
+    #[boxed::future]
     pub async fn pending(
         &self,
         repository: &Repository,
@@ -266,6 +268,7 @@ impl Merger {
     }
 
     /// Disables auto-merge, or takes the pull request out of the merge queue.
+    #[boxed::future]
     pub async fn cancel(
         &self,
         viewer: &Viewer,

@@ -69,6 +69,7 @@ impl Merger {
     /// Evaluates whether the viewer can merge a pull request that [`Pulls::get`] returned.
     ///
     /// [`Pulls::get`]: review_pulls::Pulls::get
+    #[boxed::future]
     pub async fn requirements(
         &self,
         viewer: &Viewer,

@@ -17,6 +17,7 @@ use crate::{MergeError, Merger};
 impl Merger {
     /// Creates a branch with one commit that undoes a merged pull request, and opens a pull request
     /// for it.
+    #[boxed::future]
     pub async fn revert(
         &self,
         viewer: &Viewer,
@@ -80,6 +81,6 @@ impl Merger {
             head,
             ..NewPull::default()
         };
-        Ok(Box::pin(self.pulls().create(viewer, repository, new)).await?)
+        Ok(self.pulls().create(viewer, repository, new).await?)
     }
 }

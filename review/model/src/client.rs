@@ -100,7 +100,7 @@ impl Endpoint {
         let mut attempt = 0;
         loop {
             attempt += 1;
-            let response = Box::pin(self.http.send(request.clone())).await?;
+            let response = self.http.send(request.clone()).await?;
             let seconds = response
                 .headers()
                 .get(RETRY_AFTER)

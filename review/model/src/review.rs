@@ -116,6 +116,7 @@ impl Model {
     }
 
     /// Reviews a change within about eight minutes. Secrets are removed from all that is sent.
+    #[boxed::future]
     pub async fn review(&self, request: Request) -> Outcome {
         let mut outcome = Outcome {
             model: self.config.model.clone(),

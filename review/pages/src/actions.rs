@@ -88,35 +88,38 @@ async fn perform(page: &PullPage, mut form: ActionForm) -> Result<Redirect, Refu
                 allow_maintainer_edit: switch(Action::AllowEdits, Action::ForbidEdits),
                 ..PullEdit::default()
             };
-            Box::pin(pulls.edit(viewer, repo, pull.clone(), edit)).await?;
+            pulls.edit(viewer, repo, pull.clone(), edit).await?;
         }
-        Action::Update => {
-            drop(Box::pin(pulls.update_branch(viewer, repo, pull.clone(), form.style)).await?)
-        }
-        Action::DeleteBranch => Box::pin(pulls.delete_branch(viewer, repo, pull)).await?,
-        Action::RestoreBranch => Box::pin(pulls.restore_branch(viewer, repo, pull)).await?,
+        Action::Update => drop(
+            pulls
+                .update_branch(viewer, repo, pull.clone(), form.style)
+                .await?,
+        ),
+        Action::DeleteBranch => pulls.delete_branch(viewer, repo, pull).await?,
+        Action::RestoreBranch => pulls.restore_branch(viewer, repo, pull).await?,
         Action::Request => {
             let typed = name.trim_start_matches('@');
             form.user
                 .extend((!typed.is_empty()).then(|| typed.to_owned()));
-            Box::pin(pulls.request_reviews(viewer, repo, pull, &form.user, &form.team)).await?;
+            pulls
+                .request_reviews(viewer, repo, pull, &form.user, &form.team)
+                .await?;
         }
         Action::RemoveRequest => {
-            Box::pin(pulls.remove_review_requests(viewer, repo, pull, &form.user, &form.team))
+            pulls
+                .remove_review_requests(viewer, repo, pull, &form.user, &form.team)
                 .await?
         }
         Action::Dismiss => {
             let (review, scope) = (ReviewId(form.review), (viewer, repo, pull));
-            Box::pin(
-                page.reviews()
-                    .set_dismissed(scope, review, true, &form.message, false),
-            )
-            .await?;
+            page.reviews()
+                .set_dismissed(scope, review, true, &form.message, false)
+                .await?;
         }
-        Action::Cancel => Box::pin(merger.cancel(viewer, repo, number)).await?,
-        Action::MarkMerged => Box::pin(merger.mark_merged(viewer, repo, number, name)).await?,
+        Action::Cancel => merger.cancel(viewer, repo, number).await?,
+        Action::MarkMerged => merger.mark_merged(viewer, repo, number, name).await?,
         Action::Revert => {
-            let revert = Box::pin(merger.revert(viewer, repo, number)).await?;
+            let revert = merger.revert(viewer, repo, number).await?;
             return Ok(redirect(revert.path(repo)));
         }
     }

@@ -51,7 +51,7 @@ pub(crate) async fn show(page: PullPage) -> Result<Response, PageError> {
     let (repo, pull) = (page.repo(), &page.pull);
     let pager = Pager::new(page.visitor()).rows(FINDINGS_PER_PAGE);
     let may_edit = pull.is_open() && pull.issue.permissions(page.viewer(), repo).edit;
-    let review = Box::pin(analyzer.review(repo, pull, pager.slice())).await?;
+    let review = analyzer.review(repo, pull, pager.slice()).await?;
     let suggestions = Box::pin(suggestions(&page, analyzer, may_edit)).await?;
     let again = Button::submit("Run again").icon(icons::LuRefreshCw).small();
     let parts = html! {

@@ -111,7 +111,7 @@ pub(crate) async fn submit(
             allow_maintainer_edit: Some(draft.maintainer_edit),
             ..NewPull::default()
         };
-        match Box::pin(page.merger.reviews.pulls.create(viewer, repo, new)).await {
+        match page.merger.reviews.pulls.create(viewer, repo, new).await {
             Ok(pull) => return Ok(redirect(pull.path(repo)).into_response()),
             Err(error) => {
                 errors = Errors::from_failure(
@@ -304,13 +304,8 @@ impl NewPage {
             ahead,
             behind: analysis.behind,
         };
-        let changes = Box::pin(render_comparison(
-            &code,
-            comparison,
-            analysis.merge_base,
-            analysis.head,
-        ))
-        .await?;
+        let changes =
+            render_comparison(&code, comparison, analysis.merge_base, analysis.head).await?;
         Ok(html! { (mergeability(&analysis)) (form) (changes) })
     }
 
@@ -372,7 +367,7 @@ impl NewPage {
         let templates = PullTemplates::load(&visitor.state().git, repo).await?;
         let first = self.first_draft(proposal, &templates).await?;
         let draft = refused.unwrap_or(&first);
-        let triage = Box::pin(self.context.triage(Kind::Pull)).await?;
+        let triage = self.context.triage(Kind::Pull).await?;
         let source = &proposal.head_repository;
         let owns_fork =
             source.key != repo.key && source.allows(&visitor.viewer, Action::Write, Unit::Code);

@@ -249,6 +249,7 @@ fn changes<S: Settings>(old: Option<&Rule<S>>, new: &Rule<S>) -> String {
 impl Protection {
     /// Copies a template's rules to a repository that was generated from it. Their lists keep only
     /// the users who may read the new repository, and teams count only under the same owner.
+    #[boxed::future]
     pub async fn copy_from_template(
         &self,
         template: &Repository,

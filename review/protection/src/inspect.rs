@@ -127,6 +127,7 @@ fn changed_paths(
 impl Protection {
     /// Checks the commits that `head` would add to the branch at `base` against the branch's rule.
     /// It reads nothing if the rule has no requirements for commits and files.
+    #[boxed::future]
     pub async fn violations(
         &self,
         viewer: &Viewer,

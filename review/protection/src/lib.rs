@@ -65,6 +65,7 @@ impl Protection {
     }
 
     /// Returns the rule that applies to a branch, which is named without `refs/heads/`.
+    #[boxed::future]
     pub async fn branch_rule(
         &self,
         repository: &Repository,

@@ -92,6 +92,7 @@ fn sorted<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
 
 impl Protection {
     /// Loads accounts as a repository's rules see them. Disabled and deleted ones are left out.
+    #[boxed::future]
     pub async fn people(
         &self,
         repository: &Repository,
@@ -101,6 +102,7 @@ impl Protection {
     }
 
     /// Loads a viewer as a repository's rules see it. Token scopes are not considered.
+    #[boxed::future]
     pub async fn person(
         &self,
         viewer: &Viewer,

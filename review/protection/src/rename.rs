@@ -17,6 +17,7 @@ pub struct RuleMove {
 impl Protection {
     /// Checks that the rules let the viewer give up a branch's name. A rule of exactly that name
     /// follows the branch, which only an administrator may cause. Any other must allow deleting it.
+    #[boxed::future]
     pub async fn prepare_rename(
         &self,
         viewer: &Viewer,
@@ -58,6 +59,7 @@ impl Protection {
     }
 
     /// Gives a rule the new name of its branch.
+    #[boxed::future]
     pub async fn move_rule(
         &self,
         repository: &Repository,

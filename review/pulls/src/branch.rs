@@ -85,6 +85,7 @@ impl Pulls {
     }
 
     /// Describes a pull request's head branch.
+    #[boxed::future]
     pub async fn head_branch(
         &self,
         viewer: &Viewer,
@@ -140,6 +141,7 @@ impl Pulls {
     }
 
     /// Brings the base branch's new commits into the head branch.
+    #[boxed::future]
     pub async fn update_branch(
         &self,
         viewer: &Viewer,
@@ -212,6 +214,7 @@ impl Pulls {
     }
 
     /// Deletes the head branch of a closed or merged pull request, if it has no further commits.
+    #[boxed::future]
     pub async fn delete_branch(
         &self,
         viewer: &Viewer,
@@ -256,6 +259,7 @@ impl Pulls {
     }
 
     /// Creates the deleted head branch of a closed or merged pull request again.
+    #[boxed::future]
     pub async fn restore_branch(
         &self,
         viewer: &Viewer,

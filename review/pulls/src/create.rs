@@ -112,6 +112,7 @@ pub(crate) fn no_branch(field: &'static str, name: &str) -> PullError {
 
 impl Pulls {
     /// Compares a head, written as in [`NewPull::head`], with a branch of the repository.
+    #[boxed::future]
     pub async fn propose(
         &self,
         viewer: &Viewer,
@@ -251,6 +252,7 @@ impl Pulls {
     }
 
     /// Opens a pull request.
+    #[boxed::future]
     pub async fn create(
         &self,
         viewer: &Viewer,

@@ -60,6 +60,7 @@ pub(crate) fn authorize_edit(
 
 impl Pulls {
     /// Changes a pull request.
+    #[boxed::future]
     pub async fn edit(
         &self,
         viewer: &Viewer,
@@ -206,6 +207,7 @@ impl Pulls {
     }
 
     /// Changes the base branch of an open pull request. `actor` is by default its author.
+    #[boxed::future]
     pub async fn retarget(
         &self,
         repository: &Repository,
@@ -243,6 +245,7 @@ impl Pulls {
     /// shows the merged head against the base before the merge.
     ///
     /// Returns the index of the guard that fails if it is merged already.
+    #[boxed::future]
     pub async fn record_merge(
         &self,
         batch: &mut Batch,

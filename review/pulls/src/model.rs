@@ -183,6 +183,7 @@ impl PullRequest {
 impl Pulls {
     /// Builds the models of pull requests into one repository, with a fixed number of queries. The
     /// viewer decides only which forks and teams are named.
+    #[boxed::future]
     pub async fn models(
         &self,
         viewer: &Viewer,
@@ -256,6 +257,7 @@ impl Pulls {
     }
 
     /// Builds the models of those of the teams that belong to the repository's organization.
+    #[boxed::future]
     pub async fn team_models(
         &self,
         repository: &Repository,

@@ -11,6 +11,7 @@ use crate::{Pull, PullError, Pulls};
 
 impl Pulls {
     /// Formats a pull request for `git apply` or `git am`. Send it with `CommitPatch::response`.
+    #[boxed::future]
     pub async fn patch(
         &self,
         repository: &Repository,

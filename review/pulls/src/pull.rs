@@ -278,6 +278,7 @@ pub(crate) fn open_between(
 
 impl Pulls {
     /// Returns a pull request that the viewer may read, up to date with its branches.
+    #[boxed::future]
     pub async fn get(&self, viewer: &Viewer, repository: &Repository, number: u64) -> Result<Pull> {
         let issue = self.tracker.issue(viewer, repository, number).await?;
         let pull = self.of_issues(vec![issue]).await?.pop();
@@ -286,6 +287,7 @@ impl Pulls {
     }
 
     /// Finds a pull request as it is stored.
+    #[boxed::future]
     pub async fn find(
         &self,
         repository: &Repository,
@@ -308,12 +310,14 @@ impl Pulls {
     }
 
     /// Finds a pull request by the id of its issue, as it is stored.
+    #[boxed::future]
     pub async fn by_id(&self, id: IssueId) -> Result<Option<Pull>, DbError> {
         let issue = self.tracker.issue_by_id(id).await?;
         Ok(self.of_issues(Vec::from_iter(issue)).await?.pop())
     }
 
     /// Returns the pull requests among some issues, in their order.
+    #[boxed::future]
     pub async fn of_issues(&self, issues: Vec<Issue>) -> Result<Vec<Pull>, DbError> {
         let mut rows = HashMap::new();
         for issues in issues.chunks(CHUNK) {
@@ -329,6 +333,7 @@ impl Pulls {
     }
 
     /// Lists open pull requests into a repository by number, starting after the number `after`.
+    #[boxed::future]
     pub async fn open_pulls(
         &self,
         repository: RepositoryKey,
@@ -370,6 +375,7 @@ impl Pulls {
     }
 
     /// Lists the heads that a pull request has had, newest first.
+    #[boxed::future]
     pub async fn revisions(&self, pull: &Pull, slice: Slice) -> Result<Page<Revision>, DbError> {
         let select = "SELECT number, head, merge_base, is_forced, actor, created \
             FROM pull_revisions WHERE issue_id = $1 ORDER BY number DESC";

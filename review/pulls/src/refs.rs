@@ -169,7 +169,7 @@ impl Pulls {
             self.state()
                 .writer_for(Viewer::Anonymous, repository.clone(), PushOrigin::Server);
         let mut is_written = true;
-        for outcome in Box::pin(writer.push_all(updates, pack)).await? {
+        for outcome in writer.push_all(updates, pack).await? {
             let rejection = match outcome {
                 Ok(()) => continue,
                 Err(RefRejection::AtomicCause { reason }) => *reason,

@@ -13,6 +13,7 @@ use crate::pull::branches_key;
 impl Pulls {
     /// Points the unmerged pull requests into and from a branch to its new name. Both branches must
     /// exist meanwhile, because a pull request is closed when its head is missing.
+    #[boxed::future]
     pub async fn follow_rename(
         &self,
         repository: &Repository,

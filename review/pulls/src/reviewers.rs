@@ -24,6 +24,7 @@ pub(crate) fn sees_teams(viewer: &Viewer, repository: &Repository) -> bool {
 
 impl Pulls {
     /// Lists the users who were granted access to the pull requests, and can be asked for a review.
+    #[boxed::future]
     pub async fn reviewer_candidates(
         &self,
         viewer: &Viewer,
@@ -47,6 +48,7 @@ impl Pulls {
     }
 
     /// Lists the users and teams whose review is awaited.
+    #[boxed::future]
     pub async fn requested(&self, pull: &Pull) -> Result<Vec<Reviewer>, DbError> {
         let requests = self.tracker.review_requests(&[pull.issue.id]).await?;
         Ok(requests.into_iter().map(|(_, reviewer)| reviewer).collect())
@@ -54,6 +56,7 @@ impl Pulls {
 
     /// Requests reviews from users and teams, by name. Returns all of them, also those that were
     /// requested already.
+    #[boxed::future]
     pub async fn request_reviews(
         &self,
         viewer: &Viewer,
@@ -77,6 +80,7 @@ impl Pulls {
     }
 
     /// Withdraws requests for reviews. A requested user may withdraw their own.
+    #[boxed::future]
     pub async fn remove_review_requests(
         &self,
         viewer: &Viewer,

@@ -50,6 +50,7 @@ impl Pulls {
     /// Returns the pull request as of the current state of its branches, with its head in the base
     /// repository. If nothing moved, it only reads the refs. If the head cannot be copied, the pull
     /// request stays as it is stored and has a [`Pull::refusal`].
+    #[boxed::future]
     pub async fn refresh(&self, repository: &Repository, pull: Pull) -> Result<Pull> {
         self.synchronize(repository, pull, Depth::Head, None).await
     }

@@ -80,6 +80,7 @@ pub struct PullReviewComment {
 
 impl Reviews {
     /// Builds the models of a pull request's reviews.
+    #[boxed::future]
     pub async fn models(
         &self,
         repository: &Repository,
@@ -115,6 +116,7 @@ impl Reviews {
     }
 
     /// Builds the models of a review's comments. Checks no permission.
+    #[boxed::future]
     pub async fn comment_models(
         &self,
         repository: &Repository,

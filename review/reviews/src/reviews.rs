@@ -92,6 +92,7 @@ pub(crate) fn check_message(message: &str) -> Result<String> {
 
 impl Reviews {
     /// Lists the submitted reviews, oldest first, and then the viewer's pending one.
+    #[boxed::future]
     pub async fn list(
         &self,
         viewer: &Viewer,
@@ -105,6 +106,7 @@ impl Reviews {
     }
 
     /// Returns those of the reviews that exist for the viewer.
+    #[boxed::future]
     pub async fn find(
         &self,
         viewer: &Viewer,
@@ -123,6 +125,7 @@ impl Reviews {
     }
 
     /// Returns a review.
+    #[boxed::future]
     pub async fn get(
         &self,
         viewer: &Viewer,
@@ -135,6 +138,7 @@ impl Reviews {
     }
 
     /// Finds a review without checking permission.
+    #[boxed::future]
     pub async fn by_id(&self, id: ReviewId) -> Result<Option<Review>, DbError> {
         self.db()
             .fetch_optional(select(sql!("id = $1", id)).build())
@@ -143,6 +147,7 @@ impl Reviews {
 
     /// Returns the viewer's pending review and last submitted one. A review of nothing but replies
     /// is the last one only if there is no other.
+    #[boxed::future]
     pub async fn own(&self, viewer: &Viewer, pull: &Pull) -> Result<[Option<Review>; 2]> {
         let Some(account) = viewer.account() else {
             return Ok([None, None]);
@@ -166,6 +171,7 @@ impl Reviews {
 
     /// Dismisses an approval or a request for changes, or undoes that. With `priors`, it also covers
     /// its author's earlier ones.
+    #[boxed::future]
     pub async fn set_dismissed(
         &self,
         (viewer, repository, pull): (&Viewer, &Repository, &Pull),
@@ -198,6 +204,7 @@ impl Reviews {
     }
 
     /// Dismisses a review for a job, without checking permission. Does nothing if it is gone or dismissed.
+    #[boxed::future]
     pub async fn dismiss_as(
         &self,
         pull: &Pull,
@@ -259,6 +266,7 @@ impl Reviews {
 
     /// Deletes a review with its comments, as its author or an administrator of the repository. Replies
     /// of others stay, and an earlier verdict does not come back.
+    #[boxed::future]
     pub async fn delete(
         &self,
         viewer: &Viewer,

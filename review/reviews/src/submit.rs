@@ -58,6 +58,7 @@ fn check_verdict(
 
 impl Reviews {
     /// Returns the viewer's account if the viewer may comment on a pull request.
+    #[boxed::future]
     pub async fn participant(
         &self,
         viewer: &Viewer,
@@ -73,6 +74,7 @@ impl Reviews {
 
     /// Adds to the viewer's pending review, and submits it if the input has a verdict. Returns the
     /// review and the ids of the new comments.
+    #[boxed::future]
     pub async fn save(
         &self,
         viewer: &Viewer,
@@ -85,6 +87,7 @@ impl Reviews {
     }
 
     /// Like [`Self::save`], but publishes the comments at once and leaves a pending review as it is.
+    #[boxed::future]
     pub async fn publish(
         &self,
         viewer: &Viewer,
@@ -169,6 +172,7 @@ impl Reviews {
     }
 
     /// Returns the span that ends at a commit or an earlier head of a pull request; by default its head.
+    #[boxed::future]
     pub async fn span_at(
         &self,
         repository: &Repository,
@@ -212,6 +216,7 @@ impl Reviews {
     }
 
     /// Returns the thread that a comment on these lines would start, without storing it.
+    #[boxed::future]
     pub async fn preview(
         &self,
         repository: &Repository,

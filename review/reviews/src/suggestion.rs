@@ -198,6 +198,7 @@ impl Reviews {
     /// Applies the suggestions of comments as one commit on the head branch, and resolves their
     /// threads. Returns the commit. An empty message gets a default. A comment that comes with a
     /// [version](ReviewComment::version) must still have it.
+    #[boxed::future]
     pub async fn apply_suggestions(
         &self,
         viewer: &Viewer,

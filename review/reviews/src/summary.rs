@@ -13,6 +13,7 @@ use crate::{Review, ReviewSummary, Reviews, Span, StandingVerdict};
 
 impl Reviews {
     /// Summarises the reviews for the head and the merge base that `pull` has. Checks no permission.
+    #[boxed::future]
     pub async fn summary(&self, repository: &Repository, pull: &Pull) -> Result<ReviewSummary> {
         let (db, issue) = (self.db(), &pull.issue);
         let reviewers = db.fetch_all::<AccountId>(sql!(

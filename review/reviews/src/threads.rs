@@ -38,6 +38,7 @@ pub(crate) fn recount(pull: &Pull) -> Statement {
 
 impl Reviews {
     /// Returns the threads that a viewer may see, oldest first, with their positions in `span`.
+    #[boxed::future]
     pub async fn threads(
         &self,
         viewer: &Viewer,
@@ -51,6 +52,7 @@ impl Reviews {
     }
 
     /// Returns the thread that has a comment, and that comment. The thread has no position.
+    #[boxed::future]
     pub async fn comment(
         &self,
         viewer: &Viewer,
@@ -157,6 +159,7 @@ impl Reviews {
     }
 
     /// Resolves the thread that has a comment, or undoes that.
+    #[boxed::future]
     pub async fn resolve(
         &self,
         viewer: &Viewer,
@@ -180,6 +183,7 @@ impl Reviews {
     }
 
     /// Replaces the text of a comment.
+    #[boxed::future]
     pub async fn edit_comment(
         &self,
         viewer: &Viewer,
@@ -209,6 +213,7 @@ impl Reviews {
     }
 
     /// Deletes a comment. Its thread and its review go with it if nothing else is left of them.
+    #[boxed::future]
     pub async fn delete_comment(
         &self,
         viewer: &Viewer,

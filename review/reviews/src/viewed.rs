@@ -46,6 +46,7 @@ fn path_hash(path: &str) -> String {
 
 impl Reviews {
     /// Returns the viewer's marks.
+    #[boxed::future]
     pub async fn viewed_files(&self, viewer: &Viewer, pull: &Pull) -> Result<ViewedFiles> {
         let Some(account) = viewer.account() else {
             return Ok(ViewedFiles::default());
@@ -74,6 +75,7 @@ impl Reviews {
     }
 
     /// Marks a file as viewed in the state that it has at `commit`, by default the head, or removes the mark.
+    #[boxed::future]
     pub async fn set_viewed(
         &self,
         viewer: &Viewer,

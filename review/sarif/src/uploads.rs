@@ -189,7 +189,7 @@ impl SarifModule {
         };
         let mut pulls = Vec::new();
         for pull in stored.into_iter().filter(Pull::is_open) {
-            pulls.push(Box::pin(self.pulls.refresh(repository, pull)).await?);
+            pulls.push(self.pulls.refresh(repository, pull).await?);
         }
         Ok(pulls)
     }
@@ -286,8 +286,9 @@ impl SarifModule {
             &state.forge.blobs,
             WriteOptions::new(state.dedup_domain(&repository.owner.name)),
         );
-        let staged =
-            Box::pin(blobs.put_bytes(&options, &Expected::default(), content.into())).await?;
+        let staged = blobs
+            .put_bytes(&options, &Expected::default(), content.into())
+            .await?;
         let mut batch = Batch::from(vec![sql!(
             "INSERT INTO security_sarif_uploads (id, repository_id, git_ref, commit_sha, sources, started_at, \
              created_at) VALUES ($1, $2, $3, $4, $5, $6, $7)",
@@ -395,7 +396,7 @@ impl SarifModule {
             .find_referenced(&Reference::new(BLOB_KIND, upload.id))
             .await?;
         let blob = blob.ok_or_else(|| ApiError::invalid("the upload has expired"))?;
-        let content = Box::pin(blobs.read_to_bytes(&blob, blob.size)).await?;
+        let content = blobs.read_to_bytes(&blob, blob.size).await?;
         let mut warnings = Vec::new();
         for target in targets {
             let mut scans = findings.scans(repository.key, target.scope).await?;

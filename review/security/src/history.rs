@@ -219,7 +219,9 @@ impl SecurityModule {
             };
             let report = self.round(&target, range, round).await?;
             if report.is_partial || !report.findings.is_empty() {
-                Box::pin(self.findings.record(&target, "secrets-history", report)).await?;
+                self.findings
+                    .record(&target, "secrets-history", report)
+                    .await?;
             }
         }
         Ok(Progress::Done)

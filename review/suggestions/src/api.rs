@@ -43,7 +43,7 @@ pub(crate) async fn suggested_reviewers(
     let base = BaseUrl::from_parts(&parts);
     let number = index.parse().map_err(|_| ApiError::not_found())?;
     let pull = Box::pin(suggestions.pulls.get(&viewer, &repo, number)).await?;
-    let reviewers = Box::pin(suggestions.reviewers(&repo, &pull)).await?;
+    let reviewers = suggestions.reviewers(&repo, &pull).await?;
     let models = reviewers.into_iter().map(|it| SuggestedReviewer {
         user: User::of(&it.user, &viewer, &base),
         score: it.score,

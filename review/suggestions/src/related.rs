@@ -64,6 +64,7 @@ fn similarities<T: Eq + Hash>(own: &HashSet<T>, others: &[HashSet<T>]) -> Vec<(f
 
 impl Suggestions {
     /// Returns a few related pull requests and issues that the viewer may read, the closest first.
+    #[boxed::future]
     pub async fn related(
         &self,
         viewer: &Viewer,

@@ -61,6 +61,7 @@ fn reasons(score: Score, load: u64) -> Vec<String> {
 impl Suggestions {
     /// Returns a few active accounts with access to the repository, the best first. Accounts that are not
     /// public are suggested only for their reviews, which every reader of the pull requests sees.
+    #[boxed::future]
     pub async fn reviewers(
         &self,
         repository: &Repository,

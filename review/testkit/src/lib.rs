@@ -57,7 +57,7 @@ impl Harness {
             first.get_or_init(|| (findings, pulls));
             modules
         });
-        let project = Box::pin(Project::create(Box::pin(builder.start()).await)).await;
+        let project = Project::create(Box::pin(builder.start()).await).await;
         let (findings, pulls) = shared.get().unwrap().clone();
         Self {
             project,
@@ -67,6 +67,7 @@ impl Harness {
     }
 
     /// Runs jobs until every scanner has finished with a commit in a scope, and then until none is due.
+    #[boxed::future]
     pub async fn wait_for_scan(&self, scope: Scope, commit: &str) {
         let (key, mut scans) = (self.repository().await.key, Vec::new());
         for _ in 0..6000 {
@@ -86,6 +87,7 @@ impl Harness {
     }
 
     /// Returns the findings of a scope in all states, the most severe first.
+    #[boxed::future]
     pub async fn stored(&self, scope: Scope) -> Vec<StoredFinding> {
         let (key, slice) = (
             self.repository().await.key,

@@ -159,6 +159,7 @@ pub(crate) fn is_insider(viewer: &Viewer, repo: &Repository) -> bool {
 }
 
 /// Finds a user whom the viewer may see, or for an insider one who can be assigned in the repository.
+#[boxed::future]
 pub async fn find_user(
     tracker: &Tracker,
     viewer: &Viewer,

@@ -98,7 +98,7 @@ async fn create(
         is_closed: body.closed,
         ..NewIssue::default()
     };
-    let issue = Box::pin(cx.tracker.create_issue(&cx.viewer, &cx.repo, new)).await?;
+    let issue = cx.tracker.create_issue(&cx.viewer, &cx.repo, new).await?;
     cx.issue_model(issue).await.map(created)
 }
 

@@ -191,6 +191,7 @@ impl Post<'_> {
 impl Tracker {
     /// Checks that the viewer may comment on an issue, minding its lock and blocked users. Returns
     /// the account.
+    #[boxed::future]
     pub async fn authorize_comment(
         &self,
         viewer: &Viewer,

@@ -89,6 +89,7 @@ impl Tracker {
     }
 
     /// Lists the users who can be assigned: the owner, and those who were granted access.
+    #[boxed::future]
     pub async fn assignable(
         &self,
         repository: &Repository,
@@ -100,6 +101,7 @@ impl Tracker {
     }
 
     /// Returns whether an account can be assigned.
+    #[boxed::future]
     pub async fn is_assignable(
         &self,
         repository: &Repository,
@@ -114,6 +116,7 @@ impl Tracker {
     }
 
     /// Returns those of some accounts that may read a repository's issues or pull requests.
+    #[boxed::future]
     pub async fn readers_among(
         &self,
         repository: &Repository,

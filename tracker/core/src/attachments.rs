@@ -262,6 +262,7 @@ impl Tracker {
     }
 
     /// Lists the attachments of a post.
+    #[boxed::future]
     pub async fn attachments(
         &self,
         viewer: &Viewer,
@@ -277,6 +278,7 @@ impl Tracker {
     }
 
     /// Finds an attachment of a post.
+    #[boxed::future]
     pub async fn attachment(
         &self,
         viewer: &Viewer,
@@ -292,6 +294,7 @@ impl Tracker {
     }
 
     /// Renames an attachment.
+    #[boxed::future]
     pub async fn rename_attachment(
         &self,
         viewer: &Viewer,
@@ -309,6 +312,7 @@ impl Tracker {
     }
 
     /// Deletes an attachment.
+    #[boxed::future]
     pub async fn delete_attachment(
         &self,
         viewer: &Viewer,

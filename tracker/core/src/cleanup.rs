@@ -76,6 +76,7 @@ fn delete_issue_rows(batch: &mut Batch, blobs: &Blobs, issues: &[IssueId]) {
 }
 
 /// Commits a round. More may remain if any of its statements reached the bound.
+#[boxed::future]
 pub async fn run_round(db: &Db, batch: Batch) -> Result<Progress, DbError> {
     let statements = batch.len();
     let results = db.execute(batch).await?;

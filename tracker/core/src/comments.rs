@@ -35,6 +35,7 @@ fn validate(body: &str, has_files: bool) -> Result<()> {
 
 impl Tracker {
     /// Adds a comment, with the viewer's unattached uploads of these UUIDs.
+    #[boxed::future]
     pub async fn add_comment(
         &self,
         viewer: &Viewer,
@@ -78,6 +79,7 @@ impl Tracker {
     }
 
     /// Finds a comment in a repository, with its issue.
+    #[boxed::future]
     pub async fn comment(
         &self,
         viewer: &Viewer,
@@ -95,6 +97,7 @@ impl Tracker {
     }
 
     /// Finds a comment by its id.
+    #[boxed::future]
     pub async fn comment_by_id(&self, id: EntryId) -> Result<Option<Comment>, DbError> {
         self.db
             .fetch_optional(sql!(format!("{SELECT} = $1"), id))
@@ -102,6 +105,7 @@ impl Tracker {
     }
 
     /// Replaces a comment's text. With `expected_version`, only if that is its `content_version`.
+    #[boxed::future]
     pub async fn edit_comment(
         &self,
         viewer: &Viewer,
@@ -164,6 +168,7 @@ impl Tracker {
     }
 
     /// Deletes a comment with its history, reactions and attachments.
+    #[boxed::future]
     pub async fn delete_comment(
         &self,
         viewer: &Viewer,
@@ -201,6 +206,7 @@ impl Tracker {
     }
 
     /// Lists the comments of an issue or of the whole repository, the oldest first.
+    #[boxed::future]
     pub async fn comments(
         &self,
         viewer: &Viewer,
@@ -240,6 +246,7 @@ impl Tracker {
     }
 
     /// Loads the authors and attachments of comments.
+    #[boxed::future]
     pub async fn comment_details(
         &self,
         comments: Vec<Comment>,

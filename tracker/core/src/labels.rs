@@ -152,6 +152,7 @@ impl Label {
 
 impl Tracker {
     /// Lists an owner's own labels by name.
+    #[boxed::future]
     pub async fn labels(
         &self,
         viewer: &Viewer,
@@ -164,6 +165,7 @@ impl Tracker {
     }
 
     /// Finds one of an owner's own labels.
+    #[boxed::future]
     pub async fn label(
         &self,
         viewer: &Viewer,
@@ -179,6 +181,7 @@ impl Tracker {
     }
 
     /// Lists by name the labels of a repository and of its organisation, archived ones too.
+    #[boxed::future]
     pub async fn usable_labels(&self, repository: &Repository) -> Result<Vec<Label>, DbError> {
         self.usable_labels_among(repository, None).await
     }
@@ -227,6 +230,7 @@ impl Tracker {
     }
 
     /// Counts the open issues and pull requests of a repository that have each label.
+    #[boxed::future]
     pub async fn label_usage(
         &self,
         repository: &Repository,
@@ -269,6 +273,7 @@ impl Tracker {
     }
 
     /// Creates a label.
+    #[boxed::future]
     pub async fn create_label(
         &self,
         viewer: &Viewer,
@@ -287,6 +292,7 @@ impl Tracker {
     }
 
     /// Adds the labels of a built-in set, except those whose names are taken.
+    #[boxed::future]
     pub async fn apply_label_set(
         &self,
         viewer: &Viewer,
@@ -314,6 +320,7 @@ impl Tracker {
     }
 
     /// Copies a template repository's own labels to a new repository.
+    #[boxed::future]
     pub async fn copy_from_template(
         &self,
         template: &Repository,
@@ -333,6 +340,7 @@ impl Tracker {
     }
 
     /// Edits a label.
+    #[boxed::future]
     pub async fn edit_label(
         &self,
         viewer: &Viewer,
@@ -362,6 +370,7 @@ impl Tracker {
     }
 
     /// Deletes a label, and removes it from all issues.
+    #[boxed::future]
     pub async fn delete_label(
         &self,
         viewer: &Viewer,

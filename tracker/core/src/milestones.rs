@@ -47,6 +47,7 @@ impl Milestone {
 
 impl Tracker {
     /// Lists a repository's milestones.
+    #[boxed::future]
     pub async fn milestones(
         &self,
         viewer: &Viewer,
@@ -82,6 +83,7 @@ impl Tracker {
     }
 
     /// Finds a milestone by its id, or else by its title in any case.
+    #[boxed::future]
     pub async fn milestone(
         &self,
         viewer: &Viewer,
@@ -106,6 +108,7 @@ impl Tracker {
     }
 
     /// Loads those of some milestones that exist.
+    #[boxed::future]
     pub async fn milestones_by_ids(&self, ids: &[MilestoneId]) -> Result<Vec<Milestone>, DbError> {
         fetch_in(
             &self.db,
@@ -133,6 +136,7 @@ impl Tracker {
     }
 
     /// Creates a milestone.
+    #[boxed::future]
     pub async fn create_milestone(
         &self,
         viewer: &Viewer,
@@ -150,6 +154,7 @@ impl Tracker {
     }
 
     /// Edits a milestone.
+    #[boxed::future]
     pub async fn edit_milestone(
         &self,
         viewer: &Viewer,
@@ -212,6 +217,7 @@ impl Tracker {
     }
 
     /// Deletes a milestone. Its issues stay.
+    #[boxed::future]
     pub async fn delete_milestone(
         &self,
         viewer: &Viewer,

@@ -80,6 +80,7 @@ impl Tracker {
     }
 
     /// Lists the versions of a post, the newest first. One that was never edited has none.
+    #[boxed::future]
     pub async fn history(
         &self,
         viewer: &Viewer,
@@ -125,6 +126,7 @@ impl Tracker {
     }
 
     /// Deletes an earlier version from a post's history, for example one with a secret.
+    #[boxed::future]
     pub async fn delete_version(
         &self,
         viewer: &Viewer,

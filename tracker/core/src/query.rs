@@ -42,6 +42,7 @@ pub async fn fetch_in<T: DeserializeOwned, I: ToValue + Sync>(
 }
 
 /// Returns whether a query of one integer column has a row.
+#[boxed::future]
 pub async fn exists(db: &Db, query: Statement) -> Result<bool, DbError> {
     let found: Option<i64> = db.fetch_optional(concat([query, sql!("LIMIT 1")])).await?;
     Ok(found.is_some())

@@ -14,6 +14,7 @@ const OF_POST: &str = "FROM issue_reactions WHERE issue_id = $1 AND post_id = $2
 
 impl Tracker {
     /// Adds or removes the viewer's reaction. Returns it, and whether that changed anything.
+    #[boxed::future]
     pub async fn react(
         &self,
         viewer: &Viewer,
@@ -72,6 +73,7 @@ impl Tracker {
     }
 
     /// Lists the reactions to a post, the oldest first.
+    #[boxed::future]
     pub async fn reactions(
         &self,
         viewer: &Viewer,
@@ -102,6 +104,7 @@ impl Tracker {
     }
 
     /// Counts the reactions to an issue's body and to some of its comments, in the order of [`REACTIONS`].
+    #[boxed::future]
     pub async fn reaction_counts(
         &self,
         viewer: &Viewer,

@@ -101,6 +101,7 @@ impl Tracker {
     }
 
     /// Lists the pending review requests of some pull requests.
+    #[boxed::future]
     pub async fn review_requests(
         &self,
         issues: &[IssueId],

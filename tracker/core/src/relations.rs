@@ -39,6 +39,7 @@ fn readable_others(viewer: &Viewer, issue: &Issue, relation: Relation) -> Statem
 impl Tracker {
     /// Adds or removes a relation. The viewer must be able to write the blocked issue, or the first of two
     /// related ones, and to comment on the other. Adding it twice is refused.
+    #[boxed::future]
     pub async fn relate(
         &self,
         viewer: &Viewer,
@@ -120,6 +121,7 @@ impl Tracker {
     }
 
     /// Lists the issues to which an issue has a relation, in the order in which they were added.
+    #[boxed::future]
     pub async fn related(
         &self,
         viewer: &Viewer,
@@ -143,6 +145,7 @@ impl Tracker {
     }
 
     /// Counts the open issues that block an issue. One that the viewer may not read does not count.
+    #[boxed::future]
     pub async fn open_blockers(&self, viewer: &Viewer, issue: &Issue) -> Result<u64, DbError> {
         // A token's scopes limit what it shows, not which rules apply to its account.
         let account = viewer.user().cloned().map(Viewer::with_password);

@@ -59,6 +59,7 @@ fn select_recipients(repository: &Repository, issue: &Issue) -> Statement {
 
 impl Tracker {
     /// Returns an account's subscription.
+    #[boxed::future]
     pub async fn subscription(
         &self,
         repository: &Repository,
@@ -87,6 +88,7 @@ impl Tracker {
 
     /// Subscribes or unsubscribes the viewer; a site administrator may name another account. Returns
     /// whether that changed who is notified.
+    #[boxed::future]
     pub async fn subscribe(
         &self,
         viewer: &Viewer,
@@ -120,6 +122,7 @@ impl Tracker {
     }
 
     /// Lists by name those who are notified of an issue, if the viewer may see their accounts.
+    #[boxed::future]
     pub async fn subscribers(
         &self,
         viewer: &Viewer,
@@ -139,6 +142,7 @@ impl Tracker {
 
     /// Lists by id those who are notified of an issue: its subscribers and the repository's watchers,
     /// unless they have unsubscribed or may not read it.
+    #[boxed::future]
     pub async fn recipients(
         &self,
         repository: &Repository,
@@ -157,6 +161,7 @@ impl Tracker {
     }
 
     /// Lists the author, then those who commented or reviewed.
+    #[boxed::future]
     pub async fn participants(&self, issue: &Issue) -> Result<Vec<Owner>, DbError> {
         let select = "SELECT account_id FROM (SELECT author_id AS account_id, sequence FROM issue_posts \
              WHERE issue_id = $1 UNION ALL SELECT reviewer_id, 1 FROM issue_reviewers \

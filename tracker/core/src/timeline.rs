@@ -30,6 +30,7 @@ fn visible_entries(viewer: &Viewer, issue: &Issue) -> Statement {
 
 impl Tracker {
     /// Lists the timeline of an issue, the oldest entry first.
+    #[boxed::future]
     pub async fn timeline(
         &self,
         viewer: &Viewer,
@@ -64,6 +65,7 @@ impl Tracker {
     }
 
     /// Returns the number of entries that the viewer sees before this one.
+    #[boxed::future]
     pub async fn timeline_offset(
         &self,
         viewer: &Viewer,

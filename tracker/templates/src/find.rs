@@ -32,6 +32,7 @@ pub struct IssueTemplates {
 
 impl IssueTemplates {
     /// Reads them from the default branch.
+    #[boxed::future]
     pub async fn load(git: &GitStore, repository: &Repository) -> Result<Self, ViewError> {
         read(git, repository, "issue_template", Self::of).await
     }
@@ -82,6 +83,7 @@ pub struct PullTemplates {
 
 impl PullTemplates {
     /// Reads them from the default branch.
+    #[boxed::future]
     pub async fn load(git: &GitStore, repository: &Repository) -> Result<Self, ViewError> {
         read(git, repository, "pull_request_template", |mut files| {
             for file in files.iter_mut().filter(|file| is_yaml(&file.path)) {

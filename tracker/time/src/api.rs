@@ -110,7 +110,7 @@ impl FromRequestParts<Arc<AppState>> for Tracking {
 /// Builds the models of entries, without those whose issue was just deleted or hidden.
 async fn describe(caller: &Caller, entries: &[Entry]) -> ApiResult<Vec<TrackedTime>> {
     let ids = distinct(entries.iter().map(|it| it.issue_id));
-    let issues = Box::pin(caller.tracker.readable_issues(&caller.viewer, &ids)).await?;
+    let issues = caller.tracker.readable_issues(&caller.viewer, &ids).await?;
     let accounts = distinct(entries.iter().map(|it| it.account_id));
     let accounts = caller.tracker.accounts(accounts).await?;
     let models = entries.iter().filter_map(|entry| {
@@ -355,7 +355,7 @@ async fn list_stopwatches(caller: Caller, paging: Paging) -> ApiResult {
     let (tracker, viewer) = (&caller.tracker, &caller.viewer);
     let running = Stopwatch::of(&tracker.db, own_account(viewer)?).await?;
     let ids = Vec::from_iter(running.map(|it| it.issue_id));
-    let issues = Box::pin(tracker.readable_issues(viewer, &ids)).await?;
+    let issues = tracker.readable_issues(viewer, &ids).await?;
     let models = issues.into_iter().zip(running).map(|(details, stopwatch)| {
         let seconds = stopwatch.seconds(tracker.db.now());
         StopWatch {

@@ -88,6 +88,7 @@ impl Context {
     }
 
     /// Renders a page in the repository's frame, with the status of its form's errors.
+    #[boxed::future]
     pub async fn page(&self, title: &str, content: Markup, errors: &Errors) -> Result {
         let title = &format!("{title} · {}", self.repo.full_name());
         let page = Page { title, content }

@@ -153,6 +153,7 @@ impl Render for Uploads {
 impl Context {
     /// Reads a form to its end or to its first refused file, and stores its files. They are attached
     /// to `post`, or else returned together with those of earlier attempts.
+    #[boxed::future]
     pub async fn receive_files(
         &self,
         body: &mut MultipartForm,

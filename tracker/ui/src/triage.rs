@@ -46,6 +46,7 @@ pub fn milestone_or_none<'de, D: Deserializer<'de>>(
 
 impl Context {
     /// Loads the options, if the visitor may set them.
+    #[boxed::future]
     pub async fn triage(&self, kind: Kind) -> Result<Option<Triage>> {
         match authorize(self.viewer(), &self.repo, kind, Action::Write) {
             Ok(()) => self.options(kind).await.map(Some),

@@ -50,6 +50,7 @@ pub struct ActionUsage {
 }
 
 /// Lists the actions that a scope's jobs have used, the most used first.
+#[boxed::future]
 pub async fn list_usage(
     db: &Db,
     scope: UsageScope,

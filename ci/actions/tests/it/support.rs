@@ -123,7 +123,7 @@ impl Job {
     }
 
     pub(crate) async fn of(h: &Harness, new: NewRun) -> Self {
-        let task = Box::pin(h.take(&Box::pin(h.start_run(new)).await, "build")).await;
+        let task = Box::pin(h.take(&h.start_run(new).await, "build")).await;
         let directory = tempfile::tempdir().unwrap();
         let workspace = directory.path().join("work");
         std::fs::create_dir(&workspace).unwrap();

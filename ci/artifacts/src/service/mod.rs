@@ -89,7 +89,7 @@ impl FromRequestParts<Artifacts> for Call {
             .requests
             .enter(tenant(parts), Cost::ONE)
             .await?;
-        let job = Box::new(Box::pin(store.engine.running_job(&parts.headers)).await?);
+        let job = Box::new(store.engine.running_job(&parts.headers).await?);
         Ok(Self {
             store: store.clone(),
             job,

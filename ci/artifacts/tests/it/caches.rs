@@ -112,7 +112,7 @@ async fn untrusted_runs_only_read_and_other_repositories_see_nothing() {
         check(job.send(reserve).await, 403, "cache write denied:");
     }
     let repository = create_repository(&h.forge, &h.alice, "other", true).await;
-    let run = Box::pin(h.engine.start_run(&repository, h.new_run(WORKFLOW))).await;
+    let run = h.engine.start_run(&repository, h.new_run(WORKFLOW)).await;
     assert_eq!(
         Job::take(&h, &run.unwrap().unwrap(), "a")
             .await

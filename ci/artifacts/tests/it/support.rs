@@ -88,7 +88,7 @@ impl<'a> Job<'a> {
     pub(crate) async fn start_with(h: &'a Harness, change: impl FnOnce(&mut NewRun)) -> Self {
         let mut new = h.new_run(WORKFLOW);
         change(&mut new);
-        Self::take(h, &Box::pin(h.start_run(new)).await, "a").await
+        Self::take(h, &h.start_run(new).await, "a").await
     }
 
     pub(crate) async fn take(h: &'a Harness, run: &Run, name: &str) -> Self {

@@ -83,6 +83,7 @@ impl GroupSettings {
 
 impl Runners {
     /// Lists the groups of a scope by name.
+    #[boxed::future]
     pub async fn groups(
         &self,
         scope: RunnerScope,
@@ -97,6 +98,7 @@ impl Runners {
     }
 
     /// Returns a group of a scope.
+    #[boxed::future]
     pub async fn group(&self, scope: RunnerScope, id: GroupId) -> Result<RunnerGroup> {
         let group =
             self.db
@@ -105,6 +107,7 @@ impl Runners {
     }
 
     /// Creates a group.
+    #[boxed::future]
     pub async fn create_group(
         &self,
         scope: RunnerScope,
@@ -134,6 +137,7 @@ impl Runners {
     }
 
     /// Replaces the settings of a group.
+    #[boxed::future]
     pub async fn update_group(
         &self,
         scope: RunnerScope,
@@ -165,6 +169,7 @@ impl Runners {
 
     /// Deletes a group and its registration token. It must have no runners, since they would become
     /// available to all repositories of the scope.
+    #[boxed::future]
     pub async fn delete_group(&self, scope: RunnerScope, id: GroupId, batch: Batch) -> Result<()> {
         let mut checked = Checked::new(batch);
         checked.require_group(scope, Some(id));

@@ -211,6 +211,7 @@ impl Runners {
     }
 
     /// Lists runners by name.
+    #[boxed::future]
     pub async fn list(&self, filter: &RunnerFilter, slice: Slice) -> Result<Page<Runner>, DbError> {
         let mut query = select(sql!("WHERE 1 = 1"));
         if let Some(scopes) = &filter.scopes {
@@ -228,6 +229,7 @@ impl Runners {
     }
 
     /// Finds a runner of any scope.
+    #[boxed::future]
     pub async fn find(&self, id: RunnerId) -> Result<Option<Runner>, DbError> {
         self.db
             .fetch_optional(select(sql!("WHERE r.id = $1", id)).build())
@@ -235,6 +237,7 @@ impl Runners {
     }
 
     /// Returns a runner of a scope.
+    #[boxed::future]
     pub async fn get(&self, scope: RunnerScope, id: RunnerId) -> Result<Runner> {
         let runner = self
             .find(id)
@@ -244,6 +247,7 @@ impl Runners {
     }
 
     /// Changes a runner and returns it.
+    #[boxed::future]
     pub async fn update(
         &self,
         runner: &Runner,
@@ -268,6 +272,7 @@ impl Runners {
     }
 
     /// Deletes a runner. A job that it has fails once the engine notices its silence.
+    #[boxed::future]
     pub async fn delete(&self, runner: &Runner, batch: Batch) -> Result<()> {
         let mut checked = Checked::new(batch);
         checked.require(

@@ -54,6 +54,7 @@ impl Runners {
     }
 
     /// Returns the token that registers runners in a scope and a group. The first call creates it.
+    #[boxed::future]
     pub async fn registration_token(
         &self,
         scope: RunnerScope,
@@ -80,6 +81,7 @@ impl Runners {
     }
 
     /// Replaces a registration token, and returns the new one. Registered runners keep working.
+    #[boxed::future]
     pub async fn reset_registration_token(
         &self,
         scope: RunnerScope,

@@ -27,6 +27,7 @@ const LIST_PAUSE: Duration = Duration::from_millis(200);
 
 /// Removes the containers, networks, volumes and built images of the jobs whose names start with
 /// `prefix`, and makes their directories removable. Without `docker_host` it does nothing.
+#[boxed::future]
 pub async fn remove_leftovers(settings: &Settings, prefix: &str) -> Result<(), Error> {
     if settings.docker_host.is_none() {
         return Ok(());

@@ -57,6 +57,7 @@ pub struct Config {
 
 /// Runs until `shutdown`, and leaves its Jobs running. Only invalid settings are an error: failed
 /// requests are logged and repeated.
+#[boxed::future]
 pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Error> {
     let autoscaler = Autoscaler::new(config)?;
     let poll = async {

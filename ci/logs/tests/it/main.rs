@@ -38,7 +38,7 @@ async fn running(h: &Harness) -> (Run, Task, Job) {
     let workflow = "on: push\njobs:\n  test:\n    runs-on: linux\n    steps:\n      - run: make\n";
     let run = Box::pin(h.run(workflow)).await;
     let task = Box::pin(h.take(&run, "test")).await;
-    let job = Box::pin(h.job(&run, "test")).await;
+    let job = h.job(&run, "test").await;
     (run, task, job)
 }
 

@@ -74,6 +74,7 @@ impl std::fmt::Debug for Runner {
 impl Runner {
     /// Registers, unless `data` has credentials that the server accepts, and removes what a crash has
     /// left. Sandboxes see neither `data` nor `hidden`.
+    #[boxed::future]
     pub async fn connect(
         config: Config,
         data: &Path,
@@ -178,6 +179,7 @@ impl Runner {
 
     /// Runs jobs until `shutdown` is cancelled, the runner has been idle for too long, or an ephemeral
     /// one has run its job. It outlasts outages of the server.
+    #[boxed::future]
     pub async fn run(self, shutdown: CancellationToken) -> Result<(), Error> {
         let (mut jobs, cancel) = (JoinSet::new(), CancellationToken::new());
         let work = async {

@@ -89,6 +89,7 @@ impl Outcome {
 
 /// Runs a task. After `cancel`, only steps whose `if` allows it continue or start, for at most five
 /// minutes. Dropping the future stops the job.
+#[boxed::future]
 pub async fn run(
     task: Task,
     setup: Setup,

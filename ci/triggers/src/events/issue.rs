@@ -144,7 +144,7 @@ impl Triggers {
             known.change = Change::Reopened;
         }
         let context = self.context(repository, Some(event.actor)).await?;
-        let Some(payload) = Box::pin(context.issue(&self.reviews, &known)).await? else {
+        let Some(payload) = context.issue(&self.reviews, &known).await? else {
             return Ok(None);
         };
         let mut payload = payload.body;

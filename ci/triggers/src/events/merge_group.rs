@@ -78,7 +78,7 @@ async fn start(triggers: &Triggers, event: &MergeGroupChanged) -> Result<()> {
     let files = source.select(&query).await?;
     if !files.is_empty() {
         let context = triggers.context(&repository, actor).await?;
-        let payload = Box::pin(context.merge_group(event)).await?.body;
+        let payload = context.merge_group(event).await?.body;
         // A pull request that joins the queue again can get the same commit.
         let occurrence = format!("{} {commit} {built}", event.head_ref);
         let run = NewRun {

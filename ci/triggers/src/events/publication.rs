@@ -16,7 +16,7 @@ pub(super) async fn on_release(triggers: Triggers, event: ReleaseChanged) -> Job
         return DONE;
     };
     let context = triggers.context(&repository, event.actor).await?;
-    let mut payload = Box::pin(context.release(&event)).await?.body;
+    let mut payload = context.release(&event).await?.body;
     let text = |field: &str| {
         payload["release"][field]
             .as_str()
@@ -84,9 +84,7 @@ pub(super) async fn on_package(triggers: Triggers, change: PackageChanged) -> Jo
             event.versions(&triggers.db).await?,
             triggers.state.base_url(),
         );
-        for (version, payload) in
-            Box::pin(event.payloads(&triggers.state, &versions, &base)).await?
-        {
+        for (version, payload) in event.payloads(&triggers.state, &versions, &base).await? {
             let mut payload = payload.body;
             let package = payload["package"].take();
             let name = package["version"].as_str().unwrap_or_default();

@@ -154,7 +154,7 @@ impl Push<'_> {
             return Ok(0);
         }
         let context = self.triggers.context(self.repository, self.actor).await?;
-        let mut payload = Box::pin(context.ref_update(kind, update)).await?.body;
+        let mut payload = context.ref_update(kind, update).await?.body;
         let RefsPushed {
             request,
             number,

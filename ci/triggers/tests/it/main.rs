@@ -96,7 +96,7 @@ impl World {
         });
         let forge = Box::pin(builder.start()).await;
         forge.run_jobs().await;
-        let project = Box::pin(Project::create(forge)).await;
+        let project = Project::create(forge).await;
         project.forge.run_jobs().await;
         let engine = first.get().unwrap().clone();
         Self {
@@ -124,8 +124,8 @@ impl World {
         let mut runs: Vec<Run> = Vec::new();
         for _ in 0..10 {
             // The second call relays the pushes that the jobs of the first one made.
-            Box::pin(self.forge.run_jobs()).await;
-            Box::pin(self.forge.run_jobs()).await;
+            self.forge.run_jobs().await;
+            self.forge.run_jobs().await;
             let all: Vec<Run> = self
                 .engine
                 .db
@@ -190,7 +190,7 @@ impl World {
             name: "test",
             server_url: "http://forge.example",
         };
-        let task = Box::pin(self.engine.assign(&job, runner, Batch::new())).await;
+        let task = self.engine.assign(&job, runner, Batch::new()).await;
         ci_testkit::context(&task.unwrap().unwrap(), "token").to_owned()
     }
 

@@ -159,13 +159,7 @@ impl Caller {
             self.repositories(&runs).await?,
             self.accounts(actors(&runs)).await?,
         );
-        let described = Box::pin(describe_all(
-            &self.engine.state,
-            &repos,
-            &self.viewer,
-            &self.base,
-        ))
-        .await?;
+        let described = describe_all(&self.engine.state, &repos, &self.viewer, &self.base).await?;
         let user = |id: Option<_>| Some(User::owner(accounts.get(&id?)?, &self.base));
         let mut models = Vec::new();
         for run in runs {

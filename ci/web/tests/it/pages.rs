@@ -102,9 +102,7 @@ pub(crate) async fn pipeline(site: &Site) -> Run {
         } else if name == "test (24)" {
             let summary =
                 "| Suite | Passed |\n|---|---|\n| **upload** | 48 |\n\n<script>alert(1)</script>";
-            Box::pin(site.logs.add_summary(&job, 0, summary))
-                .await
-                .unwrap();
+            site.logs.add_summary(&job, 0, summary).await.unwrap();
         }
         site.clock.advance(std::time::Duration::from_secs(seconds));
         site.finish(&task, Conclusion::Success).await;

@@ -105,12 +105,14 @@ async fn lists_of_owners_have_only_readable_repositories() {
             .await
             .unwrap()
             .unwrap();
-        Box::pin(site.engine.start_run(&repository, site.new_run(ONE_JOB)))
+        site.engine
+            .start_run(&repository, site.new_run(ONE_JOB))
             .await
             .unwrap();
     }
     let own = create_repository(&site.forge, &site.bob, "own", true).await;
-    Box::pin(site.engine.start_run(&own, site.new_run(ONE_JOB)))
+    site.engine
+        .start_run(&own, site.new_run(ONE_JOB))
         .await
         .unwrap();
     site.run(ONE_JOB).await;

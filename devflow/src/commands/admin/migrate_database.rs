@@ -79,21 +79,21 @@ async fn transfer(
         runtime,
     };
     if action == Action::Cancel {
-        Box::pin(transfer.cancel(postgres.as_ref())).await?;
+        transfer.cancel(postgres.as_ref()).await?;
         println!("the move is cancelled, and its source is in use again");
         return Ok(());
     }
     let postgres =
         postgres.context("name the PostgreSQL database with --database or database.url")?;
     let (moved, target, setting) = if action == Action::ToSqlite {
-        let moved = Box::pin(transfer.to_sqlite(&postgres)).await;
+        let moved = transfer.to_sqlite(&postgres).await;
         (
             moved,
             "SQLite".to_owned(),
             "without --database and database.url",
         )
     } else {
-        let moved = Box::pin(transfer.to_postgres(&postgres)).await;
+        let moved = transfer.to_postgres(&postgres).await;
         (
             moved,
             postgres.url().to_string(),

@@ -14,6 +14,7 @@ use crate::limits::RECENT_SIGN_IN;
 use crate::security::sessions::current_session;
 
 /// Returns whether a user has a password, and may sign in with it.
+#[boxed::future]
 pub async fn uses_password(visitor: &Visitor, user: &User) -> Result<bool, PageError> {
     let state = visitor.state();
     let is_admitted = state.config.sign_in.passwords.admits(user);
@@ -21,6 +22,7 @@ pub async fn uses_password(visitor: &Visitor, user: &User) -> Result<bool, PageE
 }
 
 /// Returns the field `password` for [`confirm_identity`], if the user needs it.
+#[boxed::future]
 pub async fn confirmation_field(
     visitor: &Visitor,
     user: &User,
@@ -32,6 +34,7 @@ pub async fn confirmation_field(
 }
 
 /// Checks the password, or the age of the session for a user without one.
+#[boxed::future]
 pub async fn confirm_identity(
     visitor: &Visitor,
     user: &User,

@@ -12,6 +12,7 @@ use crate::security::keys::ALL_KEYS;
 
 /// Middleware of the pages that serves public keys. The router cannot match the suffix of a
 /// segment, and no account's name has these suffixes.
+#[boxed::future]
 pub async fn serve_public_keys(
     visitor: Visitor,
     request: Request,

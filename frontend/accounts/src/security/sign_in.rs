@@ -86,6 +86,7 @@ pub(super) async fn submit(
 }
 
 /// Opens a session for a user who has passed the first step, or asks for the second factor.
+#[boxed::future]
 pub async fn complete_sign_in(
     visitor: &Visitor,
     headers: &HeaderMap,
@@ -154,6 +155,7 @@ pub(super) async fn sign_out(
 }
 
 /// Opens a session for a user who has passed every step, and redirects to `target`.
+#[boxed::future]
 pub async fn open_session(
     visitor: &Visitor,
     headers: &HeaderMap,

@@ -98,7 +98,7 @@ pub(super) async fn show(
             let button = page
                 .pull_request_button(base, head)
                 .filter(|_| is_mergeable);
-            let changes = Box::pin(render_comparison(&page, comparison, start, to)).await?;
+            let changes = render_comparison(&page, comparison, start, to).await?;
             html! { @if let Some(button) = button { p { (button.primary()) } } (changes) }
         }
     };

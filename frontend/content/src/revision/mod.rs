@@ -96,6 +96,7 @@ impl ToFailure for RevisionError {
 
 impl Revision {
     /// Resolves a revision. Empty text stands for the default branch.
+    #[boxed::future]
     pub async fn resolve(
         view: &View,
         text: &str,
@@ -107,6 +108,7 @@ impl Revision {
 
     /// Like [`Self::resolve`], but a branch wins over a tag of its name. Fields of write requests
     /// are documented as branches.
+    #[boxed::future]
     pub async fn resolve_branch_first(
         view: &View,
         text: &str,
@@ -119,11 +121,13 @@ impl Revision {
 
     /// Resolves the commit at the start of `revision/path/to/file`, and returns it with the path.
     /// The longest name that fits is taken.
+    #[boxed::future]
     pub async fn split<'a>(view: &View, text: &'a str) -> Result<(Self, &'a str), RevisionError> {
         split_with(view, text, |name| Spec::parse(view.refs(), name)).await
     }
 
     /// Like [`Self::split`], but takes only the name of a ref in `namespace`, such as `refs/tags/`.
+    #[boxed::future]
     pub async fn split_ref<'a>(
         view: &View,
         namespace: &str,
@@ -140,6 +144,7 @@ impl Revision {
     }
 
     /// Like [`Self::split`], but takes no ref other than `HEAD`.
+    #[boxed::future]
     pub async fn split_id<'a>(
         view: &View,
         text: &'a str,
@@ -248,6 +253,7 @@ async fn evaluate(
 }
 
 /// Resolves a branch, tag or other revision to a commit, as git does.
+#[boxed::future]
 pub async fn resolve_commit(view: &View, revision: &str) -> Result<ObjectId, ApiError> {
     Ok(Revision::resolve(view, revision, Expected::Commit)
         .await?

@@ -69,11 +69,13 @@ impl Admission {
     }
 
     /// Waits for a permit, up to the timeout.
+    #[boxed::future]
     pub async fn enter(&self, tenant: Tenant, cost: Cost) -> Result<Permit, AdmissionError> {
         self.admit(tenant.asks(cost)).await
     }
 
     /// Like [`enter`](Self::enter), for a claim that may name a repository.
+    #[boxed::future]
     pub async fn admit(&self, claim: Claim) -> Result<Permit, AdmissionError> {
         let entered = self.enter_within(claim, self.timeout).await;
         if let Err(refused) = &entered {

@@ -19,6 +19,7 @@ struct CallerQuery {
 }
 
 /// Authenticates by the `Authorization` header or else a token in the query, then applies `sudo`.
+#[boxed::future]
 pub async fn viewer(
     state: &AppState,
     uri: &Uri,

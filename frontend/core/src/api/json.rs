@@ -26,6 +26,7 @@ impl<T: DeserializeOwned, const LIMIT: usize> FromRequest<Arc<AppState>> for Bod
 }
 
 /// Reads a request body of at most `limit` bytes. A URL-encoded form is converted to JSON.
+#[boxed::future]
 pub async fn read(request: Request, state: &AppState, limit: usize) -> Result<Bytes, ApiError> {
     let content_type = request.headers().get(header::CONTENT_TYPE);
     let is_labelled_form = content_type.is_some_and(|value| value.as_bytes().starts_with(FORM));

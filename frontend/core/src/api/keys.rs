@@ -42,6 +42,7 @@ pub struct KeyQuery {
 }
 
 /// Returns a page of the owner's keys, or the one key that the query selects.
+#[boxed::future]
 pub async fn list_keys(
     state: &AppState,
     owner: KeyOwner,

@@ -9,6 +9,7 @@ use crate::AppState;
 use crate::api::ApiError;
 
 /// Finds a user or an organisation that the viewer may see, or fails with 404.
+#[boxed::future]
 pub async fn namespace(
     state: &AppState,
     viewer: &Viewer,
@@ -19,6 +20,7 @@ pub async fn namespace(
 }
 
 /// Finds a user, never an organisation, that the viewer may see, or fails with 404.
+#[boxed::future]
 pub async fn user(state: &AppState, viewer: &Viewer, name: &str) -> Result<User, ApiError> {
     state
         .forge

@@ -229,6 +229,7 @@ impl Repository {
 }
 
 /// Builds the model of one repository.
+#[boxed::future]
 pub async fn describe(
     state: &AppState,
     repository: &domain::Repository,
@@ -240,6 +241,7 @@ pub async fn describe(
 }
 
 /// Builds the models for a page of a list. Skips repositories deleted in the meantime.
+#[boxed::future]
 pub async fn describe_all(
     state: &AppState,
     repositories: &[domain::Repository],
@@ -289,6 +291,7 @@ pub async fn describe_all(
 }
 
 /// Reads the storage record of each repository. Skips repositories deleted in the meantime.
+#[boxed::future]
 pub async fn with_records(
     state: &AppState,
     repositories: Vec<domain::Repository>,

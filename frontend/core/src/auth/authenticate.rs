@@ -13,6 +13,7 @@ const OTP_HEADER: &str = "x-gitea-otp";
 /// Returns the viewer of a request, anonymous if it has no credentials. Wrong credentials are an
 /// error even where none are needed, so that a missing permission is never a mystery. So is the
 /// password of an account with two-factor authentication.
+#[boxed::future]
 pub async fn authenticate(
     state: &AppState,
     headers: &HeaderMap,
@@ -33,6 +34,7 @@ pub(crate) async fn authenticate_api(
 }
 
 /// Returns the viewer of an access token that was sent outside the headers.
+#[boxed::future]
 pub async fn authenticate_token(
     state: &AppState,
     token: &str,
@@ -49,6 +51,7 @@ fn require_usable(viewer: Viewer) -> Result<Viewer, AuthError> {
 }
 
 /// Returns the viewer of a request's access token according to `forge`, which may be stale.
+#[boxed::future]
 pub async fn holder(forge: &Forge, headers: &HeaderMap) -> Option<Viewer> {
     let Ok(Some(Credentials::Token(secret))) = Credentials::of(headers) else {
         return None;
@@ -67,6 +70,7 @@ pub fn presented_token(headers: &HeaderMap) -> Option<TokenSecret> {
 
 /// Confirms the password of a user who already has a session. It ignores the second factor, so it
 /// must not be the only check before a session is opened.
+#[boxed::future]
 pub async fn sign_in(
     state: &AppState,
     name: &str,

@@ -29,6 +29,7 @@ pub trait PasswordDirectory: std::fmt::Debug + Send + Sync {
 }
 
 /// Checks a password, even one that must be changed.
+#[boxed::future]
 pub async fn check_password(
     state: &AppState,
     name: &str,
@@ -47,7 +48,7 @@ pub async fn check_password(
     // An unreachable directory counts too: it shows that the stored password was wrong.
     if let Err(AuthError::Wrong | AuthError::DirectoryUnavailable) = found {
         state.throttle.failed(peer, name, now);
-        Box::pin(record_failure(state, name, "password", peer)).await;
+        record_failure(state, name, "password", peer).await;
     }
     found
 }
@@ -87,6 +88,7 @@ async fn find_match(
 }
 
 /// Consumes a one-time password or a recovery code of a user whose password was right.
+#[boxed::future]
 pub async fn check_second_factor(
     state: &AppState,
     user: &User,
@@ -96,12 +98,13 @@ pub async fn check_second_factor(
     let verify = Box::pin(state.forge.two_factor.verify(user, code));
     let verified = actor(peer).scope(verify).await;
     if verified == Err(TwoFactorError::WrongCode) {
-        Box::pin(record_failure(state, &user.name, "two-factor code", peer)).await;
+        record_failure(state, &user.name, "two-factor code", peer).await;
     }
     verified.map_err(AuthError::SecondFactor)
 }
 
 /// Counts a failed sign-in, and records it in the audit log within a budget.
+#[boxed::future]
 pub async fn record_failure(state: &AppState, name: &str, reason: &str, peer: Peer) {
     state.metrics.failed_sign_ins.inc();
     let now = state.runtime.clock.monotonic();

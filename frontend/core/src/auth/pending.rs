@@ -15,6 +15,7 @@ const COOKIE: &str = "devflow_two_factor";
 const PURPOSE: Purpose = Purpose::Module("DevFlow Code 2026-12-26 pending sign-ins");
 
 /// Returns the header that starts a pending sign-in.
+#[boxed::future]
 pub async fn pending_cookie(
     state: &AppState,
     user: User,
@@ -28,6 +29,7 @@ pub async fn pending_cookie(
 }
 
 /// Returns the user of a request's pending sign-in, unless it has expired or the account has changed.
+#[boxed::future]
 pub async fn pending_user(state: &AppState, headers: &HeaderMap) -> Result<Option<User>, DbError> {
     let Some(token) = cookie(headers, COOKIE) else {
         return Ok(None);

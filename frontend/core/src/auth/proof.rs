@@ -78,6 +78,7 @@ impl Proof {
 
     /// Returns the viewer with current permissions, or an anonymous one if the credential is no
     /// longer valid.
+    #[boxed::future]
     pub async fn viewer(self, state: &AppState) -> Result<Viewer, DbError> {
         let point = ReadPoint::Linearizable;
         let mut known = Timestamp(u64::MAX);

@@ -25,6 +25,7 @@ pub struct Session {
 
 impl Session {
     /// Returns a request's session. An invalid or expired cookie counts as none.
+    #[boxed::future]
     pub async fn of(state: &AppState, headers: &HeaderMap) -> Result<Self, DbError> {
         let none = Self {
             viewer: Viewer::Anonymous,

@@ -44,6 +44,7 @@ impl<U> Deref for Downloadable<U> {
 ///
 /// Call it only after anonymous access has failed: credentials on a public download may be meant
 /// for a proxy in front of this server.
+#[boxed::future]
 pub async fn authenticate_download(parts: &mut Parts, state: &AppState) -> Result<bool, ApiError> {
     if !matches!(parts.extensions.get(), None | Some(Viewer::Anonymous)) {
         return Ok(false);

@@ -15,6 +15,7 @@ use crate::permission::redirect;
 
 /// Middleware for pages and REST routes. It replaces the 404 for an account's former name by a
 /// redirect, if the viewer may see the account.
+#[boxed::future]
 pub async fn redirect_former_name(
     State(state): State<Arc<AppState>>,
     request: Request,

@@ -135,6 +135,7 @@ impl Stream for BodyStream {
 }
 
 /// Reads a whole body of at most `limit` bytes.
+#[boxed::future]
 pub async fn read_body(body: Body, runtime: &Runtime, limit: usize) -> Result<Bytes, BodyError> {
     let mut stream = BodyStream::new(body, runtime.clone());
     let fault = stream.fault();
@@ -156,6 +157,7 @@ pub async fn read_body(body: Body, runtime: &Runtime, limit: usize) -> Result<By
 
 /// Discards the start of a rejected request's body, so that the client goes on to read the
 /// response. Skipped if the client waits for `100 Continue`.
+#[boxed::future]
 pub async fn drain_body(headers: &HeaderMap, body: Body, runtime: &Runtime) {
     if !headers.contains_key(header::EXPECT) {
         drain(BodyStream::new(body, runtime.clone())).await;

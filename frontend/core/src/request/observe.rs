@@ -29,6 +29,7 @@ impl fmt::Display for RequestId {
 pub struct Area(pub &'static str);
 
 /// Middleware that gives a request an id and a span, and counts it.
+#[boxed::future]
 pub async fn observe(
     State((state, area)): State<(Arc<AppState>, Area)>,
     mut request: Request,
@@ -87,6 +88,7 @@ fn request_span(request: &Request, id: RequestId, peer: Peer, area: Area) -> Spa
 }
 
 /// Middleware that forbids content sniffing, framing and cross-site referrers.
+#[boxed::future]
 pub async fn security_headers(request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let headers = response.headers_mut();

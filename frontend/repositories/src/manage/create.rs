@@ -63,6 +63,7 @@ impl InitialFiles<'_> {
 }
 
 /// Creates a repository in a namespace that was loaded for the committer.
+#[boxed::future]
 pub async fn create(
     state: &AppState,
     committer: &Committer,

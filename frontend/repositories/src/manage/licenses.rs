@@ -114,6 +114,7 @@ pub struct DetectedLicense {
 }
 
 /// Detects the licences of a commit.
+#[boxed::future]
 pub async fn detect(view: &View, tip: ObjectId) -> Result<Arc<[DetectedLicense]>, ViewError> {
     static RESULTS: LazyLock<Cache<ObjectId, Arc<[DetectedLicense]>>> =
         LazyLock::new(|| Cache::new(CACHED_COMMITS));

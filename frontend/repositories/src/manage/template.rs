@@ -59,6 +59,7 @@ struct Content {
 
 /// Creates a repository from a template whose code the committer may read. It gets the template's
 /// hash function, and its default branch unless `new` names one.
+#[boxed::future]
 pub async fn generate(
     state: &AppState,
     committer: &Committer,

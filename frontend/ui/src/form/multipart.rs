@@ -87,6 +87,7 @@ impl MultipartForm {
     }
 
     /// Returns the next file, whose content may have `limit` bytes. Empty file choosers are skipped.
+    #[boxed::future]
     pub async fn next_file(&mut self, limit: u64) -> Result<Option<Upload<'_>>, PageError> {
         while let Some(part) = self.next_part().await? {
             let field = part.name().unwrap_or_default().to_owned();
@@ -172,11 +173,13 @@ impl MultipartForm {
 
 impl Upload<'_> {
     /// Returns the next piece of the content, or `None` at its end.
+    // Not boxed: called for every chunk.
     pub async fn chunk(&mut self) -> Result<Option<Bytes>, PageError> {
         self.form.next_chunk().await
     }
 
     /// Reads the whole content into memory.
+    #[boxed::future]
     pub async fn bytes(self) -> Result<Bytes, PageError> {
         self.form.read_rest().await
     }

@@ -14,6 +14,7 @@ use crate::visitor::Visitor;
 impl Page<'_> {
     /// Renders the page below the tabs of a user or an organisation, beside its profile. The frame
     /// has the `h1`.
+    #[boxed::future]
     pub async fn in_owner(self, visitor: &Visitor, owner: &Owner) -> Result<Response, PageError> {
         let (viewer, mut found) = (&visitor.viewer, None);
         if owner.is_organization && visitor.user().is_some() {

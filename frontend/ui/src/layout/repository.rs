@@ -12,6 +12,7 @@ use crate::visitor::Visitor;
 
 impl Page<'_> {
     /// Renders the page below a repository's name and tabs.
+    #[boxed::future]
     pub async fn in_repository(
         self,
         visitor: &Visitor,
@@ -26,6 +27,7 @@ impl Page<'_> {
     }
 
     /// Renders the page in a repository's frame, beside the menu of its settings.
+    #[boxed::future]
     pub async fn in_repository_settings(
         self,
         visitor: &Visitor,

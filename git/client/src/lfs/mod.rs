@@ -38,6 +38,7 @@ pub struct LfsReport {
 impl GitClient {
     /// Downloads the LFS objects of all the repository's commits, as far as it lacks them. `endpoint`
     /// replaces the remote's own LFS server. After a failure, what was downloaded stays.
+    #[boxed::future]
     pub async fn fetch_lfs(
         &self,
         remote: &Remote,
@@ -49,6 +50,7 @@ impl GitClient {
     }
 
     /// Counts the LFS objects that the repository's commits point to.
+    #[boxed::future]
     pub async fn count_lfs(&self, repository: &Repository) -> Result<u64, ClientError> {
         let view = View::open(&self.store, repository).await?;
         let objects = find_pointers(&view, view.refs().tips().collect(), Vec::new()).await?;
@@ -56,6 +58,7 @@ impl GitClient {
     }
 
     /// Like [`Self::fetch_lfs`], without the commits that `known` reach.
+    #[boxed::future]
     pub async fn fetch_lfs_since(
         &self,
         remote: &Remote,

@@ -32,6 +32,7 @@ pub enum PushPackError {
 /// # Errors
 ///
 /// See [`PushPackError`]. What became of each ref is no error.
+#[boxed::future]
 pub async fn push_pack(
     repository: &dyn Repository,
     policy: &Policy,

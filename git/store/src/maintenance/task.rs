@@ -5,6 +5,7 @@ use crate::{GitStore, error_chain};
 
 impl GitStore {
     /// Maintains queued repositories one at a time, until the future is dropped.
+    #[boxed::future]
     pub async fn run_maintenance(&self) {
         let maintainer = Maintainer {
             cache: Arc::clone(&self.cache),

@@ -95,6 +95,7 @@ impl<'a> IncomingPush<'a> {
     }
 
     /// Opens the repository's objects together with the quarantined ones. Reading them blocks.
+    #[boxed::future]
     pub async fn objects(&self) -> Result<Objects, CheckError> {
         let cache = self.cache;
         let objects = match self.target {

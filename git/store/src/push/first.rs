@@ -26,6 +26,7 @@ pub struct FirstPush {
 
 impl FirstPush {
     /// Creates the quarantine directory, which is deleted when the value is dropped.
+    #[boxed::future]
     pub async fn begin(store: &Arc<GitStore>) -> Result<Self, RepositoryError> {
         let quarantine = store.cache.quarantine().await;
         Ok(Self {
@@ -41,6 +42,7 @@ impl FirstPush {
 
     /// Runs the checks of a commit against a preview of the repository. Returns the outcomes if the
     /// push would create no ref.
+    #[boxed::future]
     pub async fn refusal(
         &self,
         actor: &Viewer,

@@ -42,7 +42,7 @@ impl<S: Sync> FromRequestParts<S> for FromJob {
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
         let platform = parts.extensions.get::<Platform>().cloned();
         let platform = platform.expect("the module adds itself");
-        let job = Box::pin(platform.engine.running_job(&parts.headers)).await?;
+        let job = platform.engine.running_job(&parts.headers).await?;
         if let Some(message) = distrust(&job.run) {
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }

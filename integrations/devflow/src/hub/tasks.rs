@@ -128,7 +128,7 @@ impl Platform {
         issue: Issue,
         revision: u64,
     ) -> Result<Task> {
-        let details = Box::pin(self.tracker().detail(repository, issue)).await?;
+        let details = self.tracker().detail(repository, issue).await?;
         let issue = details.issue;
         Ok(Task {
             id: issue.id.0,
@@ -261,7 +261,9 @@ impl Platform {
             }
             let mut batch = Batch::from(advance(&issue, revision, edit));
             let tracker = self.tracker();
-            Box::pin(tracker.prepare_edit(&mut batch, viewer, repository, &issue, edit)).await?;
+            tracker
+                .prepare_edit(&mut batch, viewer, repository, &issue, edit)
+                .await?;
             let mark =
                 "UPDATE devflow_tasks SET hub_account_id = $2, hub_changed = $3 WHERE id = $1";
             batch.push(sql!(mark, issue.id, viewer.account(), self.db.now()));
@@ -312,7 +314,7 @@ impl Platform {
             let message = "another request is creating this task's issue; try again";
             return Err(Error::Unavailable(message.to_owned()));
         }
-        match Box::pin(self.tracker().create_issue(viewer, repository, new)).await {
+        match self.tracker().create_issue(viewer, repository, new).await {
             Ok(issue) => {
                 let first = "INSERT INTO devflow_tasks (id, repository_id, revision, digest) \
                              VALUES ($1, $2, 0, $3) ON CONFLICT (id) DO NOTHING";

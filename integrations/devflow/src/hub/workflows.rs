@@ -69,7 +69,7 @@ impl Platform {
         event: &ReleaseChanged,
     ) -> Result<Value> {
         let (viewer, base) = (Viewer::Anonymous, self.state.base_url());
-        let model = Box::pin(event.model(&self.state, &viewer, repository, &base)).await?;
+        let model = event.model(&self.state, &viewer, repository, &base).await?;
         Ok(json!(model))
     }
 }

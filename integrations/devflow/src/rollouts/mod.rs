@@ -163,7 +163,7 @@ async fn end_finished(registry: Arc<Registry>, event: PackageChanged) -> JobResu
     let Some(package) = registry.db.fetch_optional::<Package>(query).await? else {
         return DONE;
     };
-    let target = Box::pin(registry.open_for_job(package.key())).await?;
+    let target = registry.open_for_job(package.key()).await?;
     for rollout in &all {
         if describe(&registry, &target, rollout.clone())
             .await?

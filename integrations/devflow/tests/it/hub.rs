@@ -206,9 +206,7 @@ async fn findings_are_sent_when_their_state_changes() {
             findings: (0..count).map(finding).collect(),
             ..Report::default()
         };
-        Box::pin(findings.record(&target, "tool", report))
-            .await
-            .unwrap();
+        findings.record(&target, "tool", report).await.unwrap();
         let bodies = w.received("hub/knowledge/documents").await;
         Vec::from_iter(
             bodies

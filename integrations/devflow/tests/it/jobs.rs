@@ -33,7 +33,7 @@ impl Job {
             format!("on: push\njobs: {{build: {{runs-on: linux, steps: [run: make], {keys}}}}}");
         let mut new = w.new_run(&workflow);
         change(&mut new);
-        let run = Box::pin(w.start_run(new)).await;
+        let run = w.start_run(new).await;
         let workspace = w.forge.path(&run.id.to_string());
         std::fs::create_dir(&workspace).unwrap();
         Self {

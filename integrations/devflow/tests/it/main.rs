@@ -170,9 +170,9 @@ impl World {
 
     /// Runs the due jobs, and those that become due in so many seconds.
     async fn pass(&self, seconds: u64) {
-        Box::pin(self.forge.run_jobs()).await;
+        self.forge.run_jobs().await;
         self.clock.advance(Duration::from_secs(seconds));
-        Box::pin(self.forge.run_jobs()).await;
+        self.forge.run_jobs().await;
         let failed = sql!("SELECT name, last_error FROM jobs WHERE last_error IS NOT NULL");
         let failed: Vec<(String, String)> = self.engine.db.fetch_all(failed).await.unwrap();
         assert_eq!(failed, []);

@@ -29,7 +29,7 @@ async fn start() -> Project {
             Box::new(GiteaModule::new(&pulls, &protection)),
         ]
     });
-    Box::pin(Project::create(Box::pin(builder.start()).await)).await
+    Project::create(Box::pin(builder.start()).await).await
 }
 
 /// Runs a script with variables on a project's forge, and returns the project.

@@ -100,7 +100,10 @@ pub(super) async fn callback(
         return refuse(&format!("{} gave no access: {cause:.200}", service.name()));
     };
     let url = callback_url(&visitor, service);
-    match Box::pin(application.redeem(module.outbound(), &url, &code, &verifier)).await {
+    match application
+        .redeem(module.outbound(), &url, &code, &verifier)
+        .await
+    {
         Ok(token) => {
             let grant = seal(&visitor, &purpose(&visitor, "token", service), token).await?;
             wizard::signed_in_page(&visitor, &module, application, grant)

@@ -105,7 +105,7 @@ impl Run<'_> {
         if forge.db.fetch_optional::<i64>(stored).await?.is_some() {
             return Ok(None);
         }
-        let response = match Box::pin(source.download_attachment(file)).await {
+        let response = match source.download_attachment(file).await {
             Err(error) if !error.is_temporary() => {
                 self.check_access(source).await?;
                 return Ok(Some(error.to_string()));

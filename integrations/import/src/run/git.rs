@@ -104,7 +104,7 @@ impl Run<'_> {
             _ => self.remote()?.wiki(),
         };
         // A wiki without pages has no repository, and servers refuse it in several ways.
-        match Box::pin(self.module.git.list_refs(&remote)).await {
+        match self.module.git.list_refs(&remote).await {
             Ok(refs) if refs.refs.is_empty() => return Ok(()),
             Ok(_) => {}
             Err(ClientError::NotFound) => return Ok(()),
@@ -135,8 +135,8 @@ impl Run<'_> {
         let report = match Box::pin(fetch).await {
             Err(error @ ClientError::NoLfsServer(_)) => {
                 // This fails if the whole repository has become unreadable.
-                Box::pin(self.module.git.list_refs(&remote)).await?;
-                let objects = Box::pin(self.module.git.count_lfs(&self.repository)).await?;
+                self.module.git.list_refs(&remote).await?;
+                let objects = self.module.git.count_lfs(&self.repository).await?;
                 self.progress.tally(Kind::LfsObjects).listed = objects;
                 let reason = "LFS objects were left out, because the source does not serve them.";
                 self.progress.omit_many(reason, objects, error);

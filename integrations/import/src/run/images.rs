@@ -42,7 +42,7 @@ pub(super) async fn copy(transfer: &Transfer<'_>) -> Result<bool> {
             let message = format!("it has more than {IMAGE_MANIFESTS} manifests");
             return Err(Stop::Permanent(message));
         }
-        let response = Box::pin(reader.manifest(&reference)).await?;
+        let response = reader.manifest(&reference).await?;
         let content_type = response.headers().get(header::CONTENT_TYPE);
         let content_type = content_type.and_then(|it| it.to_str().ok());
         let content_type = content_type.unwrap_or(BINARY).to_owned();

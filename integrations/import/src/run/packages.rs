@@ -43,7 +43,7 @@ impl From<Refusal> for Stop {
 
 impl Run<'_> {
     pub(super) async fn import_packages(&mut self, source: &Source) -> Result {
-        let packages = Box::pin(source.packages()).await?;
+        let packages = source.packages().await?;
         let reason =
             "The source refused to list some packages. The token may lack the scope for them.";
         self.progress.omissions.remove(reason);

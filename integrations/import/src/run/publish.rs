@@ -24,7 +24,10 @@ impl Run<'_> {
                 lfs_endpoint: self.lfs_endpoint(),
                 wiki: options.wiki,
             };
-            Box::pin(module.mirrors.make_pull_mirror(&self.repository, mirror)).await?;
+            module
+                .mirrors
+                .make_pull_mirror(&self.repository, mirror)
+                .await?;
         }
         let (view, now) = (self.view().await?, db.now());
         let pushed = Some(now).filter(|_| !view.refs().refs().is_empty());

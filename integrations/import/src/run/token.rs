@@ -32,7 +32,7 @@ impl Run<'_> {
             return Ok(());
         };
         let old = self.credentials.refresh_token.clone();
-        let new = match Box::pin(application.refresh(module.outbound(), &old)).await {
+        let new = match application.refresh(module.outbound(), &old).await {
             Err(error) if !error.is_temporary() => {
                 let message =
                     format!("the sign-in at the source has ended ({error}); enter a token");

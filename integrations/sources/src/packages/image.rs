@@ -37,11 +37,13 @@ impl Source {
 
 impl ImageReader<'_> {
     /// Starts the download of a manifest by its tag or digest.
+    #[boxed::future]
     pub async fn manifest(&mut self, reference: &str) -> Result<HttpResponse> {
         self.get("manifests", reference, MANIFESTS).await
     }
 
     /// Starts the download of a blob.
+    #[boxed::future]
     pub async fn blob(&mut self, digest: &str) -> Result<HttpResponse> {
         self.get("blobs", digest, "*/*").await
     }

@@ -139,6 +139,7 @@ fn is_derived(kind: &str, file: &str) -> bool {
 
 impl Source {
     /// Lists the package versions of the repository, and those of its owner that have no repository.
+    #[boxed::future]
     pub async fn packages(&self) -> Result<Packages> {
         let mut packages = Packages::default();
         match self.service() {
@@ -153,6 +154,7 @@ impl Source {
     }
 
     /// Lists the files of a version that is no image, in an order in which a registry accepts them.
+    #[boxed::future]
     pub async fn package_files(&self, package: &Package) -> Result<Vec<PackageFile>> {
         if package.kind == "npm" {
             return self.npm_tarball(package).await.map(|file| vec![file]);
@@ -199,6 +201,7 @@ impl Source {
     }
 
     /// Starts the download of a package's file.
+    #[boxed::future]
     pub async fn download_package(
         &self,
         package: &Package,

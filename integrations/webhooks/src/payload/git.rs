@@ -113,6 +113,7 @@ impl Context {
     }
 
     /// Builds one of the [`ref_events`] of an update.
+    #[boxed::future]
     pub async fn ref_update(
         &self,
         event: EventType,
@@ -173,6 +174,7 @@ impl Context {
     }
 
     /// Builds a push of the one commit at a branch, tag or commit id, by default the default branch.
+    #[boxed::future]
     pub async fn sample_push(&self, name: Option<&str>) -> Result<Payload, HookError> {
         let view = self.view(&self.repository).await?;
         let refs = view.refs();
@@ -212,6 +214,7 @@ impl Context {
 
     /// Builds an event for each page that a push to the wiki's default branch changed, with the
     /// page's path.
+    #[boxed::future]
     pub async fn wiki(&self, update: &RefUpdate) -> Result<Vec<(String, Payload)>, HookError> {
         let view = self.view(&self.repository.wiki()).await?;
         let head = view.refs().head_target();
@@ -242,6 +245,7 @@ impl Context {
     }
 
     /// Builds the event of a commit status.
+    #[boxed::future]
     pub async fn status(&self, status: &Status) -> Result<Payload, HookError> {
         let commit = self.commit(&status.commit_id).await?;
         let body = json!({
@@ -259,6 +263,7 @@ impl Context {
     }
 
     /// Builds the event of a merge group, in GitHub's shape.
+    #[boxed::future]
     pub async fn merge_group(&self, event: &MergeGroupChanged) -> Result<Payload, HookError> {
         let commit = self.commit(&event.head_sha).await?;
         let mut body = json!({

@@ -56,6 +56,7 @@ fn review_event(verdict: Verdict) -> EventType {
 impl Context {
     /// Builds the [`issue_event`] of a change, with the issue as it is now. Returns `None` if the
     /// issue or the comment has been deleted since.
+    #[boxed::future]
     pub async fn issue(
         &self,
         reviews: &Reviews,
@@ -93,7 +94,7 @@ impl Context {
                 return Ok(None);
             };
             // A CI server fetches `refs/pull/N/head` as soon as it hears of the pull request.
-            let pull = Box::pin(pulls.refresh(&self.repository, pull)).await?;
+            let pull = pulls.refresh(&self.repository, pull).await?;
             let models = pulls.models(&self.viewer, &self.repository, vec![pull], &self.base);
             let model = models.await.map_err(HookError::Model)?.pop();
             body["pull_request"] = json!(model);

@@ -147,6 +147,7 @@ pub struct Envelope(Map<String, Value>);
 
 impl Envelope {
     /// Describes the actor, and the owner if that is an organisation.
+    #[boxed::future]
     pub async fn new(
         state: &AppState,
         owner: Option<&Owner>,
@@ -185,6 +186,7 @@ pub struct Context {
 
 impl Context {
     /// Loads the shared fields.
+    #[boxed::future]
     pub async fn new(
         state: &Arc<AppState>,
         mut repository: Repository,

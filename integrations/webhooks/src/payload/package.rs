@@ -29,6 +29,7 @@ pub struct PackageEvent<'a> {
 
 impl<'a> PackageEvent<'a> {
     /// Loads the package, unless the change has no event or the package has been purged.
+    #[boxed::future]
     pub async fn load(db: &Db, change: &'a PackageChanged) -> Result<Option<Self>, DbError> {
         let action = match change.change {
             Change::Published | Change::Restored => "created",
@@ -52,6 +53,7 @@ impl<'a> PackageEvent<'a> {
     }
 
     /// Returns the versions to report. As in Gitea, an image that has tags is reported by them.
+    #[boxed::future]
     pub async fn versions(&self, db: &Db) -> Result<Vec<Version>, DbError> {
         let (change, mut query) = (self.change, SqlBuilder::new(select_versions()));
         query.push(sql!("WHERE v.package_id = $1", change.package));
@@ -71,6 +73,7 @@ impl<'a> PackageEvent<'a> {
     }
 
     /// Builds one payload for each version. `repository` is `null` unless the package is linked.
+    #[boxed::future]
     pub async fn payloads(
         &self,
         state: &Arc<AppState>,

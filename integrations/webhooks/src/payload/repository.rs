@@ -18,6 +18,7 @@ impl Context {
     }
 
     /// Builds the event of a new fork of the repository.
+    #[boxed::future]
     pub async fn fork(&self, fork: &domain::Repository) -> Result<Payload, HookError> {
         let mut fork = Self::new(&self.state, fork.clone(), None, &self.base).await?;
         let body = json!({ "forkee": fork.envelope.0.remove("repository") });
@@ -25,6 +26,7 @@ impl Context {
     }
 
     /// Builds the event of a release.
+    #[boxed::future]
     pub async fn release(&self, event: &ReleaseChanged) -> Result<Payload, HookError> {
         let release = event.model(&self.state, &self.viewer, &self.repository, &self.base);
         let release = release.await?;
@@ -34,6 +36,7 @@ impl Context {
 }
 
 /// Builds the event of a repository's deletion. Its `repository` has only the fields that name it.
+#[boxed::future]
 pub async fn repository_deleted(
     state: &AppState,
     event: &RepositoryDeleted,

@@ -13,6 +13,7 @@ use crate::{BlobError, Blobs};
 impl Blobs {
     /// Calls [`evict_collected`](Self::evict_collected) once per grace period, until the future is
     /// dropped. It is not a job, because every frontend has a cache of its own.
+    #[boxed::future]
     pub async fn run_cache_eviction(&self) {
         let interval = self.0.config.grace.max(Duration::from_secs(1));
         loop {
@@ -25,6 +26,7 @@ impl Blobs {
 
     /// Deletes the cached segments of blobs that have no row. That includes LFS objects from machine
     /// version 13, which are fetched again when needed.
+    #[boxed::future]
     pub async fn evict_collected(&self) -> Result<(), BlobError> {
         let Some(disk) = &self.0.cache.disk else {
             return Ok(());

@@ -51,6 +51,7 @@ impl Blobs {
     }
 
     /// Like [`Self::complete`] when all bytes have arrived as parts.
+    #[boxed::future]
     pub async fn join_parts(
         &self,
         session: &UploadSession,

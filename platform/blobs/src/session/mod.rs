@@ -99,6 +99,7 @@ impl UploadSession {
 
 impl Blobs {
     /// Starts a session with a random id.
+    #[boxed::future]
     pub async fn create_session(
         &self,
         owner: &SessionOwner,
@@ -113,6 +114,7 @@ impl Blobs {
     }
 
     /// Reads a session of `owner`.
+    #[boxed::future]
     pub async fn session(
         &self,
         id: SessionId,
@@ -149,6 +151,7 @@ impl Blobs {
     }
 
     /// Ends a session and gives up its parts.
+    #[boxed::future]
     pub async fn cancel(&self, session: &UploadSession) -> Result<(), BlobError> {
         if session.unsaved.is_none() {
             let db = &self.0.db;

@@ -24,6 +24,7 @@ pub struct SessionPart {
 impl Blobs {
     /// Returns the one named session of `owner`. If there is none, returns an empty session that
     /// is saved with its first part.
+    #[boxed::future]
     pub async fn named_session(
         &self,
         owner: &SessionOwner,
@@ -41,6 +42,7 @@ impl Blobs {
 
     /// Lists the parts of the named sessions of the first [`SESSION_LOOKUP`] owners, up to
     /// [`MAX_ROWS`] parts.
+    #[boxed::future]
     pub async fn named_session_parts(
         &self,
         owners: &[SessionOwner],

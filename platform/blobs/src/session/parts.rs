@@ -107,6 +107,7 @@ impl Blobs {
 
     /// Stores a part at any offset, replacing an earlier one there. This is for protocols that
     /// send parts concurrently; `content` must have been written to the session's domain.
+    #[boxed::future]
     pub async fn put_part(
         &self,
         session: &UploadSession,

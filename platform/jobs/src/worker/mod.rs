@@ -118,6 +118,7 @@ impl Worker {
 
     /// Creates the tables and stores the registry's subscriptions and cron jobs, once. Running the
     /// worker does this too.
+    #[boxed::future]
     pub async fn install(&self) -> Result<(), InstallError> {
         let install = async || {
             self.db.migrate(&SCHEMA).await?;
@@ -127,6 +128,7 @@ impl Worker {
     }
 
     /// Runs until `shutdown` is cancelled, then releases the running jobs to other workers.
+    #[boxed::future]
     pub async fn run(&self, shutdown: CancellationToken) {
         let install = async {
             while let Err(error) = self.install().await {
@@ -146,6 +148,7 @@ impl Worker {
 
     /// Relays the feed and runs due jobs one after another until there are none. Returns the number
     /// of attempts. For tests, which advance the clock themselves to reach retries and cron ticks.
+    #[boxed::future]
     pub async fn run_until_idle(&self) -> Result<usize, InstallError> {
         self.install().await?;
         let never = CancellationToken::new();
@@ -162,6 +165,7 @@ impl Worker {
     }
 
     /// Returns whether no job that this worker handles is due or running, here or elsewhere.
+    #[boxed::future]
     pub async fn is_idle(&self) -> Result<bool, DbError> {
         let busy = SqlBuilder::new(sql!("SELECT id FROM jobs"))
             .push_in("WHERE name", self.job_names(None))

@@ -172,6 +172,7 @@ impl HttpClient {
     }
 
     /// Sends a request and returns once the response's head has arrived, whatever its status.
+    #[boxed::future]
     pub async fn send(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let timeout = request.timeout.unwrap_or(self.config.timeout);
         let deadline = Instant::now() + timeout;
@@ -196,6 +197,7 @@ impl HttpClient {
 
     /// Like [`Self::send`], with the pieces of a channel in place of the request's body. They cannot
     /// be sent twice, so a redirect is returned like any other response.
+    #[boxed::future]
     pub async fn upload(
         &self,
         request: HttpRequest,
@@ -221,6 +223,7 @@ impl HttpClient {
 
     /// Opens a TCP connection for another protocol, to one of the host's addresses that pass the
     /// guard. It uses no proxy.
+    #[boxed::future]
     pub async fn connect(&self, host: &str, port: u16) -> Result<TcpStream, HttpError> {
         let transport = |error: io::Error| HttpError::Transport(error.to_string());
         let addresses = tokio::net::lookup_host((host, port)).await;
@@ -320,6 +323,7 @@ impl HttpResponse {
     }
 
     /// Returns the next piece of the body, or `None` at its end.
+    // Not boxed: called for every chunk.
     pub async fn chunk(&mut self) -> Result<Option<Bytes>, HttpError> {
         let chunk = timeout_at(self.deadline, self.response.chunk()).await;
         let chunk = chunk.map_err(|_| HttpError::Timeout(self.timeout))??;
@@ -331,6 +335,7 @@ impl HttpResponse {
     }
 
     /// Reads the whole body.
+    #[boxed::future]
     pub async fn bytes(mut self) -> Result<Vec<u8>, HttpError> {
         let mut body = Vec::new();
         while let Some(chunk) = self.chunk().await? {

@@ -57,6 +57,7 @@ pub enum OpenError {
 impl ForgeStorage {
     /// Joins the storage tier with `postgres`, or with its own SQLite if there is none. A new forge
     /// adopts an empty PostgreSQL database.
+    #[boxed::future]
     pub async fn open(
         tier: Arc<dyn Storage>,
         postgres: Option<Postgres>,
@@ -75,6 +76,7 @@ impl ForgeStorage {
     }
 
     /// Reports why [`open`](Self::open) would refuse these databases, without writing to either.
+    #[boxed::future]
     pub async fn verify(tier: &dyn Metadata, postgres: Option<&Postgres>) -> Result<(), OpenError> {
         let (record, postgres) = match (settled_record(tier).await?, postgres) {
             (None, None) => return Ok(()),

@@ -73,6 +73,7 @@ impl ForgeStorage {
     /// SQLite to itself, by the lock on its data directory, does not need this.
     ///
     /// It has no effect while the cluster cannot create the table; [`moved`](Self::moved) retries.
+    #[boxed::future]
     pub async fn share(&self) {
         let has_table = async || self.fence_holds(ReadPoint::Stale).await.is_ok();
         let create = || self.database.execute(record::create_table());
@@ -83,6 +84,7 @@ impl ForgeStorage {
 
     /// Returns once another process has begun to move the metadata. Reads are outdated from then
     /// on, so the caller must stop serving.
+    #[boxed::future]
     pub async fn moved(&self) {
         loop {
             self.runtime.clock.sleep(MOVE_POLL).await;

@@ -84,6 +84,7 @@ pub struct Transfer<'a> {
 
 impl Transfer<'_> {
     /// Moves the metadata to PostgreSQL, and returns the row count of each table that has rows.
+    #[boxed::future]
     pub async fn to_postgres(
         &self,
         postgres: &Postgres,
@@ -142,6 +143,7 @@ impl Transfer<'_> {
     }
 
     /// Moves the metadata to SQLite, and returns the row count of each table that has rows.
+    #[boxed::future]
     pub async fn to_sqlite(
         &self,
         postgres: &Postgres,
@@ -176,6 +178,7 @@ impl Transfer<'_> {
 
     /// Puts the source of an interrupted transfer back into use. `postgres` is needed only if it
     /// is the source.
+    #[boxed::future]
     pub async fn cancel(&self, postgres: Option<&Postgres>) -> Result<(), TransferError> {
         let record = self.record().await?.ok_or(TransferError::NotMoving)?;
         if record.state == State::Leaving {

@@ -26,18 +26,24 @@ use crate::Postgres;
 /// # Panics
 /// If the variable has another value than `postgres` or `sqlite`, or the server is not installed.
 pub fn storage(runtime: Runtime) -> MemoryStorage {
+    if !is_selected() {
+        return MemoryStorage::new(runtime);
+    }
+    let server = TestServer::shared().expect("TEST_DATABASE=postgres needs PostgreSQL");
+    MemoryStorage::with_metadata(Arc::new(TestDatabase {
+        server,
+        name: server.create_database(""),
+        postgres: OnceCell::new(),
+        runtime,
+    }))
+}
+
+/// Returns whether [`storage`] uses PostgreSQL.
+pub fn is_selected() -> bool {
     let database = std::env::var_os("TEST_DATABASE").unwrap_or_default();
     match &*database.to_string_lossy() {
-        "" | "sqlite" => MemoryStorage::new(runtime),
-        "postgres" => {
-            let server = TestServer::shared().expect("TEST_DATABASE=postgres needs PostgreSQL");
-            MemoryStorage::with_metadata(Arc::new(TestDatabase {
-                server,
-                name: server.create_database(""),
-                postgres: OnceCell::new(),
-                runtime,
-            }))
-        }
+        "" | "sqlite" => false,
+        "postgres" => true,
         other => panic!("TEST_DATABASE is {other}; it must be sqlite or postgres"),
     }
 }

@@ -23,6 +23,7 @@ pub fn is_word(text: &str, punctuation: &str) -> bool {
 }
 
 /// Receives the body, or the files of a form with their names.
+#[boxed::future]
 pub async fn receive(context: &Context) -> Result<Vec<(String, Upload)>> {
     if !context.is_multipart() {
         return Ok(vec![(String::new(), context.upload().await?)]);
@@ -38,6 +39,7 @@ pub fn single(mut files: Vec<(String, Upload)>) -> Result<Upload> {
 }
 
 /// Responds with the key that signs the address's indexes. For a remote that is the upstream's.
+#[boxed::future]
 pub async fn repository_key(context: &Context) -> Result<Response> {
     let key = match context.mirror_key() {
         Some(key) => key.to_owned(),

@@ -61,6 +61,7 @@ pub fn placed(release: &Release) -> impl Iterator<Item = Placed<'_>> {
 }
 
 /// Publishes a package in a place. `order` tells which spellings are the same version.
+#[boxed::future]
 pub async fn publish(
     context: &Context,
     package: &Parsed,
@@ -119,6 +120,7 @@ fn plan(package: &Parsed, place: &str, existing: Option<&Release>) -> Result<Pub
 
 /// Takes a file out of a place, and deletes the version if nothing else of it is in any place.
 /// Until then the content stays, so that its name cannot be given to other content.
+#[boxed::future]
 pub async fn remove(
     context: &Context,
     (name, version): (&str, &str),

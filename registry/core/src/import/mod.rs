@@ -76,6 +76,7 @@ struct CurrentRows<'a> {
 impl Registry {
     /// Writes a version or tag in one batch, after its target or parts. Its metadata is taken as
     /// given, so the caller must have checked that the viewer administers the owner's packages.
+    #[boxed::future]
     pub async fn import_version(
         &self,
         target: &Authorized<Write>,
@@ -220,6 +221,7 @@ impl Registry {
     }
 
     /// Sets or removes an alias unless it was changed here later. Its version must be live.
+    #[boxed::future]
     pub async fn import_alias(
         &self,
         target: &Authorized<Write>,

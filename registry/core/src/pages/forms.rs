@@ -250,6 +250,7 @@ pub(super) fn visibility_field(label: &str, value: VisibilitySetting) -> Field {
 }
 
 /// The owner's part of a package page: deleted versions, settings and deletion.
+#[boxed::future]
 pub async fn management(
     registry: &Registry,
     visitor: &Visitor,

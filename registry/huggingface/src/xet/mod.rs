@@ -54,18 +54,18 @@ pub(crate) async fn receive_xorb(context: &Context, repo: &Repo, hash: &str) -> 
 /// `POST /v1/shards`. It returns once the files are stored. A repeated request skips those that are.
 pub(crate) async fn receive_shard(context: &Context, repo: &Repo) -> Outcome {
     repo.open(context).await?;
-    let body = Box::pin(context.upload_at_most(MAX_SHARD_BYTES)).await?;
+    let body = context.upload_at_most(MAX_SHARD_BYTES).await?;
     let files = context
         .blocking(move || shard::parse(body.reader()))
         .await?;
     let digests = Vec::from_iter(files.iter().map(|file| file.sha256.to_string()));
-    let known = Box::pin(context.usable_blobs(&repo.name, &digests)).await?;
+    let known = context.usable_blobs(&repo.name, &digests).await?;
     let terms = files.iter().flat_map(|file| &file.terms);
     let xorbs = BTreeSet::from_iter(terms.map(|term| term.xorb.as_str()));
     let mut pieces = BTreeMap::new();
     // Taking all xorbs frees their share of the quota, even if the files are known.
     for hash in xorbs {
-        if let Some(piece) = Box::pin(context.take_piece(&repo.name, hash)).await? {
+        if let Some(piece) = context.take_piece(&repo.name, hash).await? {
             pieces.insert(hash, piece);
         }
     }

@@ -118,7 +118,7 @@ impl Lifecycle {
                 size: Some(query.size),
                 ..unchecked
             };
-            let joined = Box::pin(self.blobs.join_parts(&session, &options, &expected)).await;
+            let joined = self.blobs.join_parts(&session, &options, &expected).await;
             // Pieces that do not add up to the file would fail every later attempt too.
             if joined
                 .as_ref()

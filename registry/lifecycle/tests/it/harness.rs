@@ -134,7 +134,8 @@ impl Site {
                 replaces: false,
             });
         }
-        Box::pin(self.registry.publish_release(target, &release))
+        self.registry
+            .publish_release(target, &release)
             .await
             .unwrap();
     }

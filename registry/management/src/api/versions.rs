@@ -114,11 +114,9 @@ pub(super) async fn delete(
         return Box::pin(by_name::delete(packages, Path(path))).await;
     }
     let target = packages.open_by_id(&path.id).await?;
-    Box::pin(
-        packages
-            .registry()
-            .delete_version(target, &path.version, Cascade::Unused),
-    )
-    .await?;
+    packages
+        .registry()
+        .delete_version(target, &path.version, Cascade::Unused)
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -91,7 +91,7 @@ async fn with_files(
     let Some(release) = release else {
         return Ok(None);
     };
-    let whole = Box::pin(packages.server.whole_release(&index.package, release)).await;
+    let whole = packages.server.whole_release(&index.package, release).await;
     (whole.map(Some)).map_err(|error| ApiError::new(error.status, error.message))
 }
 

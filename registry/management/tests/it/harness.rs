@@ -247,9 +247,7 @@ impl Harness {
             files: vec![file],
             ..NewRelease::default()
         };
-        Box::pin(registry.publish_release(target, &release))
-            .await
-            .unwrap();
+        registry.publish_release(target, &release).await.unwrap();
     }
 
     /// Sets the visibility of the packages that an owner creates from now on.

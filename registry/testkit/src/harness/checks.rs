@@ -48,6 +48,7 @@ impl Harness {
     }
 
     /// Returns the details of the only version, and its dependencies as `KIND NAME REQUIREMENT`.
+    #[boxed::future]
     pub async fn only_details(&self) -> (Details, Vec<String>) {
         let db = &self.forge.forge.db;
         let details = platform_db::sql!("SELECT details FROM registry_details");

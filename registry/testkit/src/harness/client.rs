@@ -63,6 +63,7 @@ impl Shell {
     }
 
     /// Runs a script that must succeed, and returns its output and errors.
+    #[boxed::future]
     pub async fn run(&self, script: &str) -> String {
         let (is_success, output) = self.execute(script, true).await;
         assert!(is_success, "{script} failed:\n{output}");
@@ -70,6 +71,7 @@ impl Shell {
     }
 
     /// Runs a script that must fail with output that contains `cause`.
+    #[boxed::future]
     pub async fn fails(&self, script: &str, cause: &str) {
         let (is_success, output) = self.execute(script, true).await;
         assert!(
@@ -79,6 +81,7 @@ impl Shell {
     }
 
     /// Runs a script that must succeed, with the user's own home directory and client settings.
+    #[boxed::future]
     pub async fn run_with_user_settings(&self, script: &str) {
         let (is_success, output) = self.execute(script, false).await;
         assert!(is_success, "{script} failed:\n{output}");
@@ -88,11 +91,12 @@ impl Shell {
     ///
     /// The script must succeed unless the registry's own probe fails too, in which case this returns
     /// `false` and reports the test as skipped. The probe comes second, so that cached downloads work offline.
+    #[boxed::future]
     pub async fn download(&self, registry: PublicRegistry, script: &str) -> bool {
         let (is_success, output) = self.execute(script, false).await;
         if !is_success {
             let PublicRegistry { name, probe } = registry;
-            let probe = format!("cd \"$(mktemp -d probe.XXXXXX)\"\n{probe}");
+            let probe = format!("cd \"$(mktemp -d -p .)\"\n{probe}");
             let (is_reachable, probe_output) = self.execute(&probe, false).await;
             assert!(!is_reachable, "{script} failed:\n{output}");
             println!("SKIPPED: {name} is not reachable\n{probe_output}");

@@ -42,6 +42,7 @@ impl DyingStorage {
 impl Harness {
     /// Sends a request as alice to a new frontend that dies at its `writes`th write. Returns the
     /// response if it comes first.
+    #[boxed::future]
     pub async fn send_to_dying_frontend(&self, request: Request, writes: i64) -> Option<Response> {
         let inner = Arc::clone(&self.forge.storage);
         let storage = Arc::new(DyingStorage {

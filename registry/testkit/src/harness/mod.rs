@@ -82,10 +82,12 @@ async fn start_forge(
 
 impl Harness {
     /// Starts with the real clock, which real clients need.
+    #[boxed::future]
     pub async fn start(formats: Formats) -> Self {
         Self::start_with(formats, Runtime::real(), Config::default()).await
     }
 
+    #[boxed::future]
     pub async fn start_with_manual_clock(formats: Formats) -> (Self, ManualClock) {
         let (runtime, clock) = manual_clock();
         (
@@ -94,6 +96,7 @@ impl Harness {
         )
     }
 
+    #[boxed::future]
     pub async fn start_with(formats: Formats, runtime: Runtime, config: Config) -> Self {
         let (forge, server) =
             start_forge(formats, TestForge::builder().runtime(runtime), config).await;
@@ -114,6 +117,7 @@ impl Harness {
     }
 
     /// Sends a request with alice's token.
+    #[boxed::future]
     pub async fn send(&self, request: Request) -> Response {
         let seed = Seed::to_record(&request);
         let response = self.forge.send(request.basic("alice", &self.token)).await;
@@ -124,16 +128,19 @@ impl Harness {
     }
 
     /// Gets a path with alice's token.
+    #[boxed::future]
     pub async fn get(&self, path: &str) -> Response {
         self.send(Request::get(path)).await
     }
 
     /// Makes the packages that alice creates from now on public. They are private by default.
+    #[boxed::future]
     pub async fn publish_publicly(&self) {
         self.make_public(&self.alice).await;
     }
 
     /// Creates a user whose packages are public, and returns a token with which it publishes.
+    #[boxed::future]
     pub async fn add_public_owner(&self, name: &str) -> String {
         let user = self.forge.user(name).await;
         self.make_public(&user).await;
@@ -151,6 +158,7 @@ impl Harness {
     }
 
     /// Calls the REST API below `/api/v1/packages/alice/{type}/{name}` as alice.
+    #[boxed::future]
     pub async fn manage(
         &self,
         method: &str,
@@ -169,6 +177,7 @@ impl Harness {
     }
 
     /// Yanks a version through the REST API.
+    #[boxed::future]
     pub async fn yank(&self, package: (&str, &str), version: &str, reason: &str) {
         let (rest, body) = (
             format!("/{}/state", encode_segment(version)),
@@ -179,6 +188,7 @@ impl Harness {
     }
 
     /// Creates a public remote or virtual registry of alice at `/api/registries/alice/{name}`.
+    #[boxed::future]
     pub async fn create_registry(
         &self,
         name: &str,
@@ -208,6 +218,7 @@ impl Harness {
 
     /// Creates the remote `/api/registries/alice/remote`, which revalidates on every request, and the
     /// virtual registry `all` of alice's packages and that remote. Returns the latter's path.
+    #[boxed::future]
     pub async fn virtual_registry(
         &self,
         package_type: &str,
@@ -219,6 +230,7 @@ impl Harness {
     }
 
     /// Like [`virtual_registry`](Self::virtual_registry), with the key that signs the upstream.
+    #[boxed::future]
     pub async fn virtual_registry_with_key(
         &self,
         package_type: &str,
@@ -245,6 +257,7 @@ impl Harness {
         "/api/registries/alice/all".to_owned()
     }
 
+    #[boxed::future]
     pub async fn count(&self, table: &str) -> u64 {
         let query = sql!(format!("SELECT count(*) FROM {table}"));
         self.forge.forge.db.fetch_one(query).await.unwrap()
@@ -252,6 +265,7 @@ impl Harness {
 
     /// Asserts that a publish is refused with `status` and a message that contains `cause`, and that
     /// it stores nothing.
+    #[boxed::future]
     pub async fn assert_refused(&self, request: Request, status: u16, cause: &str) {
         let stored = async || {
             (

@@ -39,6 +39,7 @@ async fn respond(State(content): State<Arc<Mutex<Content>>>, request: Request) -
 }
 
 impl StaticUpstream {
+    #[boxed::future]
     pub async fn start() -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (url, content) = (

@@ -95,7 +95,9 @@ impl Context {
             Some(repository) => frame(visitor, repository, title, content).await,
             None => {
                 let content = html! { (sections(visitor, &self.path(""), 2)) (content) };
-                Box::pin(Page { title, content }.in_owner(visitor, &self.namespace.owner)).await
+                Page { title, content }
+                    .in_owner(visitor, &self.namespace.owner)
+                    .await
             }
         };
         response.map(|it| (errors.status(), it)).into_response()

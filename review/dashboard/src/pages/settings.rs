@@ -106,7 +106,7 @@ async fn page(
     let content = html! { (Heading::page(title).description(description)) (form.submit("Save")) };
     let page = Page { title, content };
     let response = match &context.repository {
-        Some(repository) => Box::pin(page.in_repository_settings(visitor, repository)).await,
+        Some(repository) => page.in_repository_settings(visitor, repository).await,
         None if context.namespace.owner.is_organization => {
             Ok(page.in_organization_settings(visitor, &context.namespace))
         }

@@ -100,7 +100,8 @@ impl Test {
             let (id, label) = (parts[0], json!({"severity": parts[3]}));
             json!({"id": format!("OSV-{id}"), "aliases": [id], "summary": "<b>Bad</b>", "affected": affected, "database_specific": label})
         };
-        Box::pin(self.advisories.import(lines.iter().map(record).collect()))
+        self.advisories
+            .import(lines.iter().map(record).collect())
             .await
             .unwrap();
         self.h.forge.run_jobs().await;

@@ -84,7 +84,8 @@ async fn start() -> (World, Arc<Gate>) {
         resume: Notify::new(),
     });
     let storage = MemoryStorage::with_metadata(Arc::clone(&gate) as Arc<dyn Metadata>);
-    (World::start_on(Arc::new(storage)).await, gate)
+    let builder = platform_testkit::TestForge::builder().storage(Arc::new(storage));
+    (World::start_on(builder).await, gate)
 }
 
 type Task = tokio::task::JoinHandle<Result<Outcome, review_merge::MergeError>>;

@@ -14,15 +14,15 @@ use std::sync::{Arc, Mutex};
 
 use frontend_core::{AppState, Module};
 use platform_jobs::{JobError, Progress, Registry};
+use platform_testkit::forge::Builder;
 use platform_testkit::pulls::Project;
 use platform_testkit::{Response, TestForge, manual_clock};
 use review_merge::{MergeGroupChanged, Merger};
 use review_protection::Protection;
 use review_pulls::Pulls;
 use review_reviews::Reviews;
-use runtime::{ManualClock, Runtime};
+use runtime::ManualClock;
 use serde_json::{Value, json};
-use storage_node_api::Storage;
 use tracker_core::{Change, IssueChanged, Tracker};
 
 /// A module that records events.
@@ -67,13 +67,13 @@ fn merger(state: &Arc<AppState>) -> Merger {
 
 impl World {
     async fn start() -> Self {
-        Self::start_on(Arc::new(platform_testkit::storage(Runtime::real()))).await
+        Self::start_on(TestForge::builder()).await
     }
 
-    async fn start_on(storage: Arc<dyn Storage>) -> Self {
+    async fn start_on(builder: Builder) -> Self {
         let ((runtime, clock), events) = (manual_clock(), Events::default());
         let recorder = events.clone();
-        let builder = TestForge::builder().storage(storage).runtime(runtime);
+        let builder = builder.runtime(runtime);
         let builder = builder.modules(move |state| {
             let merger = merger(state);
             vec![
@@ -85,7 +85,7 @@ impl World {
                 Box::new(recorder.clone()),
             ]
         });
-        let project = Box::pin(Project::create(Box::pin(builder.start()).await)).await;
+        let project = Project::create(Box::pin(builder.start()).await).await;
         Self {
             project,
             clock,

@@ -46,6 +46,7 @@ pub struct CommitStatus {
 
 impl CommitStatus {
     /// Builds the models of one page of statuses.
+    #[boxed::future]
     pub async fn all(
         state: &AppState,
         repository: &Repository,

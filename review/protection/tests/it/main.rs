@@ -13,21 +13,20 @@ use frontend_code::CodeModule;
 use frontend_orgs::OrgsModule;
 use frontend_releases::ReleasesModule;
 use frontend_wiki::WikiModule;
+use platform_testkit::forge::Builder;
 use platform_testkit::pulls::Project;
 use platform_testkit::{TestForge, git};
 use review_protection::Protection;
-use runtime::Runtime;
 use serde_json::Value;
-use storage_node_api::Storage;
 
 async fn start() -> (Project, Protection) {
-    start_on(Arc::new(platform_testkit::storage(Runtime::real()))).await
+    start_on(TestForge::builder()).await
 }
 
-async fn start_on(storage: Arc<dyn Storage>) -> (Project, Protection) {
+async fn start_on(builder: Builder) -> (Project, Protection) {
     let slot = Arc::new(OnceLock::new());
     let filled = Arc::clone(&slot);
-    let builder = TestForge::builder().storage(storage).modules(move |state| {
+    let builder = builder.modules(move |state| {
         let protection = Protection::new(state);
         filled.get_or_init(|| protection.clone());
         vec![

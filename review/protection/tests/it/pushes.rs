@@ -255,7 +255,7 @@ async fn only_listed_people_change_protected_tags() {
 async fn pushes_and_purges_work_while_the_table_is_pending() {
     let metadata = MemoryMetadata::new(Runtime::real()).at_machine_version(13);
     let old = Arc::new(MemoryStorage::with_metadata(Arc::new(metadata)));
-    let (project, protection) = start_on(old).await;
+    let (project, protection) = start_on(platform_testkit::TestForge::builder().storage(old)).await;
     project.commit("main", &[("a", "1")]).await;
     assert_eq!(project.get("/branches/main").await["protected"], false);
     let (repositories, repository) = (

@@ -223,11 +223,9 @@ pub(super) async fn update(
         true => UpdateStyle::Rebase,
         false => UpdateStyle::Merge,
     };
-    Box::pin(
-        context
-            .pulls
-            .update_branch(&context.viewer, &context.repo, pull, style),
-    )
-    .await?;
+    context
+        .pulls
+        .update_branch(&context.viewer, &context.repo, pull, style)
+        .await?;
     Ok(StatusCode::OK)
 }

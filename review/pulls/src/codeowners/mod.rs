@@ -133,6 +133,7 @@ impl Pull {
 impl Pulls {
     /// Returns the owners of a pull request's changed files, by the CODEOWNERS of its base. Files
     /// without an owner who has write access are left out.
+    #[boxed::future]
     pub async fn code_owners(
         &self,
         repository: &Repository,
@@ -209,6 +210,7 @@ impl Pulls {
     }
 
     /// Returns the path of the CODEOWNERS file at a commit and its errors, if there is such a file.
+    #[boxed::future]
     pub async fn codeowners_errors(
         &self,
         repository: &Repository,

@@ -53,7 +53,7 @@ async fn deploy(h: &Harness, environment: &str, commit: &str) -> Job {
         sha: commit.to_owned(),
         ..h.new_run(&workflow)
     };
-    let run = Box::pin(h.start_run(new)).await;
+    let run = h.start_run(new).await;
     for _ in 0..3 {
         h.clock.advance(Duration::from_secs(6));
         h.forge.run_jobs().await;

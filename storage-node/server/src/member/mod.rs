@@ -97,6 +97,7 @@ pub enum MemberError {
 }
 
 /// Listens, joins if it has not yet, starts the node, and serves it.
+#[boxed::future]
 pub async fn run(
     part: &Part,
     stores: Stores,

@@ -159,6 +159,7 @@ impl StorageNode {
 
     /// Stops the background work and the replicas. What was acknowledged is
     /// durable already.
+    #[boxed::future]
     pub async fn shutdown(&self) {
         self.stopping.cancel();
         let tasks = std::mem::take(

@@ -127,6 +127,7 @@ async fn open_chunks(
 ///
 /// If the files of its state are damaged and others say to have what is in them, it fails with
 /// [`StartError::Damaged`], and the next start sets them aside.
+#[boxed::future]
 pub async fn start(
     stores: Stores,
     membership: Membership,

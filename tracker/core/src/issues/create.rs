@@ -56,6 +56,7 @@ pub fn set_pull_key(batch: &mut Batch, issue: &Issue, key: Option<&str>) -> usiz
 
 impl Tracker {
     /// Opens an issue.
+    #[boxed::future]
     pub async fn create_issue(
         &self,
         viewer: &Viewer,
@@ -73,6 +74,7 @@ impl Tracker {
     }
 
     /// Adds the opening of a pull request to a batch. Its number is above `floor`.
+    #[boxed::future]
     pub async fn prepare_pull(
         &self,
         batch: &mut Batch,

@@ -24,6 +24,7 @@ pub fn has_draft_prefix(title: &str) -> bool {
 
 impl Tracker {
     /// Applies all parts of an edit, or none. A part that changes nothing needs no write access.
+    #[boxed::future]
     pub async fn edit_issue(
         &self,
         viewer: &Viewer,
@@ -50,6 +51,7 @@ impl Tracker {
 
     /// Adds an edit to a batch. Returns the statement whose guard fails if the issue has changed since
     /// it was read.
+    #[boxed::future]
     pub async fn prepare_edit(
         &self,
         batch: &mut Batch,

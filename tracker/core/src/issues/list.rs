@@ -79,6 +79,7 @@ impl Selection<'_> {
 impl Tracker {
     /// Lists the issues of a repository, or of all that the viewer may read. For a search with very many
     /// results, the total is a lower bound that reaches past the page.
+    #[boxed::future]
     pub async fn list(
         &self,
         viewer: &Viewer,
@@ -136,6 +137,7 @@ impl Tracker {
     }
 
     /// Counts the open and the closed issues that match the rest of a filter.
+    #[boxed::future]
     pub async fn counts(
         &self,
         viewer: &Viewer,
@@ -266,6 +268,7 @@ impl Tracker {
     }
 
     /// Returns for each name, in any case, the labels of a repository or of all that the viewer may read.
+    #[boxed::future]
     pub async fn label_ids(
         &self,
         viewer: &Viewer,
@@ -297,6 +300,7 @@ impl Tracker {
     }
 
     /// Returns the milestones with these titles, in any case, or else with these ids.
+    #[boxed::future]
     pub async fn milestone_ids(
         &self,
         viewer: &Viewer,

@@ -39,6 +39,7 @@ fn set_position(issue: &Issue, position: u64) -> Statement {
 
 impl Tracker {
     /// Pins an issue after the other pinned ones, or unpins it.
+    #[boxed::future]
     pub async fn pin(
         &self,
         viewer: &Viewer,
@@ -82,6 +83,7 @@ impl Tracker {
     }
 
     /// Moves a pinned issue to a position from 1.
+    #[boxed::future]
     pub async fn move_pin(
         &self,
         viewer: &Viewer,
@@ -120,6 +122,7 @@ impl Tracker {
     }
 
     /// Lists the pinned issues or pull requests in their order.
+    #[boxed::future]
     pub async fn pinned(
         &self,
         viewer: &Viewer,
@@ -139,6 +142,7 @@ impl Tracker {
     }
 
     /// Deletes an issue for good. Its number is not used again.
+    #[boxed::future]
     pub async fn delete_issue(
         &self,
         viewer: &Viewer,

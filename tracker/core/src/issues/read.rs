@@ -25,6 +25,7 @@ fn select(condition: &str) -> String {
 
 impl Tracker {
     /// Finds an issue or a pull request by its number.
+    #[boxed::future]
     pub async fn issue(
         &self,
         viewer: &Viewer,
@@ -47,6 +48,7 @@ impl Tracker {
     }
 
     /// Finds an issue by its id.
+    #[boxed::future]
     pub async fn issue_by_id(&self, id: IssueId) -> Result<Option<Issue>, DbError> {
         self.db.fetch_optional(sql!(select("i.id = $1"), id)).await
     }
@@ -56,6 +58,7 @@ impl Tracker {
     }
 
     /// Loads those of some issues that exist, in the given order.
+    #[boxed::future]
     pub async fn issues_by_ids(&self, ids: &[IssueId]) -> Result<Vec<Issue>, DbError> {
         let issues: Vec<Issue> =
             fetch_in(&self.db, [&select("i.id"), ""], ids, ROWS_PER_QUERY).await?;
@@ -64,6 +67,7 @@ impl Tracker {
     }
 
     /// Loads those of some issues that the viewer may read, in the given order.
+    #[boxed::future]
     pub async fn readable_issues(
         &self,
         viewer: &Viewer,
@@ -82,6 +86,7 @@ impl Tracker {
     }
 
     /// Loads those of some repositories that the viewer may see.
+    #[boxed::future]
     pub async fn visible_repositories(
         &self,
         viewer: &Viewer,
@@ -96,6 +101,7 @@ impl Tracker {
     }
 
     /// Loads the authors, labels, assignees, milestones and attachments of a repository's issues.
+    #[boxed::future]
     pub async fn details(
         &self,
         repository: &Repository,
@@ -110,6 +116,7 @@ impl Tracker {
     }
 
     /// Like [`Self::details`], for one issue.
+    #[boxed::future]
     pub async fn detail(
         &self,
         repository: &Repository,

@@ -246,6 +246,7 @@ impl Tracker {
 
     /// Closes the issues that the title and body of a merged pull request name with a keyword, as far as
     /// `actor` may close them. It can be repeated.
+    #[boxed::future]
     pub async fn close_referenced(&self, pull: &Issue, actor: AccountId) -> Result<()> {
         let mut addresses = addresses(&self.words(&pull.title, &[&pull.body]).await?, REFERENCES);
         addresses.retain(|(_, closes)| *closes);

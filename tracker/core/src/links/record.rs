@@ -43,6 +43,7 @@ pub(super) fn mentioned_names<'a>(
 impl Tracker {
     /// Adds to a batch the mentions, references and linked uploads of Markdown texts that belong to an
     /// issue but are stored elsewhere, such as a review's comments. Returns the mentioned accounts.
+    #[boxed::future]
     pub async fn link_text(
         &self,
         batch: &mut Batch,

@@ -109,6 +109,7 @@ impl Links {
 impl Tracker {
     /// Renders Markdown texts of a repository, with links for the mentions, references and commit ids
     /// that the viewer may see. Pass all texts of a page at once.
+    #[boxed::future]
     pub async fn render(
         &self,
         viewer: &Viewer,

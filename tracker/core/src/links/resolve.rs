@@ -122,6 +122,7 @@ impl Tracker {
     }
 
     /// Finds the issue that a user named as `12`, `#12`, `owner/name#12` or by its URL.
+    #[boxed::future]
     pub async fn find_reference(
         &self,
         viewer: &Viewer,

@@ -104,7 +104,8 @@ async fn teams_and_their_child_teams_hear_of_mentions_and_review_requests() {
         title,
         ..NewIssue::default()
     };
-    let pull = Box::pin(tracker.prepare_pull(&mut batch, &viewer, &app, new, false, 0))
+    let pull = tracker
+        .prepare_pull(&mut batch, &viewer, &app, new, false, 0)
         .await
         .unwrap()
         .issue;

@@ -89,7 +89,10 @@ pub(crate) async fn comment(_: CurrentUser, page: Conversation, mut body: Multip
     let mut target = redirect(page.path());
     if errors.is_empty() && (state.is_none() || !input.body.trim().is_empty() || !files.is_empty())
     {
-        match Box::pin(tracker.add_comment(viewer, repo, issue, &input.body, &files)).await {
+        match tracker
+            .add_comment(viewer, repo, issue, &input.body, &files)
+            .await
+        {
             Ok(comment) => target = redirect(comment.path(repo)),
             Err(error) => errors = refusal(&error),
         }
@@ -109,7 +112,7 @@ pub(crate) async fn comment(_: CurrentUser, page: Conversation, mut body: Multip
             close_reason: input.close,
             ..IssueEdit::default()
         };
-        if let Err(error) = Box::pin(tracker.edit_issue(viewer, repo, issue, edit)).await {
+        if let Err(error) = tracker.edit_issue(viewer, repo, issue, edit).await {
             // Without the anchor, the message is in view.
             target = redirect(page.path()).error(public_message(&error));
         }

@@ -172,12 +172,10 @@ pub(crate) async fn submit(_: CurrentUser, context: Context, mut body: Multipart
     }
     if errors.is_empty() {
         let new = new_issue(&context, template, &draft).await?;
-        match Box::pin(
-            context
-                .tracker
-                .create_issue(context.viewer(), &context.repo, new),
-        )
-        .await
+        match context
+            .tracker
+            .create_issue(context.viewer(), &context.repo, new)
+            .await
         {
             Ok(issue) => return Ok(redirect(issue.path(&context.repo)).into_response()),
             Err(error) if error.field() == Some("title") => errors = refusal(&error),
@@ -223,7 +221,7 @@ async fn page(
             html! { (Editor::new(&context.repo, "body", "Description").value(&draft.body).placeholder("Describe it").tall()) }
         }
     };
-    let triage = Box::pin(context.triage(Kind::Issue)).await?;
+    let triage = context.triage(Kind::Issue).await?;
     let mut heading = Heading::page("New issue");
     if !template.file_name.is_empty() {
         heading = heading.description(html! {

@@ -80,7 +80,8 @@ async fn start(changes: Vec<Change>) -> (TestForge, Tracker) {
             ..NewIssue::default()
         },
     );
-    let pull = Box::pin(tracker.prepare_pull(&mut batch, &viewer, &repo, new, false, 0))
+    let pull = tracker
+        .prepare_pull(&mut batch, &viewer, &repo, new, false, 0)
         .await
         .unwrap()
         .issue;

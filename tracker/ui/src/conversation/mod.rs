@@ -70,6 +70,7 @@ impl FromRequestParts<Arc<AppState>> for Conversation {
 
 impl Conversation {
     /// Loads what is shown beside an issue that the visitor may read.
+    #[boxed::future]
     pub async fn load(context: Context, issue: Issue) -> Result<Self> {
         Ok(Self {
             permissions: issue.permissions(context.viewer(), &context.repo),

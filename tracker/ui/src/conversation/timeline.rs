@@ -30,6 +30,7 @@ pub struct Timeline<'a> {
 
 impl Conversation {
     /// Loads the part of the timeline that the request asks for.
+    #[boxed::future]
     pub async fn timeline(&self) -> Result<Timeline<'_>> {
         let (tracker, viewer, repo, issue) = self.parts();
         let piece = |offset| {

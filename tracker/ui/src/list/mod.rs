@@ -34,6 +34,7 @@ const ROLES: [(&str, &str); 4] = [
 ];
 
 /// Renders the page that lists the visitor's issues or pull requests in all repositories.
+#[boxed::future]
 pub async fn own_list(visitor: &Visitor, tracker: &Tracker, kind: Kind) -> Result {
     let list = List::load(visitor, tracker, None, kind).await;
     let others = list
@@ -68,6 +69,7 @@ pub async fn own_list(visitor: &Visitor, tracker: &Tracker, kind: Kind) -> Resul
 
 impl Context {
     /// Renders the page that lists the repository's issues or pull requests.
+    #[boxed::future]
     pub async fn list(&self, kind: Kind) -> Result {
         let Self {
             visitor,

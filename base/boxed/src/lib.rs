@@ -1,0 +1,132 @@
+//! `#[boxed::future]`, which makes an `async fn` compile once.
+//!
+//! The body of a plain `async fn`, with all that it awaits, is compiled again in each crate that awaits it, at that
+//! crate's optimisation level. Behind `dyn Future` it is compiled only where it is defined.
+//!
+//! `async-trait` does the same for traits only, and `async-recursion` supports neither `'_` nor nested references.
+
+use proc_macro::TokenStream;
+use quote::{ToTokens, quote};
+use syn::spanned::Spanned;
+use syn::visit_mut::{self, VisitMut};
+use syn::{FnArg, ItemFn, Lifetime, Pat, ReceiverKind, ReturnType, Signature, parse_quote};
+
+/// Makes an `async fn` return `Pin<Box<dyn Future + Send>>`, at the cost of one allocation per call.
+#[proc_macro_attribute]
+pub fn future(arguments: TokenStream, item: TokenStream) -> TokenStream {
+    syn::parse_macro_input!(arguments as syn::parse::Nothing);
+    let mut function = syn::parse_macro_input!(item as ItemFn);
+    let signature = &mut function.sig;
+    if signature.asyncness.take().is_none() || signature.generics.type_params().next().is_some() {
+        let message = "expected an `async fn` without type parameters";
+        return syn::Error::new(signature.span(), message)
+            .into_compile_error()
+            .into();
+    }
+    bound_lifetimes(signature);
+    let output = match &signature.output {
+        ReturnType::Default => quote!(()),
+        ReturnType::Type(_, output) => quote!(#output),
+    };
+    signature.output = parse_quote! {
+        -> ::std::pin::Pin<Box<dyn ::std::future::Future<Output = #output> + Send + 'future>>
+    };
+    // As in an `async fn`, the future owns even unused parameters, such as guards, and drops the last one first.
+    let parameters = signature
+        .inputs
+        .iter()
+        .rev()
+        .filter_map(|input| match input {
+            FnArg::Receiver(receiver) => Some(receiver.self_token.to_token_stream()),
+            FnArg::Typed(typed) => match &*typed.pat {
+                Pat::Ident(binding) => Some(binding.ident.to_token_stream()),
+                _ => None,
+            },
+        });
+    let statements = &function.block.stmts;
+    // The `return` fixes the type to which the body's own results are coerced.
+    let body = quote! {
+        Box::pin(async move {
+            #(let _ = &#parameters;)*
+            if let Some(output) = None::<#output> {
+                return output;
+            }
+            #(#statements)*
+        })
+    };
+    function.block.stmts = vec![syn::Stmt::Expr(syn::Expr::Verbatim(body), None)];
+    function.into_token_stream().into()
+}
+
+/// Declares the lifetime `'future`, which every parameter outlives.
+fn bound_lifetimes(signature: &mut Signature) {
+    let mut lifetimes = Lifetimes::default();
+    for input in &mut signature.inputs {
+        lifetimes.visit_fn_arg_mut(input);
+    }
+    lifetimes.is_in_output = true;
+    lifetimes.visit_return_type_mut(&mut signature.output);
+    let has_receiver = signature.receiver().is_some();
+    let generics = &mut signature.generics;
+    for lifetime in &lifetimes.elided {
+        generics.params.push(parse_quote!(#lifetime: 'future));
+    }
+    generics.params.push(parse_quote!('future));
+    let bounds = &mut generics.make_where_clause().predicates;
+    for lifetime in &lifetimes.named {
+        bounds.push(parse_quote!(#lifetime: 'future));
+    }
+    if has_receiver {
+        bounds.push(parse_quote!(Self: 'future));
+    }
+}
+
+/// Collects the lifetimes of parameters, and names the elided ones.
+#[derive(Default)]
+struct Lifetimes {
+    elided: Vec<Lifetime>,
+    named: Vec<Lifetime>,
+    /// The first lifetime of the parameters, which is the one that the return type may elide.
+    first: Option<Lifetime>,
+    is_in_output: bool,
+}
+
+impl VisitMut for Lifetimes {
+    fn visit_lifetime_mut(&mut self, lifetime: &mut Lifetime) {
+        if self.is_in_output {
+            if let Some(first) = self.first.as_ref().filter(|_| lifetime.ident == "_") {
+                lifetime.clone_from(first);
+            }
+            return;
+        }
+        if lifetime.ident == "_" {
+            let name = format!("'elided{}", self.elided.len());
+            *lifetime = Lifetime::new(&name, proc_macro::Span::call_site().into());
+            self.elided.push(lifetime.clone());
+        } else if lifetime.ident != "static" {
+            self.named.push(lifetime.clone());
+        }
+        self.first.get_or_insert_with(|| lifetime.clone());
+    }
+
+    fn visit_receiver_mut(&mut self, receiver: &mut syn::Receiver) {
+        if let ReceiverKind::Reference(_, lifetime, _) = &mut receiver.kind {
+            lifetime.get_or_insert_with(|| parse_quote!('_));
+        }
+        visit_mut::visit_receiver_mut(self, receiver);
+    }
+
+    fn visit_type_reference_mut(&mut self, reference: &mut syn::TypeReference) {
+        reference.lifetime.get_or_insert_with(|| parse_quote!('_));
+        visit_mut::visit_type_reference_mut(self, reference);
+    }
+
+    // In `fn(&T)` and `Fn(&T)`, an elided lifetime belongs to that function.
+    fn visit_type_fn_ptr_mut(&mut self, _: &mut syn::TypeFnPtr) {}
+
+    fn visit_parenthesized_generic_arguments_mut(
+        &mut self,
+        _: &mut syn::ParenthesizedGenericArguments,
+    ) {
+    }
+}
