@@ -1,6 +1,5 @@
-//! Runs cargo and the programs that it builds.
+//! Runs cargo in the checkout. Commands that compile the workspace go through `build` instead.
 
-use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -38,13 +37,6 @@ pub(crate) fn output(arguments: &[&str]) -> Result<String, String> {
         return Err(format!("`cargo {command}` ended with {}", output.status));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-}
-
-/// Replaces this process with a program below the target directory, so that signals reach the program.
-pub(crate) fn exec(program: &str, first: &[&str], rest: &[String]) -> Result<(), String> {
-    let path = target_directory()?.join(program);
-    let error = Command::new(&path).args(first).args(rest).exec();
-    Err(format!("run {}: {error}", path.display()))
 }
 
 /// Returns the directory that cargo builds in.

@@ -1,9 +1,7 @@
 //! `./dev conformance`: test suites of other projects, run against this one.
 
-use std::os::unix::process::CommandExt;
-use std::process::Command;
-
-use crate::{cargo, setup, tools};
+use crate::test::binaries;
+use crate::{setup, tools};
 
 const USAGE: &str = "usage: ./dev conformance actions PATH [WORKFLOWS]
   PATH       a checkout of github.com/actions/languageservices
@@ -20,7 +18,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
         [suite, rest @ ..] if matches!(rest.len(), 1 | 2) => (suite.as_str(), rest),
         _ => return Err(USAGE.to_owned()),
     };
-    let mut command = Command::new("cargo");
+    let mut environment = Vec::new();
     let (package, test, variables): (_, _, &[&str]) = match suite {
         "actions" => (
             "ci-workflow",
@@ -31,7 +29,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
         "pipelines" => {
             let prefix = tools::directory("actionlint")?;
             tools::conda(&prefix, &["actionlint=1.7.12"])?;
-            command.env("ACTIONLINT", prefix.join("bin/actionlint"));
+            environment.push(("ACTIONLINT", prefix.join("bin/actionlint")));
             (
                 "integrations-convert",
                 "it",
@@ -43,19 +41,20 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     for (name, directory) in variables.iter().zip(directories) {
         // Tests run in the directory of their crate, so the path must be absolute.
         let path = std::fs::canonicalize(directory);
-        command.env(name, path.map_err(|error| format!("{directory}: {error}"))?);
+        environment.push((name, path.map_err(|error| format!("{directory}: {error}"))?));
     }
     setup::for_building()?;
-    let error = command
-        .args(["test", "--frozen", "--package", package, "--test", test])
-        .args(cargo::ALL_FEATURES)
-        .args([
-            "--",
-            "--ignored",
-            "--nocapture",
-            "--test-threads=1",
-            "conformance::",
-        ])
-        .exec();
-    Err(format!("run cargo: {error}"))
+    let (name, binaries) = (
+        format!("{package}/{test}"),
+        binaries::build_package(package)?,
+    );
+    let binary = binaries.iter().find(|binary| binary.name == name);
+    let mut tests = binary.ok_or(format!("{name} was not built"))?.command();
+    tests.args([
+        "--ignored",
+        "--nocapture",
+        "--test-threads=1",
+        "conformance::",
+    ]);
+    tools::install(tests.envs(environment))
 }

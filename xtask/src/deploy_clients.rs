@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::{cargo, ci_clients, setup, tools};
+use crate::{build, ci_clients, setup, tools};
 
 const DEBIAN: &[(&str, &str)] = &[
     ("buildah", "/usr/bin/buildah"),
@@ -14,8 +14,7 @@ const CONDA: &[&str] = &["kubernetes-helm=3.19.0", "docker-compose=5.5.1"];
 /// Runs the named tests, or all.
 pub(crate) fn run(names: &[String]) -> Result<(), String> {
     setup::for_building()?;
-    let build = ["build", "--frozen", "--profile=test", "--test=cli"];
-    cargo::run(&[&build[..], &cargo::ALL_FEATURES].concat())?;
+    let devflow = build::quick(&[])?;
     let (shared, own) = (
         tools::directory("ci-clients")?,
         tools::directory("deploy-clients")?,
@@ -31,10 +30,7 @@ pub(crate) fn run(names: &[String]) -> Result<(), String> {
         .args("-B -m unittest discover --verbose --start-directory deploy/tests".split(' '))
         .args(names.iter().flat_map(|name| ["-k", name.as_str()]))
         .env("PATH", path.map_err(|error| error.to_string())?)
-        .env(
-            "DEVFLOW_BINARY",
-            cargo::target_directory()?.join("debug/devflow"),
-        )
+        .env("DEVFLOW_BINARY", devflow)
         .env("BASE_CACHE", tools::directory("deploy-base")?);
     tools::install(&mut tests)
 }

@@ -121,7 +121,8 @@ fn build(directory: &str, names: &[String]) -> Result<PathBuf, String> {
         .output()
         .map_err(|error| format!("run rustc: {error}"))?;
     let machine = String::from_utf8_lossy(&machine.stdout).trim().to_owned();
-    let place = target_directory()?.join("fuzz");
+    // These crates are compiled from the checkout, so their artifacts stay in it.
+    let place = PathBuf::from("target/fuzz");
     println!("dev: building {}", names.join(", "));
     let mut cargo = Command::new("cargo");
     // By name, so that the flags are not for build scripts.

@@ -6,6 +6,7 @@
 #![expect(clippy::disallowed_methods, reason = "chores read the environment")]
 
 mod advisories;
+mod build;
 mod cargo;
 mod ci_clients;
 mod conformance;
@@ -13,16 +14,25 @@ mod deploy_clients;
 mod earlier;
 mod edges;
 mod features;
+mod files;
+mod futures;
 mod fuzz;
+mod harnesses;
 mod integration_clients;
 mod licences;
+mod lint;
 mod model_client;
+mod outcome;
 mod package;
 mod package_clients;
+mod phases;
+mod process;
 mod programs;
 mod rocksdb;
 mod s3;
 mod setup;
+mod skips;
+mod tables;
 mod test;
 mod tidy;
 mod tools;
@@ -35,17 +45,22 @@ type Chore = fn(&[String]) -> Result<(), String>;
 const CHORES: &[(&str, &str, Chore)] = &[
     (
         "serve",
-        "set up, build, and serve on 127.0.0.1:3000 (arguments go to `devflow serve`)",
+        "set up, build, and serve on 127.0.0.1:3000 (--release optimises everything; other arguments go to `devflow serve`)",
         programs::serve,
     ),
     (
         "test",
-        "what CI runs (--all adds the long tests; --postgres runs the modules on PostgreSQL; -p CRATE and FILTER run fewer, without the checks)",
+        "run the tests (--all adds the long tests; --postgres runs the modules on PostgreSQL; -p CRATE and FILTER run fewer; --cached leaves out what has passed unchanged; --strict fails on unlisted skips)",
         test::run,
     ),
     (
+        "lint",
+        "run tidy, rustfmt, clippy and the other linters (--strict fails if one is missing)",
+        lint::run,
+    ),
+    (
         "package",
-        "build a release as a .deb and a tarball, in dist/ (--out DIR)",
+        "build a release as a .deb and a tarball, in dist/ (--out DIR --lto --bundled-rocksdb)",
         package::run,
     ),
     (
@@ -55,7 +70,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "tidy",
-        "check dependency edges and features, file sizes and licences",
+        "check dependency edges and features, table ownership, test harnesses, file sizes and licences",
         |_| tidy::run(),
     ),
     (

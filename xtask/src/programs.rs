@@ -4,23 +4,25 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::build::{self, Cost};
 use crate::{cargo, earlier, setup, tools};
 
-/// `./dev serve`.
+/// `./dev serve [--release]`.
 pub(crate) fn serve(arguments: &[String]) -> Result<(), String> {
     setup::for_building()?;
-    cargo::run(&["build", "--frozen", "--profile=serve", "--package=devflow"])?;
-    cargo::exec("serve/devflow", &["serve"], arguments)
+    let (is_release, rest) = take_flag(arguments, "--release");
+    let devflow = match is_release {
+        true => build::release(&[])?,
+        false => build::quick(&[])?,
+    };
+    build::exec(&devflow, &["serve"], &rest)
 }
 
 /// Runs a subcommand of the black-box tests in `jepsen/`.
 pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), String> {
     setup::for_testing()?;
-    // Selecting a test makes cargo resolve features as in `./dev test`, so that nothing is compiled twice.
-    let build = ["build", "--frozen", "--profile=test", "--test=cli"];
-    let programs = ["--package=jepsen", "--bins"];
-    cargo::run(&[&build[..], &programs, &cargo::ALL_FEATURES].concat())?;
-    cargo::exec("debug/jepsen", &[subcommand], arguments)
+    let devflow = build::quick(&["jepsen"])?;
+    build::exec(&devflow.with_file_name("jepsen"), &[subcommand], arguments)
 }
 
 /// `./dev clients oci …`, `./dev clients web …`, `./dev clients ci`, `./dev clients TYPE…`, or `./dev clients` for git.
@@ -49,8 +51,7 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if arguments == ["import"] {
         // One test kills the real server.
         setup::for_building()?;
-        let build = ["build", "--frozen", "--profile=test", "--test=cli"];
-        cargo::run(&[&build[..], &cargo::ALL_FEATURES].concat())?;
+        build::quick(&[])?;
         return with_gitea("-p integrations-import");
     }
     if let Some((_, rest)) = arguments
@@ -113,14 +114,13 @@ fn sso_clients() -> Result<(), String> {
 fn run_e2e(names: &[&str], variables: &[(&str, PathBuf)]) -> Result<(), String> {
     setup::for_testing()?;
     let schemathesis = tools::web_clients()?;
-    let build = ["build", "--frozen", "--profile=test", "--test=cli"];
-    cargo::run(&[&build[..], &cargo::ALL_FEATURES].concat())?;
+    let devflow = build::quick(&[])?;
     let target = cargo::target_directory()?;
     let error = Command::new("node")
         .args(["--test", "--test-concurrency=1", "--test-reporter=spec"])
         .args(names.iter().map(|name| format!("e2e/{name}.test.js")))
         .envs(variables.iter().cloned())
-        .env("E2E_DEVFLOW", target.join("debug/devflow"))
+        .env("E2E_DEVFLOW", devflow)
         .env("E2E_SCHEMATHESIS", schemathesis)
         .env("E2E_SCREENSHOTS", target.join("screenshots"))
         .exec();
@@ -150,13 +150,17 @@ pub(crate) fn upgrade(arguments: &[String]) -> Result<(), String> {
 /// `./dev simulate`.
 pub(crate) fn simulate(arguments: &[String]) -> Result<(), String> {
     build_simulation("--bin=jepsen-simulation")?;
-    cargo::exec("simulation/jepsen-simulation", &[], arguments)
+    build::exec(
+        &build::keep("simulation/jepsen-simulation")?,
+        &[],
+        arguments,
+    )
 }
 
 /// `./dev model SCENARIO DEPTH`.
 pub(crate) fn model(arguments: &[String]) -> Result<(), String> {
     build_simulation("--example=check")?;
-    cargo::exec("simulation/examples/check", &[], arguments)
+    build::exec(&build::keep("simulation/examples/check")?, &[], arguments)
 }
 
 /// `./dev bench registry|packages|ci|web …`, or `./dev bench REPOSITORY…` for git.
@@ -184,15 +188,25 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
     }
 }
 
-/// Runs a subcommand of `benches/`. It uses the release profile, since CPU time is compared with other servers'.
+/// Runs a subcommand of `benches/` on the release build, or with `--quick-build` on that of `./dev serve`.
 pub(crate) fn benches(subcommand: &str, arguments: &[String]) -> Result<(), String> {
     setup::for_building()?;
-    let packages = ["--package=devflow", "--package=benches"];
-    cargo::run(&[&["build", "--frozen", "--release"], &packages[..]].concat())?;
-    cargo::exec("release/benches", &[subcommand], arguments)
+    let (is_quick, rest) = take_flag(arguments, "--quick-build");
+    let devflow = match is_quick {
+        true => build::quick(&["benches"])?,
+        false => build::release(&["benches"])?,
+    };
+    build::exec(&devflow.with_file_name("benches"), &[subcommand], &rest)
 }
 
 fn build_simulation(target: &str) -> Result<(), String> {
     setup::for_building()?;
-    cargo::run(&[&["build", "--frozen", target][..], &cargo::SIMULATION].concat())
+    Cost::SIMULATION.run(build::command("build")?.arg(target).args(cargo::SIMULATION))?;
+    Ok(())
+}
+
+/// Returns whether `flag` is among the arguments, and the other arguments.
+fn take_flag(arguments: &[String], flag: &str) -> (bool, Vec<String>) {
+    let rest: Vec<String> = arguments.iter().filter(|it| *it != flag).cloned().collect();
+    (rest.len() < arguments.len(), rest)
 }

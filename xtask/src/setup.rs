@@ -50,6 +50,9 @@ pub(crate) fn for_testing() -> Result<(), String> {
     // For the tests of the runner's sandbox.
     wanted.push(("bubblewrap", "/usr/bin/bwrap"));
     wanted.push(("postgresql", "/usr/bin/pg_ctlcluster"));
+    // For the tests of released data.
+    wanted.extend([("gpgv", "/usr/bin/gpgv"), ("xz-utils", "/usr/bin/xz")]);
+    wanted.push(("zip", "/usr/bin/zip"));
     // The SMTP server of the mail tests.
     wanted.push((
         "python3-aiosmtpd",
@@ -141,7 +144,7 @@ fn cargo_configuration() -> Result<(), String> {
     }
     let target = std::env::var("CARGO_TARGET_DIR")
         .map_err(|_| "CARGO_TARGET_DIR is not set: run this through ./dev".to_owned())?;
-    let mut wanted = format!("{MARK}\n\n[build]\ntarget-dir = {target:?}\n");
+    let mut wanted = format!("{MARK}\n");
     match rocksdb::link_directory(Path::new(&target))? {
         Some(directory) => {
             let directory = directory.display();

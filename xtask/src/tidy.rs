@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::{edges, features, licences, setup};
+use crate::{edges, features, futures, harnesses, licences, setup, tables};
 
 /// The most lines of a source file; tests in files of their own may have more.
 const MAX_FILE_LINES: usize = 500;
@@ -29,9 +29,10 @@ fn check() -> Result<(), String> {
     let members = members()?;
     let mut faults = Vec::new();
     edges::check(&members, &mut faults);
+    tables::check(&members, &mut faults);
     for member in &members {
         check_name(member, &mut faults);
-        check_disabled_harnesses(member, &mut faults)?;
+        harnesses::check(member, &mut faults)?;
         visit(&member.path, &mut |file| check_file(file, &mut faults))?;
     }
     if faults.is_empty() {
@@ -74,6 +75,7 @@ pub(crate) fn members() -> Result<Vec<Member>, String> {
 
 /// Crates whose name is not their path: the short names of the foundations.
 const OTHER_NAMES: &[(&str, &str)] = &[
+    ("base/boxed", "boxed"),
     ("base/kv", "kv"),
     ("base/objects", "objects"),
     ("base/rpc", "rpc"),
@@ -101,29 +103,6 @@ fn check_name(member: &Member, faults: &mut Vec<String>) {
     }
 }
 
-/// Finds unit tests that would never run because their target has `test = false`.
-fn check_disabled_harnesses(member: &Member, faults: &mut Vec<String>) -> Result<(), String> {
-    let manifest = fs::read_to_string(member.path.join("Cargo.toml")).unwrap_or_default();
-    let mut check = |file: &Path| {
-        let text = fs::read_to_string(file).unwrap_or_default();
-        if text.contains("#[cfg(test)]") || text.contains("#[test]") {
-            let file = file.display();
-            faults.push(format!(
-                "{file} has tests: remove `test = false` from its Cargo.toml"
-            ));
-        }
-    };
-    let sections = manifest.split("\n[");
-    for section in sections.filter(|section| section.contains("\ntest = false")) {
-        let mut lines = section.lines();
-        match lines.find_map(|line| line.strip_prefix("path = ")) {
-            Some(path) => check(&member.path.join(path.trim_matches('"'))),
-            None => visit(&member.path.join("src"), &mut check)?,
-        }
-    }
-    Ok(())
-}
-
 fn check_file(file: &Path, faults: &mut Vec<String>) {
     let Ok(text) = fs::read_to_string(file) else {
         faults.push(format!("{} is not text", file.display()));
@@ -132,6 +111,9 @@ fn check_file(file: &Path, faults: &mut Vec<String>) {
     let shown = file.display();
     let is_test = file.components().any(|part| part.as_os_str() == "tests")
         || file.file_name().is_some_and(|name| name == "tests.rs");
+    if !is_test {
+        futures::check(file, &text, faults);
+    }
     // Tests beside the code do not count.
     let lines = text
         .lines()

@@ -17,6 +17,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("benches", &["*"]),
     ("benches-load", &["runtime"]),
+    ("boxed", &[]),
     ("chunking", &[]),
     ("ci-builtins", &[]),
     ("ci-executors", &[]),
@@ -313,6 +314,7 @@ pub(crate) fn check(members: &[Member], faults: &mut Vec<String>) {
         for (dependency, normal) in dependencies(&manifest) {
             let internal = members.iter().any(|other| other.name == dependency);
             let is_allowed = *allowed == ["*"]
+                || dependency == "boxed"
                 || allowed.contains(&dependency)
                 || feature.is_some() && FEATURE_BASE.contains(&dependency);
             if internal && normal && !is_allowed {

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-use super::{describe, execute, notices};
+use super::{Binary, describe, execute, notices};
 
 /// The manual's directory below the prefix.
 pub(super) const DOC: &str = "share/doc/devflow";
@@ -17,7 +17,8 @@ const COMPLETIONS: [(&str, &str); 3] = [
 ];
 
 /// Writes the binary, its completions and man pages, the manual, and the sample unit and configuration.
-pub(super) fn install(source: &Path, binary: &Path, prefix: &Path) -> Result<(), String> {
+pub(super) fn install(source: &Path, binary: &Binary, prefix: &Path) -> Result<(), String> {
+    let (binary, libraries) = (&binary.path, &binary.notices);
     copy(binary, &prefix.join("bin/devflow"), 0o755)?;
     for (shell, path) in COMPLETIONS {
         let script = execute(Command::new(binary).args(["completions", shell]))?;
@@ -47,7 +48,7 @@ pub(super) fn install(source: &Path, binary: &Path, prefix: &Path) -> Result<(),
             .args(pages.map(|name| source.join(name)))
             .arg(&doc),
     )?;
-    let notices = notices::collect(source, binary)?;
+    let notices = notices::collect(source, binary)? + libraries;
     write(&doc.join("THIRD-PARTY-LICENSES"), notices.as_bytes(), 0o644)?;
     reset_modes(prefix)
 }

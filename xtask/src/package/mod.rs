@@ -1,5 +1,6 @@
 //! `./dev package`: a release build as a Debian package and a tarball.
 
+mod binary;
 mod debian;
 mod files;
 mod notices;
@@ -10,54 +11,37 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::{cargo, setup};
+use self::binary::{Binary, Options};
+use crate::setup;
 
-const USAGE: &str = "usage: ./dev package [--out DIR] [--binary PATH]";
+const USAGE: &str = "usage: ./dev package [--out DIR] [--binary PATH] [--lto] [--bundled-rocksdb]";
 
 /// Builds the binary, unless `--binary` names one, and writes the packages and their checksums to `--out`.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let (mut out, mut binary) = (PathBuf::from("dist"), None);
-    for pair in arguments.chunks(2) {
-        match pair {
-            [flag, value] if flag == "--out" => out = value.into(),
-            [flag, value] if flag == "--binary" => binary = Some(PathBuf::from(value)),
+    let (mut options, mut arguments) = (Options::default(), arguments.iter());
+    while let Some(flag) = arguments.next() {
+        match flag.as_str() {
+            "--out" => out = arguments.next().ok_or(USAGE)?.into(),
+            "--binary" => binary = Some(Binary::at(arguments.next().ok_or(USAGE)?.into())),
+            "--lto" => options.lto = true,
+            "--bundled-rocksdb" => options.bundled_rocksdb = true,
             _ => return Err(USAGE.to_owned()),
         }
     }
     setup::for_building()?;
-    let binary = binary.map_or_else(build, Ok)?;
+    let binary = binary.map_or_else(|| Binary::build(options), Ok)?;
     for package in assemble(Path::new("."), &binary, &out)? {
         println!("dev: wrote {}", package.display());
     }
     Ok(())
 }
 
-/// Builds a binary that needs only the C library: RocksDB, Snappy and libstdc++ are linked in.
-fn build() -> Result<PathBuf, String> {
-    // Apart from the release build of the benchmarks, which links the system's RocksDB.
-    let target = cargo::target_directory()?.join("package");
-    println!("dev: building a release with the bundled RocksDB");
-    execute(
-        Command::new("cargo")
-            .args(["rustc", "--frozen", "--release", "--package=devflow"])
-            .arg("--bin=devflow")
-            .arg("--target-dir")
-            .arg(&target)
-            // The empty CXXSTDLIB leaves out the shared libstdc++. The static one needs the libraries after it.
-            .args(["--", "-Clink-args=-l:libstdc++.a -lm -lgcc_s -lc"])
-            .env("ROCKSDB_COMPILE", "1")
-            .env("SNAPPY_COMPILE", "1")
-            .env("CXXSTDLIB", "")
-            .env("CARGO_PROFILE_RELEASE_DEBUG", "false"),
-    )?;
-    Ok(target.join("release/devflow"))
-}
-
 /// Packs `binary` with the files of the checkout at `source`, and returns the paths of the packages.
-fn assemble(source: &Path, binary: &Path, out: &Path) -> Result<Vec<PathBuf>, String> {
-    let version = execute(Command::new(binary).arg("--version"))?;
+fn assemble(source: &Path, binary: &Binary, out: &Path) -> Result<Vec<PathBuf>, String> {
+    let version = execute(Command::new(&binary.path).arg("--version"))?;
     let version = version.trim().strip_prefix("devflow ");
-    let version = version.ok_or(format!("{} is not devflow", binary.display()))?;
+    let version = version.ok_or(format!("{} is not devflow", binary.path.display()))?;
     let name = format!("devflow-{version}-linux-{}", std::env::consts::ARCH);
 
     let staging = out.join("staging");

@@ -26,18 +26,15 @@ fn the_packages_hold_a_binary_that_serves_with_the_sample_configuration() {
     let this = std::env::current_exe().unwrap();
     let profile = this.ancestors().nth(2).unwrap();
     let binary = profile.join("devflow");
-    if !binary.exists()
-        || Command::new("dpkg-shlibdeps")
-            .arg("--version")
-            .output()
-            .is_err()
+    if Command::new("dpkg-shlibdeps")
+        .arg("--version")
+        .output()
+        .is_err()
     {
-        return println!(
-            "SKIPPED: needs dpkg-dev, and the devflow binary that `./dev test` builds"
-        );
+        return println!("SKIPPED: needs dpkg-dev");
     }
     let out = profile.join(format!("package-test-{}", std::process::id()));
-    assemble(Path::new(".."), &binary, &out).unwrap();
+    assemble(Path::new(".."), &Binary::at(binary), &out).unwrap();
     shell(
         &out,
         "sha256sum --check SHA256SUMS; dpkg-deb --raw-extract *.deb deb; mkdir tar; tar -xf *.tar.gz -C tar --strip-components=1",

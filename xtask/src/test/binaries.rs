@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::cargo;
+use crate::build::{self, Cost};
 use crate::tidy::{self, Member};
+use crate::{cargo, harnesses};
 
 /// A compiled test harness.
 pub(crate) struct TestBinary {
@@ -14,6 +15,10 @@ pub(crate) struct TestBinary {
     /// The directory of the crate.
     pub(crate) directory: PathBuf,
     pub(crate) program: PathBuf,
+    /// The programs of the crate, which its tests may start.
+    pub(super) crate_programs: Vec<PathBuf>,
+    /// Whether its tests may start the `devflow` binary.
+    pub(super) starts_server: bool,
 }
 
 impl TestBinary {
@@ -27,7 +32,7 @@ impl TestBinary {
 
 /// Builds all tests, and with them the programs that they start.
 pub(crate) fn build_workspace() -> Result<Vec<TestBinary>, String> {
-    build(&["--workspace", "--tests"], &tidy::members()?)
+    build(&Cost::TESTS, &["--workspace", "--tests"], &tidy::members()?)
 }
 
 /// Builds the tests of one crate against the same compiled dependencies as [`build_workspace`].
@@ -42,10 +47,8 @@ pub(crate) fn build_package(package: &str) -> Result<Vec<TestBinary>, String> {
     };
     // Each target is named, because `--tests` would also select those of devflow and so build the whole product.
     let mut arguments = vec![format!("--package={package}")];
-    arguments.push(match member.path.join("src/lib.rs").exists() {
-        true => "--lib".to_owned(),
-        false => format!("--bin={package}"),
-    });
+    let targets = harnesses::targets(member).into_iter();
+    arguments.extend(targets.filter(|it| it.has_harness).map(|it| it.flag));
     let entries = fs::read_dir(member.path.join("tests"));
     for path in entries.into_iter().flatten().flatten().map(|e| e.path()) {
         if path.join("main.rs").exists() || path.extension().is_some_and(|end| end == "rs") {
@@ -53,13 +56,18 @@ pub(crate) fn build_package(package: &str) -> Result<Vec<TestBinary>, String> {
             arguments.push(format!("--test={name}"));
         }
     }
-    // The harness in jepsen starts the devflow binary, which cargo builds for devflow's own integration test.
-    let manifest = fs::read_to_string(member.path.join("Cargo.toml")).unwrap_or_default();
-    if package == "jepsen" || manifest.contains("\njepsen.workspace") {
-        arguments.push("--test=cli".to_owned());
+    if arguments.len() == 1 {
+        return Ok(Vec::new());
+    }
+    if starts_server(member) {
+        build::quick(&[])?;
     }
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    build(&[&arguments[..], &cargo::ALL_FEATURES].concat(), &selected)
+    build(
+        &Cost::CRATE_TESTS,
+        &[&arguments[..], &cargo::ALL_FEATURES].concat(),
+        &selected,
+    )
 }
 
 /// Replaces the binaries of the simulation and the model by optimised ones, for their long tests.
@@ -71,7 +79,7 @@ pub(super) fn optimise(binaries: &mut [TestBinary]) -> Result<(), String> {
         };
         if cargo::SIMULATION.contains(&format!("--package={package}").as_str()) {
             let selection = [&["--test", target][..], &cargo::SIMULATION].concat();
-            let mut built = build(&selection, &members)?.into_iter();
+            let mut built = build(&Cost::SIMULATION, &selection, &members)?.into_iter();
             let optimised = built.find(|other| other.name == binary.name);
             *binary = optimised.ok_or(format!("{} was not built", binary.name))?;
         }
@@ -79,37 +87,63 @@ pub(super) fn optimise(binaries: &mut [TestBinary]) -> Result<(), String> {
     Ok(())
 }
 
-/// Builds the selected targets and returns the test binaries of `members`.
-fn build(selection: &[&str], members: &[Member]) -> Result<Vec<TestBinary>, String> {
-    let format = "--message-format=json-render-diagnostics";
-    let build = ["test", "--frozen", "--no-run", format];
-    let messages = cargo::output(&[&build[..], selection].concat())?;
-    let root = std::env::current_dir().map_err(|error| format!("find the checkout: {error}"))?;
-    let binaries = messages.lines();
-    let binaries = binaries.filter_map(|message| parse_artifact(message, &root, members));
-    Ok(binaries.collect())
+/// Returns whether a crate's tests may start the `devflow` binary, as those that use the harness in `jepsen` do.
+fn starts_server(member: &Member) -> bool {
+    let manifest = fs::read_to_string(member.path.join("Cargo.toml")).unwrap_or_default();
+    ["jepsen", "xtask"].contains(&member.name.as_str()) || manifest.contains("\njepsen.workspace")
 }
 
-/// Returns the test binary that one of cargo's JSON messages announces, if any.
-fn parse_artifact(message: &str, root: &Path, members: &[Member]) -> Option<TestBinary> {
-    let between = |start: &str, end: char| message.split_once(start)?.1.split(end).next();
-    let string = |key: &str| between(&format!("\"{key}\":\""), '"');
-    if !between("\"profile\":{", '}')?.contains("\"test\":true") {
-        return None;
+/// Builds the selected targets and returns the test binaries of `members`.
+fn build(cost: &Cost, selection: &[&str], members: &[Member]) -> Result<Vec<TestBinary>, String> {
+    let mut cargo = build::command("test")?;
+    cargo.args(["--no-run", "--message-format=json-render-diagnostics"]);
+    let messages = cost.run(cargo.args(selection))?;
+    let mut executables: Vec<_> = messages.lines().filter_map(Executable::parse).collect();
+    executables.sort_by_key(|executable| executable.path);
+    let (checkout, sources) = (build::checkout()?, build::source_directory()?);
+    let mut binaries = Vec::new();
+    for member in members {
+        let manifest = sources.join(&member.path).join("Cargo.toml");
+        let own = executables.iter().filter(|it| it.manifest == manifest);
+        let (tests, programs): (Vec<&Executable<'_>>, Vec<_>) = own.partition(|it| it.is_test);
+        binaries.extend(tests.iter().map(|test| TestBinary {
+            name: test.display_name(member),
+            directory: checkout.join(&member.path),
+            program: test.path.to_owned(),
+            crate_programs: programs.iter().map(|it| it.path.to_owned()).collect(),
+            starts_server: starts_server(member),
+        }));
     }
-    let directory = Path::new(string("manifest_path")?).parent()?;
-    let mut members = members.iter();
-    let member = members.find(|member| root.join(&member.path) == directory)?;
-    let name = match between("\"kind\":[", ']')? {
-        "\"test\"" => format!("{}/{}", member.name, string("name")?),
-        "\"bin\"" if directory.join("src/lib.rs").exists() => {
-            format!("{}/{}", member.name, string("name")?)
+    Ok(binaries)
+}
+
+/// A program or test harness that one of cargo's JSON messages announces.
+struct Executable<'a> {
+    manifest: &'a Path,
+    path: &'a Path,
+    target: &'a str,
+    kind: &'a str,
+    is_test: bool,
+}
+
+impl<'a> Executable<'a> {
+    fn parse(message: &'a str) -> Option<Self> {
+        let between = |start: &str, end: char| message.split_once(start)?.1.split(end).next();
+        let string = |key: &str| between(&format!("\"{key}\":\""), '"');
+        Some(Self {
+            manifest: Path::new(string("manifest_path")?),
+            path: Path::new(string("executable")?),
+            target: string("name")?,
+            kind: between("\"kind\":[\"", '"')?,
+            is_test: between("\"profile\":{", '}')?.contains("\"test\":true"),
+        })
+    }
+
+    fn display_name(&self, member: &Member) -> String {
+        let is_beside_library = self.kind == "bin" && member.path.join("src/lib.rs").exists();
+        match self.kind == "test" || is_beside_library {
+            true => format!("{}/{}", member.name, self.target),
+            false => member.name.clone(),
         }
-        _ => member.name.clone(),
-    };
-    Some(TestBinary {
-        name,
-        directory: directory.to_owned(),
-        program: string("executable")?.into(),
-    })
+    }
 }

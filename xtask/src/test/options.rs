@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-const USAGE: &str = "usage: ./dev test [--all] [--postgres] [-p CRATE]… [FILTER…] [-- ARGUMENTS OF THE TEST BINARIES]";
+const USAGE: &str = "usage: ./dev test [--all] [--postgres] [--cached] [--strict] [-p CRATE]… [FILTER…] [-- ARGUMENTS OF THE TEST BINARIES]";
 
 /// The selection of tests.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -11,6 +11,10 @@ pub(super) struct Options {
     pub(super) all: bool,
     /// Whether the forges of tests keep their metadata in PostgreSQL.
     pub(super) postgres: bool,
+    /// Whether binaries that have passed with the same inputs are left out.
+    pub(super) cached: bool,
+    /// Whether a skip that is not on the repository's list is a failure.
+    pub(super) strict: bool,
     /// The only crates to build and test; all if empty.
     pub(super) packages: BTreeSet<String>,
     /// Filters and flags for every test binary.
@@ -25,6 +29,8 @@ impl Options {
             match argument.as_str() {
                 "--all" => options.all = true,
                 "--postgres" => options.postgres = true,
+                "--cached" => options.cached = true,
+                "--strict" => options.strict = true,
                 "-p" | "--package" => {
                     let missing = || format!("{argument} takes a crate\n{USAGE}");
                     options
@@ -41,12 +47,17 @@ impl Options {
         if options.has_flag("--ignored") || options.has_flag("--include-ignored") {
             return Err(format!("ignored tests run with --all\n{USAGE}"));
         }
+        if options.cached && !options.is_cacheable() {
+            return Err(format!(
+                "--cached takes no filter, --all or --postgres\n{USAGE}"
+            ));
+        }
         Ok(options)
     }
 
-    /// Returns whether there is neither a crate nor a filter.
-    pub(super) fn selects_everything(&self) -> bool {
-        self.packages.is_empty() && self.test_arguments.is_empty()
+    /// Returns whether each binary runs exactly its default tests.
+    pub(super) fn is_cacheable(&self) -> bool {
+        !self.all && !self.postgres && self.test_arguments.is_empty()
     }
 
     /// Returns whether the test binaries get this flag.
@@ -68,18 +79,26 @@ mod tests {
         let expected = Options {
             all: true,
             postgres: true,
+            cached: false,
+            strict: true,
             packages: ["kv", "rpc"].map(str::to_owned).into(),
             test_arguments: ["one", "two", "--exact"].map(str::to_owned).to_vec(),
         };
         assert_eq!(
-            parse("-p kv one -p rpc -p kv --all --postgres -- two --exact"),
+            parse("-p kv one -p rpc -p kv --all --postgres --strict -- two --exact"),
             Ok(expected)
         );
     }
 
     #[test]
     fn bad_arguments_are_refused_with_the_usage() {
-        for line in ["-p", "--al", "-- --ignored"] {
+        for line in [
+            "-p",
+            "--al",
+            "-- --ignored",
+            "--cached --all",
+            "--cached one",
+        ] {
             assert!(parse(line).unwrap_err().contains("usage:"), "{line}");
         }
     }

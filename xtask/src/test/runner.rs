@@ -10,10 +10,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::binaries::TestBinary;
+use super::cache::Entry;
 use super::options::Options;
-use super::outcome::Outcome;
-use super::{format_times, process};
-use crate::cargo;
+use crate::outcome::Outcome;
+use crate::phases::format_times;
+use crate::{cargo, process};
 
 /// The time after which a binary counts as hung.
 const TIME_LIMIT: Duration = Duration::from_secs(25 * 60);
@@ -102,13 +103,31 @@ impl<'a> Job<'a> {
     }
 
     fn run(&self) -> Outcome {
-        self.try_run().unwrap_or_else(|error| Outcome {
+        self.run_unless_cached().unwrap_or_else(|error| Outcome {
             failed: vec![format!("{}: cannot run: {error}", self.binary.name)],
             ..Outcome::default()
         })
     }
 
-    fn try_run(&self) -> io::Result<Outcome> {
+    fn run_unless_cached(&self) -> io::Result<Outcome> {
+        let name = &self.binary.name;
+        let entry = || Entry::new(self.binary, self.log.with_extension("passed"));
+        let Some(entry) = self.options.is_cacheable().then(entry).flatten() else {
+            return Ok(self.try_run()?.0);
+        };
+        if self.options.cached
+            && let Some(outcome) = entry.load(name)
+        {
+            println!("{:23}  {name}: {} cached", "", outcome.cached);
+            return Ok(outcome);
+        }
+        let (outcome, output) = self.try_run()?;
+        entry.store(&outcome, &output)?;
+        Ok(outcome)
+    }
+
+    /// Runs the binary, and returns its outcome and output.
+    fn try_run(&self) -> io::Result<(Outcome, String)> {
         let name = &self.binary.name;
         let log = File::create(&self.log)?;
         let mut command = self.binary.command();
@@ -161,7 +180,7 @@ impl<'a> Job<'a> {
                 self.excerpt(&output, &outcome)
             );
         }
-        Ok(outcome)
+        Ok((outcome, output))
     }
 
     /// Returns the part of the output to show: the failures, or all of it on request or after a crash.

@@ -10,7 +10,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const CLOCK_TICK: Duration = Duration::from_millis(10);
 
 /// Waits for a child and returns its status and CPU time. After `limit` it is killed with its descendants, and has no status.
-pub(super) fn wait(
+pub(crate) fn wait(
     mut child: Child,
     limit: Duration,
 ) -> io::Result<(Option<ExitStatus>, Duration)> {
@@ -36,7 +36,7 @@ pub(super) fn wait(
 }
 
 /// Returns the CPU time of a process and of the children that it has waited for.
-pub(super) fn cpu_time(process: u32) -> Option<Duration> {
+pub(crate) fn cpu_time(process: u32) -> Option<Duration> {
     let fields = stat_fields(process)?;
     let ticks = fields
         .get(11..15)?
