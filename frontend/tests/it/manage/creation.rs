@@ -15,8 +15,7 @@ use crate::http::Request;
 use crate::lfs::oid;
 use crate::site;
 
-#[tokio::test]
-async fn a_licence_is_filled_in_and_detected_again_after_a_push() {
+async fn start_with_licences() -> TestForge {
     let builder = TestForge::builder().modules(|state| {
         vec![
             Box::new(CodeModule),
@@ -24,7 +23,12 @@ async fn a_licence_is_filled_in_and_detected_again_after_a_push() {
             Box::new(LicenseModule::new(state)),
         ]
     });
-    let forge = builder.start().await;
+    builder.start().await
+}
+
+#[tokio::test]
+async fn a_licence_is_filled_in_and_detected_again_after_a_push() {
+    let forge = start_with_licences().await;
     forge.user("alice").await;
     let offered = call(&forge, "", "GET /licenses", 200).await.text();
     assert!(offered.contains("\"key\":\"Apache-2.0\""));
