@@ -19,6 +19,8 @@ use ci_testkit::Harness;
 use ci_web::RunsModule;
 use domain::permissions::AccessLevel;
 use domain::{AccountId, User};
+use frontend_code::CodeModule;
+use frontend_home::HomeModule;
 use frontend_orgs::OrgsModule;
 use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
@@ -79,6 +81,8 @@ impl Site {
                 let pulls = Pulls::new(&tracker);
                 slot.get_or_init(|| logs.clone());
                 vec![
+                    Box::new(CodeModule),
+                    Box::new(HomeModule),
                     Box::new(logs),
                     Box::new(artifacts),
                     Box::new(runs),

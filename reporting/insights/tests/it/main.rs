@@ -15,6 +15,8 @@ use ci_engine::Conclusion;
 use ci_testkit::Harness;
 use domain::Viewer;
 use domain::permissions::AccessLevel;
+use frontend_code::CodeModule;
+use frontend_home::HomeModule;
 use frontend_orgs::OrgsModule;
 use platform_testkit::api;
 use platform_testkit::git::git;
@@ -74,6 +76,8 @@ impl Site {
                 let (reviews, protection) = (Reviews::new(&pulls), Protection::new(state));
                 slot.get_or_init(|| (insights.clone(), Arc::clone(&registry)));
                 vec![
+                    Box::new(CodeModule),
+                    Box::new(HomeModule),
                     Box::new(OrgsModule::new(state)),
                     Box::new(tracker.clone()),
                     Box::new(IssueApiModule::new(&tracker)),
