@@ -14,7 +14,7 @@ use super::cache::Entry;
 use super::options::Options;
 use crate::outcome::Outcome;
 use crate::phases::format_times;
-use crate::{cargo, process};
+use crate::{cargo, process, skips};
 
 /// The time after which a binary counts as hung.
 const TIME_LIMIT: Duration = Duration::from_secs(25 * 60);
@@ -111,12 +111,17 @@ impl<'a> Job<'a> {
 
     fn run_unless_cached(&self) -> io::Result<Outcome> {
         let name = &self.binary.name;
+        // Another command of this checkout would write to the same log.
+        let lock = File::create(self.log.with_extension("lock"))?;
+        lock.lock()?;
         let entry = || Entry::new(self.binary, self.log.with_extension("passed"));
         let Some(entry) = self.options.is_cacheable().then(entry).flatten() else {
             return Ok(self.try_run()?.0);
         };
         if self.options.cached
-            && let Some(outcome) = entry.load(name)
+            && let Some(mut outcome) = entry.load(name)
+// The prerequisite of an unlisted skip may have been installed since.
+&& skips::enforce(&mut outcome).is_ok() && outcome.failed.is_empty()
         {
             println!("{:23}  {name}: {} cached", "", outcome.cached);
             return Ok(outcome);
