@@ -10,6 +10,7 @@ use ci_builtins::{Error, Finished, Invocation, Program, Step};
 use ci_engine::{NewRun, Policy, Scope};
 use ci_testkit::{Harness, context};
 use domain::Repository;
+use frontend_code::CodeModule;
 use frontend_core::Module;
 use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
@@ -34,6 +35,7 @@ pub(crate) async fn start(upstream: &str) -> Harness {
             registry_systems::ALL,
         ];
         vec![
+            Box::new(CodeModule),
             Box::new(ActionsModule::new(engine, http)),
             Box::new(RegistryModule::new(&registry)),
             Box::new(UpstreamModule::new(&upstreams)),

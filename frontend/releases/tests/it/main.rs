@@ -6,6 +6,7 @@ mod assets;
 mod pages;
 mod rest;
 
+use frontend_code::CodeModule;
 use frontend_releases::ReleasesModule;
 use platform_testkit::TestForge;
 use platform_testkit::api::send;
@@ -16,7 +17,8 @@ const RELEASES: &str = "/repos/alice/project/releases";
 
 /// Starts a forge with the users alice and bob, and alice's public `project`, pushed from `work`.
 async fn start() -> TestForge {
-    let builder = TestForge::builder().modules(|state| vec![Box::new(ReleasesModule::new(state))]);
+    let builder = TestForge::builder()
+        .modules(|state| vec![Box::new(CodeModule), Box::new(ReleasesModule::new(state))]);
     start_on(builder.start().await).await
 }
 

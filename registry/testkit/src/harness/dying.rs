@@ -55,6 +55,7 @@ impl Harness {
             self.server.formats,
             builder,
             registry_core::Config::default(),
+            Vec::new,
         )
         .await;
         frontend.run_jobs().await;

@@ -10,6 +10,7 @@ pub mod upstream;
 use std::sync::{Arc, OnceLock};
 
 use domain::{User, Viewer};
+use frontend_core::Module;
 use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::forge::Builder;
@@ -26,6 +27,9 @@ use crate::fuzz::Seed;
 
 /// The types that a forge serves.
 pub type Formats = &'static [&'static dyn Format];
+
+/// Creates further modules. They come from the test, because a test kit must not depend on page crates.
+pub type Pages = fn() -> Vec<Box<dyn Module>>;
 
 pub struct Harness {
     pub forge: TestForge,
@@ -57,6 +61,7 @@ async fn start_forge(
     formats: Formats,
     builder: Builder,
     config: Config,
+    pages: Pages,
 ) -> (TestForge, Arc<PackageServer>) {
     let first = Arc::new(OnceLock::new());
     let slot = Arc::clone(&first);
@@ -69,12 +74,13 @@ async fn start_forge(
         let upstreams = Upstreams::new(&registry, HttpClient::new(&outbound).unwrap());
         let server = PackageServer::new(&upstreams, formats);
         slot.get_or_init(|| Arc::clone(&server));
-        vec![
+        let packages: [Box<dyn Module>; _] = [
             Box::new(RegistryModule::new(&registry)),
             Box::new(UpstreamModule::new(&upstreams)),
             Box::new(ProtocolModule::new(&server)),
             Box::new(registry_oci::OciModule::new(state, &upstreams)),
-        ]
+        ];
+        pages().into_iter().chain(packages).collect()
     });
     let forge = Box::pin(builder.start()).await;
     (forge, Arc::clone(first.get().unwrap()))
@@ -98,8 +104,23 @@ impl Harness {
 
     #[boxed::future]
     pub async fn start_with(formats: Formats, runtime: Runtime, config: Config) -> Self {
-        let (forge, server) =
-            start_forge(formats, TestForge::builder().runtime(runtime), config).await;
+        Self::start_with_pages(formats, runtime, config, Vec::new).await
+    }
+
+    #[boxed::future]
+    pub async fn start_with_pages(
+        formats: Formats,
+        runtime: Runtime,
+        config: Config,
+        pages: Pages,
+    ) -> Self {
+        let (forge, server) = start_forge(
+            formats,
+            TestForge::builder().runtime(runtime),
+            config,
+            pages,
+        )
+        .await;
         forge.user("bob").await;
         let alice = forge.user("alice").await;
         let token = forge.token(&alice, &["write:package"]).await;

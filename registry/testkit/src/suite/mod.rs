@@ -90,13 +90,20 @@ macro_rules! shared_suite {
             Box::pin($crate::fuzz::mutated_upstream_documents_are_refused_or_served::<$fixture>($formats)).await;
         }
     };
+    ($fixture:ty, $formats:expr, local_names) => {
+        #[tokio::test(flavor = "multi_thread")]
+        async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream() {
+            let test = $crate::suite::remote::a_virtual_registry_never_merges_a_local_name_with_an_upstream::<$fixture>;
+            Box::pin(test($formats, || vec![Box::new(frontend_code::CodeModule)])).await;
+        }
+    };
     ($fixture:ty, $formats:expr) => {
         $crate::shared_suite!($fixture, $formats, local);
         $crate::shared_suite!($fixture, $formats, remote:
             a_remote_serves_from_its_cache_while_the_upstream_is_down
-            a_virtual_registry_never_merges_a_local_name_with_an_upstream
             a_virtual_registry_applies_patterns_and_the_minimum_age
         );
+        $crate::shared_suite!($fixture, $formats, local_names);
         $crate::shared_suite!($fixture, $formats, mutated_upstreams);
     };
     ($fixture:ty, $formats:expr, $module:ident: $($test:ident)*) => {

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use platform_testkit::Request;
+use registry_core::Config;
 use registry_upstream::VirtualSettings;
+use runtime::Runtime;
 
 use super::Fixture;
 use super::local::{WORD, offered, offered_to, publish};
-use crate::harness::{Formats, Harness, base, expect};
+use crate::harness::{Formats, Harness, Pages, base, expect};
 
 const REMOTE: &str = "/api/registries/alice/remote";
 
@@ -70,8 +72,11 @@ pub async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixtur
 
 pub async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream<F: Fixture>(
     formats: Formats,
+    code_pages: Pages,
 ) {
-    let (h, upstream) = (Harness::start(formats).await, start_upstream(formats).await);
+    let h =
+        Harness::start_with_pages(formats, Runtime::real(), Config::default(), code_pages).await;
+    let upstream = start_upstream(formats).await;
     publish_upstream::<F>(&upstream, WORD, "99.0.0").await;
     let content = publish_upstream::<F>(&upstream, "foreign", "1.0.0").await;
     let all = connect::<F>(&h, &upstream, VirtualSettings::default()).await;
@@ -124,9 +129,7 @@ pub async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream<F: Fi
 
 pub async fn a_virtual_registry_applies_patterns_and_the_minimum_age<F: Fixture>(formats: Formats) {
     let (runtime, clock) = platform_testkit::manual_clock();
-    let start = async || {
-        Harness::start_with(formats, runtime.clone(), registry_core::Config::default()).await
-    };
+    let start = async || Harness::start_with(formats, runtime.clone(), Config::default()).await;
     let (h, upstream) = (start().await, start().await);
     upstream.publish_publicly().await;
     for word in [WORD, "demo-denied", "demo-urgent", "unlisted"] {

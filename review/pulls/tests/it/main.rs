@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use domain::Viewer;
 use frontend_admin::AdminModule;
+use frontend_code::CodeModule;
 use frontend_orgs::OrgsModule;
 use platform_testkit::TestForge;
 use platform_testkit::pulls::Project;
@@ -43,6 +44,7 @@ impl Harness {
             let tracker = Tracker::new(state);
             let pulls = shared.get_or_init(|| Pulls::new(&tracker)).clone();
             vec![
+                Box::new(CodeModule),
                 Box::new(AdminModule::new(state)),
                 Box::new(OrgsModule),
                 Box::new(tracker),

@@ -111,8 +111,8 @@ shared_suite!(Modules, crate::ALL, local:
 );
 shared_suite!(Modules, crate::ALL, fuzz: mutated_uploads_are_refused_or_served);
 shared_suite!(Modules, crate::ALL, mutated_upstreams);
+shared_suite!(Modules, crate::ALL, local_names);
 shared_suite!(Modules, crate::ALL, remote:
     a_remote_serves_from_its_cache_while_the_upstream_is_down
-    a_virtual_registry_never_merges_a_local_name_with_an_upstream
     a_virtual_registry_applies_patterns_and_the_minimum_age
 );

@@ -93,10 +93,10 @@ impl Fixture for Arch {
 }
 
 shared_suite!(Arch, crate::ALL, local);
+shared_suite!(Arch, crate::ALL, local_names);
 shared_suite!(Arch, crate::ALL, mutated_upstreams);
 // The test of the minimum age expects an upstream to keep listing a superseded version, which a
 // database never does. `protocol` tests the rules instead.
 shared_suite!(Arch, crate::ALL, remote:
     a_remote_serves_from_its_cache_while_the_upstream_is_down
-    a_virtual_registry_never_merges_a_local_name_with_an_upstream
 );
