@@ -25,7 +25,7 @@ use crate::{cargo, tidy};
 const OTHER_SOURCES: [&str; 5] = ["Cargo.lock", "Cargo.toml", "clippy.toml", "deploy", "docs"];
 
 /// The size in GiB above which the compiler's incremental state is deleted.
-const MAX_INCREMENTAL_GIB: u64 = 30;
+const MAX_INCREMENTAL_GIB: u64 = 24;
 
 /// The target directory, held for one checkout and with its sources.
 struct Workspace {

@@ -100,6 +100,13 @@ fn build_id(program: &Path) -> Option<Vec<u8>> {
 /// Hashes the files of a crate, and those outside it that its code names by a relative path.
 fn hash_files(directory: &Path, hasher: &mut DefaultHasher) -> Option<()> {
     let mut inputs = files::list(directory).ok()?;
+    for entry in fs::read_dir(directory).ok()?.flatten() {
+        // A crate inside this one's directory counts through the binary, if at all.
+        let nested = entry.path();
+        if nested.join("Cargo.toml").exists() {
+            inputs.retain(|file| !file.starts_with(&nested));
+        }
+    }
     let sources = inputs
         .iter()
         .filter(|it| it.extension().is_some_and(|end| end == "rs"));
@@ -149,6 +156,7 @@ mod tests {
         entry(&binary(&scratch, "a"))
             .store(&Outcome::default(), OUTPUT)
             .unwrap();
+        scratch.write("b/kv/nested/Cargo.toml", "");
         for changed in ["harness", "tool", "b/corpus/input", "b/kv/fixture"] {
             let binary = binary(&scratch, "b");
             let outcome = entry(&binary).load("kv").unwrap();
