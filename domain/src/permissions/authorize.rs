@@ -105,6 +105,11 @@ pub fn authorize_unit(
         Viewer::SignedIn(someone) => (repository.rights_of(&someone.user))
             .only_if(repository.is_public() || !someone.scopes.public_only()),
     };
+    // A disabled user's repositories are left to site administrators and the server itself.
+    let may_own = rights.contains(Rights::OWN) && privileged_user(viewer).is_some();
+    if repository.owner.is_disabled() && !may_own {
+        return Access::Hidden;
+    }
     let level = match unit {
         Some(unit) if !repository.has_unit(unit) => AccessLevel::None,
         Some(unit) => rights.level_on(unit),

@@ -39,6 +39,15 @@ pub fn granted_repositories(account: AccountId, rights: Rights) -> Statement {
     sql!(on_repository(rights), account)
 }
 
+/// Returns the condition that the repositories of the owner `u` exist for the viewer. Those of a
+/// disabled user exist only for site administrators.
+pub fn listed_owners(viewer: &Viewer) -> &'static str {
+    match privileged_user(viewer) {
+        Some(user) if user.is_admin => "u.is_deleted = 0",
+        _ => crate::accounts::USER_IS_LISTED,
+    }
+}
+
 /// Returns the condition that the viewer may see the user or organisation `u`. Combine it with
 /// [`USER_IS_LISTED`](crate::accounts::USER_IS_LISTED).
 pub fn visible_accounts(viewer: &Viewer) -> Statement {

@@ -24,7 +24,7 @@ pub use authorize::{
     authorize_browsing, authorize_unit, may_see_account, privileged_user,
 };
 pub use conditions::{
-    granted_owners, granted_repositories, readable_repositories, visible_accounts,
+    granted_owners, granted_repositories, listed_owners, readable_repositories, visible_accounts,
     visible_repositories,
 };
 pub use grant::{Grant, Subject};

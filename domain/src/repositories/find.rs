@@ -14,7 +14,7 @@ use crate::{AccountId, RepositoryKey, Viewer};
 
 impl Repositories {
     /// Finds a repository by its present or a former address, in any case, with the grant of a
-    /// viewer (or another [`Subject`]).
+    /// viewer (or another [`Subject`]). Only site administrators find one of a disabled user.
     pub async fn find_as<'a>(
         &self,
         subject: impl Into<Subject<'a>>,
@@ -24,13 +24,13 @@ impl Repositories {
         if !is_plain(owner) || !is_plain(name) {
             return Ok(None);
         }
-        let condition = format!(
-            "WHERE r.id = (SELECT {NAMED} FROM users o WHERE o.id = {NAMED_OWNER}) \
-             AND {USER_IS_LISTED}"
-        );
+        let subject = subject.into();
+        let condition =
+            format!("WHERE r.id = (SELECT {NAMED} FROM users o WHERE o.id = {NAMED_OWNER}) AND");
         let [owner, name] = [owner, name].map(str::to_ascii_lowercase);
-        let query = select_rows(subject.into())
+        let query = select_rows(subject)
             .push(sql!(condition, owner, name))
+            .push(owner_is_listed(subject))
             .build();
         Ok(active(self.rows(query).await?))
     }
@@ -132,6 +132,15 @@ impl Repositories {
         let mut rows = self.db.query(&query.sql, query.params).await?;
         rows.iter_mut().map(read_row).collect()
     }
+}
+
+/// Returns the condition that the owner `u` is not disabled, or the subject is a site administrator.
+fn owner_is_listed(subject: Subject<'_>) -> Statement {
+    let Subject::Account(account) = subject else {
+        return sql!(USER_IS_LISTED);
+    };
+    let is_admin = "EXISTS (SELECT 1 FROM users v WHERE v.id = $1 AND v.is_admin = 1)";
+    sql!(format!("({USER_IS_LISTED} OR {is_admin})"), account)
 }
 
 fn active(mut rows: Vec<Row>) -> Option<Repository> {

@@ -4,9 +4,10 @@ use std::collections::HashMap;
 
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 
-use crate::accounts::USER_IS_LISTED;
 use crate::limits::SEARCH_ALTERNATIVES;
-use crate::permissions::{Rights, granted_repositories, visible_accounts, visible_repositories};
+use crate::permissions::{
+    Rights, granted_repositories, listed_owners, visible_accounts, visible_repositories,
+};
 use crate::repositories::repository::select_rows;
 use crate::repositories::topics::normalize_topic;
 use crate::repositories::{Repositories, Repository};
@@ -168,7 +169,8 @@ impl Repositories {
 fn select(mut query: SqlBuilder, viewer: &Viewer, filter: &Filter<'_>) -> SqlBuilder {
     // Nearly all rows are active. The concatenation keeps the planner off that column's index.
     query.push(sql!(format!(
-        "WHERE r.state || '' = 'active' AND {USER_IS_LISTED} AND"
+        "WHERE r.state || '' = 'active' AND {} AND",
+        listed_owners(viewer)
     )));
     query.push(visible_repositories(viewer));
     if let Some(owner) = filter.owner {

@@ -105,6 +105,11 @@ impl Repositories {
             return Err(TransferError::Teams);
         }
         let (key, owner) = (repository.key, to.owner.id);
+        if repository.owner.is_disabled() {
+            // Nobody can accept a disabled user's offer, so it must not block the hand-over.
+            let withdraw = "DELETE FROM repository_transfers WHERE repository_id = $1";
+            change.batch.push(sql!(withdraw, key));
+        }
         let pending = sql!(
             "SELECT sender_id FROM repository_transfers WHERE repository_id = $1",
             key

@@ -3,6 +3,7 @@
 //! The model and its tables are in `domain`, because git needs them on every request.
 
 mod api;
+mod handover;
 mod pages;
 mod rules;
 mod transfer;

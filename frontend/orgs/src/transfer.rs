@@ -28,12 +28,7 @@ pub(crate) async fn start(
     teams: &[TeamId],
 ) -> Result<Started, ApiError> {
     let user = viewer.user().ok_or_else(ApiError::not_found)?;
-    let name = new_owner.trim().trim_start_matches('@');
-    let found = state.forge.organizations.namespace(viewer, name).await?;
-    let missing = || ApiError::new(StatusCode::NOT_FOUND, "the new owner does not exist");
-    let to = found
-        .filter(|to| !to.owner.is_disabled())
-        .ok_or_else(missing)?;
+    let to = find_recipient(state, viewer, new_owner).await?;
     let is_direct = authorize_namespace(viewer, &to) == Access::Granted;
     if !teams.is_empty() {
         // A member who moves a repository into an organisation becomes its administrator.
@@ -45,17 +40,44 @@ pub(crate) async fn start(
     }
     let repositories = &state.forge.repositories;
     if is_direct {
-        if to.owner.id != repository.owner.id {
-            let quotas = &state.forge.quotas;
-            quotas.charge_repository(&to.owner, repository).await?;
-        }
-        let moved = repositories.transfer(repository, &to, teams).await?;
+        let moved = move_to(state, repository, &to, teams).await?;
         return Ok(Started::Moved(Box::new(moved)));
     }
     repositories
         .offer_transfer(repository, user.id, &to.owner)
         .await?;
     Ok(Started::Offered(to.owner.name))
+}
+
+/// Finds the new owner by the name that a user typed.
+pub(crate) async fn find_recipient(
+    state: &AppState,
+    viewer: &Viewer,
+    name: &str,
+) -> Result<Namespace, ApiError> {
+    let name = name.trim().trim_start_matches('@');
+    let found = state.forge.organizations.namespace(viewer, name).await?;
+    let missing = || ApiError::new(StatusCode::NOT_FOUND, "the new owner does not exist");
+    found
+        .filter(|to| !to.owner.is_disabled())
+        .ok_or_else(missing)
+}
+
+/// Moves a repository within the new owner's quotas. The caller has checked the permissions.
+pub(crate) async fn move_to(
+    state: &AppState,
+    repository: &Repository,
+    to: &Namespace,
+    teams: &[TeamId],
+) -> Result<Repository, ApiError> {
+    let forge = &state.forge;
+    if to.owner.id != repository.owner.id {
+        forge
+            .quotas
+            .charge_repository(&to.owner, repository)
+            .await?;
+    }
+    Ok(forge.repositories.transfer(repository, to, teams).await?)
 }
 
 /// A pending transfer of which the viewer may know.

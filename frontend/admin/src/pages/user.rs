@@ -234,6 +234,9 @@ async fn page(
     let content = html! {
         (heading)
         (account_form(visitor, user, values).errors(&account_errors))
+        (Heading::section("Repositories")
+            .description("Give them to another owner when the user leaves. The account can stay disabled.")
+            .action(Button::link("Transfer repositories", action_path(user, "transfer")).small()))
         (Heading::section("Storage").action(Button::link("Change quotas", limits_path(&user.name)).small()))
         (tiles(&quotas))
         (Heading::section("Password").description("A reset ends the user's sessions. Tokens and keys stay valid."))
@@ -270,7 +273,7 @@ fn account_form(visitor: &Visitor, user: &User, values: &AccountForm) -> Form {
         )
         .field(
             Field::checkbox("active", "Active", values.active)
-                .hint("A disabled user cannot sign in, and what they own is hidden."),
+                .hint("A disabled user cannot sign in, and what they own is hidden. Administrators still reach their repositories."),
         )
         .field(
             Field::checkbox("admin", "Site administrator", values.admin)

@@ -93,7 +93,13 @@ impl GitRequestContext {
         let repositories = &state.forge.repositories;
         let found = async { Ok(repositories.find_as(subject, owner, name).await?) };
         let (viewer, found) = tokio::try_join!(viewer, found)?;
-        let found = repositories.with_grant(&viewer, found).await?;
+        let found = match found {
+            // The first lookup left out the repositories of disabled users.
+            None if viewer.user().is_some_and(|user| user.is_admin) => {
+                repositories.find_as(&viewer, owner, name).await?
+            }
+            found => repositories.with_grant(&viewer, found).await?,
+        };
         state.git.names.update(owner, name, found.as_ref());
         Ok(Self {
             viewer,

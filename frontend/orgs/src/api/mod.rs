@@ -2,6 +2,7 @@
 
 mod collaborators;
 mod extract;
+mod handover;
 mod members;
 mod model;
 mod organizations;
@@ -72,6 +73,7 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
             repository_teams::remove
         ))
         .routes(routes!(transfers::get, transfers::start))
+        .routes(routes!(handover::transfer))
         .routes(routes!(transfers::accept))
         .routes(routes!(transfers::reject))
         .routes(routes!(transfers::incoming))

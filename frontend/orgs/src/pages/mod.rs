@@ -2,6 +2,7 @@
 
 mod collaborators;
 mod components;
+mod handover;
 mod members;
 mod memberships;
 mod organization;
@@ -59,6 +60,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(&team("/repositories/remove"), post(team::remove_repository))
         .route(&team("/edit"), get(team_form::edit).post(team_form::save))
         .route(&team("/delete"), post(team_form::delete))
+        .merge(handover::routes())
         .route(memberships::PATH, get(memberships::show))
         .route(
             transfers::INCOMING,

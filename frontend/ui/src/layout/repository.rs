@@ -20,6 +20,12 @@ impl Page<'_> {
     ) -> Result<Response, PageError> {
         let banner = banner(visitor, repository, false).await?;
         let content = html! {
+            @if repository.owner.is_disabled() {
+                (Alert::warning(html! {
+                    "The owner’s account is disabled, so only site administrators see this repository. "
+                    a href={ "/" (repository.full_name()) "/settings/transfer" } { "Transfer it" } " to make it available again."
+                }))
+            }
             @if repository.archived.is_some() { (Alert::warning("This repository is archived and read-only.")) }
             (self.content)
         };
