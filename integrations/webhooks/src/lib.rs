@@ -16,6 +16,7 @@ mod limits;
 mod metrics;
 mod pages;
 pub mod payload;
+mod push;
 mod schema;
 mod subscribers;
 

@@ -14,6 +14,12 @@ pub(crate) const SHORT_FIELD_BYTES: usize = 1024;
 /// The largest payload. It leaves room for the response in a row of the database.
 pub(crate) const PAYLOAD_BYTES: usize = 768 << 10;
 
+/// The most tags of one push for which a hook gets events.
+pub(crate) const TAGS_PER_PUSH: u32 = 100;
+
+/// The same for branches. The default branch is never left out.
+pub(crate) const BRANCHES_PER_PUSH: u32 = 500;
+
 /// The most commits that a push's payload lists.
 pub(crate) const LISTED_COMMITS: usize = 20;
 

@@ -4,8 +4,24 @@ use platform_db::Schema;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "webhooks",
-    migrations: &[("hooks and deliveries", TABLES)],
+    migrations: &[
+        ("hooks and deliveries", TABLES),
+        ("quotas of pushes", PUSH_SHARES),
+    ],
 };
+
+/// A row is the share that one part of a push took from a `quota`, which names the hook, the push
+/// and the kind of ref.
+const PUSH_SHARES: &str = "
+CREATE TABLE webhook_push_shares (
+    id BIGINT NOT NULL PRIMARY KEY,
+    quota TEXT NOT NULL,
+    ref_count BIGINT NOT NULL,
+    expires BIGINT NOT NULL
+);
+CREATE INDEX webhook_push_shares_quota ON webhook_push_shares (quota);
+CREATE INDEX webhook_push_shares_expiry ON webhook_push_shares (expires)
+";
 
 /// `holder_id` is the id of the repository or account, or 0 for the instance. Secrets are rows of
 /// `module_secrets`. A delivery's `next_attempt` is NULL once it has succeeded or failed. Deliveries

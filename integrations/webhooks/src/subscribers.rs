@@ -20,6 +20,7 @@ use crate::hook::{Hook, ScopeKind};
 use crate::payload::{
     Context, EventType, PackageEvent, Payload, issue_event, ref_events, repository_deleted,
 };
+use crate::push::PushPart;
 
 type JobResult = Result<Progress, JobError>;
 
@@ -118,11 +119,17 @@ async fn on_push(webhooks: WebhooksModule, mut push: RefsPushed) -> JobResult {
     if let Some(repository) = repositories.by_storage(push.repository).await? {
         let events = [EventType::Push, EventType::Create, EventType::Delete];
         hooks.retain(|hook| events.iter().any(|event| hook.wants(*event)));
+        let part = PushPart {
+            webhooks: &webhooks,
+            repository: &repository,
+            push: &push,
+        };
         for audience in webhooks.group(hooks, repository.key, actor).await? {
-            publish_refs(&webhooks, &audience, &push).await?;
+            part.publish(&audience.context, &audience.hooks).await?;
         }
     } else if let Some(wiki) = repositories.wiki_by_storage(push.repository).await? {
         hooks.retain(|hook| hook.wants(EventType::Wiki));
+        push.updates.retain(|it| it.name.starts_with("refs/heads/"));
         for Audience { context, hooks } in webhooks.group(hooks, wiki.key, actor).await? {
             for update in &push.updates {
                 for (path, payload) in context.wiki(update).await? {
@@ -133,25 +140,6 @@ async fn on_push(webhooks: WebhooksModule, mut push: RefsPushed) -> JobResult {
         }
     }
     Ok(Progress::Done)
-}
-
-async fn publish_refs(
-    webhooks: &WebhooksModule,
-    audience: &Audience,
-    push: &RefsPushed,
-) -> Result<(), HookError> {
-    for update in &push.updates {
-        for &event in ref_events(update) {
-            let mut hooks = audience.hooks.clone();
-            hooks.retain(|hook| hook.wants(event) && hook.wants_ref(&update.name));
-            if !hooks.is_empty() {
-                let payload = audience.context.ref_update(event, update).await?;
-                let occurrence = format!("{} {} {}", push.request, push.number, update.name);
-                webhooks.publish(&hooks, &payload, &occurrence).await?;
-            }
-        }
-    }
-    Ok(())
 }
 
 async fn on_creation(webhooks: WebhooksModule, event: RepositoryCreated) -> JobResult {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use domain::{DbError, Page, Slice};
+use domain::{DbError, Page, RepositoryKey, Slice};
 use platform_db::{Batch, Statement, id_type, sql, text_enum};
 use platform_jobs::Job;
 use ring::digest::{SHA256, digest};
@@ -22,6 +22,9 @@ const COLUMNS: &str = "id, guid, event, event_action, repository_id, cause, stat
 const INSERT: &str = "INSERT INTO webhook_deliveries (state, attempts, millis, status_code, error, \
     exchange, id, cause, created, next_attempt, hook_id, guid, event, event_action, repository_id, \
     payload) SELECT 'pending', 0, 0, 0, '', '{}', $1, $2, $3, $3,";
+
+/// The action of an entry that lists the refs for which no events were sent.
+const SKIPPED: &str = "skipped";
 
 id_type! {
     /// The id of a delivery.
@@ -88,6 +91,11 @@ impl Delivery {
         serde_json::from_str(&self.exchange).unwrap_or_default()
     }
 
+    /// Returns whether it only records events that were left out, and has nothing to send.
+    pub(crate) fn is_skipped(&self) -> bool {
+        self.event == EventType::Push && self.event_action.as_deref() == Some(SKIPPED)
+    }
+
     /// Describes the result of the last attempt.
     pub(crate) fn result(&self) -> String {
         match self.status_code {
@@ -101,7 +109,7 @@ impl Delivery {
 }
 
 /// Derives a delivery's id and its UUID from text that identifies it.
-fn derive_ids(identity: &str) -> (DeliveryId, String) {
+pub(crate) fn derive_ids(identity: &str) -> (DeliveryId, String) {
     let hash = digest(&SHA256, identity.as_bytes());
     let (hash, part) = (hash.as_ref(), hex::encode(hash));
     let id = (hash[16..23].iter()).fold(0, |id: i64, byte| (id << 8) | i64::from(*byte));
@@ -141,8 +149,40 @@ impl WebhooksModule {
         self.store(hook, insert).await.map(drop)
     }
 
+    /// Records in a hook's log that it gets no events for some refs, once for each `occurrence`.
+    pub(crate) async fn log_skipped(
+        &self,
+        hook: &Hook,
+        repository: RepositoryKey,
+        occurrence: &str,
+        reason: &str,
+        refs: &[&str],
+    ) -> Result<(), DbError> {
+        let (id, guid) = derive_ids(&format!("{} {SKIPPED} {occurrence}", hook.id));
+        let insert = sql!(
+            "INSERT INTO webhook_deliveries (state, cause, event, attempts, millis, status_code, \
+             exchange, hook_id, id, guid, created, event_action, repository_id, error, payload) \
+             SELECT 'failed', 'event', 'push', 0, 0, 0, '{}', id, $2, $3, $4, $5, $6, $7, $8 \
+             FROM webhooks WHERE id = $1 ON CONFLICT DO NOTHING",
+            hook.id,
+            id,
+            guid,
+            self.db.now(),
+            SKIPPED,
+            repository,
+            reason,
+            serde_json::json!({ "skipped_refs": refs }).to_string(),
+        );
+        self.db.execute(Batch::from(insert)).await.map(drop)
+    }
+
     /// Queues a copy of a delivery.
     pub(crate) async fn replay(&self, hook: &Hook, id: DeliveryId) -> Result<(), HookError> {
+        if self.delivery(hook, id).await?.is_skipped() {
+            let problem =
+                "lists skipped refs and has no payload; send a test push for a ref instead";
+            return Err(HookError::invalid("delivery", problem));
+        }
         let rest = "hook_id, guid, event, event_action, repository_id, payload \
                     FROM webhook_deliveries WHERE id = $4 AND hook_id = $5";
         let (text, db) = (format!("{INSERT} {rest}"), &self.db);

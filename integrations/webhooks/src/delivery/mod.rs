@@ -5,5 +5,5 @@ mod request;
 mod send;
 mod slack;
 
-pub(crate) use log::{Cause, Delivery, DeliveryId, Exchange, State};
+pub(crate) use log::{Cause, Delivery, DeliveryId, Exchange, State, derive_ids};
 pub(crate) use send::{Deliver, deliver};

@@ -94,6 +94,7 @@ pub(super) async fn list(
 fn row(visitor: &Visitor, context: &Context, hook: &Hook, delivery: &Delivery) -> Markup {
     let path = context.path(hook, &format!("/deliveries/{}", delivery.id));
     let (tone, state) = match delivery.state {
+        _ if delivery.is_skipped() => (Tone::Warning, "not sent"),
         State::Succeeded => (Tone::Success, "succeeded"),
         State::Failed => (Tone::Danger, "failed"),
         State::Pending if delivery.attempts > 0 => (Tone::Warning, "retrying"),
@@ -124,7 +125,7 @@ fn row(visitor: &Visitor, context: &Context, hook: &Hook, delivery: &Delivery) -
                     }
                 }
             }
-            (Form::post(visitor, &path).inline(replay))
+            @if !delivery.is_skipped() { (Form::post(visitor, &path).inline(replay)) }
         }
     }
 }
@@ -150,7 +151,7 @@ pub(super) async fn show(
         @if delivery.status_code != 0 {
             (Heading::section("Response")) (text(&format!("{response}\n{}", exchange.response_body)))
         }
-        (Heading::section("Request"))
+        (Heading::section(if delivery.is_skipped() { "Skipped refs" } else { "Request" }))
         @if !exchange.url.is_empty() { (text(&request)) }
         (text(&format!("{payload:#}")))
     };

@@ -4,6 +4,7 @@
 
 mod delivery;
 mod events;
+mod large_pushes;
 mod manage;
 mod packages;
 mod sink;

@@ -1,0 +1,85 @@
+//! Pushes of more refs than a hook gets events for.
+
+use std::collections::BTreeSet;
+
+use platform_testkit::Browser;
+use serde_json::json;
+
+use crate::{HOOKS, World};
+
+/// Pushes a new commit on `main`, with `count` refs to it that are named `prefix` and a number.
+async fn push_refs(world: &World, prefix: &str, count: usize) {
+    let commit = world.commit_here(&[("file", prefix)]).await;
+    let lines: Vec<_> = (0..count)
+        .map(|it| format!("{commit} {prefix}{it:04}\n"))
+        .collect();
+    std::fs::write(world.work.join(".git/packed-refs"), lines.concat()).unwrap();
+    let (url, refs) = (world.url("alice"), format!("{prefix}*:{prefix}*"));
+    world
+        .git(&["push", "-q", &url, &refs, "HEAD:refs/heads/main"])
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_push_of_many_tags_sends_a_bounded_number_and_logs_the_rest() {
+    let world = World::start().await;
+    let hook = world.hook(HOOKS, "/all", json!({})).await;
+    let filter = json!({ "events": ["push"], "branch_filter": "refs/tags/v1999" });
+    world.hook(HOOKS, "/one", filter).await;
+    push_refs(&world, "refs/tags/v", 2000).await;
+    let mut received = world.take().await;
+    let filtered = received.pop().unwrap();
+    assert_eq!(filtered.path, "/one");
+    assert_eq!(filtered.summary(), "push refs/tags/v1999");
+    assert_eq!(received.len(), 2 * 100 + 1);
+    let mut reported: BTreeSet<_> = received.iter().map(|it| it.summary()).collect();
+    assert!(reported.remove("push refs/heads/main"));
+    reported.retain(|it| it.starts_with("push "));
+
+    let browser = Browser::sign_in(&world.forge, "alice").await;
+    for page in 1..=5 {
+        let line = format!("GET {hook}/deliveries?limit=50&page={page}");
+        let log = world.api(&line, json!({}), 200).await;
+        for entry in log
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|it| it["action"] == "skipped")
+        {
+            let path = format!("{hook}/deliveries/{}", entry["id"]);
+            let whole = world.api(&format!("GET {path}"), json!({}), 200).await;
+            for name in whole["request"]["payload"]["skipped_refs"]
+                .as_array()
+                .unwrap()
+            {
+                assert!(reported.insert(format!("push {}", name.as_str().unwrap())));
+            }
+            world
+                .api(&format!("POST {path}/attempts"), json!({}), 422)
+                .await;
+            let page = browser
+                .page(&path.replace(HOOKS, "/alice/project/settings/hooks"))
+                .await;
+            assert!(page.contains("the limit is 100 per push") && !page.contains("Redeliver"));
+        }
+    }
+    assert_eq!(reported.len(), 2000);
+
+    // The next push has a quota of its own.
+    push_refs(&world, "refs/tags/w", 2).await;
+    assert_eq!(world.take().await.len(), 2 * 2 + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_push_of_many_branches_still_reports_the_default_branch() {
+    let world = World::start().await;
+    world.hook(HOOKS, "/", json!({ "events": ["push"] })).await;
+    push_refs(&world, "refs/heads/b", 510).await;
+    let received = world.take().await;
+    assert!((500..=501).contains(&received.len()), "{}", received.len());
+    assert!(
+        received
+            .iter()
+            .any(|it| it.summary() == "push refs/heads/main")
+    );
+}
