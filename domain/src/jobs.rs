@@ -15,7 +15,7 @@ impl Job for Reconcile {
     const NAME: &'static str = "repository.reconcile";
 }
 
-/// Deletes expired browser sessions.
+/// Deletes expired browser sessions, and the service accounts of deleted organisations.
 #[derive(Default, Serialize, Deserialize)]
 struct SweepSessions;
 
@@ -35,8 +35,15 @@ impl Forge {
         );
         registry.schedule(
             Schedule::every(SESSION_SWEEP_INTERVAL),
-            self.tokens.clone(),
-            |tokens, SweepSessions| async move { Ok(tokens.sweep_sessions().await?) },
+            self.clone(),
+            |forge, SweepSessions| async move {
+                let sessions = forge.tokens.sweep_sessions().await?;
+                let has_more = forge
+                    .organizations
+                    .delete_orphaned_service_accounts()
+                    .await?;
+                Ok(if has_more { Progress::More } else { sessions })
+            },
         );
     }
 

@@ -234,3 +234,21 @@ pub const STATUS_COMMITS_PER_QUERY: usize = 200;
 
 /// The latest statuses of a repository from which contexts are suggested.
 pub const RECENT_STATUSES: u32 = 500;
+
+/// The most service accounts of one organisation.
+pub const SERVICE_ACCOUNTS: u32 = 500;
+
+/// The longest life of a service account's token.
+pub const SERVICE_TOKEN_LIFE: Duration = Duration::from_secs(366 * 24 * 3600);
+
+/// How long before such a token expires the owners are warned.
+pub const SERVICE_TOKEN_WARNING: Duration = Duration::from_secs(14 * 24 * 3600);
+
+/// The service accounts or tokens that one run of a job handles.
+pub const SERVICE_ACCOUNT_BATCH: u32 = 20;
+
+/// The most owners who are warned of one expiring token.
+pub const WARNED_OWNERS: u32 = 50;
+
+/// The most organisations that a notice about required two-factor authentication names.
+pub const TWO_FACTOR_NOTICE_NAMES: u32 = 10;

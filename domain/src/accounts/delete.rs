@@ -139,6 +139,10 @@ impl Accounts {
         };
         let event = Event::new(action, &user.name).detail("purge", purge);
         batch.push(event.owner(user.id).statement(&self.db));
+        if let Some(organization) = user.service_of {
+            let event = Event::new("service_account.delete", &user.name);
+            batch.push(event.owner(organization).statement(&self.db));
+        }
         batch.extend(REFERENCES.map(|text| sql!(text, user.id)));
         // Without an avatar, the blob tables may not exist yet.
         if user.avatar.is_some() {

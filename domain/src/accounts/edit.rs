@@ -91,6 +91,9 @@ pub enum EditAccountError {
     /// The password reset link is unknown, used or expired.
     #[error("this link has expired or was already used")]
     InvalidLink,
+    /// The change would let a service account sign in, or act outside its organisation.
+    #[error("a service account has no password, email address, repositories or site-wide rights")]
+    ServiceAccount,
     /// No administrator would remain.
     #[error(
         "\"{0}\" is the last active administrator: make another account an administrator first"
@@ -110,6 +113,7 @@ impl EditAccountError {
         match self {
             Self::Password(error) => error.failure(),
             Self::Invalid(_) | Self::Profile(_) | Self::LastAdministrator(_) => Failure::Invalid,
+            Self::ServiceAccount => Failure::Invalid,
             Self::InvalidLink => Failure::NotFound,
             Self::Changed(_) => Failure::Conflict,
             Self::Db(error) => error.failure(),
@@ -147,6 +151,10 @@ impl Accounts {
         edit.full_name.map(check_full_name).transpose()?;
         edit.profile.check()?;
         let mut edited = edit.apply(user);
+        if user.service_of.is_some() && (edit.password.is_some() || !stays_confined(user, &edited))
+        {
+            return Err(EditAccountError::ServiceAccount);
+        }
         let event = edit_event(user, &edited);
         if edit.password.is_none() && edited == *user {
             return Ok(edited);
@@ -182,6 +190,14 @@ impl Accounts {
             .extend(event.map(|event| event.statement(&self.db)));
         Ok(edited)
     }
+}
+
+/// Returns whether an edit keeps the settings that confine a service account.
+fn stays_confined(user: &User, edited: &User) -> bool {
+    edited.email == user.email
+        && edited.is_restricted
+        && edited.max_repositories == 0
+        && !(edited.is_admin || edited.may_create_organizations || edited.must_change_password)
 }
 
 /// Returns an event with the new values of the changed settings, if there are any.

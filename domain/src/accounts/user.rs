@@ -75,6 +75,10 @@ pub struct User {
     pub may_create_organizations: bool,
     /// The rights of a CI job, if the account stands for one.
     pub job: Option<JobGrant>,
+    /// The organisation that it belongs to, if it is a service account. This never changes.
+    pub service_of: Option<AccountId>,
+    /// Whether it is refused because the site requires two-factor authentication and it has none.
+    pub must_enroll_two_factor: bool,
 }
 
 impl User {
@@ -103,6 +107,8 @@ impl User {
             max_repositories: -1,
             may_create_organizations: true,
             job: None,
+            service_of: None,
+            must_enroll_two_factor: false,
         }
     }
 
@@ -141,6 +147,8 @@ pub struct Owner {
     pub location: String,
     /// Its numbers of followers, followed accounts and stars.
     pub social: SocialCounts,
+    /// Whether it is a service account of an organisation.
+    pub is_service_account: bool,
 }
 
 impl Owner {
@@ -171,6 +179,7 @@ impl From<&User> for Owner {
             website: user.website.clone(),
             location: user.location.clone(),
             social: user.social,
+            is_service_account: user.service_of.is_some(),
         }
     }
 }
@@ -185,7 +194,7 @@ pub const USER_IS_AUTHOR: &str = "(u.is_deleted = 0 OR u.name LIKE '%@%')";
 /// The columns of table `users` (as `u`) that [`read_owner`] reads.
 pub const OWNER_COLUMNS: &str = "u.id, u.name, u.full_name, u.created, u.visibility, \
      u.is_restricted, u.is_active, u.is_organization, u.avatar, u.description, u.website, u.location, \
-     u.follower_count, u.following_count, u.starred_count";
+     u.follower_count, u.following_count, u.starred_count, u.service_of";
 
 /// Reads the columns of [`OWNER_COLUMNS`].
 pub fn read_owner(row: &mut Columns) -> Result<Owner, DbError> {
@@ -203,6 +212,7 @@ pub fn read_owner(row: &mut Columns) -> Result<Owner, DbError> {
         website: row.text()?,
         location: row.text()?,
         social: SocialCounts::read(row)?,
+        is_service_account: row.optional_integer()?.is_some(),
     })
 }
 
@@ -211,7 +221,10 @@ pub(crate) const USER_COLUMNS: &str = "u.id, u.name, u.email, u.full_name, u.is_
      u.is_active, u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated, \
      u.is_organization, u.avatar, u.description, u.website, u.location, \
      u.follower_count, u.following_count, u.starred_count, u.email_key, \
-     u.shows_email, u.max_repositories, u.may_create_organizations";
+     u.shows_email, u.max_repositories, u.may_create_organizations, u.service_of, \
+     (SELECT count(*) FROM two_factor_requirements tfr WHERE tfr.owner_id = 0 \
+     AND u.is_active = 1 AND u.service_of IS NULL \
+     AND NOT EXISTS (SELECT 1 FROM two_factor tf WHERE tf.user_id = u.id))";
 
 pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
     Ok(User {
@@ -236,6 +249,8 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         shows_email: row.boolean()?,
         max_repositories: row.integer()?,
         may_create_organizations: row.boolean()?,
+        service_of: row.optional_integer()?.map(AccountId),
+        must_enroll_two_factor: row.boolean()?,
         job: None,
     })
 }

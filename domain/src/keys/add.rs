@@ -4,6 +4,7 @@ use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 use crate::keys::event::Change;
 use crate::keys::{Key, KeyOwner, Keys, PublicKey, PublicKeyError};
 use crate::limits::{KEY_TITLE, KEYS_PER_OWNER};
+use crate::organizations::is_no_service_account;
 use crate::{Failure, KeyId};
 
 /// What a key is to be.
@@ -33,6 +34,9 @@ pub enum AddKeyError {
     /// It stands for something already: what, is not told.
     #[error("this key is in use already, by an account or a repository: make one of its own")]
     InUse,
+    /// The key would be a credential of a service account that does not expire.
+    #[error("a service account cannot have or add keys: use one of its access tokens")]
+    ServiceAccount,
     /// The owner has as many as it may have.
     #[error("an account or a repository has at most {KEYS_PER_OWNER} keys; delete some first")]
     TooMany,
@@ -54,6 +58,7 @@ impl AddKeyError {
 
 /// Where the guards stand in the batch that adds a key.
 const TITLE_GUARD: usize = 0;
+const PERSON_GUARD: usize = 2;
 
 impl Keys {
     /// Adds a key; effective at once everywhere.
@@ -83,9 +88,11 @@ impl Keys {
         let (of_owner, parameter) = owner.condition();
         let is_title_free = format!("SELECT k.id FROM keys k WHERE {of_owner} AND k.title = $2");
         let is_key_free = "SELECT id FROM keys WHERE fingerprint = $1";
+        let (KeyOwner::Account(account) | KeyOwner::Repository { by: account, .. }) = owner;
         let statements = vec![
             Statement::new(is_title_free, [parameter, title.into()]).guarded(Guard::Rows(0)),
             Statement::new(is_key_free, [key.fingerprint.clone().into()]).guarded(Guard::Rows(0)),
+            is_no_service_account(account),
             insert(&key),
             self.audit(&key, Change::Create).await?,
         ];
@@ -94,6 +101,10 @@ impl Keys {
             Err(ExecuteError::Guard { statement, .. }) if statement == TITLE_GUARD => {
                 Err(AddKeyError::TitleTaken(key.title))
             }
+            Err(ExecuteError::Guard {
+                statement: PERSON_GUARD,
+                ..
+            }) => Err(AddKeyError::ServiceAccount),
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 Err(AddKeyError::InUse)
             }

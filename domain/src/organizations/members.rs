@@ -140,6 +140,12 @@ impl Organizations {
     ) -> Result<(), OrganizationError> {
         let (id, account) = (organization.id, user.id);
         let mut change = Change::in_organization(id);
+        user.check_grantable_in(id)?;
+        if user.service_of.is_some() && role != Role::Member {
+            return Err(OrganizationError::Refused(
+                "a service account can only have the member role",
+            ));
+        }
         change.require(is_user(account), OrganizationError::NotFound("user"));
         change.forbid(
             social::is_blocked(id, account),
@@ -167,6 +173,11 @@ impl Organizations {
     ) -> Result<(), OrganizationError> {
         let (id, account) = (organization.id, user.id);
         let mut change = Change::new();
+        if user.service_of == Some(id) {
+            return Err(OrganizationError::Refused(
+                "a service account cannot leave its organisation: delete it in the settings",
+            ));
+        }
         let delete =
             "DELETE FROM organization_members WHERE organization_id = $1 AND account_id = $2";
         change.require(
@@ -240,6 +251,7 @@ pub(crate) fn add_member(
 pub(super) fn insert_member(organization: AccountId, account: AccountId, role: Role) -> Statement {
     let insert = "INSERT INTO organization_members (organization_id, account_id, role, is_public) \
          SELECT id, $2, $3, 0 FROM organizations WHERE id = $1 \
+         AND NOT EXISTS (SELECT 1 FROM users s WHERE s.id = $2 AND s.service_of <> $1) \
          ON CONFLICT (organization_id, account_id) DO NOTHING";
     sql!(insert, organization, account, role)
 }
@@ -295,6 +307,10 @@ pub(crate) fn forget_account(account: AccountId) -> impl Iterator<Item = Stateme
         "DELETE FROM teams WHERE organization_id = $1",
         "DELETE FROM organization_members WHERE organization_id = $1",
         "DELETE FROM organizations WHERE id = $1",
+        "DELETE FROM two_factor_requirements WHERE owner_id = $1",
+        // `delete_orphaned_service_accounts` removes the rest of them.
+        "DELETE FROM tokens WHERE user_id IN (SELECT id FROM users WHERE service_of = $1)",
+        "UPDATE users SET is_active = 0 WHERE service_of = $1",
         "UPDATE users SET is_organization = 0, description = '', website = '', location = '' \
          WHERE id = $1",
     ];

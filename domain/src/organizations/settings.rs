@@ -47,7 +47,7 @@ pub struct OrganizationEdit<'a> {
 }
 
 impl OrganizationEdit<'_> {
-    fn validate(&self) -> Result<(), OrganizationError> {
+    pub(super) fn validate(&self) -> Result<(), OrganizationError> {
         let fits = |text: Option<&str>, chars| text.is_none_or(|text| is_line(text.trim(), chars));
         let rule = "a full name is one line of at most 100 characters";
         check(fits(self.full_name, FULL_NAME), "full_name", rule)?;
@@ -181,6 +181,10 @@ impl Organizations {
         let id = organization.id;
         let mut change = Change::in_organization(id);
         change.batch.extend(edit.statements(id));
+        if let Some(visibility) = edit.visibility {
+            let follow = "UPDATE users SET visibility = $2 WHERE service_of = $1";
+            change.batch.push(sql!(follow, id, visibility));
+        }
         if edit.base_level.is_some() || edit.members_create_repositories.is_some() {
             change.batch.extend(table::sync_roles(id, None));
         }
@@ -198,7 +202,11 @@ impl Organizations {
         let row = row
             .as_mut()
             .ok_or(OrganizationError::NotFound("organisation"))?;
-        Ok(self.accounts.delete(&read_user(row)?, false).await?)
+        self.accounts.delete(&read_user(row)?, false).await?;
+        if let Err(error) = self.delete_orphaned_service_accounts().await {
+            tracing::warn!(%error, "cannot delete service accounts; a job will retry");
+        }
+        Ok(())
     }
 
     async fn existing(&self, id: AccountId) -> Result<Organization, OrganizationError> {

@@ -27,6 +27,7 @@ impl Organizations {
         let (id, account) = (organization.id, user.id);
         let mut change = Change::new();
         change.require_team(id, team.id);
+        user.check_grantable_in(id)?;
         change.require(is_user(account), OrganizationError::NotFound("user"));
         change.forbid(
             social::is_blocked(id, account),

@@ -2,7 +2,7 @@
 
 use crate::accounts::{Owner, Visibility};
 use crate::keys::DeployKey;
-use crate::permissions::{AccessLevel, Rights, SignedIn, Unit, Viewer};
+use crate::permissions::{AccessLevel, Grant, Rights, SignedIn, Unit, Viewer};
 use crate::repositories::RepositoryVisibility;
 use crate::tokens::{Category, Level};
 use crate::{Repository, User};
@@ -53,6 +53,18 @@ pub enum Access {
     Forbidden(Reason),
 }
 
+impl Access {
+    /// Turns a refusal into [`Reason::TwoFactor`] if the withheld rights of `grant` would change it.
+    /// `decide` repeats the decision with another grant.
+    pub fn explain_withheld(self, grant: Grant, decide: impl FnOnce(Grant) -> Self) -> Self {
+        match self != Self::Granted && grant.is_withheld() && decide(grant.with_withheld()) != self
+        {
+            true => Self::Forbidden(Reason::TwoFactor),
+            false => self,
+        }
+    }
+}
+
 /// The reason for [`Access::Forbidden`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Reason {
@@ -68,6 +80,12 @@ pub enum Reason {
     /// The token is limited to public resources.
     #[error("the access token is public-only, and this is not public")]
     PublicOnly,
+    /// The owner or the site requires two-factor authentication, and the account has none. The
+    /// viewer may know that the resource exists, but nothing about it.
+    #[error(
+        "two-factor authentication is required here: set it up at /user/settings/security, and your access returns"
+    )]
+    TwoFactor,
     /// The account has the permission, but its token lacks the scope.
     #[error("the access token lacks the scope {level}:{category}", category = category.name())]
     Scope {
@@ -99,10 +117,24 @@ pub fn authorize_unit(
     let Some(repository) = repository else {
         return Access::Hidden;
     };
+    let grant = repository.grant;
+    let access = decide(viewer, action, unit, repository, grant);
+    access.explain_withheld(grant, |grant| {
+        decide(viewer, action, unit, repository, grant)
+    })
+}
+
+fn decide(
+    viewer: &Viewer,
+    action: Action,
+    unit: Option<Unit>,
+    repository: &Repository,
+    grant: Grant,
+) -> Access {
     let rights = match viewer {
         Viewer::Anonymous => Rights::READ.only_if(repository.is_public()),
         Viewer::DeployKey(key) => deploy_key_rights(key, repository),
-        Viewer::SignedIn(someone) => (repository.rights_of(&someone.user))
+        Viewer::SignedIn(someone) => (repository.rights_with(&someone.user, grant))
             .only_if(repository.is_public() || !someone.scopes.public_only()),
     };
     // A disabled user's repositories are left to site administrators and the server itself.
@@ -140,11 +172,15 @@ impl Repository {
 
     /// Returns whether the viewer may know of the repository.
     pub fn is_visible_to(&self, viewer: &Viewer) -> bool {
-        authorize_unit(viewer, Action::Read, None, Some(self)) != Access::Hidden
+        decide(viewer, Action::Read, None, self, self.grant) != Access::Hidden
     }
 
     /// Returns a user's rights, whatever the scopes of the credentials.
     pub fn rights_of(&self, user: &User) -> Rights {
+        self.rights_with(user, self.grant)
+    }
+
+    fn rights_with(&self, user: &User, grant: Grant) -> Rights {
         if let Some(job) = &user.job {
             return job.rights.only_if(job.repository == self.key)
                 | Rights::READ.only_if(self.is_public());
@@ -152,7 +188,7 @@ impl Repository {
         if user.is_admin || user.id == self.owner.id {
             return Rights::ALL;
         }
-        let granted = self.grant.rights_of(user.id);
+        let granted = grant.rights_of(user.id);
         let is_open = self.visibility != RepositoryVisibility::Private
             && !user.is_restricted
             && (self.owner.visibility != Visibility::Private || granted.contains(Rights::MEMBER));
@@ -196,7 +232,9 @@ pub fn authorize_administration(viewer: &Viewer, level: Level) -> Access {
 }
 
 pub(super) fn require(someone: &SignedIn, level: Level, category: Category) -> Access {
-    if someone.scopes.allow(level, category) {
+    if someone.must_enroll_two_factor() {
+        Access::Forbidden(Reason::TwoFactor)
+    } else if someone.scopes.allow(level, category) {
         Access::Granted
     } else {
         Access::Forbidden(Reason::Scope { level, category })

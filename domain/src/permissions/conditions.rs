@@ -4,14 +4,14 @@
 use platform_db::{SqlBuilder, Statement, sql};
 
 use crate::permissions::authorize::privileged_user;
-use crate::permissions::{Rights, Unit};
+use crate::permissions::{ACCESS_IN_EFFECT, Rights, Unit};
 use crate::{AccountId, Viewer};
 
 /// Returns the condition that the account `$1` has any of `rights` throughout the owner `column`.
 fn on_owner(column: &str, rights: Rights) -> String {
     format!(
         "{column} IN (SELECT a.owner_id FROM access a WHERE a.account_id = $1 \
-         AND a.repository_id = 0 AND (a.rights & {}) <> 0)",
+         AND a.repository_id = 0 AND (a.rights & {}) <> 0 AND {ACCESS_IN_EFFECT})",
         rights.0
     )
 }
@@ -20,7 +20,7 @@ fn on_owner(column: &str, rights: Rights) -> String {
 fn on_repository(rights: Rights) -> String {
     format!(
         "(r.owner_id = $1 OR {} OR r.id IN (SELECT a.repository_id FROM access a \
-         WHERE a.account_id = $1 AND (a.rights & {}) <> 0))",
+         WHERE a.account_id = $1 AND (a.rights & {}) <> 0 AND {ACCESS_IN_EFFECT}))",
         on_owner("r.owner_id", rights),
         rights.0
     )
@@ -61,7 +61,9 @@ pub fn visible_accounts(viewer: &Viewer) -> Statement {
         true => "u.visibility = 'public'",
         false => "u.visibility <> 'private'",
     };
-    let belongs = on_owner("u.id", Rights::MEMBER | Rights::BILLING);
+    // Withheld rights count, as in `Namespace::is_visible_to`.
+    let belongs =
+        "u.id IN (SELECT vm.organization_id FROM organization_members vm WHERE vm.account_id = $1)";
     sql!(format!("({is_open} OR u.id = $1 OR {belongs})"), user.id)
 }
 

@@ -27,7 +27,7 @@ pub use conditions::{
     granted_owners, granted_repositories, listed_owners, readable_repositories, visible_accounts,
     visible_repositories,
 };
-pub use grant::{Grant, Subject};
+pub use grant::{ACCESS_IN_EFFECT, Grant, Subject};
 pub use namespace::{Audience, Namespace, authorize_namespace, authorize_organization};
 pub use rights::{AccessLevel, Rights};
 pub use unit::{Unit, Units};

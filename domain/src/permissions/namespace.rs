@@ -48,16 +48,32 @@ impl Namespace {
     pub fn rights_of(&self, user: &User) -> Rights {
         match user.is_admin || user.id == self.owner.id {
             _ if user.job.is_some() => Rights::NONE,
+            // A service account owns nothing.
+            true if user.service_of.is_some() => Rights::NONE,
             true => Rights::ALL,
             false => self.grant.rights_of(user.id),
         }
     }
 
-    /// Returns whether the viewer may know of the namespace.
+    /// Returns whether the viewer may know of the namespace. A member whose rights are withheld
+    /// does, in order to learn why, or to leave.
     pub fn is_visible_to(&self, viewer: &Viewer) -> bool {
-        may_see_account(viewer, &self.owner)
-            || self.includes(viewer, Audience::Members)
-            || self.includes(viewer, Audience::Billing)
+        let belongs = |user: &User| {
+            let rights = self.grant.with_withheld().rights_of(user.id);
+            user.job.is_none()
+                && (rights.contains(Rights::MEMBER) || rights.contains(Rights::BILLING))
+        };
+        may_see_account(viewer, &self.owner) || privileged_user(viewer).is_some_and(belongs)
+    }
+
+    /// Makes a decision, and names two-factor authentication if that is the cause of a refusal.
+    fn decide(&self, decide: impl Fn(&Self) -> Access) -> Access {
+        decide(self).explain_withheld(self.grant, |grant| {
+            decide(&Self {
+                owner: self.owner.clone(),
+                grant,
+            })
+        })
     }
 
     /// Returns whether the viewer is in an audience, for example to show or hide a link. A
@@ -80,6 +96,15 @@ pub fn authorize_organization(
     level: Level,
     organization: &Namespace,
 ) -> Access {
+    organization.decide(|it| decide_audience(viewer, audience, level, it))
+}
+
+fn decide_audience(
+    viewer: &Viewer,
+    audience: Audience,
+    level: Level,
+    organization: &Namespace,
+) -> Access {
     if !organization.is_visible_to(viewer) {
         return Access::Hidden;
     }
@@ -95,6 +120,10 @@ pub fn authorize_organization(
 
 /// Decides whether a viewer may create repositories in a namespace.
 pub fn authorize_namespace(viewer: &Viewer, namespace: &Namespace) -> Access {
+    namespace.decide(|it| decide_creation(viewer, it))
+}
+
+fn decide_creation(viewer: &Viewer, namespace: &Namespace) -> Access {
     let Some(someone) = viewer.signed_in() else {
         return Access::SignIn;
     };

@@ -18,13 +18,15 @@ pub(crate) const COLLABORATION: i64 = -1;
 
 const INSERT: &str = "INSERT INTO access (account_id, owner_id, repository_id, source_id, rights)";
 
-/// Rewrites the rows for the role of one member, or of all members.
+/// Rewrites the rows for the role of one member, or of all members. A service account gets no base
+/// permission.
 pub(crate) fn sync_roles(organization: AccountId, account: Option<AccountId>) -> [Statement; 2] {
     let delete = "DELETE FROM access WHERE owner_id = $1 AND source_id = $2 AND repository_id = 0";
     let insert = format!(
         "{INSERT} SELECT m.account_id, o.id, 0, {MEMBERSHIP}, \
          CASE m.role WHEN 'owner' THEN $2 WHEN 'billing' THEN $3 \
-         ELSE o.base_rights | $4 | (o.members_create_repositories * $5) END \
+         ELSE CASE WHEN (SELECT s.service_of FROM users s WHERE s.id = m.account_id) IS NULL \
+         THEN o.base_rights | $4 | (o.members_create_repositories * $5) ELSE $4 END END \
          FROM organization_members m JOIN organizations o ON o.id = m.organization_id \
          WHERE m.organization_id = $1"
     );
@@ -118,6 +120,20 @@ pub(crate) fn put_collaborator(
         sql!(collaborator, repository, account, level),
         sql!(access, repository, account, Rights::of(level)),
     ]
+}
+
+/// Removes the service accounts from a repository that leaves their organisation.
+pub(crate) fn remove_service_accounts(
+    repository: RepositoryKey,
+    organization: AccountId,
+) -> [Statement; 2] {
+    let rows =
+        "WHERE repository_id = $1 AND account_id IN (SELECT id FROM users WHERE service_of = $2)";
+    [
+        format!("DELETE FROM collaborators {rows}"),
+        format!("DELETE FROM access {rows}"),
+    ]
+    .map(|text| sql!(text, repository, organization))
 }
 
 /// Removes one collaborator from a repository, or all of them.

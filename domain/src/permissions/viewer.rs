@@ -28,6 +28,14 @@ pub struct SignedIn {
     pub sudo_by: Option<Box<User>>,
 }
 
+impl SignedIn {
+    /// Returns whether the site refuses the holder of the credentials for lack of a second factor.
+    pub fn must_enroll_two_factor(&self) -> bool {
+        let holder = self.sudo_by.as_deref().unwrap_or(&self.user);
+        holder.must_enroll_two_factor
+    }
+}
+
 /// How someone proved to have an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Means {

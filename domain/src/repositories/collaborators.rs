@@ -49,6 +49,7 @@ impl Repositories {
         }
         let key = repository.key;
         let mut change = Change::new();
+        user.check_grantable_in(repository.owner.id)?;
         change.require(is_user(user.id), OrganizationError::NotFound("user"));
         for (one, other) in [
             (user.id, repository.owner.id),

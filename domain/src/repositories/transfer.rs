@@ -303,6 +303,9 @@ fn push_move(change: &mut Change<TransferError>, repository: &Repository, to: &N
     change
         .batch
         .extend(table::remove_collaborators(key, Some(owner)));
+    change
+        .batch
+        .extend(table::remove_service_accounts(key, repository.owner.id));
     if let Some(creator) = creator {
         change
             .batch

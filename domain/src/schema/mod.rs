@@ -32,6 +32,7 @@ const STEPS: &[(&str, &str)] = &[
     ("module_secrets", include_str!("module_secrets.sql")),
     ("statuses", include_str!("statuses.sql")),
     ("mirrors", include_str!("mirrors.sql")),
+    ("account_policies", include_str!("account_policies.sql")),
 ];
 
 /// All migrations, in order.

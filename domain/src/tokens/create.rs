@@ -1,9 +1,9 @@
-use platform_db::DbError;
+use platform_db::{DbError, sql};
 use storage_node_api::Timestamp;
-use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::audit::Event;
-use crate::limits::{TOKEN_NAME, TOKENS_PER_ACCOUNT};
+use crate::limits::{SERVICE_TOKEN_LIFE, TOKEN_NAME, TOKENS_PER_ACCOUNT};
+use crate::organizations::{Change, is_no_service_account};
 use crate::tokens::service::insert;
 use crate::tokens::token::ACCESS;
 use crate::tokens::{Scopes, Token, TokenSecret, Tokens};
@@ -32,6 +32,23 @@ pub enum CreateTokenError {
     /// The account has as many as it may have.
     #[error("an account has at most {TOKENS_PER_ACCOUNT} access tokens; delete some first")]
     TooMany,
+    /// The account is a service account.
+    #[error("the tokens of a service account are created in its organisation's settings")]
+    ServiceAccount,
+    /// A service account's token would not expire, or too late.
+    #[error("a service account's token must expire in the future, within {} days", SERVICE_TOKEN_LIFE.as_secs() / 86_400)]
+    Expiry,
+    /// A service account's token would have a scope that is for people.
+    #[error(
+        "a service account's token cannot have the scopes all, write:user, read:admin or write:admin"
+    )]
+    PersonalScope,
+    /// The token would allow more than the credentials that request it.
+    #[error("use a password, or a personal access token that has every scope of the new token")]
+    ExceedsIssuer,
+    /// The service account, or the token to rotate, does not exist.
+    #[error("the {0} does not exist")]
+    NotFound(&'static str),
     /// The database could not be written.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -42,7 +59,14 @@ impl CreateTokenError {
     /// has it.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::Name | Self::NameTaken(_) | Self::TooMany => Failure::Invalid,
+            Self::Name
+            | Self::NameTaken(_)
+            | Self::TooMany
+            | Self::ServiceAccount
+            | Self::Expiry
+            | Self::PersonalScope => Failure::Invalid,
+            Self::ExceedsIssuer => Failure::Forbidden,
+            Self::NotFound(_) => Failure::NotFound,
             Self::Db(error) => error.failure(),
         }
     }
@@ -56,13 +80,36 @@ impl Tokens {
         account: AccountId,
         new: NewToken<'_>,
     ) -> Result<(Token, TokenSecret), CreateTokenError> {
+        let mut change = Change::new();
+        change.guard(
+            is_no_service_account(account),
+            CreateTokenError::ServiceAccount,
+        );
+        let (token, secret) = self.plan_token(account, new, &mut change)?;
+        let event = Event::new("token.create", &token.name)
+            .owner(account)
+            .detail("scopes", token.scopes.to_text());
+        change.execute(&self.db, [event]).await?;
+        Ok((token, secret))
+    }
+
+    /// Adds the statements that store a new access token to `change`.
+    pub(super) fn plan_token(
+        &self,
+        account: AccountId,
+        new: NewToken<'_>,
+        change: &mut Change<CreateTokenError>,
+    ) -> Result<(Token, TokenSecret), CreateTokenError> {
         let name = new.name.trim();
         if name.is_empty() || name.len() > TOKEN_NAME || name.chars().any(char::is_control) {
             return Err(CreateTokenError::Name);
         }
-        if self.count(account).await? >= TOKENS_PER_ACCOUNT {
-            return Err(CreateTokenError::TooMany);
-        }
+        let is_full = "SELECT id FROM users WHERE id = $1 \
+             AND (SELECT count(*) FROM tokens WHERE user_id = $1 AND kind = 'access') >= $2";
+        change.forbid(
+            sql!(is_full, account, TOKENS_PER_ACCOUNT),
+            CreateTokenError::TooMany,
+        );
         let secret = TokenSecret::random(&*self.db.runtime().random);
         let token = Token {
             id: TokenId::random(&*self.db.runtime().random),
@@ -75,20 +122,9 @@ impl Tokens {
             last_used: None,
         };
         let is_free = "SELECT id FROM tokens WHERE user_id = $1 AND kind = 'access' AND name = $2";
-        let statements = vec![
-            Statement::new(is_free, [account.into(), name.into()]).guarded(Guard::Rows(0)),
-            insert(&token, ACCESS, &secret),
-            Event::new("token.create", name)
-                .owner(account)
-                .detail("scopes", token.scopes.to_text())
-                .statement(&self.db),
-        ];
-        match self.db.execute_raw(statements).await {
-            Ok(_) => Ok((token, secret)),
-            Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
-                Err(CreateTokenError::NameTaken(token.name))
-            }
-            Err(error) => Err(CreateTokenError::Db(error.into())),
-        }
+        let taken = CreateTokenError::NameTaken(token.name.clone());
+        change.forbid(sql!(is_free, account, name), taken.clone());
+        change.guard(insert(&token, ACCESS, &secret), taken);
+        Ok((token, secret))
     }
 }

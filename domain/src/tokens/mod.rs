@@ -9,6 +9,7 @@
 mod authenticate;
 mod create;
 mod delegated;
+mod expiry;
 mod job;
 mod list;
 mod package_scope;
@@ -16,11 +17,13 @@ mod revoke;
 mod scope;
 mod secret;
 mod service;
+mod service_account;
 mod session;
 mod token;
 
 pub use authenticate::{AuthenticateError, Authenticated};
 pub use create::{CreateTokenError, NewToken};
+pub use expiry::{ExpiringToken, ExpiryWarning};
 pub use job::{ACTIONS_ACCOUNT, ACTIONS_NAME, JobGrant};
 pub use package_scope::PackageScope;
 pub use revoke::RevokeTokenError;

@@ -61,7 +61,8 @@ impl Tokens {
         let user_agent: String = printable.take(USER_AGENT_CHARS).collect();
         let address = Actor::current().address;
         let address = address.map_or_else(String::new, |it| it.to_canonical().to_string());
-        let is_unchanged = "SELECT id FROM users WHERE id = $1 AND updated = $2 AND is_active = 1";
+        let is_unchanged = "SELECT id FROM users WHERE id = $1 AND updated = $2 AND is_active = 1 \
+             AND service_of IS NULL";
         let describe = "UPDATE tokens SET user_agent = $1, address = $2 WHERE id = $3";
         let event = event("user.sign_in", user).by(user);
         let batch = vec![

@@ -1,6 +1,7 @@
 //! The claims about a user, in ID tokens and at the userinfo endpoint.
 
 use domain::User;
+use domain::permissions::ACCESS_IN_EFFECT;
 use frontend_core::api::user::avatar_url;
 use frontend_core::request::BaseUrl;
 use platform_db::{DbError, sql};
@@ -51,6 +52,10 @@ impl OauthModule {
             true => "o.is_deleted = 0 AND o.visibility = 'public'",
             false => "o.is_deleted = 0",
         };
+        let is_listed = format!(
+            "{is_listed} AND o.id IN (SELECT a.owner_id FROM access a WHERE a.account_id = $1 \
+             AND a.repository_id = 0 AND {ACCESS_IN_EFFECT})"
+        );
         let query = format!(
             "SELECT o.name AS name FROM organization_members m \
              JOIN users o ON o.id = m.organization_id WHERE m.account_id = $1 AND {is_listed} \

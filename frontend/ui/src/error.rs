@@ -1,7 +1,9 @@
 //! Error pages.
 
 use axum::response::{IntoResponse, Response};
+use domain::permissions::Reason;
 use frontend_core::api::ApiError;
+use frontend_core::auth::ENROLL_PATH;
 use http::StatusCode;
 use maud::html;
 
@@ -37,7 +39,10 @@ impl PageError {
 
     /// Renders the error.
     pub fn page(&self, visitor: &Visitor) -> Response {
+        // Each module wraps the reason in its own error, so only the text is left of it here.
+        let needs_two_factor = self.message == Reason::TwoFactor.to_string();
         let title = match self.status {
+            _ if needs_two_factor => "Two-factor authentication required",
             StatusCode::NOT_FOUND => "Not found",
             StatusCode::FORBIDDEN => "Not allowed",
             StatusCode::INTERNAL_SERVER_ERROR => "The server failed",
@@ -55,7 +60,11 @@ impl PageError {
                     @if let Some(referrer) = visitor.referrer() {
                         (Button::link("Go back", referrer).icon(icons::LuArrowLeft))
                     }
-                    (Button::link("Go to the front page", "/").primary())
+                    @if needs_two_factor {
+                        (Button::link("Set up two-factor authentication", ENROLL_PATH).primary())
+                    } @else {
+                        (Button::link("Go to the front page", "/").primary())
+                    }
                 }
             }
         };

@@ -9,7 +9,7 @@ use axum::{Extension, Router};
 use domain::audit::Actor;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
-use frontend_core::auth::{PASSWORD_PATH, Session, set_form_cookie};
+use frontend_core::auth::{ENROLL_PATH, PASSWORD_PATH, Session, set_form_cookie};
 use frontend_core::error::public_message;
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
 use frontend_core::{AppState, Asset, NavigationEntry};
@@ -85,15 +85,23 @@ async fn visit(
     };
     visitor.form_token = session.form_token();
     visitor.viewer = session.viewer;
-    if visitor.user().is_some_and(|user| user.must_change_password)
-        && ![PASSWORD_PATH, "/logout", THEME_PATH].contains(&visitor.path())
+    if let Some(required) = visitor.user().and_then(required_page)
+        && ![required, "/logout", THEME_PATH].contains(&visitor.path())
         && !visitor.path().starts_with("/avatars/")
     {
-        return Redirect::to(PASSWORD_PATH).into_response();
+        return Redirect::to(required).into_response();
     }
     let mut response = respond(&visitor, request, next).await;
     set_cookies(&visitor, &mut response);
     response
+}
+
+/// Returns the page that a user must complete before any other.
+fn required_page(user: &domain::User) -> Option<&'static str> {
+    match user.must_change_password {
+        true => Some(PASSWORD_PATH),
+        false => user.must_enroll_two_factor.then_some(ENROLL_PATH),
+    }
 }
 
 async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Response {

@@ -51,7 +51,8 @@ impl Protection {
         let rights = self.grant.rights_of(user.id);
         let is_linked = self.repository.is_some();
         let on_repository = |unit, level| is_linked && rights.level_on(unit) >= level;
-        if user.is_admin || user.id == self.owner || rights.level() >= AccessLevel::Admin {
+        let is_owner = user.id == self.owner && user.service_of.is_none();
+        if user.is_admin || is_owner || rights.level() >= AccessLevel::Admin {
             AccessLevel::Admin
         } else if rights.contains(Rights::WRITE_PACKAGES)
             || on_repository(Unit::Code, AccessLevel::Write)
@@ -74,6 +75,12 @@ impl Protection {
 /// also needs the scope `write:user`: if a token that only publishes leaks, it cannot lift
 /// immutability or reveal a package.
 pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -> Access {
+    decide(viewer, action, package).explain_withheld(package.grant, |grant| {
+        decide(viewer, action, &Protection { grant, ..*package })
+    })
+}
+
+fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
     let is_visible = package.visibility == Visibility::Public
         || package.is_in_scope
             && privileged_user(viewer).is_some_and(|user| {
@@ -84,6 +91,9 @@ pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -
         _ if !is_visible => return Access::Hidden,
         None if action == Action::Read => return Access::Granted,
         None => return Access::SignIn,
+        Some(account) if account.must_enroll_two_factor() => {
+            return Access::Forbidden(Reason::TwoFactor);
+        }
         Some(account) => account,
     };
     let needed = match action {

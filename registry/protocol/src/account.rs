@@ -233,6 +233,7 @@ impl Context {
         }
         match found.user.must_change_password {
             true => Err(AuthError::PasswordChangeRequired.into()),
+            false if found.user.must_enroll_two_factor => Err(AuthError::TwoFactorRequired.into()),
             false => Ok(found.user),
         }
     }

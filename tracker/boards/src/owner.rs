@@ -50,7 +50,9 @@ impl Scope {
         namespace: Namespace,
     ) -> Result<Self> {
         let mut rights = Rights::NONE;
-        if let Some(user) = privileged_user(viewer).filter(|user| user.job.is_none()) {
+        if let Some(user) = privileged_user(viewer).filter(|user| user.job.is_none())
+            && !namespace.grant.is_withheld()
+        {
             let select = "SELECT DISTINCT t.repository_rights FROM team_members m \
                  JOIN team_ancestors c ON c.team_id = m.team_id JOIN teams t ON t.id = c.ancestor_id \
                  WHERE m.account_id = $1 AND t.organization_id + 0 = $2";
@@ -93,6 +95,9 @@ impl Scope {
             BoardOwner::Organization(namespace, level) => {
                 let needed = action.scope_level();
                 match authorize_organization(viewer, Audience::Anyone, needed, namespace) {
+                    Access::Granted if namespace.grant.is_withheld() => {
+                        Access::Forbidden(Reason::TwoFactor)
+                    }
                     Access::Granted if needed == Level::Write && *level < AccessLevel::Write => {
                         Access::Forbidden(Reason::NotPermitted)
                     }

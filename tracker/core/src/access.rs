@@ -1,7 +1,9 @@
 //! Permissions on issues and pull requests.
 
 use domain::accounts::{USER_IS_LISTED, Visibility};
-use domain::permissions::{AccessLevel, Reason, Rights, authorize_unit, readable_repositories};
+use domain::permissions::{
+    ACCESS_IN_EFFECT, AccessLevel, Reason, Rights, authorize_unit, readable_repositories,
+};
 use domain::repositories::RepositoryVisibility;
 use domain::tokens::{Category, Level};
 use domain::{Access, AccountId, Action, DbError, Repository, Unit, Viewer};
@@ -269,7 +271,7 @@ fn granted(repository: &Repository, rights: Statement) -> Statement {
     concat([
         sql!(start, repository.owner.id, repository.key),
         rights,
-        sql!(") <> 0))"),
+        sql!(format!(") <> 0 AND {ACCESS_IN_EFFECT}))")),
     ])
 }
 

@@ -97,6 +97,7 @@ pub fn user_link(account: &Owner) -> Markup {
     html! {
         @if let Some(path) = profile(account) { a.issue-user href=(path) { (account.name) } }
         @else { span.issue-user { (account.name) } }
+        @if account.is_service_account { " " span.badge { "service account" } }
     }
 }
 

@@ -25,13 +25,17 @@ pub struct ErrorBody<'a> {
 }
 
 impl ApiError {
-    /// Refuses the token of an OAuth application. A route that reveals or creates a credential
-    /// calls it, because that credential would outlive the application's grant.
+    /// Refuses the token of an OAuth application or a service account. A route that reveals or
+    /// creates a credential calls it, because that credential would outlive the token.
     pub fn refuse_delegated(viewer: &domain::Viewer) -> Result<(), Self> {
         match viewer.signed_in() {
             Some(signed_in) if signed_in.scopes.is_delegated() => Err(Self::new(
                 StatusCode::FORBIDDEN,
                 "an OAuth application may not manage credentials: use a personal access token",
+            )),
+            Some(signed_in) if signed_in.user.service_of.is_some() => Err(Self::new(
+                StatusCode::FORBIDDEN,
+                "a service account may not manage credentials",
             )),
             _ => Ok(()),
         }

@@ -38,6 +38,8 @@ pub struct User {
     starred_repos_count: u64,
     /// Whether the account is an organization. Gitea has no such field.
     is_organization: bool,
+    /// Whether it is a service account of an organization. Gitea has no such field.
+    is_service_account: bool,
 }
 
 /// Returns the address of an account's avatar, which changes with the image.
@@ -101,6 +103,7 @@ impl User {
             following_count: owner.social.following,
             starred_repos_count: owner.social.starred,
             is_organization: owner.is_organization,
+            is_service_account: owner.is_service_account,
         }
     }
 }

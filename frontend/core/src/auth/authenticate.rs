@@ -46,6 +46,7 @@ pub async fn authenticate_token(
 fn require_usable(viewer: Viewer) -> Result<Viewer, AuthError> {
     match viewer.user() {
         Some(user) if user.must_change_password => Err(AuthError::PasswordChangeRequired),
+        Some(user) if user.must_enroll_two_factor => Err(AuthError::TwoFactorRequired),
         _ => Ok(viewer),
     }
 }

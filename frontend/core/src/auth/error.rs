@@ -29,6 +29,9 @@ pub enum AuthError {
     /// The credentials are right, but the account's password must be changed first.
     #[error("you must change your password first: sign in to the web pages to do so")]
     PasswordChangeRequired,
+    /// The credentials are right, but the site requires a second factor that the account lacks.
+    #[error("{}", domain::permissions::Reason::TwoFactor)]
+    TwoFactorRequired,
     /// The installation accepts no passwords.
     #[error(
         "passwords are turned off on this server: sign in with single sign-on, and use an access token for git and other clients (create one at /user/settings/applications)"
@@ -60,7 +63,9 @@ impl AuthError {
             Self::Token(error) => error.failure(),
             Self::PasswordsOff => Failure::Unauthenticated,
             Self::DirectoryUnavailable => Failure::Unavailable,
-            Self::PasswordChangeRequired | Self::Refused(_) => Failure::Forbidden,
+            Self::PasswordChangeRequired | Self::TwoFactorRequired | Self::Refused(_) => {
+                Failure::Forbidden
+            }
             Self::Throttled => Failure::Throttled,
             Self::Password(error) => error.failure(),
             Self::Db(error) => error.failure(),

@@ -22,8 +22,8 @@ pub use password::{
 pub use pending::{clear_pending_cookie, pending_cookie, pending_user};
 pub use proof::Proof;
 pub use session::{
-    PASSWORD_PATH, Session, clear_cookie, cookie, form_cookie, form_token, session_cookie,
-    set_cookie, set_form_cookie,
+    ENROLL_PATH, PASSWORD_PATH, Session, clear_cookie, cookie, form_cookie, form_token,
+    session_cookie, set_cookie, set_form_cookie,
 };
 pub use throttle::Throttle;
 

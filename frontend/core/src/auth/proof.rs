@@ -97,6 +97,12 @@ impl Proof {
             }
         };
         let account = AccountId(account);
-        state.forge.viewer_of(account, means, known, point).await
+        let viewer = state.forge.viewer_of(account, means, known, point).await?;
+        let is_refused = viewer.user().is_some_and(|it| it.must_enroll_two_factor);
+        Ok(if is_refused {
+            Viewer::Anonymous
+        } else {
+            viewer
+        })
     }
 }

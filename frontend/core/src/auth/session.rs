@@ -9,6 +9,9 @@ use crate::AppState;
 /// The page on which a password is changed, as in Gitea.
 pub const PASSWORD_PATH: &str = "/user/settings/account";
 
+/// The page that sets up two-factor authentication.
+pub const ENROLL_PATH: &str = "/user/settings/security/two_factor/enroll";
+
 /// The cookie that holds the secret of a session.
 const SESSION: &str = "devflow_session";
 /// The cookie that ties a form to its browser before there is a session.

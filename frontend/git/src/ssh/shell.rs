@@ -62,7 +62,9 @@ impl Shell for ForgeShell {
             .take(MAX_PRINCIPALS)
         {
             let found = self.state.forge.accounts.by_name(name).await;
-            if let Some(user) = found.map_err(unavailable)? {
+            if let Some(user) = found.map_err(unavailable)?
+                && user.service_of.is_none()
+            {
                 return Ok(Some(Caller {
                     name: user.name.clone(),
                     viewer: Viewer::with_certificate(user, claim.until),

@@ -63,7 +63,8 @@ impl OauthModule {
             (_, Some(token)) => self.refresh_token(token).await?,
             _ => None,
         };
-        Ok(found.filter(|found| !found.user.must_change_password))
+        Ok(found
+            .filter(|found| !found.user.must_change_password && !found.user.must_enroll_two_factor))
     }
 }
 

@@ -114,7 +114,9 @@ impl Exchange {
     ) -> Result<Option<Value>, ProtocolError> {
         let (module, accounts) = (&self.module, &self.module.state.forge.accounts);
         let user = (accounts.by_id(authorization.user_id, ReadPoint::Linearizable)).await?;
-        let user = user.filter(|user| user.is_active && !user.must_change_password);
+        let user = user.filter(|user| {
+            user.is_active && !user.must_change_password && !user.must_enroll_two_factor
+        });
         let unusable = "the account is disabled, or must change its password first";
         let user = user.ok_or_else(|| ProtocolError::grant(unusable))?;
         let mut response = json!({

@@ -14,6 +14,7 @@ mod rows;
 mod section;
 mod statistics;
 mod time;
+mod two_factor;
 
 pub use alert::{Alert, Tone, badge};
 pub use avatar::Avatar;
@@ -28,3 +29,4 @@ pub use rows::{account_row, repository_badges, repository_icon, repository_row};
 pub use section::{DangerZone, EmptyState, Heading};
 pub use statistics::{Stat, meter};
 pub use time::{date, relative_seconds, relative_time};
+pub use two_factor::two_factor_notice;

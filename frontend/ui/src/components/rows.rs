@@ -83,6 +83,7 @@ pub fn account_row(account: &Owner, action: impl Render) -> Markup {
                 div.row {
                     a.name href={ "/" (account.name) } { (account.name) }
                     @if !account.full_name.is_empty() { span.faint { (account.full_name) } }
+                    @if account.is_service_account { (badge(Tone::Neutral, "service account")) }
                 }
                 @if !account.description.is_empty() { p { (account.description) } }
             }

@@ -4,7 +4,7 @@ use domain::{Namespace, User};
 use frontend_core::{NavigationArea, NavigationContext};
 use maud::{Markup, html};
 
-use crate::components::{Avatar, Tone, badge, date, external_link, icon, tabs};
+use crate::components::{Avatar, Tone, badge, date, external_link, icon, tabs, two_factor_notice};
 use crate::error::PageError;
 use crate::icons;
 use crate::layout::{Page, document, social};
@@ -38,6 +38,7 @@ impl Page<'_> {
         }
         let email = user.as_ref().and_then(User::public_email);
         let content = html! {
+            @if namespace.grant.is_withheld() { (two_factor_notice(&owner.name)) }
             div.with-sidebar {
                 (profile(owner, email, &actions))
                 div { (tabs("Sections", sections)) (self.content) }
@@ -58,6 +59,7 @@ fn profile(owner: &Owner, email: Option<&str>, actions: &Markup) -> Markup {
                     div.row {
                         @if has_full_name { span.handle { (owner.name) } }
                         @if owner.is_organization { (badge(Tone::Neutral, "organisation")) }
+                        @if owner.is_service_account { (badge(Tone::Neutral, "service account")) }
                         @if owner.visibility != Visibility::Public { (badge(Tone::Info, owner.visibility.as_str())) }
                     }
                 }
