@@ -35,6 +35,7 @@ pub mod repositories;
 mod schema;
 mod search;
 pub mod secrets;
+pub mod site_policy;
 pub mod social;
 pub mod statuses;
 #[cfg(test)]

@@ -6,6 +6,7 @@
 use platform_db::{DbError, sql};
 
 use crate::AccountId;
+use crate::accounts::former_names::is_reserved_for_other;
 use crate::accounts::name::RESERVED;
 use crate::accounts::{CreateUserError, UserName, UserNameError};
 use crate::organizations::Change;
@@ -24,7 +25,8 @@ const FOLDS: [(&str, &str); 7] = [
 
 impl<E: From<DbError>> Change<E> {
     /// Checks a name, and adds statements that fail if another account has it or one that looks
-    /// like it. They also end the redirect from the name. Call it before writing the name.
+    /// like it, or if it is reserved. They also end the redirect from the name. Call it after
+    /// `Accounts::refresh_reservation` and before writing the name.
     pub(crate) fn claim_name(
         &mut self,
         account: AccountId,
@@ -45,6 +47,10 @@ impl<E: From<DbError>> Change<E> {
         self.forbid(
             other(&skeleton_sql(), &folded),
             refuse(UserNameError::LookAlike.into()),
+        );
+        self.forbid(
+            is_reserved_for_other(&key, account),
+            refuse(UserNameError::Held.into()),
         );
         self.batch
             .push(sql!("DELETE FROM user_redirects WHERE name_key = $1", key));

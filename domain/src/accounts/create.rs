@@ -8,6 +8,7 @@ use crate::accounts::{AccountMail, Accounts, User, UserNameError, Visibility};
 use crate::audit::{Actor, Event};
 use crate::limits::{EMAIL, FULL_NAME};
 use crate::organizations::Change;
+use crate::site_policy::SitePolicy;
 use crate::{AccountId, Failure};
 
 /// What a new account is to be.
@@ -95,6 +96,14 @@ impl Accounts {
         self.commit_create(user, change).await
     }
 
+    /// Like [`create`](Self::create), for the command line, where the account may be a new site's first.
+    #[boxed::future]
+    pub async fn create_as_operator(&self, new: NewUser<'_>) -> Result<User, CreateUserError> {
+        let (user, mut change) = self.plan_create(&new).await?;
+        change.batch.extend(SitePolicy::initialize(user.id));
+        self.commit_create(user, change).await
+    }
+
     /// Returns the account and a batch that creates it.
     pub(super) async fn plan_create(
         &self,
@@ -111,6 +120,7 @@ impl Accounts {
     ) -> Result<(User, Change<CreateUserError>), CreateUserError> {
         let (id, now) = (AccountId(self.db.new_id()), self.db.now());
         let mut change = Change::new();
+        self.refresh_reservation(new.name).await?;
         change.claim_name(id, new.name, std::convert::identity)?;
         check_email(new.email)?;
         check_full_name(new.full_name)?;

@@ -97,6 +97,12 @@ pub enum UserNameError {
          rn and m, or '-', '_' and '.'"
     )]
     LookAlike,
+    /// The reserved former name of another account.
+    #[error(
+        "this name is reserved, because packages or actions were published under it; choose another, \
+         or ask a site administrator to free it"
+    )]
+    Held,
 }
 
 impl UserName {

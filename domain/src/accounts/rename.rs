@@ -1,8 +1,9 @@
 //! Renaming users and organisations. A former name redirects to the account until another account
-//! takes it.
+//! takes it, which a reservation prevents (`former_names`).
 
 use platform_db::sql;
 
+use crate::accounts::former_names::remember_name;
 use crate::accounts::{Accounts, CreateUserError, Owner};
 use crate::audit::Event;
 use crate::organizations::Change;
@@ -21,13 +22,11 @@ impl Accounts {
         let mut change = Change::new();
         // A change of case keeps the name, which may be older than the rule against look-alikes.
         if !name.eq_ignore_ascii_case(&account.name) {
+            self.refresh_reservation(name).await?;
+            self.refresh_publishers(sql!("u.id = $1", account.id))
+                .await?;
             change.claim_name(account.id, name, std::convert::identity)?;
-            change.batch.push(sql!(
-                "INSERT INTO user_redirects (name_key, user_id) VALUES ($1, $2) \
-                 ON CONFLICT (name_key) DO UPDATE SET user_id = excluded.user_id",
-                account.name.to_ascii_lowercase(),
-                account.id,
-            ));
+            change.batch.push(remember_name(account.id, &account.name));
         }
         let update = sql!(
             "UPDATE users SET name = $1, name_key = $2, updated = updated + 1 \

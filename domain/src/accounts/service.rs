@@ -6,7 +6,9 @@ use platform_db::{Db, DbError};
 use storage_node_api::{DedupDomain, ReadPoint};
 
 use crate::accounts::password::Passwords;
-use crate::accounts::{OwnedData, PasswordCost, USER_COLUMNS, User, is_plain, read_user};
+use crate::accounts::{
+    OwnedData, PasswordCost, Published, USER_COLUMNS, User, is_plain, read_user,
+};
 use crate::permissions::may_see_account;
 use crate::{AccountId, Viewer};
 
@@ -17,6 +19,7 @@ pub struct Accounts {
     pub(super) blobs: Blobs,
     pub(crate) passwords: Passwords,
     pub(super) owned_data: Arc<RwLock<Vec<OwnedData>>>,
+    pub(super) publisher_conditions: Arc<RwLock<Vec<(Published, &'static str)>>>,
     /// The deduplication domains that are assigned to accounts, by name in lower case.
     pub(crate) domains: Arc<BTreeMap<String, DedupDomain>>,
 }
@@ -29,6 +32,7 @@ impl Accounts {
             blobs,
             passwords,
             owned_data: Arc::default(),
+            publisher_conditions: Arc::default(),
             domains: Arc::default(),
         }
     }

@@ -3,7 +3,7 @@
 //! An organisation is a row of `users` that is never active, so no release lets it sign in. Every
 //! change is one batch whose guards hold the invariants, also against concurrent changes:
 //!
-//! * An organisation has an owner.
+//! * An organisation has an owner, unless the last one never agreed to the role (`admission`).
 //! * The members of the team "Owners" are the members with the owner role.
 //! * Every member of a team is an owner or a member of its organisation.
 //! * Teams form trees of bounded depth; `team_ancestors` holds each team and its ancestors.
@@ -11,8 +11,10 @@
 //!
 //! Not here: permission checks. Callers decide with [`permissions`](crate::permissions) first.
 
+mod admission;
 mod change;
 mod error;
+mod invitations;
 mod members;
 mod namespaces;
 mod organization;
@@ -26,8 +28,10 @@ mod tests;
 
 use platform_db::Db;
 
+pub use admission::Admission;
 pub(crate) use change::Change;
 pub use error::OrganizationError;
+pub use invitations::{InvitationFilter, InvitationMail, MemberInvitation, MemberInvitationId};
 pub use members::{Member, Role};
 pub(crate) use members::{add_member, forget_account, is_user, owns_none_alone};
 pub(crate) use organization::page_of_accounts;

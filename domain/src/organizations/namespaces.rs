@@ -2,11 +2,10 @@
 
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 
-use crate::accounts::{OWNER_COLUMNS, is_plain, read_owner};
+use crate::accounts::{NAMED_OWNER, OWNER_COLUMNS, is_plain, read_owner};
 use crate::limits::CREATABLE_NAMESPACES;
 use crate::organizations::Organizations;
 use crate::permissions::{Grant, Rights, Subject, authorize_namespace, granted_owners};
-use crate::repositories::NAMED_OWNER;
 use crate::{Access, AccountId, Namespace, RepositoryKey, Viewer};
 
 impl Organizations {
@@ -38,9 +37,19 @@ impl Organizations {
         viewer: &Viewer,
         name: &str,
     ) -> Result<Option<Namespace>, DbError> {
-        let condition = format!("u.id = {NAMED_OWNER}");
-        let found = self.named(viewer, &condition, name).await?;
+        let found = self.follow_namespace_even_hidden(viewer, name).await?;
         Ok(found.filter(|found| found.is_visible_to(viewer)))
+    }
+
+    /// Like [`namespace_even_hidden`](Self::namespace_even_hidden), but also finds it by a former name.
+    #[boxed::future]
+    pub async fn follow_namespace_even_hidden(
+        &self,
+        viewer: &Viewer,
+        name: &str,
+    ) -> Result<Option<Namespace>, DbError> {
+        self.named(viewer, &format!("u.id = {NAMED_OWNER}"), name)
+            .await
     }
 
     /// Finds a user or an organisation by id, if the viewer may see it.

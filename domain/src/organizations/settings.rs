@@ -139,6 +139,7 @@ impl Organizations {
         let is_barred = "SELECT id FROM users \
                          WHERE id = $1 AND may_create_organizations = 0 AND is_admin = 0";
         change.forbid(sql!(is_barred, owner.id), OrganizationError::CreationDenied);
+        self.accounts.refresh_reservation(name).await?;
         change.claim_name(id, name, OrganizationError::Name)?;
         // No address begins with a slash and lacks an at sign, so nothing finds it by `email_key`.
         let insert = sql!(

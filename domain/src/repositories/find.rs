@@ -4,9 +4,9 @@
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 use storage_node_api::{ReadPoint, RepositoryId};
 
-use crate::accounts::{USER_IS_LISTED, is_plain};
+use crate::accounts::{NAMED_OWNER, USER_IS_LISTED, is_plain};
 use crate::permissions::{Rights, Subject};
-use crate::repositories::redirect::{NAMED, NAMED_OWNER};
+use crate::repositories::redirect::NAMED;
 use crate::repositories::removed::select_removed;
 use crate::repositories::repository::{Row, State, read_row, select_rows};
 use crate::repositories::{Repositories, Repository};

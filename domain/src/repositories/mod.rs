@@ -73,7 +73,6 @@ pub use mirror::{InvalidInterval, MirrorInterval, MirrorSettings};
 pub use name::{RepositoryName, RepositoryNameError};
 pub use purge::PurgeError;
 pub use reconcile::Reconciled;
-pub(crate) use redirect::NAMED_OWNER;
 pub use remove::DeletionPolicy;
 pub use removed::RemovedRepository;
 pub use repository::Repository;

@@ -5,10 +5,6 @@ use platform_db::{Statement, sql};
 
 use crate::{AccountId, RepositoryKey};
 
-/// The id of the account that has, or else last had, the lower-case name `$1`.
-pub(crate) const NAMED_OWNER: &str = "COALESCE((SELECT id FROM users WHERE name_key = $1), \
-     (SELECT user_id FROM user_redirects WHERE name_key = $1))";
-
 /// The id of the repository of owner `o` that has, or else last had, the lower-case name `$2`.
 pub(super) const NAMED: &str = "COALESCE(\
      (SELECT id FROM repositories WHERE owner_id = o.id AND name_key = $2), \

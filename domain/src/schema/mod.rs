@@ -33,6 +33,7 @@ const STEPS: &[(&str, &str)] = &[
     ("statuses", include_str!("statuses.sql")),
     ("mirrors", include_str!("mirrors.sql")),
     ("account_policies", include_str!("account_policies.sql")),
+    ("names_and_consent", include_str!("names_and_consent.sql")),
 ];
 
 /// All migrations, in order.
