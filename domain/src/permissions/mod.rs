@@ -10,6 +10,7 @@
 mod authorize;
 mod conditions;
 mod grant;
+mod listed;
 #[cfg(test)]
 mod model_tests;
 mod namespace;
@@ -28,6 +29,7 @@ pub use conditions::{
     visible_repositories,
 };
 pub use grant::{ACCESS_IN_EFFECT, Grant, Subject};
+pub use listed::Admitted;
 pub use namespace::{Audience, Namespace, authorize_namespace, authorize_organization};
 pub use rights::{AccessLevel, Rights};
 pub use unit::{Unit, Units};
