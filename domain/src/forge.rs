@@ -7,6 +7,7 @@ use runtime::Runtime;
 use storage_node_api::metadata::MigrateError;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
+use crate::automations::Automations;
 use crate::avatars::PurgeAvatar;
 use crate::gpg_keys::GpgKeys;
 use crate::lfs::PurgeLfs;
@@ -35,6 +36,8 @@ pub struct Forge {
     pub tokens: Tokens,
     /// SSH keys of accounts and repositories.
     pub keys: Keys,
+    /// Webhooks, mirrors and the like, and who is responsible for each.
+    pub automations: Automations,
     /// OpenPGP keys of accounts.
     pub gpg_keys: GpgKeys,
     /// Two-factor authentication.
@@ -79,7 +82,8 @@ impl Forge {
             secrets,
             accounts,
             tokens: Tokens::new(db.clone()),
-            keys: Keys::new(db.clone()),
+            keys: Keys::new(db.clone(), repositories.automations.clone()),
+            automations: repositories.automations.clone(),
             lfs: Lfs::new(db.clone(), blobs.clone()),
             quotas: Quotas::new(db.clone()),
             leases: Leases::new(db.clone()),

@@ -4,7 +4,11 @@ use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use serde::{Deserialize, Serialize};
 
 use crate::Forge;
-use crate::limits::{LFS_RECONCILE_BATCH, RECONCILE_INTERVAL, RECONCILED, SESSION_SWEEP_INTERVAL};
+use crate::automations::ReconcileAutomations;
+use crate::limits::{
+    AUTOMATION_RECONCILE_INTERVAL, LFS_RECONCILE_BATCH, RECONCILE_INTERVAL, RECONCILED,
+    SESSION_SWEEP_INTERVAL,
+};
 use crate::repositories::PurgeRepository;
 
 /// Runs the repository and LFS reconcilers. They share one job because each tick costs SQL writes.
@@ -28,6 +32,11 @@ impl Forge {
     pub fn register_jobs(&self, registry: &mut Registry) {
         self.blobs.register_jobs(registry);
         registry.register(self.repositories.clone(), PurgeRepository::run);
+        registry.schedule(
+            Schedule::every(AUTOMATION_RECONCILE_INTERVAL),
+            self.automations.clone(),
+            |automations, ReconcileAutomations| async move { Ok(automations.reconcile().await?) },
+        );
         registry.schedule(
             Schedule::every(RECONCILE_INTERVAL),
             self.clone(),

@@ -15,6 +15,7 @@
 
 pub mod accounts;
 pub mod audit;
+pub mod automations;
 pub mod avatars;
 mod forge;
 pub mod gpg_keys;

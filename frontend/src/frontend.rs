@@ -95,6 +95,9 @@ impl Frontend {
             for data in module.owned_data() {
                 state.forge.accounts.add_owned_data(data);
             }
+            for source in module.automations() {
+                state.forge.automations.add_source(source);
+            }
             for step in module.purge_steps() {
                 state.forge.repositories.add_purge_step(step);
             }

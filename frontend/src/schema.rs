@@ -76,6 +76,9 @@ impl Migrator {
                 Err(source) => return Err(SchemaError::Migrate(schema.module, source)),
             }
         }
+        if let Err(error) = self.state.forge.automations.start_reconciling().await {
+            tracing::warn!(%error, "cannot record existing automations, leaving it to their job");
+        }
         self.is_ready.send_replace(true);
         Ok(())
     }

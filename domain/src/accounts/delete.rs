@@ -40,7 +40,7 @@ const REPOSITORIES: OwnedData = OwnedData {
     ],
 };
 
-/// Deploy keys that the account added to other repositories belong to those, and stay.
+/// Deploy keys that the account added to other repositories belong to those, and are paused.
 const PERSONAL: [&str; 6] = [
     "DELETE FROM two_factor WHERE user_id = $1",
     "DELETE FROM recovery_codes WHERE user_id = $1",
@@ -158,6 +158,8 @@ impl Accounts {
             }
             batch.extend(kind.delete.iter().map(|text| sql!(*text, user.id)));
         }
+        let automations = "DELETE FROM automations WHERE repository_id = 0 AND owner_id = $1";
+        batch.push(sql!(automations, user.id));
         batch.extend(PERSONAL.map(|text| sql!(text, user.id)));
         self.db.execute(batch).await.map(drop).map_err(|error| {
             let failed = guards

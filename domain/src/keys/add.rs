@@ -1,6 +1,7 @@
 use platform_db::{DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
+use crate::automations::{Kind, NewAutomation, Place};
 use crate::keys::event::Change;
 use crate::keys::{Key, KeyOwner, Keys, PublicKey, PublicKeyError};
 use crate::limits::{KEY_TITLE, KEYS_PER_OWNER};
@@ -89,13 +90,22 @@ impl Keys {
         let is_title_free = format!("SELECT k.id FROM keys k WHERE {of_owner} AND k.title = $2");
         let is_key_free = "SELECT id FROM keys WHERE fingerprint = $1";
         let (KeyOwner::Account(account) | KeyOwner::Repository { by: account, .. }) = owner;
-        let statements = vec![
+        let mut statements = vec![
             Statement::new(is_title_free, [parameter, title.into()]).guarded(Guard::Rows(0)),
             Statement::new(is_key_free, [key.fingerprint.clone().into()]).guarded(Guard::Rows(0)),
             is_no_service_account(account),
             insert(&key),
             self.audit(&key, Change::Create).await?,
         ];
+        if let KeyOwner::Repository { repository, by } = owner {
+            statements.push(self.automations.record(NewAutomation {
+                id: key.id.0,
+                kind: Kind::DeployKey,
+                place: Place::Repository(repository),
+                name: title,
+                by: Some(by),
+            }));
+        }
         match self.db.execute_raw(statements).await {
             Ok(_) => Ok(key),
             Err(ExecuteError::Guard { statement, .. }) if statement == TITLE_GUARD => {

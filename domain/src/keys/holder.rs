@@ -46,8 +46,8 @@ pub(crate) fn read_deploy_key(row: &mut Columns) -> Result<DeployKey, DbError> {
 
 impl Keys {
     /// Whom the key with this fingerprint stands for. That someone holds it is
-    /// for the caller to check. A repository's key outlives the account that
-    /// added it.
+    /// for the caller to check. A paused deploy key is found too, so that its client can be told
+    /// why [`Forge::present`](crate::Forge::present) refuses it.
     #[boxed::future]
     pub async fn holder(&self, fingerprint: &str) -> Result<Option<Holder>, DbError> {
         let sql = format!(

@@ -7,6 +7,7 @@
 //! Not here: SSH, signatures, and what a key may do (`permissions`).
 
 mod add;
+mod automation;
 mod event;
 mod holder;
 mod key;
@@ -25,5 +26,6 @@ pub use public_key::{PublicKey, PublicKeyError};
 pub use remove::RemoveKeyError;
 pub use service::Keys;
 
+pub(crate) use automation::DEPLOY_KEYS;
 pub(crate) use holder::{DEPLOY_COLUMNS, read_deploy_key};
 pub(crate) use remove::delete_of_repository;

@@ -1,5 +1,6 @@
 use platform_db::{DbError, Guard, Statement, sql};
 
+use crate::automations::Automations;
 use crate::guarded::try_execute;
 use crate::keys::event::Change;
 use crate::keys::{KeyOwner, Keys};
@@ -35,6 +36,7 @@ impl Keys {
         let key = key.ok_or(RemoveKeyError::NotFound)?;
         let batch = vec![
             sql!("DELETE FROM keys WHERE id = $1", id).guarded(Guard::Rows(1)),
+            Automations::forget(id.0),
             self.audit(&key, Change::Delete).await?,
         ];
         let was_found = try_execute(&self.db, batch).await?;

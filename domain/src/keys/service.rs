@@ -3,19 +3,22 @@ use std::sync::Arc;
 use platform_db::{Db, DbError};
 
 use crate::KeyId;
+use crate::automations::Automations;
 use crate::last_used::LastUsed;
 
 /// The keys. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Keys {
     pub(crate) db: Db,
+    pub(super) automations: Automations,
     pub(super) last_used: Arc<LastUsed<KeyId>>,
 }
 
 impl Keys {
-    pub(crate) fn new(db: Db) -> Self {
+    pub(crate) fn new(db: Db, automations: Automations) -> Self {
         Self {
             db,
+            automations,
             last_used: Arc::new(LastUsed::for_keys()),
         }
     }

@@ -2,6 +2,7 @@ use platform_db::{DbError, time};
 use storage_node_api::{ReadPoint, Timestamp};
 
 use crate::accounts::{USER_COLUMNS, read_user};
+use crate::automations::pause_of;
 use crate::keys::{DEPLOY_COLUMNS, read_deploy_key};
 use crate::permissions::{Means, SignedIn, Viewer};
 use crate::tokens::Scopes;
@@ -108,11 +109,12 @@ impl Forge {
             .transpose()
     }
 
-    /// The key as it is now, if it is still there.
+    /// The key as it is now, unless it is deleted or paused.
     async fn deploy_key(&self, id: KeyId, point: ReadPoint) -> Result<Viewer, DbError> {
         let sql = format!(
             "SELECT {DEPLOY_COLUMNS} FROM keys k \
-             WHERE k.id = $1 AND k.repository_id IS NOT NULL"
+             WHERE k.id = $1 AND k.repository_id IS NOT NULL AND {} IS NULL",
+            pause_of("k.id")
         );
         let db = &self.accounts.db;
         let rows = db.query_at(point, &sql, [id.into()]).await?;

@@ -54,7 +54,7 @@ impl Rights {
     /// Read every unit, including those of later releases.
     pub(crate) const READ: Self = Self(0xffff);
     const WRITE: Self = Self(Self::READ.0 << WRITE_SHIFT);
-    const ADMINISTER: Self = Self(1 << 32);
+    pub(crate) const ADMINISTER: Self = Self(1 << 32);
     /// Own the repository, or the organisation and all its repositories.
     pub const OWN: Self = Self(1 << 33);
     /// Be an owner or a member of the organisation. The billing role is neither.

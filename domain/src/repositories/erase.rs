@@ -144,6 +144,7 @@ impl Repositories {
                 "DELETE FROM repository_licenses WHERE repository_id = $1",
                 key
             ),
+            sql!("DELETE FROM automations WHERE repository_id = $1", key),
             sql!("DELETE FROM collaborators WHERE repository_id = $1", key),
             sql!(
                 "DELETE FROM team_repositories WHERE repository_id = $1",

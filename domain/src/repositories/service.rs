@@ -6,6 +6,7 @@ use storage_node_api::metadata::{Guard, Statement};
 use storage_node_api::{DedupDomain, Storage};
 
 use crate::audit::Event;
+use crate::automations::Automations;
 use crate::lfs::copy_to_fork;
 use crate::permissions::{AccessLevel, Grant, Rights, granted_owners, table};
 use crate::repositories::redirect::forget_name;
@@ -21,6 +22,7 @@ use crate::{AccountId, Commits, Namespace, RepositoryKey, social};
 pub struct Repositories {
     pub(crate) db: Db,
     pub(crate) commits: Commits,
+    pub(crate) automations: Automations,
     pub(crate) storage: Arc<dyn Storage>,
     /// Where new repositories are kept, by the owner's name in lower case; the others in the first.
     pub(crate) domains: Arc<BTreeMap<String, DedupDomain>>,
@@ -32,6 +34,7 @@ pub struct Repositories {
 impl Repositories {
     pub(crate) fn new(db: Db, commits: Commits, storage: Arc<dyn Storage>) -> Self {
         Self {
+            automations: Automations::new(db.clone()),
             db,
             commits,
             storage,

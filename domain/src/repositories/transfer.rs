@@ -212,6 +212,7 @@ impl Repositories {
         repository: &Repository,
         to: &Namespace,
     ) -> Result<Repository, TransferError> {
+        self.automations.record_all_of(repository.key).await?;
         let sent =
             Event::for_repository("repository.transfer", repository).detail("to", &to.owner.name);
         let received = sent.clone().owner(to.owner.id);

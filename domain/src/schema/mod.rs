@@ -34,6 +34,7 @@ const STEPS: &[(&str, &str)] = &[
     ("mirrors", include_str!("mirrors.sql")),
     ("account_policies", include_str!("account_policies.sql")),
     ("names_and_consent", include_str!("names_and_consent.sql")),
+    ("automations", include_str!("automations.sql")),
 ];
 
 /// All migrations, in order.

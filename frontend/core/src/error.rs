@@ -37,6 +37,7 @@ failing! {
     domain::accounts::EditAccountError,
     domain::accounts::EmailError,
     domain::accounts::SignInError,
+    domain::automations::TakeOverError,
     domain::avatars::AvatarError,
     domain::gpg_keys::GpgKeyError,
     domain::keys::AddKeyError,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use axum::Router;
 use domain::accounts::OwnedData;
+use domain::automations::Source;
 use domain::repositories::PurgeStep;
 use git_store::PushCheck;
 use platform_db::Schema;
@@ -75,6 +76,11 @@ pub trait Module: Debug + Send + Sync {
 
     /// Returns the module's kinds of data that accounts own, and that go when one is deleted.
     fn owned_data(&self) -> Vec<OwnedData> {
+        Vec::new()
+    }
+
+    /// Returns the module's kinds of automation, which pause when their user loses access.
+    fn automations(&self) -> Vec<Source> {
         Vec::new()
     }
 

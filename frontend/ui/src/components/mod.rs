@@ -2,6 +2,7 @@
 //! spliced into `html!`. Boxes, lists and tables are plain classes: see the [crate] documentation.
 
 mod alert;
+mod automation;
 mod avatar;
 mod button;
 mod chart;
@@ -17,6 +18,7 @@ mod time;
 mod two_factor;
 
 pub use alert::{Alert, Tone, badge};
+pub use automation::{describe_automations, pause_note};
 pub use avatar::Avatar;
 pub use button::Button;
 pub use chart::Chart;

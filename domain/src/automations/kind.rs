@@ -1,0 +1,69 @@
+//! The kinds of automation, and the right that each needs.
+
+use platform_db::text_enum;
+
+use crate::permissions::Rights;
+use crate::{AccountId, RepositoryKey, Unit};
+
+text_enum! {
+    /// A kind of automation.
+    pub enum Kind {
+        /// A webhook of a repository, an owner or the site.
+        Webhook = "webhook",
+        /// A push mirror.
+        PushMirror = "push_mirror",
+        /// A pull mirror.
+        PullMirror = "pull_mirror",
+        /// A deploy key.
+        DeployKey = "deploy_key",
+        /// A rule that replicates packages to another site.
+        PackageReplication = "package_replication",
+        /// The schedules of one workflow.
+        Schedule = "schedule",
+        /// A CI runner of a repository or an owner.
+        Runner = "runner",
+        /// The token that registers such runners.
+        RunnerToken = "runner_token",
+    }
+}
+
+/// What an automation belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Place {
+    /// The site.
+    Site,
+    /// A user or an organisation.
+    Owner(AccountId),
+    /// A repository.
+    Repository(RepositoryKey),
+}
+
+impl Kind {
+    /// Returns its name in a sentence. The plural adds an `s`.
+    pub fn noun(self) -> &'static str {
+        match self {
+            Self::Webhook => "webhook",
+            Self::PushMirror => "push mirror",
+            Self::PullMirror => "pull mirror",
+            Self::DeployKey => "deploy key",
+            Self::PackageReplication => "replication rule",
+            Self::Schedule => "scheduled workflow",
+            Self::Runner => "runner",
+            Self::RunnerToken => "runner registration token",
+        }
+    }
+
+    /// Returns whether it gives content to somebody outside the site.
+    pub fn sends_content(self) -> bool {
+        !matches!(self, Self::PullMirror | Self::Schedule)
+    }
+
+    /// Returns the right that is needed to set it up, and so to keep it working.
+    pub(super) fn needed_right(self, place: Place) -> Rights {
+        match (self, place) {
+            (Self::Schedule, _) => Rights::to_write(Unit::Code),
+            (Self::PackageReplication, _) | (_, Place::Repository(_)) => Rights::ADMINISTER,
+            _ => Rights::OWN,
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Taking over an automation, which resumes it.
+
+use platform_db::{Batch, Db, DbError, sql};
+
+use crate::audit::Event;
+use crate::automations::{Automation, Automations, Pause, pause_of};
+use crate::organizations::Change;
+use crate::{AccountId, Failure};
+
+/// Adds a module's statements for an automation that a user takes over, such as waking its job.
+pub type TakeOverStep = fn(i64, AccountId, &Db, &mut Batch) -> Result<(), DbError>;
+
+/// An error from taking over an automation.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TakeOverError {
+    /// It would stay paused.
+    #[error("its owner's account is disabled: enable the account or transfer the repository first")]
+    OwnerDisabled,
+    /// It is no longer what the user saw, or the user's rights have changed.
+    #[error("the automation or your access to it has changed meanwhile; load it again")]
+    Changed,
+    /// The database failed.
+    #[error(transparent)]
+    Db(#[from] DbError),
+}
+
+impl TakeOverError {
+    /// Classifies the error.
+    pub fn failure(&self) -> Failure {
+        match self {
+            Self::OwnerDisabled | Self::Changed => Failure::Conflict,
+            Self::Db(error) => error.failure(),
+        }
+    }
+}
+
+impl Automations {
+    /// Makes a user responsible for an automation under its present owner. Nothing changes unless it
+    /// works afterwards.
+    #[boxed::future]
+    pub async fn take_over(
+        &self,
+        automation: &Automation,
+        user: AccountId,
+    ) -> Result<(), TakeOverError> {
+        if automation.pause == Some(Pause::OwnerDisabled) {
+            return Err(TakeOverError::OwnerDisabled);
+        }
+        let (id, mut change) = (automation.id, Change::new());
+        let update = sql!(
+            "UPDATE automations SET responsible_id = $2, owner_id = $3 WHERE id = $1 AND name = $4",
+            id,
+            user,
+            automation.owner_id.map_or(0, |owner| owner.0),
+            automation.name,
+        );
+        change.require(update, TakeOverError::Changed);
+        let works = format!("SELECT 1 WHERE {} IS NULL", pause_of("$1"));
+        change.require(sql!(works, id), TakeOverError::Changed);
+        let source = self
+            .sources()
+            .into_iter()
+            .find(|it| it.kind == automation.kind);
+        if let Some(step) = source.and_then(|it| it.on_take_over) {
+            step(id, user, &self.db, &mut change.batch)?;
+        }
+        change.execute(&self.db, [event(automation)]).await
+    }
+}
+
+fn event(automation: &Automation) -> Event {
+    let target = automation
+        .repository
+        .as_deref()
+        .or(automation.owner.as_deref());
+    let mut event = Event::new("automation.take_over", target.unwrap_or("instance"))
+        .detail("id", automation.id)
+        .detail("kind", automation.kind.as_str())
+        .detail("name", &automation.name)
+        .detail(
+            "from",
+            automation.responsible.as_deref().unwrap_or_default(),
+        );
+    if let Some(owner) = automation.owner_id {
+        event = event.owner(owner);
+    }
+    if let Some(repository) = automation.repository_id {
+        event = event.repository(repository);
+    }
+    event
+}
