@@ -7,6 +7,7 @@ use runtime::Runtime;
 use storage_node_api::metadata::MigrateError;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
+use crate::audit::AuditBuffer;
 use crate::automations::Automations;
 use crate::avatars::PurgeAvatar;
 use crate::gpg_keys::GpgKeys;
@@ -26,6 +27,8 @@ use crate::{
 pub struct Forge {
     /// The metadata database.
     pub db: Db,
+    /// Audit events that wait to be written.
+    pub audit: AuditBuffer,
     /// Stored files of all features.
     pub blobs: Blobs,
     /// People.
@@ -86,6 +89,7 @@ impl Forge {
             automations: repositories.automations.clone(),
             lfs: Lfs::new(db.clone(), blobs.clone()),
             quotas: Quotas::new(db.clone()),
+            audit: AuditBuffer::new(db.clone()),
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
             statuses: Statuses::new(db.clone()),

@@ -24,6 +24,7 @@ pub(crate) async fn run(state: &AppState, modules: &[Box<dyn Module>], migrator:
     };
     tokio::join!(
         periodic,
+        state.forge.audit.run(),
         state.git.run_maintenance(),
         state.forge.blobs.run_cache_eviction()
     );

@@ -157,6 +157,7 @@ impl Frontend {
     /// Writes what the modules have gathered in memory, such as download counts.
     #[boxed::future]
     pub async fn flush(&self) {
+        self.state.forge.audit.flush().await;
         background::flush(&self.modules).await;
     }
 

@@ -7,7 +7,7 @@ tokio::task_local! {
 }
 
 /// The client on whose behalf a task makes changes. The default is the server itself.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Actor {
     /// The account; `None` for anonymous clients, deploy keys and the server.
     pub account: Option<AccountId>,

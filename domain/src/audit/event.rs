@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use platform_db::{Db, DbError, Statement, sql};
+use runtime::Timestamp;
 
 use crate::audit::Actor;
 use crate::{AccountId, Repository, RepositoryKey, User};
@@ -10,7 +11,7 @@ use crate::{AccountId, Repository, RepositoryKey, User};
 const TEXT_CHARS: usize = 512;
 
 /// An audit event that is about to be recorded.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[must_use]
 pub struct Event {
     action: &'static str,
@@ -62,6 +63,14 @@ impl Event {
         self
     }
 
+    pub(super) fn with_actor(self, actor: Actor) -> Self {
+        Self { actor, ..self }
+    }
+
+    pub(super) fn action(&self) -> &'static str {
+        self.action
+    }
+
     /// Adds a detail. It must not be a secret.
     pub fn detail(mut self, name: &'static str, value: impl Display) -> Self {
         self.details.insert(name, shorten(value));
@@ -70,6 +79,10 @@ impl Event {
 
     /// Returns the statement that records the event, for the batch that makes the change.
     pub fn statement(self, db: &Db) -> Statement {
+        self.statement_at(db, db.now())
+    }
+
+    pub(super) fn statement_at(self, db: &Db, time: Timestamp) -> Statement {
         let address = self
             .actor
             .address
@@ -79,7 +92,7 @@ impl Event {
              address, owner_id, repository_id, target, details) \
              VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
             db.new_id(),
-            db.now(),
+            time,
             self.action,
             self.actor.account,
             self.actor.name,

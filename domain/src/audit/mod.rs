@@ -1,14 +1,20 @@
 //! The append-only audit log.
 //!
-//! Nothing updates or deletes an event, not even the deletion of its account or repository.
+//! Nothing updates an event. Only [`Retention`] deletes one; it outlives its account and repository.
 //!
 //! A use case adds an [`Event`] to the batch that makes its change, so both commit or neither does.
 //! The [`Actor`] is not a parameter: each protocol runs its handlers inside [`Actor::scope`].
+//! Git traffic makes no SQL batch, so its events go through the [`AuditBuffer`].
 
 mod actor;
+mod buffer;
 mod event;
+mod git;
+mod retention;
 mod search;
 
 pub use actor::Actor;
+pub use buffer::AuditBuffer;
 pub use event::Event;
+pub use retention::Retention;
 pub use search::{ActorFilter, AuditLog, Cursor, Entry, EntryPage, Filter, InvalidCursor, Scope};

@@ -13,6 +13,7 @@ use platform_db::{Db, DbError, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 use serde::{Deserialize, Deserializer};
 
+use crate::audit::git::GIT_PREFIX;
 use crate::limits::AUDIT_SCAN_ROWS;
 use crate::search::contains;
 use crate::{AccountId, RepositoryKey};
@@ -105,7 +106,7 @@ pub enum Scope {
 /// The conditions of a search. The default matches all events.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
-    /// The beginning of the action.
+    /// The beginning of the action. After a `-`, those actions are left out instead.
     pub action: Option<String>,
     /// The actor.
     pub actor: Option<ActorFilter>,
@@ -174,6 +175,8 @@ impl AuditLog<'_> {
         if let Scope::User(account) | Scope::Organization(account) = scope {
             let is_other = |entry: &&mut Entry| {
                 entry.actor_id.is_some_and(|actor| actor != account) || !entry.sudo_by.is_empty()
+// Publishing a repository must not reveal the addresses of its readers.
+|| (entry.actor_name.is_empty() && entry.action.starts_with(GIT_PREFIX))
             };
             let others = found.entries.iter_mut().filter(is_other);
             others.for_each(|entry| entry.address.clear());
@@ -202,7 +205,7 @@ impl AuditLog<'_> {
             (Scope::User(user), ..) => vec![of_owner(user), sql!("actor_id = $1", user)],
             (Scope::Organization(owner), ..) | (_, Some(owner), ..) => vec![of_owner(owner)],
             (_, _, Some(ActorFilter::Account(actor)), _) => vec![sql!("actor_id = $1", actor)],
-            (.., Some(prefix)) => {
+            (.., Some(prefix)) if !prefix.starts_with('-') => {
                 let mut actions = self.actions().await?;
                 actions.retain(|action| action.starts_with(prefix));
                 match actions.len() <= MAX_RANGES {
@@ -270,9 +273,10 @@ fn conditions(scope: Scope, filter: &Filter) -> Statement {
     });
     let parts = [
         filter.action.as_deref().map(|prefix| {
+let (operator, prefix) = prefix.strip_prefix('-').map_or(("=", prefix), |rest| ("<>", rest));
             let length = prefix.chars().count();
             sql!(
-                format!("substr(action, 1, {length}) = $1"),
+                format!("substr(action, 1, {length}) {operator} $1"),
                 storable(prefix)
             )
         }),
@@ -289,7 +293,7 @@ fn conditions(scope: Scope, filter: &Filter) -> Statement {
             let address = match scope {
                 Scope::User(account) | Scope::Organization(account) => format!(
                     "CASE WHEN coalesce(actor_id, {account}) = {account} AND sudo_by = '' \
-                     THEN address ELSE '' END"
+                     AND (actor_name <> '' OR action NOT LIKE '{GIT_PREFIX}%') THEN address ELSE '' END"
                 ),
                 Scope::Site => "address".to_owned(),
             };

@@ -38,7 +38,9 @@ impl Keys {
                     .detail("read_only", key.read_only)
             }
         };
+        let kind = action.split('.').next().unwrap_or(action);
         Ok(event
+            .detail("credential", format!("{kind} {}", key.id))
             .detail("fingerprint", &key.fingerprint)
             .statement(&self.db))
     }

@@ -88,6 +88,7 @@ impl Tokens {
         let (token, secret) = self.plan_token(account, new, &mut change)?;
         let event = Event::new("token.create", &token.name)
             .owner(account)
+            .detail("credential", format!("token {}", token.id))
             .detail("scopes", token.scopes.to_text());
         change.execute(&self.db, [event]).await?;
         Ok((token, secret))

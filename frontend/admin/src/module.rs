@@ -77,6 +77,7 @@ impl Module for AdminModule {
 
     fn register_jobs(&self, jobs: &mut Registry) {
         let forge = &self.state.forge;
+        self.state.config.audit.register_job(&forge.db, jobs);
         jobs.schedule(
             Schedule::every(SIZE_SWEEP_INTERVAL),
             forge.quotas.clone(),

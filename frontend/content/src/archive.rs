@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use axum::response::{IntoResponse, Response};
+use domain::audit::Event;
 use domain::{Failure, Repository, Viewer};
 use frontend_core::AppState;
 use frontend_core::admission::{AdmissionError, Cost, Tenant};
@@ -86,6 +87,9 @@ pub async fn stream_archive(
             Ok(Ok(())) | Err(_) => ViewError::Cache(CacheError::ShuttingDown).into(),
         });
     };
+    let event = Event::for_git("git.archive", repo, viewer, Some(peer.0));
+    let event = event.detail("ref", request.revision.short_name());
+    state.forge.audit.record(event.detail("object", tip));
     let is_complete = async move { matches!(outcome.await, Ok(Ok(()))) };
     let body =
         permit.hold_while_streaming(&state.runtime, streaming_body(first, chunks, is_complete));

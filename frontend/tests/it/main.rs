@@ -6,6 +6,7 @@
 mod accounts;
 mod archived;
 mod at_hand;
+mod audit;
 mod bad_input;
 mod browsing;
 mod cache;

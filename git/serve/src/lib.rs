@@ -48,7 +48,7 @@ pub use policy::{
 pub use receive::{PushPackError, push_pack, push_stream, receive_pack};
 pub use repository::{
     AtHand, Head, Messages, Push, PushSession, RefCommand, RefOutcome, RefRejection, RefSnapshot,
-    Reference, Repository, SignedPush,
+    Reference, Repository, SignedPush, Transfer, TransferObserver,
 };
 pub use upload::upload_pack;
 

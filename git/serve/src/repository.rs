@@ -63,10 +63,27 @@ pub trait Repository: Send + Sync {
         None
     }
 
+    /// Returns a function to call whenever objects are about to be sent.
+    fn transfer_observer(&self) -> Option<TransferObserver> {
+        None
+    }
+
     /// Begins a push: makes a private directory for what arrives. Its refs and objects may be read
     /// later, but are before the commit.
     async fn begin_push(&self) -> Result<Box<dyn PushSession>, RepositoryError>;
 }
+
+/// How a client gets objects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Transfer {
+    /// It named no commit that the repository has, or was given the address of a bundle.
+    Clone,
+    /// It gets what it lacks.
+    Fetch,
+}
+
+/// A function that is called before each transfer. It must not block.
+pub type TransferObserver = Arc<dyn Fn(Transfer) + Send + Sync>;
 
 /// Refs of some moment, and objects of that or another.
 #[derive(Clone, Debug)]

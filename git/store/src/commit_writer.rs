@@ -364,6 +364,7 @@ impl CommitWriter {
             let policy = writer.store.config.policy(writer.session_id);
             push_pack(&repository, &policy, Bytes::from(pack.bytes), commands).await
         };
+        let pushing = domain::audit::Actor::current().scope(pushing);
         let pushed = tokio::spawn(pushing.in_current_span()).await;
         let pushed = pushed.map_err(|error| PushPackError::from(ServeError::Worker(error)))?;
         Ok(pushed?)

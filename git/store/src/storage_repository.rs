@@ -1,12 +1,16 @@
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
-use domain::{Commits, Repository};
+use domain::audit::{AuditBuffer, Event};
+use domain::{Commits, Repository, Viewer};
 use git_id::{HashKind, ObjectId};
 use git_pack::Objects;
-use git_serve::{AtHand, PushSession, RefSnapshot, RepositoryError, Shared};
+use git_serve::{
+    AtHand, PushSession, RefSnapshot, RepositoryError, Shared, Transfer, TransferObserver,
+};
 
 use crate::RefsPrefetch;
 use crate::cache::{CacheError, Entry, PackCache};
@@ -22,6 +26,7 @@ pub struct StorageRepository {
     prefetch: Mutex<Option<RefsPrefetch>>,
     pub(crate) pusher: Option<Pusher>,
     reader: Option<Reader>,
+    observer: Option<TransferObserver>,
 }
 
 /// The authorization of a session that reads over many requests.
@@ -54,7 +59,25 @@ impl StorageRepository {
             prefetch: Mutex::default(),
             pusher: None,
             reader: None,
+            observer: None,
         }
+    }
+
+    /// Records the client's clones and fetches in the audit log.
+    pub fn with_audit(
+        mut self,
+        audit: &AuditBuffer,
+        repository: &Repository,
+        viewer: &Viewer,
+        address: Option<IpAddr>,
+    ) -> Self {
+        let event = |action| Event::for_git(action, repository, viewer, address);
+        let (audit, cloned, fetched) = (audit.clone(), event("git.clone"), event("git.fetch"));
+        self.observer = Some(Arc::new(move |transfer| match transfer {
+            Transfer::Clone => audit.record(cloned.clone()),
+            Transfer::Fetch => audit.record(fetched.clone()),
+        }));
+        self
     }
 
     /// Sets the origin of the push that the repository was opened for.
@@ -189,6 +212,10 @@ impl git_serve::Repository for StorageRepository {
             answers: Arc::clone(&self.cache.answers),
             scope: self.entry.id.to_string().into_bytes(),
         })
+    }
+
+    fn transfer_observer(&self) -> Option<TransferObserver> {
+        self.observer.clone()
     }
 
     async fn begin_push(&self) -> Result<Box<dyn PushSession>, RepositoryError> {

@@ -181,7 +181,7 @@ fn filters(
                 summary { "Filters" }
                 form.inside.admin-filters method="get" {
                     @if let Some(text) = text { input type="hidden" name="q" value=(text); }
-                    (fill(Field::text("action", "Action").placeholder("repository.delete").suggestions(actions), action))
+                    (fill(Field::text("action", "Action").placeholder("git.push, or -git for all others").suggestions(actions), action))
                     (fill(Field::text("actor", "Actor"), actor))
                     @if scope == Scope::Site || owner.is_some() { (fill(Field::text("owner", "User or organisation"), owner)) }
                     (fill(Field::text("repository", "Repository").placeholder("owner/name"), repository))

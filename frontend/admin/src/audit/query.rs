@@ -17,7 +17,7 @@ const DAY_SECONDS: i64 = 24 * 3600;
 pub(super) struct AuditQuery {
     /// Text in the action, actor, target, details or address.
     q: Option<String>,
-    /// An action or its beginning, such as `token.create` or `repository`.
+    /// An action or its beginning, such as `token.create` or `repository`. `-git` leaves out those actions.
     action: Option<String>,
     /// The name of the user who acted.
     actor: Option<String>,

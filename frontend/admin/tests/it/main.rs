@@ -4,6 +4,7 @@
 
 mod audit;
 mod events;
+mod git_events;
 mod harness;
 mod pages;
 mod policies;

@@ -101,6 +101,8 @@ pub struct Config {
     pub blobs: platform_blobs::Config,
     /// The storage limits of accounts without an override.
     pub quotas: domain::quotas::QuotaDefaults,
+    /// How long audit events are kept.
+    pub audit: domain::audit::Retention,
     /// Faults of pushed objects that are accepted.
     pub fsck: FsckConfig,
     /// Signing in with passwords.
@@ -154,6 +156,7 @@ impl Default for Config {
             domains: BTreeMap::new(),
             blobs: platform_blobs::Config::default(),
             quotas: Default::default(),
+            audit: Default::default(),
             fsck: FsckConfig::default(),
             sign_in: SignInConfig::default(),
             sign_up: SignUpConfig::default(),

@@ -164,7 +164,12 @@ async fn authorize_fetch(
     match resolve(state, &context.viewer, service, path, context.found).await? {
         Target::Existing(row) => {
             let tenant = Tenant::of(&context.viewer, peer).named(&parts.headers);
-            let repository = StorageRepository::new(state.git.cache.clone(), &row);
+            let repository = StorageRepository::new(state.git.cache.clone(), &row).with_audit(
+                &state.forge.audit,
+                &row,
+                &context.viewer,
+                Some(peer.0),
+            );
             let proof = Proof::of(&context.viewer);
             Ok((
                 repository.with_prefetched_refs(context.refs),

@@ -1,4 +1,5 @@
 use domain::Action;
+use domain::audit::Actor;
 use frontend_core::auth::Proof;
 use git_serve::{Mode, Output, ServeError, pour, upload_pack};
 use git_store::{Authorization, StorageRepository};
@@ -38,7 +39,9 @@ pub(super) async fn fetch(invocation: Invocation<'_>) -> Result<Result<(), Serve
         read_at: context.read_at,
         confirmation: context.confirmation,
     };
+    let address = Actor::current().address;
     let repository = StorageRepository::new(state.git.cache.clone(), &row)
+        .with_audit(&state.forge.audit, &row, &authorization.viewer, address)
         .with_prefetched_refs(context.refs)
         .with_read_rechecks(authorization);
     let policy = state.git.config.policy(id);

@@ -72,6 +72,7 @@ pub(super) fn bundles(view: &View) -> Result<Vec<String>, ServeError> {
     if ends.is_empty() {
         return Ok(Vec::new());
     }
+    view.report_transfer(&[]);
     let uri = links.bundle(&pack, &ends);
     let list = ["version=1", "mode=all", &format!("stored.uri={uri}")];
     Ok(list.map(|line| format!("bundle.{line}")).to_vec())

@@ -37,6 +37,7 @@ pub(super) async fn serve<R: AsyncRead + Unpin>(
     };
     let (pulse, output) = (view.pulse.clone(), call.output.clone());
     let work = move || {
+        view.report_transfer(&common);
         let selected = view::Request {
             wants: request.wants,
             common,

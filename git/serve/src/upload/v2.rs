@@ -190,6 +190,7 @@ fn answer(view: &View, mut fetch: Fetch, may_lack: bool, output: &Output) -> Res
     }
     put_wanted_refs(&mut out, &wanted_refs);
     let features = fetch.features;
+    view.report_transfer(&common);
     let request = view::Request {
         wants: std::mem::take(&mut fetch.wants),
         common,

@@ -6,7 +6,9 @@ use git_wire::Knowledge;
 
 use crate::answers::Shared;
 use crate::pulse::Pulse;
-use crate::{RefSnapshot, Reference, Repository, RepositoryError, UploadPolicy};
+use crate::{
+    RefSnapshot, Reference, Repository, RepositoryError, Transfer, TransferObserver, UploadPolicy,
+};
 
 /// What one request sees of the repository: refs and objects of one moment, and
 /// what its client may see of them. Its methods block.
@@ -17,6 +19,7 @@ pub(super) struct View {
     pub(super) policy: UploadPolicy,
     pub(super) pulse: Pulse,
     pub(super) shared: Option<Shared>,
+    observer: Option<TransferObserver>,
 }
 
 impl View {
@@ -33,6 +36,7 @@ impl View {
             policy: policy.clone(),
             pulse: Pulse::default(),
             shared: repository.shared(),
+            observer: repository.transfer_observer(),
         })
     }
 
@@ -43,6 +47,16 @@ impl View {
             .refs()
             .iter()
             .filter(|reference| !hidden.hides(&reference.name))
+    }
+
+    /// Reports a transfer to a client that has these commits.
+    pub(super) fn report_transfer(&self, common: &[ObjectId]) {
+        if let Some(observer) = &self.observer {
+            observer(match common {
+                [] => Transfer::Clone,
+                _ => Transfer::Fetch,
+            });
+        }
     }
 
     /// What the pack is made of.

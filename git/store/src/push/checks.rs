@@ -134,7 +134,7 @@ impl PushContext {
             if rejected > 0 && push.commands.iter().all(|command| command.new.is_null()) {
                 push.pack = None;
             }
-            self.commit(push, upload).await?.into_iter()
+            self.commit_audited(push, upload).await?.into_iter()
         };
         let outcome = |rejection: Option<RefRejection>| match rejection {
             Some(rejection) => Err(rejection),

@@ -9,6 +9,7 @@
 //! the same request id. If maintenance pruned objects since the connectivity check, the check is
 //! repeated.
 
+mod audit;
 mod authorization;
 mod checks;
 mod commit;

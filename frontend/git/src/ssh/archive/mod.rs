@@ -6,6 +6,7 @@
 mod arguments;
 
 use bytes::BytesMut;
+use domain::audit::{Actor, Event};
 use frontend_core::admission::Cost;
 use frontend_core::error::{error_chain, public_message};
 use frontend_core::limits::ARCHIVE_PIECES;
@@ -52,6 +53,8 @@ pub(super) async fn archive(
     };
     let cost = Cost::of_fetch(invocation.state.git.cache.stored_bytes(repository.storage));
     let view = View::open(&invocation.state.git, repository).await?;
+    let (viewer, address) = (&invocation.context.viewer, Actor::current().address);
+    let event = Event::for_git("git.archive", repository, viewer, address);
     let Invocation {
         state,
         tenant,
@@ -75,7 +78,9 @@ pub(super) async fn archive(
                 SIDEBAND.put(&mut out, Band::Data, b"tar\ntgz\ntar.gz\nzip\n");
                 Ok(write(&mut output, &mut out).await?)
             }
-            ArchiveRequest::Archive(arguments) => send(state, &view, arguments, &mut output).await,
+            ArchiveRequest::Archive(arguments) => {
+                send(state, &view, arguments, event, &mut output).await
+            }
         }
     };
     let sent: Result<(), ArchiveFailure> = sending.await;
@@ -141,6 +146,7 @@ async fn send<W: AsyncWrite + Unpin>(
     state: &crate::GitState,
     view: &View,
     arguments: Arguments,
+    event: Event,
     output: &mut W,
 ) -> Result<(), ArchiveFailure> {
     let tip = resolve_ref(view.refs(), &arguments.revision);
@@ -148,6 +154,8 @@ async fn send<W: AsyncWrite + Unpin>(
         tip.ok_or_else(|| ArchiveFailure::Message(format!("no such ref: {}", arguments.revision)))?;
     let objects = view.objects().await;
     let objects = objects.map_err(|error| ArchiveFailure::Message(public_message(&error)))?;
+    let event = event.detail("ref", &arguments.revision);
+    state.forge.audit.record(event.detail("object", tip));
     let (sender, mut pieces) = mpsc::channel(ARCHIVE_PIECES);
     let (done, end) = oneshot::channel();
     let Arguments {
