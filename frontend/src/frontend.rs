@@ -98,6 +98,8 @@ impl Frontend {
             for source in module.automations() {
                 state.forge.automations.add_source(source);
             }
+            let revocations = module.credential_revocations();
+            state.forge.accounts.add_credential_revocations(revocations);
             for step in module.purge_steps() {
                 state.forge.repositories.add_purge_step(step);
             }

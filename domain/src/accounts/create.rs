@@ -201,7 +201,7 @@ fn creation_event(user: &User) -> Event {
         .detail("admin", user.is_admin);
     let actor = Actor::current();
     // An anonymous client is the new user signing up.
-    match actor.account.is_none() && actor.address.is_some() {
+    match actor.name.is_empty() && actor.address.is_some() {
         true => event.by(user),
         false => event,
     }

@@ -22,6 +22,7 @@ mod mapping;
 mod name;
 mod password;
 mod profile;
+mod provisioned;
 mod rename;
 mod reset;
 mod service;

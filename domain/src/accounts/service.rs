@@ -19,6 +19,7 @@ pub struct Accounts {
     pub(super) blobs: Blobs,
     pub(crate) passwords: Passwords,
     pub(super) owned_data: Arc<RwLock<Vec<OwnedData>>>,
+    pub(super) revocations: Arc<RwLock<Vec<&'static str>>>,
     pub(super) publisher_conditions: Arc<RwLock<Vec<(Published, &'static str)>>>,
     /// The deduplication domains that are assigned to accounts, by name in lower case.
     pub(crate) domains: Arc<BTreeMap<String, DedupDomain>>,
@@ -32,6 +33,7 @@ impl Accounts {
             blobs,
             passwords,
             owned_data: Arc::default(),
+            revocations: Arc::default(),
             publisher_conditions: Arc::default(),
             domains: Arc::default(),
         }

@@ -14,7 +14,8 @@ const SECRET_BYTES: usize = 20;
 pub struct TokenSecret(String);
 
 impl TokenSecret {
-    pub(crate) fn random(random: &dyn Random) -> Self {
+    /// Generates a secret.
+    pub fn random(random: &dyn Random) -> Self {
         let mut bytes = [0; SECRET_BYTES];
         random.fill(&mut bytes);
         Self(format!("{PREFIX}{}", hex(&bytes)))
@@ -39,12 +40,12 @@ impl TokenSecret {
     /// What is kept of it, in hexadecimal. The secret has 160 random bits, so
     /// that no slow hash is needed, and looking it up by its hash tells
     /// nothing by its duration.
-    pub(crate) fn hash(&self) -> String {
+    pub fn hash(&self) -> String {
         hex(&Sha256::digest(self.0.as_bytes()))
     }
 
     /// The end that people recognise a token by.
-    pub(crate) fn last_eight(&self) -> &str {
+    pub fn last_eight(&self) -> &str {
         &self.0[self.0.len() - 8..]
     }
 }

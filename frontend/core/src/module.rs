@@ -84,6 +84,12 @@ pub trait Module: Debug + Send + Sync {
         Vec::new()
     }
 
+    /// Returns statements that delete the module's credentials of the account `$1`. They run when an
+    /// identity provider deactivates it.
+    fn credential_revocations(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Returns links to the module's pages.
     fn navigation(&self) -> Vec<NavigationEntry> {
         Vec::new()

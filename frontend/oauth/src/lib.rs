@@ -80,6 +80,13 @@ impl Module for OauthModule {
         vec![schema::OWNED_DATA]
     }
 
+    fn credential_revocations(&self) -> &'static [&'static str] {
+        &[
+            "DELETE FROM oauth_authorizations WHERE user_id = $1",
+            "DELETE FROM oauth_grants WHERE user_id = $1",
+        ]
+    }
+
     fn navigation(&self) -> Vec<NavigationEntry> {
         pages::navigation()
     }

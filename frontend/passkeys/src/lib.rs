@@ -73,6 +73,10 @@ impl Module for PasskeysModule {
         vec![store::OWNED_DATA]
     }
 
+    fn credential_revocations(&self) -> &'static [&'static str] {
+        store::OWNED_DATA.delete
+    }
+
     fn navigation(&self) -> Vec<NavigationEntry> {
         let entries = [
             NavigationEntry::new(NavigationArea::UserSettings, "Passkeys", settings::PATH)
