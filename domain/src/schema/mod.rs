@@ -35,6 +35,7 @@ const STEPS: &[(&str, &str)] = &[
     ("account_policies", include_str!("account_policies.sql")),
     ("names_and_consent", include_str!("names_and_consent.sql")),
     ("automations", include_str!("automations.sql")),
+    ("signing", include_str!("signing.sql")),
 ];
 
 /// All migrations, in order.

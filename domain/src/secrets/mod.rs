@@ -9,9 +9,12 @@ mod host_keys;
 mod modules;
 mod rotate;
 mod service;
+mod signing_key;
 #[cfg(test)]
 mod tests;
 
+pub use platform_openpgp::{PublicKey, SigningKey};
 pub use platform_secrets::{Key as EncryptionKey, Keyring};
 pub use rotate::{RotateError, Rotation};
 pub use service::{SecretError, Secrets};
+pub use signing_key::{SIGNER_EMAIL, SIGNER_NAME};

@@ -1,4 +1,7 @@
+use std::sync::{Arc, OnceLock};
+
 use platform_db::{Db, DbError, Guard, Statement, sql};
+use platform_openpgp::SigningKey;
 use platform_secrets::{DecryptError, Key, Keyring};
 
 use crate::Failure;
@@ -8,6 +11,7 @@ use crate::Failure;
 pub struct Secrets {
     pub(super) db: Db,
     pub(super) keyring: Keyring,
+    pub(super) signing_key: Arc<OnceLock<Arc<SigningKey>>>,
 }
 
 /// An error from encrypting or decrypting a secret.
@@ -53,7 +57,11 @@ impl SecretError {
 
 impl Secrets {
     pub(crate) fn new(db: Db, keyring: Keyring) -> Self {
-        Self { db, keyring }
+        Self {
+            db,
+            keyring,
+            signing_key: Arc::default(),
+        }
     }
 
     /// Returns the id of the key that encrypts new secrets, if the installation has one.

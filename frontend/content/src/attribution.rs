@@ -1,11 +1,12 @@
 //! Links commits and tags to accounts by email address, and verifies their signatures against the
-//! SSH and GPG keys of those accounts.
+//! SSH and GPG keys of those accounts and the site's signing key.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use domain::gpg_keys::GpgKey;
 use domain::keys::KeyOwner;
+use domain::secrets::PublicKey;
 use domain::{AccountId, DbError, User, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::user::User as UserModel;
@@ -75,6 +76,8 @@ pub struct Accounts<'a> {
     /// Whether an account has the key with a fingerprint.
     has_key: HashMap<(AccountId, String), bool>,
     gpg_keys: HashMap<AccountId, Vec<GpgKey>>,
+    /// Loaded for the first OpenPGP signature.
+    site_keys: Option<Vec<PublicKey>>,
 }
 
 impl<'a> Accounts<'a> {
@@ -90,6 +93,7 @@ impl<'a> Accounts<'a> {
             by_email: state.forge.accounts.by_emails(viewer, emails).await?,
             has_key: HashMap::new(),
             gpg_keys: HashMap::new(),
+            site_keys: None,
         })
     }
 
@@ -98,13 +102,21 @@ impl<'a> Accounts<'a> {
         self.by_email.get(&email.to_lowercase())
     }
 
-    /// Checks a signature against the keys of the account with the signer's address.
+    /// Checks a signature against the keys of the site, and of the account with the signer's address.
     #[boxed::future]
     pub async fn verify(
         &mut self,
         verification: &mut Verification,
         email: &str,
     ) -> Result<(), DbError> {
+        if verification.is_openpgp() {
+            let forge = &self.state.forge;
+            if self.site_keys.is_none() {
+                self.site_keys = Some(forge.secrets.public_signing_keys().await?);
+            }
+            let keys = self.site_keys.as_deref().unwrap_or_default();
+            verification.check_site_keys(keys, forge.db.now().seconds());
+        }
         let user = self.by_email.get(&email.to_lowercase());
         if let Some(user) = user.filter(|_| verification.is_openpgp()) {
             let forge = &self.state.forge;

@@ -48,7 +48,7 @@ mod staging;
 pub use connectivity::{ConnectivityError, check_connected};
 pub use defect::Defect;
 pub use derived::{ChangedPath, ChangedPaths};
-pub use draft::{Draft, DraftError, DraftPack};
+pub use draft::{CommitSigner, Draft, DraftError, DraftPack};
 pub use filter::Filter;
 pub use fsck::submodules::submodule_urls;
 pub use fsck::{FsckPolicy, FsckProblem, FsckWarning, Severity, UnknownCheck};

@@ -2,12 +2,13 @@
 
 use std::collections::HashSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use git_id::ObjectId;
 use git_pack::{
-    Draft, DraftPack, Kind, NoProgress, Objects, PackOptions, ReadError, Selection, WriteError,
-    plan,
+    CommitSigner, Draft, DraftPack, Kind, NoProgress, Objects, PackOptions, ReadError, Selection,
+    WriteError, plan,
 };
 use git_services::limits::DRAFT_BYTES;
 use git_services::{CachedServices, Mode};
@@ -38,6 +39,13 @@ impl Borrowed {
         };
         let draft = Draft::new(&objects, DRAFT_BYTES);
         Ok(Self { objects, draft })
+    }
+
+    /// Sets the signer of new commits, of which there is none by default.
+    #[must_use]
+    pub fn with_signer(self, signer: Option<Arc<dyn CommitSigner>>) -> Self {
+        let draft = self.draft.with_signer(signer);
+        Self { draft, ..self }
     }
 
     /// Packs the history of the other repository's commit `taken`, as far as the refs lack it, and

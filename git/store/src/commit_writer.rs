@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use domain::{Action, Failure, Repository, RepositoryKey, Unit, Viewer};
+use domain::{Action, DbError, Failure, Repository, RepositoryKey, Unit, Viewer};
 use git_id::{ObjectId, RefName};
 use git_pack::{Draft, DraftError, DraftPack, OpenError, PlanError, ReadError};
 use git_serve::{
@@ -21,7 +21,7 @@ use git_services::{ApplyError, CachedServices, ChangeError, Conflict, EditError,
 use tracing::Instrument as _;
 
 use crate::limits::{SHOWN_CONFLICTS, WRITE_ATTEMPTS, WRITE_TIMEOUT};
-use crate::{Authorization, GitStore, PushOrigin, View, ViewError};
+use crate::{Authorization, GitStore, PushOrigin, SiteSigner, View, ViewError};
 
 /// Makes commits and ref updates in one repository on behalf of a viewer.
 #[derive(Clone, Debug)]
@@ -134,6 +134,8 @@ pub enum CommitWriteError {
     Plan(#[from] PlanError),
     #[error(transparent)]
     Push(#[from] PushPackError),
+    #[error("prepare the signature of the commit")]
+    Signing(#[source] DbError),
 }
 
 /// Formats conflicts for an error message.
@@ -171,6 +173,7 @@ impl CommitWriteError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::View(error) => error.failure(),
+            Self::Signing(error) => error.failure(),
             Self::NotAdmitted { failure, .. } => *failure,
             Self::Edit(error) | Self::Apply(ApplyError::File(error)) => edit_failure(error),
             Self::Change(error) | Self::Apply(ApplyError::Change(error)) => change_failure(error),
@@ -232,7 +235,7 @@ const fn change_failure(error: &ChangeError) -> Failure {
 pub struct EditContext<'a> {
     /// Operations on the repository's objects.
     pub services: &'a CachedServices<'a>,
-    /// Collects the new objects.
+    /// Collects the new objects, and signs the viewer's own commits.
     pub draft: &'a Draft,
     /// The current refs.
     pub refs: &'a RefSnapshot,
@@ -293,8 +296,18 @@ impl CommitWriter {
     async fn prepare(&self, build: Build) -> Result<(Vec<RefUpdate>, DraftPack), CommitWriteError> {
         let view = View::open(&self.store, &self.repository).await?;
         let refs = view.snapshot();
+        let signer = match self
+            .viewer
+            .user()
+            .filter(|_| self.origin != PushOrigin::Server)
+        {
+            Some(user) => SiteSigner::for_user(&self.store.forge, user)
+                .await
+                .map_err(CommitWriteError::Signing)?,
+            None => None,
+        };
         let prepared = view.run(move |services| {
-            let draft = services.draft();
+            let draft = services.draft().with_signer(signer);
             let context = EditContext {
                 services,
                 draft: &draft,

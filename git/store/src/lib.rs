@@ -23,6 +23,7 @@ mod push;
 mod refs;
 mod refs_prefetch;
 mod reorder_buffer;
+mod site_signer;
 mod stage;
 mod storage_repository;
 mod store;
@@ -45,6 +46,7 @@ pub use push::{
     Verdict, decline,
 };
 pub use refs_prefetch::RefsPrefetch;
+pub use site_signer::SiteSigner;
 pub use storage_repository::StorageRepository;
 pub use store::GitStore;
 pub use view::{View, ViewError};

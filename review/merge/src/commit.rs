@@ -1,7 +1,7 @@
 //! The commits and messages of a merge.
 
 use domain::repositories::MergeMethod;
-use domain::{Repository, User};
+use domain::{Forge, Repository, User};
 use frontend_core::new_commit::{now, signature};
 use git_id::{ObjectId, RefName};
 use git_pack::{Commit, DraftPack, Objects, ReadError, Signature};
@@ -9,12 +9,13 @@ use git_services::{
     ChangeError, ConflictStyle, Integrated, Integration, MergeStyle, MergedTree, Services,
     merge_commits, merge_trees,
 };
-use git_store::{CommitWriteError, View};
+use git_store::{CommitWriteError, SiteSigner, View};
 use review_pulls::Pull;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Result;
 use crate::limits::{BUILD_TIMEOUT, LISTED_COMMITS, MESSAGE_CHARS};
+use crate::signing::Signing;
 use crate::{CommitMessage, MergeError, MergeOptions, Merger};
 
 const CO_AUTHOR: &str = "Co-authored-by:";
@@ -36,6 +37,8 @@ pub(crate) struct Recipe {
     committer: String,
     email: String,
     time: i64,
+    #[serde(default)]
+    signing: Signing,
 }
 
 impl MergeOptions {
@@ -99,6 +102,7 @@ impl Merger {
         pull: &Pull,
         method: MergeMethod,
         options: &MergeOptions,
+        signing: Signing,
     ) -> Recipe {
         let given = |text: &Option<String>| {
             let text = text
@@ -118,6 +122,7 @@ impl Merger {
             committer: String::from_utf8_lossy(&name).into_owned(),
             email: String::from_utf8_lossy(&email).into_owned(),
             time,
+            signing,
         }
     }
 }
@@ -126,13 +131,20 @@ impl Recipe {
     /// Merges `head` into `base`, and returns the new tip with the pack of its new objects.
     pub(crate) async fn build(
         &self,
+        forge: &Forge,
         view: &View,
         base: ObjectId,
         head: ObjectId,
     ) -> Result<(ObjectId, DraftPack)> {
         let recipe = self.clone();
+        let signer = match self.signing {
+            Signing::Off => None,
+            signing => {
+                SiteSigner::for_committer(forge, &self.committer(), signing == Signing::All).await?
+            }
+        };
         let build = view.run_with_timeout(BUILD_TIMEOUT, move |services| {
-            let draft = services.draft();
+            let draft = services.draft().with_signer(signer);
             let integration = recipe.integration(services, base, head)?;
             Ok(match services.integrate(&draft, &integration) {
                 // A rebase leaves out merge commits, and with them whatever they changed.
@@ -158,18 +170,22 @@ impl Recipe {
         build.await?
     }
 
+    fn committer(&self) -> Signature {
+        Signature {
+            name: self.committer.clone().into_bytes(),
+            email: self.email.clone().into_bytes(),
+            time: self.time,
+            offset_minutes: 0,
+        }
+    }
+
     fn integration(
         &self,
         services: &dyn Services,
         base: ObjectId,
         head: ObjectId,
     ) -> Result<Integration<'static>, ReadError> {
-        let committer = Signature {
-            name: self.committer.clone().into_bytes(),
-            email: self.email.clone().into_bytes(),
-            time: self.time,
-            offset_minutes: 0,
-        };
+        let committer = self.committer();
         let (mut author, mut body) = (committer.clone(), self.body.clone().unwrap_or_default());
         if self.method == MergeMethod::Squash {
             let commits = own_commits(services, base, head)?;

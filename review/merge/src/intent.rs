@@ -8,7 +8,7 @@
 //! it builds the same commit and attempts the same swap, so it does no harm if the first frontend is
 //! only slow.
 
-use domain::{AccountId, Repository, RepositoryKey};
+use domain::{AccountId, Forge, Repository, RepositoryKey};
 use frontend_core::new_commit::branch_name;
 use git_id::ObjectId;
 use git_pack::DraftPack;
@@ -72,12 +72,12 @@ impl Intent {
     }
 
     /// Returns the objects that the branch needs, or `None` if they come out differently now.
-    pub(crate) async fn pack(&self, view: &View) -> Result<Option<DraftPack>> {
+    pub(crate) async fn pack(&self, forge: &Forge, view: &View) -> Result<Option<DraftPack>> {
         let Some(recipe) = &self.recipe else {
             let empty = view.run(|services| services.draft().pack(&[], services.cancel));
             return Ok(Some(empty.await?));
         };
-        let (commit, pack) = recipe.build(view, self.base, self.head).await?;
+        let (commit, pack) = recipe.build(forge, view, self.base, self.head).await?;
         Ok((commit == self.commit).then_some(pack))
     }
 
@@ -233,7 +233,10 @@ impl Merger {
 
     async fn repeat(&self, view: &View, pull: &Pull, intent: &Intent) -> Result<()> {
         let (viewer, repository) = self.act_as(intent.actor, intent.repository).await?;
-        let pack = intent.pack(view).await?.ok_or(MergeError::Busy)?;
+        let pack = intent
+            .pack(&self.state().forge, view)
+            .await?
+            .ok_or(MergeError::Busy)?;
         let writer = self
             .state()
             .writer_for(viewer, repository, PushOrigin::Merge);

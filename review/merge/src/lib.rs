@@ -27,6 +27,7 @@ mod queue_refs;
 mod requirements;
 mod revert;
 mod schema;
+mod signing;
 
 use std::sync::Arc;
 

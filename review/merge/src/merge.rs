@@ -238,8 +238,11 @@ impl Merger {
         let base = tip(view, &pull.base_branch);
         let base = base.filter(|base| rule.is_none() || *base == pull.analysis.base);
         let base = base.ok_or(MergeError::Busy)?;
-        let recipe = self.recipe(user, pull, method, &request.options);
-        let (commit, pack) = recipe.build(view, base, pull.head()).await?;
+        let signing = self.signing(viewer, candidate, base, method).await?;
+        let recipe = self.recipe(user, pull, method, &request.options, signing);
+        let (commit, pack) = recipe
+            .build(&self.state().forge, view, base, pull.head())
+            .await?;
         let intent = Intent {
             recipe: Some(recipe),
             delete_branch: request.options.deletes_branch(repository),

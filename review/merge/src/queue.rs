@@ -134,9 +134,15 @@ impl Merger {
     ) -> Result<MergeGroup> {
         let (viewer, repository) = self.act_for(row).await?;
         let user = authorize(&viewer, &repository)?;
-        let recipe = self.recipe(user, &candidate.pull, row.method, &row.options()?);
+        let signing = self.signing(&viewer, candidate, parent, row.method).await?;
+        let recipe = self.recipe(user, &candidate.pull, row.method, &row.options()?, signing);
         let (commit, pack) = recipe
-            .build(&candidate.view, parent, candidate.pull.head())
+            .build(
+                &self.state().forge,
+                &candidate.view,
+                parent,
+                candidate.pull.head(),
+            )
             .await?;
         let group = MergeGroup {
             branch: group_branch(&row.branch, row.number, parent),
@@ -226,7 +232,7 @@ impl Merger {
             ..Intent::new(self.db().new_id(), &candidate.pull, row.actor_id, commits)
         };
         let pack = intent
-            .pack(&candidate.view)
+            .pack(&self.state().forge, &candidate.view)
             .await?
             .ok_or(MergeError::Busy)?;
         let writer = self

@@ -1,13 +1,17 @@
 //! The head branch: who may write it, and updating, deleting and restoring it.
 
+use std::sync::Arc;
+
 use domain::permissions::AccessLevel;
 use domain::repositories::MergeOption;
 use domain::{Action, DbError, Repository, Unit, Viewer};
-use frontend_content::{create_branch, delete_branch};
+use frontend_content::{CommitSignatures, create_branch, delete_branch};
 use frontend_core::new_commit::{now, signature};
 use git_id::{ObjectId, RefName};
+use git_pack::{CommitSigner, Signature};
+use git_services::limits::PICKED_COMMITS;
 use git_services::{ConflictStyle, Integrated, Integration, MergeOptions, MergeStyle, integrate};
-use git_store::{Borrowed, Change, CommitWriteError, CommitWriter, PushOrigin, View};
+use git_store::{Borrowed, Change, CommitWriteError, CommitWriter, PushOrigin, SiteSigner, View};
 use platform_db::{Batch, sql};
 use serde::Deserialize;
 use tracker_core::{Kind, authorize_participant};
@@ -169,7 +173,10 @@ impl Pulls {
         let view = View::open(&self.state().git, repository).await?;
         let objects = view.objects().await?;
         let author = signature(user, now(self.state()));
-        let base = pull.analysis.base;
+        let signer = self
+            .update_signer(viewer, &view, &pull, &author, style)
+            .await?;
+        let (base, checked_head) = (pull.analysis.base, pull.head());
         let (base_name, head_name) = (pull.base_branch.clone(), pull.head_branch.clone());
         let write = writer.write(move |context| {
             let mut update = delete_branch(context.refs, &head_name)?;
@@ -191,7 +198,10 @@ impl Pulls {
                     style: ConflictStyle::Merge,
                 },
             };
-            let both = Borrowed::new(context.services, &objects)?;
+            let signer = signer
+                .clone()
+                .filter(|_| style == MergeStyle::Merge || head == checked_head);
+            let both = Borrowed::new(context.services, &objects)?.with_signer(signer);
             let new = match integrate(&both.draft, &integration, context.services.cancel)? {
                 Integrated::Done(new) => new,
                 Integrated::UpToDate | Integrated::NotFastForward => {
@@ -211,6 +221,32 @@ impl Pulls {
         });
         write.await?;
         self.refresh(repository, pull).await
+    }
+
+    /// Returns the signer of an update. A rebase is signed only if the commits that it replaces are
+    /// verified, so that it cannot make them pass a rule that requires signatures.
+    async fn update_signer(
+        &self,
+        viewer: &Viewer,
+        view: &View,
+        pull: &Pull,
+        committer: &Signature,
+        style: UpdateStyle,
+    ) -> Result<Option<Arc<dyn CommitSigner>>> {
+        let (state, is_rebase) = (self.state(), style == UpdateStyle::Rebase);
+        if is_rebase {
+            let analysis = pull.analysis.clone();
+            let read = view.run(move |services| {
+                let mut commits = analysis.commit_ids(services)?;
+                // A rebase of more is refused.
+                commits.truncate(PICKED_COMMITS);
+                CommitSignatures::read(services.objects, &commits)
+            });
+            if read.await?.first_unverified(state, viewer).await?.is_some() {
+                return Ok(None);
+            }
+        }
+        Ok(SiteSigner::for_committer(&state.forge, committer, is_rebase).await?)
     }
 
     /// Deletes the head branch of a closed or merged pull request, if it has no further commits.

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use domain::gpg_keys::{self, GpgKey, VerifyError, find_signer};
+use domain::secrets::{PublicKey, SIGNER_EMAIL, SIGNER_NAME};
 use domain::{Forge, User};
 use frontend_ssh::{SignatureError, check_signature};
 use git_id::ObjectId;
@@ -22,7 +23,7 @@ const MISMATCH: &str = "gpg.error.probable_bad_signature";
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Verification {
     /// Whether it is a valid SSH or OpenPGP signature by a key of the account that has verified the
-    /// committer's or tagger's address. X.509 signatures are not checked.
+    /// committer's or tagger's address, or by the site's key. X.509 signatures are not checked.
     verified: bool,
     /// The account and key of a verified signature, or else an error code.
     reason: String,
@@ -136,6 +137,30 @@ impl Verification {
     /// Returns whether the signature awaits [`Self::check_openpgp`].
     pub(crate) fn is_openpgp(&self) -> bool {
         self.openpgp.is_some()
+    }
+
+    /// Checks an OpenPGP signature against the site's keys, if it names one of them.
+    pub(crate) fn check_site_keys(&mut self, keys: &[PublicKey], now: u64) {
+        let Some(signed) = self.openpgp.clone() else {
+            return;
+        };
+        for key in keys {
+            match signed.signature.verify(key, &signed.payload, now) {
+                Err(VerifyError::OtherKey) => continue,
+                Err(_) => MISMATCH.clone_into(&mut self.reason),
+                Ok(signer) => {
+                    self.verified = true;
+                    self.reason = format!("{SIGNER_NAME} / {}", signer.key_id);
+                    self.signer = Some(PayloadUser {
+                        name: SIGNER_NAME.to_owned(),
+                        email: SIGNER_EMAIL.to_owned(),
+                        username: String::new(),
+                    });
+                }
+            }
+            self.openpgp = None;
+            return;
+        }
     }
 
     /// Checks an OpenPGP signature against the keys of `user`, who has the signer's address.

@@ -23,6 +23,7 @@ mod repositories;
 mod repository_options;
 mod routes;
 mod search;
+mod signing_key;
 mod tags;
 mod topics;
 mod version;

@@ -7,7 +7,7 @@ use utoipa_axum::routes;
 use crate::api::{
     archive, branches, changes, code_search, commits, contents, creation, deleted, deploy_keys,
     forks, gitignores, languages, licenses, maintenance, objects, push_certificates, raw,
-    repositories, search, tags, topics, version,
+    repositories, search, signing_key, tags, topics, version,
 };
 
 /// Returns the module's routes, relative to `/api/v1`. One `routes!` call takes one path only.
@@ -15,6 +15,8 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
     OpenApiRouter::new()
         .routes(routes!(version::get))
         .routes(routes!(version::api_settings))
+        .routes(routes!(signing_key::of_site))
+        .routes(routes!(signing_key::of_repository))
         .routes(routes!(repositories::get_by_id))
         .routes(routes!(repositories::list_own, creation::for_self))
         .routes(routes!(repositories::list_of_user))

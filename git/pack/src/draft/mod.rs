@@ -5,6 +5,7 @@
 //! nothing here stores anything, and who forgets a draft leaves no trace.
 
 mod encode;
+mod sign;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -18,12 +19,15 @@ use crate::hashing::{Checksum, object_id};
 use crate::objects::{Drafts, Loaded, Objects, ReadError};
 use crate::parse::{Commit, EntryKind, RawEntries, Tag, TreeEntry, commit_links, tag_target};
 use encode::{encode_commit, encode_tag, encode_tree};
+pub use sign::CommitSigner;
+use sign::encode_signed;
 
 /// Stored objects and new ones on top of them.
 #[derive(Debug)]
 pub struct Draft {
     objects: Objects,
     max_bytes: u64,
+    signer: Option<Arc<dyn CommitSigner>>,
 }
 
 /// Why an object is not made.
@@ -55,7 +59,19 @@ impl Draft {
         Self {
             objects: stored.with_drafts(Arc::new(Drafts::default())),
             max_bytes,
+            signer: None,
         }
+    }
+
+    /// Sets the signer of new commits.
+    #[must_use]
+    pub fn with_signer(self, signer: Option<Arc<dyn CommitSigner>>) -> Self {
+        Self { signer, ..self }
+    }
+
+    /// Returns the signer of new commits.
+    pub fn signer(&self) -> Option<Arc<dyn CommitSigner>> {
+        self.signer.clone()
     }
 
     /// All objects, stored and new. [`History`](crate::History) knows the stored ones only.
@@ -93,7 +109,11 @@ impl Draft {
     ///
     /// See [`DraftError`].
     pub fn make_commit(&self, commit: &Commit) -> Result<ObjectId, DraftError> {
-        self.make(Kind::Commit, encode_commit(commit))
+        let data = match &self.signer {
+            Some(signer) => encode_signed(commit, self.objects.hash(), signer.as_ref()),
+            None => encode_commit(commit),
+        };
+        self.make(Kind::Commit, data)
     }
 
     /// Makes an annotated tag.

@@ -196,7 +196,7 @@ async fn commit_files(
         })
     });
     let update = write.await?;
-    FilesResponse::read(caller, &writer, &update, paths).await
+    FilesResponse::read(state, caller, &writer, &update, paths).await
 }
 
 /// Builds the commit message for a request that has none.

@@ -46,6 +46,6 @@ pub(crate) async fn apply(
         })
     });
     let update = write.await?;
-    let response = FilesResponse::read(&caller, &writer, &update, Vec::new()).await?;
+    let response = FilesResponse::read(&state, &caller, &writer, &update, Vec::new()).await?;
     Ok(Json(response.into_single()))
 }

@@ -1,6 +1,8 @@
 use frontend_content::{
-    Commit, CommitDetails, Contents, FileCommit, RepoUrls, Revision, Verification, read_file,
+    Accounts, Commit, CommitDetails, Contents, FileCommit, RepoUrls, Revision, Verification,
+    read_file,
 };
+use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use git_store::{CommitWriter, RefUpdate, View};
 use serde::Serialize;
@@ -27,6 +29,7 @@ pub(crate) struct FilesResponse {
 impl FilesResponse {
     /// Reads the new commit and the state of the given files in it.
     pub(super) async fn read(
+        state: &AppState,
         caller: &Caller,
         writer: &CommitWriter,
         update: &RefUpdate,
@@ -46,15 +49,18 @@ impl FilesResponse {
             Ok((
                 files,
                 Commit::read(services, &tip, &urls, CommitDetails::NONE)?,
+                Verification::read(services.objects, &tip)?,
             ))
         });
-        let (files, commit) = read.await?;
+        let (files, commit, mut verification) = read.await?;
+        // Only the site can have signed it, so no account is needed.
+        let mut accounts = Accounts::load(state, &caller.viewer, Vec::new()).await?;
+        accounts.verify(&mut verification, "").await?;
         let commit = commit.ok_or_else(ApiError::not_found)?;
         Ok(Self {
             files,
             commit: FileCommit::new(commit),
-            // The server does not sign its commits.
-            verification: Verification::unsigned(),
+            verification,
         })
     }
 

@@ -126,7 +126,8 @@ impl Upstream {
         let old = old.ok_or_else(|| CommitWriteError::BranchNotFound {
             name: branch.to_owned(),
         })?;
-        let both = Borrowed::new(context.services, &self.objects)?;
+        let both =
+            Borrowed::new(context.services, &self.objects)?.with_signer(context.draft.signer());
         let message = format!("Merge branch '{branch}' of {} into {branch}\n", self.name);
         let mut integration = Integration {
             style: MergeStyle::FastForward,
