@@ -10,6 +10,7 @@ use ci_workflow::{
     Workflow,
 };
 use domain::Repository;
+use domain::tokens::JobOrigin;
 use git_id::{ObjectId, RefName};
 use git_store::{View, ViewError};
 use platform_db::{DbError, sql};
@@ -41,6 +42,9 @@ pub(crate) struct Definition {
     pub(crate) github: Value,
     pub(crate) inputs: Value,
     pub(crate) group: Option<Group>,
+    /// The origin of the run that caused this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<JobOrigin>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

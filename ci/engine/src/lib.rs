@@ -31,6 +31,7 @@ mod job;
 mod job_limit;
 mod json;
 mod module;
+mod origin;
 mod outside;
 mod policy;
 mod progress;

@@ -45,6 +45,8 @@ pub struct NewRun {
     pub is_fork: bool,
     pub needs_approval: bool,
     pub depth: u32,
+    /// The run whose job or completion caused this one.
+    pub cause: Option<RunId>,
 }
 
 impl NewRun {
@@ -112,11 +114,13 @@ impl Engine {
             new.sha.clone(),
             &new.content,
         );
+        let cause = self.origin_of(repository, new.cause).await?;
         let mut definition = Definition {
             files: vec![file],
             github: contexts::fixed_github(&new, &self.account_name(new.actor_id).await?),
             inputs: new.inputs,
             group: None,
+            cause,
         };
         let workflows = self.load_calls(repository, &mut definition.files).await?;
         let scopes = [

@@ -9,7 +9,7 @@ use ci_workflow::{
     Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, Value, Workflow,
 };
 use domain::permissions::{AccessLevel, Rights};
-use domain::tokens::JobGrant;
+use domain::tokens::{JobGrant, Tokens};
 use domain::{Repository, Unit};
 use platform_db::Statement;
 
@@ -17,6 +17,7 @@ use crate::contexts::{Graph, with_server};
 use crate::definition::Definition;
 use crate::job_limit::is_below_limit;
 use crate::limits::{STOP_TIMEOUT, one_line};
+use crate::origin::origin;
 use crate::runtime_token::Claims;
 use crate::{Assignee, Engine, Error, Job, Json, Policy, Result, Run, Scope, Status, Step};
 
@@ -24,7 +25,7 @@ use crate::{Assignee, Engine, Error, Job, Json, Policy, Result, Run, Scope, Stat
 pub(crate) struct Prepared {
     pub(crate) task: Task,
     pub(crate) steps: Vec<Step>,
-    pub(crate) token: [Statement; 2],
+    pub(crate) token: [Statement; 3],
     pub(crate) starts_run: bool,
     /// The guard of the owner's limit on running jobs.
     pub(crate) limit: Option<Statement>,
@@ -99,7 +100,8 @@ impl Engine {
         let permissions = permissions(&graph, job, run, &policy.default_permissions());
         let lifetime = Duration::from_secs(job.plan.timeout_seconds) + 2 * STOP_TIMEOUT;
         let (tokens, expires) = (&self.state.forge.tokens, self.db.now().plus(lifetime));
-        let (secret, token) =
+        let origin = origin(repository, run, &sources.definition);
+        let (secret, [account, token]) =
             tokens.create_for_job(job.id.0, grant(repository, &permissions), expires);
         let scopes: &[Scope] = if run.is_fork { &[] } else { &sources.scopes };
         let mut secrets = sources.outside_secrets.clone();
@@ -139,7 +141,7 @@ impl Engine {
         Ok(Prepared {
             task,
             steps,
-            token,
+            token: [account, token, Tokens::set_job_origin(job.id.0, &origin)],
             starts_run: run.status != Status::InProgress,
             limit: (policy.max_running_jobs).map(|most| is_below_limit(repository.owner.id, most)),
         })

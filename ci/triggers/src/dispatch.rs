@@ -81,6 +81,7 @@ impl Triggers {
         {
             let job = self.engine.job(repository.key, JobId(token.0)).await?;
             run.depth = self.engine.run(repository.key, job.run_id).await?.depth + 1;
+            run.cause = Some(job.run_id);
         }
         if run.depth > DISPATCH_DEPTH {
             return Err(Error::forbidden(format!(

@@ -36,6 +36,10 @@ const STEPS: &[(&str, &str)] = &[
     ("names_and_consent", include_str!("names_and_consent.sql")),
     ("automations", include_str!("automations.sql")),
     ("signing", include_str!("signing.sql")),
+    (
+        "job_origin",
+        "ALTER TABLE tokens ADD COLUMN job_origin TEXT",
+    ),
 ];
 
 /// All migrations, in order.

@@ -351,6 +351,7 @@ impl Pulls {
         ));
         batch.push(pull.save()?.build());
         batch.push(self.add_revision(&pull, Some(author), false));
+        batch.extend(self.record_initiators(viewer, &pull).await?);
         for reviewer in reviewers {
             self.tracker.record(
                 &mut batch,

@@ -15,6 +15,7 @@ use platform_jobs::{
 use serde::{Deserialize, Serialize};
 use tracker_core::{Change, IssueChanged, IssueId};
 
+use crate::attribution::record_push;
 use crate::limits::{
     CHUNK, INHERITED_REFS_PER_RUN, LFS_OBJECTS_PER_RUN, LFS_POINTER_BYTES, PULLS_PER_RUN,
 };
@@ -131,6 +132,7 @@ async fn on_push(pulls: Pulls, push: RefsPushed) -> JobResult {
         return Ok(Progress::Done);
     };
     let repository = pushed.key;
+    record_push(db, repository, &push).await?;
     for names in names.chunks(CHUNK) {
         let select = |columns: String, column| {
             SqlBuilder::new(sql!(columns, repository))

@@ -12,6 +12,7 @@
 
 mod analysis;
 mod api;
+mod attribution;
 mod branch;
 mod codeowners;
 mod create;
@@ -41,6 +42,7 @@ use tracker_core::Tracker;
 use utoipa_axum::router::OpenApiRouter;
 
 pub use analysis::{Analysis, FileConflict, Mergeability};
+pub use attribution::Attribution;
 pub use branch::{HeadBranch, UpdateStyle};
 pub use codeowners::{LineError, OwnedFiles};
 pub use create::{NewPull, Proposal};
@@ -86,7 +88,8 @@ impl Module for Pulls {
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
         // The store keeps its checks, so one that held the state would keep it alive for ever.
         let forge = self.state().forge.clone();
-        vec![Arc::new(refs::ReadOnlyRefs { forge })]
+        let recorder = attribution::JobPushRecorder(forge.clone());
+        vec![Arc::new(refs::ReadOnlyRefs { forge }), Arc::new(recorder)]
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

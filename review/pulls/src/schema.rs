@@ -10,7 +10,10 @@ use platform_jobs::{JobError, Progress};
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "pulls",
-    migrations: &[("pull requests and their revisions", TABLES)],
+    migrations: &[
+        ("pull requests and their revisions", TABLES),
+        ("pushers and initiators", crate::attribution::TABLES),
+    ],
 };
 
 /// `analysis` and `requested_owners` are JSON. `head_commit` and `base_commit` repeat the commits of
@@ -72,7 +75,12 @@ impl PurgeStep for Purge {
         if !self.blobs.is_ready().await? {
             return Ok(Progress::Done);
         }
-        for (table, key) in [("pull_revisions", "id"), ("pulls", "issue_id")] {
+        for (table, key) in [
+            ("commit_pushers", "id"),
+            ("pull_initiators", "id"),
+            ("pull_revisions", "id"),
+            ("pulls", "issue_id"),
+        ] {
             let delete = format!(
                 "DELETE FROM {table} WHERE {key} IN \
                  (SELECT {key} FROM {table} WHERE repository_id = $1 ORDER BY {key} LIMIT $2)"

@@ -12,6 +12,7 @@ mod anchor;
 mod api;
 mod carry;
 mod error;
+mod last_push;
 pub mod limits;
 mod lines;
 pub mod models;

@@ -42,6 +42,7 @@ pub(super) async fn on_change(triggers: Triggers, event: RunChanged) -> JobResul
             let occurrence = format!("{} {} {action}", run.id, event.attempt);
             let new = NewRun {
                 depth: run.depth + 1,
+                cause: Some(run.id),
                 ..triggers.new_run(EVENT, occurrence, run.actor_id)
             };
             triggers

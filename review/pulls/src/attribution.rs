@@ -1,0 +1,218 @@
+//! Who pushed a commit, and who is behind a pull request that a CI job opened.
+//!
+//! A push by an account is recorded from its event. That event names only the shared account of a
+//! job, so a job's push is recorded before it takes effect, under the people behind its run.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use domain::tokens::ACTIONS_ACCOUNT;
+use domain::{AccountId, DbError, Forge, RepositoryKey, Viewer};
+use git_id::ObjectId;
+use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict};
+use platform_db::{Batch, Db, Statement, sql};
+use platform_jobs::RefsPushed;
+
+use crate::{Pull, Pulls};
+
+/// An `account_id` of 0 stands for a person who is not known.
+pub(crate) const TABLES: &str = "
+CREATE TABLE commit_pushers (
+    id BIGINT NOT NULL PRIMARY KEY,
+    repository_id BIGINT NOT NULL,
+    commit_id TEXT NOT NULL,
+    account_id BIGINT NOT NULL,
+    expires BIGINT NOT NULL,
+    CONSTRAINT commit_pushers_commit UNIQUE (repository_id, commit_id, account_id)
+);
+CREATE INDEX commit_pushers_expiry ON commit_pushers (repository_id, expires);
+CREATE TABLE pull_initiators (
+    id BIGINT NOT NULL PRIMARY KEY,
+    repository_id BIGINT NOT NULL,
+    number BIGINT NOT NULL,
+    account_id BIGINT NOT NULL,
+    CONSTRAINT pull_initiators_pull UNIQUE (repository_id, number, account_id)
+)
+";
+
+const UNKNOWN: AccountId = AccountId(0);
+
+/// How long the pusher of a commit is remembered.
+const RETENTION: Duration = Duration::from_secs(365 * 24 * 60 * 60);
+
+/// The most rows that one batch adds, and the most expired ones that it removes.
+const ROWS_PER_BATCH: usize = 100;
+
+/// The people who are responsible for a push or a pull request.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Attribution {
+    /// Their accounts.
+    pub accounts: BTreeSet<AccountId>,
+    /// Whether one of them could be anybody.
+    pub has_unknown: bool,
+}
+
+impl Pulls {
+    /// Returns the author of a pull request and, if that is a job or a service account, the people
+    /// behind it.
+    #[boxed::future]
+    pub async fn initiators(&self, pull: &Pull) -> Result<Attribution, DbError> {
+        let mut accounts = vec![pull.issue.author_id];
+        if pull.issue.author_id == ACTIONS_ACCOUNT {
+            let query =
+                "SELECT account_id FROM pull_initiators WHERE repository_id = $1 AND number = $2";
+            accounts = self
+                .db()
+                .fetch_all(sql!(query, pull.issue.repository_id, pull.number()))
+                .await?;
+        }
+        self.attribute(accounts).await
+    }
+
+    /// Returns the people who pushed `head` to a branch of a pull request's head repository. `seen` is
+    /// the pusher that the pull request recorded, which may be known before the event is delivered.
+    #[boxed::future]
+    pub async fn pushed_by(
+        &self,
+        pull: &Pull,
+        head: ObjectId,
+        seen: Option<AccountId>,
+    ) -> Result<Attribution, DbError> {
+        let mut accounts = pushers(self.db(), pull.head_repository, &head.to_string()).await?;
+        accounts.extend(seen.filter(|id| *id != ACTIONS_ACCOUNT));
+        if accounts.is_empty() {
+            accounts.push(UNKNOWN);
+        }
+        self.attribute(accounts).await
+    }
+
+    /// Adds the people who hold the tokens of service accounts.
+    async fn attribute(&self, accounts: Vec<AccountId>) -> Result<Attribution, DbError> {
+        let mut accounts = BTreeSet::from_iter(accounts);
+        let has_unknown = accounts.remove(&UNKNOWN);
+        for account in accounts.clone() {
+            accounts.extend(
+                self.state()
+                    .forge
+                    .organizations
+                    .token_issuers(account)
+                    .await?,
+            );
+        }
+        Ok(Attribution {
+            accounts,
+            has_unknown,
+        })
+    }
+
+    /// Returns the statements that record the people behind a new pull request, if a job opens it.
+    pub(crate) async fn record_initiators(
+        &self,
+        viewer: &Viewer,
+        pull: &Pull,
+    ) -> Result<Vec<Statement>, DbError> {
+        let insert = "INSERT INTO pull_initiators (id, repository_id, number, account_id) VALUES ($1, $2, $3, $4)";
+        let people = behind_job(&self.state().forge, viewer).await?.into_iter();
+        let row = |account: AccountId| {
+            sql!(
+                insert,
+                self.db().new_id(),
+                pull.issue.repository_id,
+                pull.number(),
+                account
+            )
+        };
+        Ok(people.map(row).collect())
+    }
+}
+
+async fn pushers(
+    db: &Db,
+    repository: RepositoryKey,
+    commit: &str,
+) -> Result<Vec<AccountId>, DbError> {
+    let query = "SELECT account_id FROM commit_pushers WHERE repository_id = $1 AND commit_id = $2";
+    db.fetch_all(sql!(query, repository, commit)).await
+}
+
+/// Returns the people behind the viewer's job; none for any other viewer.
+async fn behind_job(forge: &Forge, viewer: &Viewer) -> Result<BTreeSet<AccountId>, DbError> {
+    let job = viewer.user().and_then(|user| user.job);
+    let Some((job, origin)) = job.zip(forge.tokens.job_origin(viewer).await?) else {
+        return Ok(BTreeSet::new());
+    };
+    let mut people = origin.people;
+    people.extend((!origin.is_known).then_some(UNKNOWN));
+    for commit in &origin.commits {
+        people.extend(pushers(&forge.db, job.repository, commit).await?);
+    }
+    Ok(people)
+}
+
+async fn record(
+    db: &Db,
+    repository: RepositoryKey,
+    rows: &[(String, AccountId)],
+) -> Result<(), DbError> {
+    let prune = "DELETE FROM commit_pushers WHERE id IN (SELECT id FROM commit_pushers \
+                 WHERE repository_id = $1 AND expires < $2 ORDER BY expires, id LIMIT $3)";
+    let insert = "INSERT INTO commit_pushers (id, repository_id, commit_id, account_id, expires) \
+                  VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING";
+    let (now, expires) = (db.now(), db.now().plus(RETENTION));
+    for rows in rows.chunks(ROWS_PER_BATCH) {
+        let mut batch = Batch::from(sql!(prune, repository, now, ROWS_PER_BATCH as u64));
+        for (commit, account) in rows {
+            batch.push(sql!(
+                insert,
+                db.new_id(),
+                repository,
+                commit.as_str(),
+                *account,
+                expires
+            ));
+        }
+        db.execute(batch).await?;
+    }
+    Ok(())
+}
+
+/// Records the new tips of the branches that an account pushed.
+pub(crate) async fn record_push(
+    db: &Db,
+    repository: RepositoryKey,
+    push: &RefsPushed,
+) -> Result<(), DbError> {
+    let actor = AccountId(push.actor.cast_signed());
+    if [UNKNOWN, ACTIONS_ACCOUNT].contains(&actor) {
+        return Ok(());
+    }
+    let branches = push
+        .updates
+        .iter()
+        .filter(|it| it.name.starts_with("refs/heads/"));
+    let rows = Vec::from_iter(branches.filter_map(|it| Some((it.new.clone()?, actor))));
+    record(db, repository, &rows).await
+}
+
+/// A push check that records the pushes of jobs, and refuses nothing.
+#[derive(Debug)]
+pub(crate) struct JobPushRecorder(pub(crate) Forge);
+
+#[async_trait]
+impl PushCheck for JobPushRecorder {
+    async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
+        if push.origin != PushOrigin::Server && !push.repository.is_wiki() {
+            let mut rows = Vec::new();
+            for account in behind_job(&self.0, push.actor).await? {
+                let branches = push
+                    .updates
+                    .iter()
+                    .filter(|it| it.name.as_branch().is_some() && !it.new.is_null());
+                rows.extend(branches.map(|it| (it.new.to_string(), account)));
+            }
+            record(&self.0.db, push.repository.key, &rows).await?;
+        }
+        Ok(vec![Verdict::Allow; push.updates.len()])
+    }
+}
