@@ -93,7 +93,7 @@ impl Forge {
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
             statuses: Statuses::new(db.clone()),
-            protected_branches: ProtectedBranches::default(),
+            protected_branches: ProtectedBranches(repositories.clone()),
             repositories,
             blobs,
             db,

@@ -2,12 +2,12 @@
 //! keeps and enforces the rules.
 
 use std::fmt::Debug;
-use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use platform_db::DbError;
 
-use crate::{Repository, Viewer};
+use crate::repositories::Edit;
+use crate::{Repositories, Repository, Viewer};
 
 /// A summary of the rule that protects a branch, for one viewer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,20 +32,30 @@ pub trait ProtectionSource: Debug + Send + Sync {
     /// Returns the protection of each branch, in order.
     async fn describe(
         &self,
+        repositories: &Repositories,
         viewer: &Viewer,
         repository: &Repository,
         branches: &[&str],
     ) -> Result<Vec<Option<BranchProtection>>, DbError>;
+
+    /// Returns why an edit is refused, if its new name or default branch would free the repository
+    /// from a rule of its organisation.
+    async fn check_edit(
+        &self,
+        repositories: &Repositories,
+        repository: &Repository,
+        edit: &Edit<'_>,
+    ) -> Result<Option<String>, DbError>;
 }
 
 /// The protected branches of all repositories. Cheap to clone.
-#[derive(Clone, Debug, Default)]
-pub struct ProtectedBranches(Arc<OnceLock<Box<dyn ProtectionSource>>>);
+#[derive(Clone, Debug)]
+pub struct ProtectedBranches(pub(crate) Repositories);
 
 impl ProtectedBranches {
     /// Sets the source for all clones of this service. Only the first call has an effect.
     pub fn set_source(&self, source: impl ProtectionSource + 'static) {
-        self.0.get_or_init(|| Box::new(source));
+        self.0.protection.get_or_init(|| Box::new(source));
     }
 
     /// Returns the protection of each branch, in order. Without a source, none is protected.
@@ -56,8 +66,8 @@ impl ProtectedBranches {
         repository: &Repository,
         branches: &[&str],
     ) -> Result<Vec<Option<BranchProtection>>, DbError> {
-        match self.0.get() {
-            Some(source) => source.describe(viewer, repository, branches).await,
+        match self.0.protection.get() {
+            Some(source) => source.describe(&self.0, viewer, repository, branches).await,
             None => Ok(vec![None; branches.len()]),
         }
     }

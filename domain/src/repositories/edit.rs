@@ -3,7 +3,6 @@ use platform_db::{Batch, DbError, Guard, sql};
 use storage_node_api::order::Command;
 
 use crate::CommitError;
-use crate::Failure;
 use crate::audit::Event;
 use crate::limits::{DESCRIPTION, WEBSITE};
 use crate::permissions::{Unit, Units};
@@ -15,6 +14,7 @@ use crate::repositories::{
     MergeMethod, MergeOption, MirrorInterval, Repositories, Repository, RepositoryName,
     RepositoryNameError, RepositoryVisibility,
 };
+use crate::{Failure, Viewer};
 
 /// The condition that people other than the owner `ou` may have been let into the origin `o`. Only then
 /// is a fork's visibility limited: users may publish a fork of their own private repository.
@@ -24,6 +24,8 @@ const IS_SHARED: &str = "(ou.is_organization = 1 OR ou.visibility <> 'public' OR
 /// Which settings are to change; `None` leaves one as it is.
 #[derive(Clone, Debug, Default)]
 pub struct Edit<'a> {
+    /// Who edits it. Only an owner may take a repository out of a rule of its organisation.
+    pub viewer: Option<&'a Viewer>,
     /// Its name.
     pub name: Option<&'a str>,
     /// What it is about.
@@ -146,6 +148,9 @@ pub enum EditRepositoryError {
     /// A fork was to get a wider audience than its origin has.
     #[error("a fork cannot be more visible than the repository that it was forked from")]
     WiderThanOrigin,
+    /// The change would free the repository from a rule of its organisation.
+    #[error("{0}")]
+    Protected(String),
     /// The owner has another one of that name.
     #[error("repository \"{0}\" already exists")]
     NameTaken(String),
@@ -172,6 +177,7 @@ impl EditRepositoryError {
             Self::Website | Self::NoBranch(_) | Self::NameTaken(_) => Failure::Invalid,
             Self::CodeRequired | Self::WiderThanOrigin => Failure::Invalid,
             Self::NoMergeMethod | Self::MergeMethodOff(_) => Failure::Invalid,
+            Self::Protected(_) => Failure::Forbidden,
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
@@ -201,6 +207,11 @@ impl Repositories {
             return Err(EditRepositoryError::CodeRequired);
         }
         edit.check_merge_settings(repository)?;
+        if let Some(rules) = self.protection.get()
+            && let Some(reason) = rules.check_edit(self, repository, &edit).await?
+        {
+            return Err(EditRepositoryError::Protected(reason));
+        }
         if let Some(branch) = edit.default_branch {
             self.set_head(repository, branch).await?;
         }

@@ -9,6 +9,7 @@ use crate::audit::Event;
 use crate::automations::Automations;
 use crate::lfs::copy_to_fork;
 use crate::permissions::{AccessLevel, Grant, Rights, granted_owners, table};
+use crate::protection::ProtectionSource;
 use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
 use crate::repositories::visibility::{narrower_origin, rank_of};
@@ -29,6 +30,7 @@ pub struct Repositories {
     pub(super) purge_steps: Arc<RwLock<Vec<Arc<dyn PurgeStep>>>>,
     pub(super) activity_sources: Arc<RwLock<Vec<ActivitySource>>>,
     pub(super) deletion_policy: Arc<OnceLock<Box<dyn DeletionPolicy>>>,
+    pub(crate) protection: Arc<OnceLock<Box<dyn ProtectionSource>>>,
 }
 
 impl Repositories {
@@ -42,6 +44,7 @@ impl Repositories {
             purge_steps: Arc::default(),
             activity_sources: Arc::default(),
             deletion_policy: Arc::default(),
+            protection: Arc::default(),
         }
     }
 

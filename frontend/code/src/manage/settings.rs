@@ -66,6 +66,10 @@ async fn apply(
     repo: &Repository,
     edit: Edit<'_>,
 ) -> Result<Repository, FieldError> {
+    let edit = Edit {
+        viewer: Some(&visitor.viewer),
+        ..edit
+    };
     Ok(visitor.state().forge.repositories.edit(repo, edit).await?)
 }
 

@@ -144,11 +144,9 @@ pub(super) async fn edit(
     repo: Repo<Administer>,
     Body(body): Body<EditRepoOption>,
 ) -> Result<Json<Repository>, ApiError> {
-    let repo = state
-        .forge
-        .repositories
-        .edit(&repo, body.to_edit(&repo)?)
-        .await?;
+    let mut edit = body.to_edit(&repo)?;
+    edit.viewer = Some(&viewer);
+    let repo = state.forge.repositories.edit(&repo, edit).await?;
     Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
 

@@ -297,6 +297,7 @@ impl EditRepoOption {
         }
         let (mirror_interval, mirror_prunes) = self.mirror_settings(repository)?;
         Ok(Edit {
+            viewer: None,
             mirror_interval,
             mirror_prunes,
             enable: units(flags, true),

@@ -84,6 +84,11 @@ impl<'a> IncomingPush<'a> {
         }
     }
 
+    /// Returns whether the repository is a preview, which has no refs to read.
+    pub fn is_preview(&self) -> bool {
+        self.target.is_none()
+    }
+
     /// Shows a line to a git client, whatever the verdicts. Other pushers do not see it.
     pub fn notify(&self, line: &str) {
         self.push.messages.add(line);
