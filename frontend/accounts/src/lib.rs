@@ -7,6 +7,7 @@ mod mail;
 mod pages;
 mod rate_limit;
 mod security;
+mod service_account;
 
 use std::sync::Arc;
 

@@ -25,3 +25,6 @@ pub(crate) const AVATAR_JSON_BYTES: usize = 4 * domain::limits::AVATAR_BYTES;
 
 /// The age up to which a session confirms the identity of a user without a password.
 pub(crate) const RECENT_SIGN_IN: Duration = Duration::from_secs(10 * 60);
+
+/// The time between two searches for tokens of service accounts that expire soon.
+pub(crate) const EXPIRY_SCAN_INTERVAL: Duration = Duration::from_secs(3600);

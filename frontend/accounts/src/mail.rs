@@ -7,17 +7,22 @@ use std::time::Duration;
 
 use domain::accounts::{AccountMail, Invitation, LinkSecret};
 use domain::limits::{PASSWORD_RESET_LIFE, VERIFICATION_LIFE};
-use domain::{AccountId, Accounts, DbError};
+use domain::tokens::ExpiryWarning;
+use domain::{AccountId, Accounts, DbError, Tokens};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use platform_db::ReadPoint;
-use platform_jobs::{JobError, Progress, Registry};
+use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use platform_outbound::{Mail, Mailer};
 use runtime::Runtime;
+use serde::{Deserialize, Serialize};
 
-use crate::pages::paths::{FORGOT_PASSWORD, INVITATION, RESET_PASSWORD, VERIFY_EMAIL};
+use crate::limits::EXPIRY_SCAN_INTERVAL;
+use crate::pages::paths::{
+    FORGOT_PASSWORD, INVITATION, RESET_PASSWORD, VERIFY_EMAIL, service_account,
+};
 
 /// Returns whether mail can be enqueued: it is configured, and the job tables exist.
 pub(crate) async fn is_available(state: &AppState) -> Result<bool, ApiError> {
@@ -32,15 +37,30 @@ pub(crate) async fn is_available(state: &AppState) -> Result<bool, ApiError> {
     Ok(true)
 }
 
+/// Finds the tokens of service accounts that expire soon.
+#[derive(Default, Serialize, Deserialize)]
+struct ScanExpiry;
+
+impl Job for ScanExpiry {
+    const NAME: &'static str = "service_account.scan_expiry";
+}
+
 /// Registers the job's handler, if this frontend can send mail.
 pub(crate) fn register(state: &AppState, registry: &mut Registry) {
     if let (Some(mailer), Some(url)) = (&state.config.mailer, &state.config.public_url) {
         let sender = Sender {
             accounts: state.forge.accounts.clone(),
+            tokens: state.forge.tokens.clone(),
             mailer: mailer.clone(),
             runtime: state.runtime.clone(),
             url: url.clone(),
         };
+        registry.schedule(
+            Schedule::every(EXPIRY_SCAN_INTERVAL),
+            sender.tokens.clone(),
+            |tokens, ScanExpiry| async move { Ok(tokens.enqueue_expiry_warnings().await?) },
+        );
+        registry.register(sender.clone(), Sender::warn_of_expiry);
         registry.register(sender, Sender::run);
     }
 }
@@ -48,6 +68,7 @@ pub(crate) fn register(state: &AppState, registry: &mut Registry) {
 #[derive(Clone)]
 struct Sender {
     accounts: Accounts,
+    tokens: Tokens,
     mailer: Mailer,
     runtime: Runtime,
     url: String,
@@ -66,6 +87,10 @@ impl Sender {
             },
             AccountMail::Welcome { account } => self.welcome(account).await?,
         };
+        self.send(mail).await
+    }
+
+    async fn send(&self, mail: Option<Mail>) -> Result<Progress, JobError> {
         if let Some(mail) = mail {
             match self.mailer.send(&self.runtime, &mail).await {
                 Err(error) if error.is_undeliverable() => {
@@ -75,6 +100,26 @@ impl Sender {
             }
         }
         Ok(Progress::Done)
+    }
+
+    async fn warn_of_expiry(self, job: ExpiryWarning) -> Result<Progress, JobError> {
+        let mail = self.tokens.expiring(job).await?.map(|token| {
+            let text = format!(
+                "The token \"{}\" of the service account {} in {} expires at {}. To rotate it, \
+                 open:\n\n{}{}",
+                token.name,
+                token.account,
+                token.organization,
+                rfc3339(token.expires)
+                    .replace('T', " ")
+                    .replace('Z', " UTC"),
+                self.url,
+                service_account(&token.organization, &token.account),
+            );
+            let subject = format!("A token of {} expires soon", token.account);
+            self.mail(token.email, &subject, &text)
+        });
+        self.send(mail).await
     }
 
     async fn password_reset(&self, email: String) -> Result<Option<Mail>, DbError> {

@@ -6,6 +6,7 @@ mod emails;
 mod keys;
 mod model;
 mod rename;
+mod service_accounts;
 mod settings;
 mod tokens;
 mod users;
@@ -45,4 +46,5 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(admin::edit_user, admin::delete_user))
         .routes(routes!(keys::add_for_user))
         .routes(routes!(keys::remove_for_user))
+        .merge(service_accounts::routes())
 }

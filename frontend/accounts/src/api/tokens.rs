@@ -94,9 +94,7 @@ pub(super) async fn create(
     Body(body): Body<CreateAccessTokenOption>,
 ) -> Result<(StatusCode, Json<AccessToken>), ApiError> {
     let owner = token_owner(&state, &viewer, &name).await?;
-    let scopes = Scopes::parse(body.scopes.iter().map(String::as_str));
-    let scopes =
-        scopes.map_err(|error| ApiError::invalid(format!("invalid field `scopes`: {error}")))?;
+    let scopes = parse_scopes(&body.scopes)?;
     let expires = match body.expires_at.as_deref() {
         None | Some("") => None,
         Some(text) => Some(parse_expiry(text, state.runtime.clock.now())?),
@@ -113,8 +111,13 @@ pub(super) async fn create(
     ))
 }
 
+pub(super) fn parse_scopes(names: &[String]) -> Result<Scopes, ApiError> {
+    let scopes = Scopes::parse(names.iter().map(String::as_str));
+    scopes.map_err(|error| ApiError::invalid(format!("invalid field `scopes`: {error}")))
+}
+
 /// Parses an RFC 3339 time that must be in the future.
-fn parse_expiry(text: &str, now: Timestamp) -> Result<Timestamp, ApiError> {
+pub(super) fn parse_expiry(text: &str, now: Timestamp) -> Result<Timestamp, ApiError> {
     let time = parse_rfc3339(text).and_then(|(seconds, _)| u64::try_from(seconds).ok());
     let time = time.map(|seconds| Timestamp(seconds.saturating_mul(1000)));
     time.filter(|time| *time > now).ok_or_else(|| {

@@ -10,6 +10,8 @@ pub(crate) mod paths;
 mod profile;
 mod rename;
 mod reset;
+mod service_account;
+mod service_accounts;
 mod sign_up;
 mod tokens;
 
@@ -65,6 +67,8 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             post(invitations::revoke),
         )
         .merge(avatar_routes())
+        .merge(service_accounts::routes())
+        .merge(service_account::routes())
 }
 
 fn avatar_routes() -> Router<Arc<AppState>> {
@@ -142,6 +146,7 @@ pub(crate) fn navigation(state: &AppState) -> Vec<NavigationEntry> {
             .icon(icon)
             .order(order)
     }));
+    entries.push(service_accounts::navigation());
     if state.config.sign_up.enabled {
         entries.push(NavigationEntry::new(
             NavigationArea::SignedOut,

@@ -18,3 +18,13 @@ pub(crate) const RESET_PASSWORD: &str = "/user/recover_account";
 pub(crate) const VERIFY_EMAIL: &str = "/user/activate_email";
 pub(crate) const SITE_INVITATIONS: &str = "/-/admin/invitations";
 pub(crate) const SITE_EMAILS: &str = "/-/admin/emails";
+
+/// Returns the page of a service account.
+pub(crate) fn service_account(organization: &str, name: &str) -> String {
+    format!("{}/{name}", service_accounts(organization))
+}
+
+/// Returns the page that lists an organisation's service accounts.
+pub(crate) fn service_accounts(organization: &str) -> String {
+    format!("/org/{organization}/settings/service_accounts")
+}

@@ -1,4 +1,4 @@
-//! The settings page for access tokens.
+//! The settings page for access tokens, and the parts that it shares with service accounts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -51,11 +51,11 @@ pub(super) struct TokenForm(BTreeMap<String, String>);
 
 #[derive(Deserialize)]
 pub(super) struct RevokeForm {
-    id: i64,
+    pub(super) id: i64,
 }
 
 impl TokenForm {
-    fn initial() -> Self {
+    pub(super) fn initial() -> Self {
         let fields = [("expires", "90"), ("repository", "write")];
         Self(
             fields
@@ -82,7 +82,7 @@ impl TokenForm {
             .collect()
     }
 
-    fn to_new(&self, visitor: &Visitor) -> Result<NewToken<'_>, Errors> {
+    pub(super) fn to_new(&self, visitor: &Visitor) -> Result<NewToken<'_>, Errors> {
         let levels = Category::ALL.map(|category| (self.get(category.name()), category.name()));
         let levels = levels.into_iter().filter(|(level, _)| !level.is_empty());
         let mut names: Vec<_> = levels
@@ -174,17 +174,17 @@ async fn page(
         (Heading::page(title).description(
             "A token takes the place of your password for git over HTTP, packages and the REST API.",
         ))
-        @if let Some(secret) = secret { (new_secret(visitor, user, secret)) }
+        @if let Some(secret) = secret { (new_secret(visitor, user, &user.name, secret)) }
         div.card {
             @if tokens.items.is_empty() {
                 (EmptyState::new(icons::LuKeyRound, "No access tokens yet", "Create one below."))
             } @else {
-                ul.list { @for token in &tokens.items { (row(visitor, token)) } }
+                ul.list { @for token in &tokens.items { (row(visitor, token, REVOKE_TOKEN, &html! {})) } }
             }
         }
         (pager.links(tokens.total))
         (Heading::section("New token"))
-        (form(visitor, user, values).errors(errors))
+        (form(visitor, TOKENS, user, &user.name, values).errors(errors))
     };
     Ok((
         errors.status(),
@@ -193,11 +193,17 @@ async fn page(
         .into_response())
 }
 
-fn new_secret(visitor: &Visitor, user: &User, secret: &TokenSecret) -> Alert {
+/// Shows a new secret, with an example for a repository of `owner`.
+pub(super) fn new_secret(
+    visitor: &Visitor,
+    user: &User,
+    owner: &str,
+    secret: &TokenSecret,
+) -> Alert {
     let clone = format!(
         "git clone {}/{}/REPOSITORY.git",
         visitor.base().as_str(),
-        user.name
+        owner
     );
     Alert::success(html! {
         div.stack {
@@ -209,10 +215,11 @@ fn new_secret(visitor: &Visitor, user: &User, secret: &TokenSecret) -> Alert {
     })
 }
 
-fn row(visitor: &Visitor, token: &Token) -> Markup {
+/// Renders a token, with `actions` before the button that posts to `revoke_path`.
+pub(super) fn row(visitor: &Visitor, token: &Token, revoke_path: &str, actions: &Markup) -> Markup {
     let is_expired = token.expires.is_some_and(|time| time <= visitor.now());
     let trigger = Button::plain("Revoke").small().danger();
-    let revoke = Confirm::new(visitor, REVOKE_TOKEN, "Revoke token")
+    let revoke = Confirm::new(visitor, revoke_path, "Revoke token")
         .title(format!("Revoke “{}”?", token.name))
         .message("Everything that uses this token loses access at once.")
         .trigger(trigger.aria_label(format!("Revoke {}", token.name)))
@@ -238,12 +245,24 @@ fn row(visitor: &Visitor, token: &Token) -> Markup {
                     } }
                 }
             }
+            (actions)
             (revoke)
         }
     }
 }
 
-fn form(visitor: &Visitor, user: &User, values: &TokenForm) -> Form {
+/// Builds the form for a new token of `user`, with examples for the packages of `owner`.
+pub(super) fn form(
+    visitor: &Visitor,
+    action: &str,
+    user: &User,
+    owner: &str,
+    values: &TokenForm,
+) -> Form {
+    let is_service = user.service_of.is_some();
+    let lifetimes = LIFETIMES
+        .into_iter()
+        .filter(|(days, _)| !is_service || *days != "never");
     let levels = [
         ("", "No access"),
         ("read", "Read"),
@@ -253,7 +272,9 @@ fn form(visitor: &Visitor, user: &User, values: &TokenForm) -> Form {
         fieldset.field {
             legend { "Access" }
             div.token-scopes { @for (category, label) in CATEGORIES {
-                @if category != Category::Admin || user.is_admin {
+                @if category == Category::User && is_service {
+                    (Field::select(category.name(), "Its account", [levels[0], levels[1]]).value(values.get(category.name())))
+                } @else if category != Category::Admin || user.is_admin {
                     (Field::select(category.name(), label, levels).value(values.get(category.name())))
                 }
             } }
@@ -263,20 +284,20 @@ fn form(visitor: &Visitor, user: &User, values: &TokenForm) -> Form {
     let public_only = "Only public repositories, packages and accounts";
     let package_only = Field::text("package_only", "Limit package access")
         .value(values.get("package_only"))
-        .placeholder(format!("npm/{0}/web-* container/{0}", user.name))
+        .placeholder(format!("npm/{owner}/web-* container/{owner}"))
         .hint(
             "Optional. Enter TYPE, TYPE/OWNER or TYPE/OWNER/NAME, separated by spaces. NAME may \
              end in *. The token can then change only these packages, and read only these and \
              public ones. Its other access stays as chosen above.",
         )
         .monospace();
-    Form::post(visitor, TOKENS)
+    Form::post(visitor, action)
         .field(
             name.hint("What the token is for.")
                 .max_length(TOKEN_NAME)
                 .required(),
         )
-        .field(Field::select("expires", "Expires", LIFETIMES).value(values.get("expires")))
+        .field(Field::select("expires", "Expires", lifetimes).value(values.get("expires")))
         .markup(access)
         .field(package_only)
         .field(Field::checkbox(

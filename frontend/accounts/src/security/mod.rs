@@ -5,6 +5,8 @@ mod gpg_api;
 mod gpg_keys;
 mod keys;
 mod public_keys;
+mod requirement;
+mod requirement_api;
 mod sessions;
 mod sign_in;
 mod two_factor;
@@ -16,6 +18,7 @@ use async_trait::async_trait;
 use axum::Router;
 use axum::routing::{get, post};
 use domain::secrets::SecretError;
+use frontend_core::auth::ENROLL_PATH;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use utoipa_axum::router::OpenApiRouter;
@@ -49,7 +52,7 @@ impl SecurityModule {
 #[async_trait]
 impl Module for SecurityModule {
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        gpg_api::routes()
+        gpg_api::routes().merge(requirement_api::routes())
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
@@ -75,11 +78,12 @@ impl Module for SecurityModule {
             .route(sessions::END_PATH, post(sessions::end))
             .route(sessions::END_OTHERS_PATH, post(sessions::end_others))
             .route(
-                two_factor::ENROLL_PATH,
+                ENROLL_PATH,
                 get(two_factor::show_enroll).post(two_factor::enroll),
             )
             .route(two_factor::DISABLE_PATH, post(two_factor::disable))
             .route(two_factor::REGENERATE_PATH, post(two_factor::regenerate))
+            .merge(requirement::routes())
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
@@ -91,6 +95,20 @@ impl Module for SecurityModule {
             entry("SSH and GPG keys", KEYS_PATH)
                 .icon(icons::LuKeyRound)
                 .order(26),
+            NavigationEntry::new(
+                NavigationArea::OrganizationSettings,
+                "Two-factor",
+                "/settings/two_factor",
+            )
+            .icon(icons::LuShieldCheck)
+            .order(26),
+            NavigationEntry::new(
+                NavigationArea::Administration,
+                "Two-factor",
+                requirement::SITE_PATH,
+            )
+            .icon(icons::LuShieldCheck)
+            .order(23),
         ]
     }
 

@@ -3,10 +3,12 @@
 use axum::Extension;
 use axum::response::{IntoResponse, Response};
 use domain::User;
-use domain::two_factor::{TotpSeed, TwoFactorError, TwoFactorStatus};
+use domain::two_factor::{RequirementScope, TotpSeed, TwoFactorError, TwoFactorStatus};
+use frontend_core::auth::ENROLL_PATH;
 use frontend_core::request::Peer;
 use frontend_ui::components::{
     Alert, Button, Heading, Tone, badge, code_block, copy_field, icon, relative_time,
+    two_factor_notice,
 };
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
@@ -24,7 +26,6 @@ use serde::Deserialize;
 use crate::security::sessions::current_session;
 use crate::security::{SECURITY_PATH, confirm_identity, confirmation_field};
 
-pub(super) const ENROLL_PATH: &str = "/user/settings/security/two_factor/enroll";
 pub(super) const DISABLE_PATH: &str = "/user/settings/security/two_factor/disable";
 pub(super) const REGENERATE_PATH: &str = "/user/settings/security/two_factor/regenerate_scratch";
 
@@ -49,8 +50,17 @@ pub(super) struct PasswordForm {
 /// Renders the section of the security page.
 pub(super) async fn section(visitor: &Visitor, user: &User) -> Result<Markup, PageError> {
     let two_factor = &visitor.state().forge.two_factor;
-    let content = match two_factor.status(user.id).await? {
-        Some(status) => enabled_rows(visitor, status, confirmation_field(visitor, user).await?),
+    let (status, required_by) = (
+        two_factor.status(user.id).await?,
+        required_by(visitor, user).await?,
+    );
+    let content = match status {
+        Some(status) => enabled_rows(
+            visitor,
+            status,
+            confirmation_field(visitor, user).await?,
+            required_by.as_deref(),
+        ),
         None => {
             let action = match two_factor.check_available().await {
                 Ok(()) => html! { (Button::link("Set up", ENROLL_PATH).primary()) },
@@ -66,15 +76,37 @@ pub(super) async fn section(visitor: &Visitor, user: &User) -> Result<Markup, Pa
     let heading = Heading::section("Two-factor authentication").description(
         "Signing in also needs a code from your phone. Git and other clients then use an access token or an SSH key.",
     );
-    Ok(html! { (heading) div.card { ul.list { (content) } } })
+    Ok(html! {
+        (heading)
+        @if let (None, Some(names)) = (status, &required_by) { (two_factor_notice(names)) }
+        div.card { ul.list { (content) } }
+    })
 }
 
-fn enabled_rows(visitor: &Visitor, status: TwoFactorStatus, password: Option<Field>) -> Markup {
+/// Names the site or the organisations that require two-factor authentication of a user.
+async fn required_by(visitor: &Visitor, user: &User) -> Result<Option<String>, PageError> {
+    let two_factor = &visitor.state().forge.two_factor;
+    if two_factor.is_required(RequirementScope::Site).await? {
+        return Ok(Some("this site".to_owned()));
+    }
+    let names = two_factor.required_by(user).await?;
+    Ok((!names.is_empty()).then(|| names.join(", ")))
+}
+
+fn enabled_rows(
+    visitor: &Visitor,
+    status: TwoFactorStatus,
+    password: Option<Field>,
+    required_by: Option<&str>,
+) -> Markup {
     let disable = Confirm::new(visitor, DISABLE_PATH, "Turn off")
         .title("Turn off two-factor authentication?")
-        .message(
-            "Your password alone will be enough to sign in, and your recovery codes are deleted.",
-        );
+        .message(html! {
+            "Your password alone will be enough to sign in, and your recovery codes are deleted."
+            @if let Some(names) = required_by {
+                " " strong { "You lose your access to " (names) " until you set it up again." }
+            }
+        });
     let regenerate = Confirm::new(visitor, REGENERATE_PATH, "Generate new codes")
         .trigger(Button::plain("Generate new codes"))
         .message("Your present recovery codes stop working.");
@@ -176,6 +208,10 @@ pub(super) async fn disable(
     if let Err(error) = confirm_identity(&visitor, &user, &form.password, peer).await {
         return Ok(redirect(SECURITY_PATH).error(error.message));
     }
+    if required_by(&visitor, &user).await?.is_some() {
+        // Otherwise the user could not set it up again.
+        visitor.state().forge.two_factor.check_available().await?;
+    }
     visitor.state().forge.two_factor.disable(&user).await?;
     Ok(redirect(SECURITY_PATH).success("Two-factor authentication is off."))
 }
@@ -214,9 +250,15 @@ async fn enroll_page(
         .hidden("seed", &seed)
         .field(code);
     let form = password.into_iter().fold(form, Form::field);
-    let form = form.submit("Turn on").cancel(SECURITY_PATH);
+    let form = match user.must_enroll_two_factor {
+        true => form.submit("Turn on"),
+        false => form.submit("Turn on").cancel(SECURITY_PATH),
+    };
     let title = "Set up two-factor authentication";
     let content = html! {
+        @if user.must_enroll_two_factor {
+            (Alert::warning("This site requires two-factor authentication. Your pages, tokens and SSH keys work again once it is set up."))
+        }
         (Heading::page(title))
         div.security-step {
             (Heading::section("1. Scan the QR code")

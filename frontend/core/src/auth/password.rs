@@ -77,6 +77,9 @@ async fn find_match(
             let directory = directory.ok_or(AuthError::Wrong)?;
             let check = directory.check(state, name, password);
             let user = actor(peer).scope(check).await?;
+            if user.service_of.is_some() {
+                return Err(AuthError::Wrong);
+            }
             let needs_second_factor = state.forge.two_factor.is_enabled(user.id).await?;
             (user, needs_second_factor)
         }

@@ -6,7 +6,7 @@ use domain::repositories::{Filter, Sort};
 use domain::social::Feed;
 use domain::{Repository, Slice, User};
 use frontend_ui::components::{
-    Avatar, Button, EmptyState, Heading, code_block, icon, repository_icon,
+    Avatar, Button, EmptyState, Heading, code_block, icon, repository_icon, two_factor_notice,
 };
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
@@ -22,7 +22,11 @@ const NEW_ORGANIZATION: &str = "/org/create";
 
 pub(super) async fn show(visitor: Visitor) -> Result<Response, PageError> {
     let (title, content) = match visitor.user() {
-        Some(user) => ("Dashboard", Box::pin(dashboard(&visitor, user)).await?),
+        Some(user) => {
+            let notice = withheld_access(&visitor, user).await?;
+            let dashboard = Box::pin(dashboard(&visitor, user)).await?;
+            ("Dashboard", html! { (notice) (dashboard) })
+        }
         None => ("Welcome", welcome(&visitor).await?),
     };
     Ok(Page { title, content }.render(&visitor))
@@ -35,6 +39,14 @@ pub(super) fn new_repository_button(visitor: &Visitor) -> Markup {
             (Button::link("New repository", NEW_REPOSITORY).icon(icons::LuPlus).primary())
         }
     }
+}
+
+/// Explains why the repositories of some organisations are missing.
+async fn withheld_access(visitor: &Visitor, user: &User) -> Result<Markup, PageError> {
+    let two_factor = &visitor.state().forge.two_factor;
+    let names = two_factor.required_by(user).await?;
+    let is_withheld = !names.is_empty() && !two_factor.is_enabled(user.id).await?;
+    Ok(html! { @if is_withheld { (two_factor_notice(&names.join(", "))) } })
 }
 
 fn recently_updated<'a>() -> Filter<'a> {
