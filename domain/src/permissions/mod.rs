@@ -9,6 +9,7 @@
 
 mod authorize;
 mod conditions;
+mod flow;
 mod grant;
 mod listed;
 #[cfg(test)]
@@ -28,6 +29,7 @@ pub use conditions::{
     granted_owners, granted_repositories, listed_owners, readable_repositories, visible_accounts,
     visible_repositories,
 };
+pub use flow::{Consent, Flow, Widening};
 pub use grant::{ACCESS_IN_EFFECT, Grant, Subject};
 pub use listed::Admitted;
 pub use namespace::{Audience, Namespace, authorize_namespace, authorize_organization};

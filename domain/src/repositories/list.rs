@@ -16,6 +16,11 @@ use crate::{AccountId, Page, RepositoryKey, Slice, TeamId, Viewer};
 
 const FROM: &str = "FROM repositories r JOIN users u ON u.id = r.owner_id";
 
+const EXPOSED_FORKS: &str = "AND (r.is_private = 0 OR r.is_internal = 1) \
+    AND u.visibility <> 'private' AND r.id IN (WITH RECURSIVE network (id) AS \
+    (SELECT f.id FROM repositories f WHERE f.fork_of = $1 UNION \
+    SELECT f.id FROM network n JOIN repositories f ON f.fork_of = n.id) SELECT id FROM network)";
+
 /// A filter on repositories, and their order. The default matches all.
 #[derive(Clone, Debug, Default)]
 pub struct Filter<'a> {
@@ -31,6 +36,8 @@ pub struct Filter<'a> {
     pub in_description: bool,
     /// Only forks of this repository.
     pub fork_of: Option<RepositoryKey>,
+    /// Only public and internal forks of this repository and of its forks.
+    pub exposed_forks_of: Option<RepositoryKey>,
     /// Only private or only public ones.
     pub is_private: Option<bool>,
     /// Only forks or only other repositories.
@@ -190,6 +197,9 @@ fn select(mut query: SqlBuilder, viewer: &Viewer, filter: &Filter<'_>) -> SqlBui
     }
     if let Some(fork_of) = filter.fork_of {
         query.push(sql!("AND r.fork_of = $1", fork_of));
+    }
+    if let Some(origin) = filter.exposed_forks_of {
+        query.push(sql!(EXPOSED_FORKS, origin));
     }
     if let Some(is_private) = filter.is_private {
         query.push(sql!("AND r.is_private = $1", is_private));

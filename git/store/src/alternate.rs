@@ -1,10 +1,11 @@
 //! A fork's parent as an alternate object store. A client that pushes to the fork need not send
-//! objects of the parent, provided that the pusher may read the parent.
+//! objects of the parent, provided that the pusher may read the parent and could sync the fork.
 
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use domain::permissions::Flow;
 use domain::{Access, Action, authorize};
 use git_id::ObjectId;
 use git_pack::Objects;
@@ -46,6 +47,16 @@ impl StorageRepository {
         let Some(row) = row.filter(|row| is_granted && row.hash == self.hash()) else {
             return Ok(None);
         };
+        let flow = forge
+            .repositories
+            .check_flow(&row, &pusher.repository, Flow::Requested);
+        let obstacle = flow.await.map_err(|error| RepositoryError::Unavailable {
+            action: "compare the audiences of a fork and its parent",
+            source: error.into(),
+        })?;
+        if obstacle.is_some() {
+            return Ok(None);
+        }
         let entry = self.cache.entry(row.storage, row.hash);
         let (parent, own) = tokio::try_join!(
             async {

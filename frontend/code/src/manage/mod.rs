@@ -2,6 +2,7 @@
 
 mod deleted;
 mod deploy_keys;
+mod exposed_forks;
 mod fields;
 mod fork;
 mod new;

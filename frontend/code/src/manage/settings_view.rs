@@ -11,6 +11,7 @@ use frontend_ui::visitor::Visitor;
 use git_store::View;
 use maud::{Markup, html};
 
+use crate::manage::exposed_forks::ExposedForks;
 use crate::manage::fields::{description_field, name_field, visibility_field};
 use crate::manage::settings::{FEATURES, SettingsForm};
 
@@ -84,13 +85,14 @@ pub(super) async fn page(
         .field(name_field(input.name.as_deref().unwrap_or(&repo.name)))
         .button(Button::submit("Rename"));
 
+    let forks = ExposedForks::load(visitor, repo).await?;
     let content = html! {
-        (Heading::page("General")) (general)
+        (Heading::page("General")) (forks.warning(repo)) (general)
         (Heading::section("Features").description("Turning a feature off hides it and keeps its content.")) (features_form(visitor, repo, &base))
         (Heading::section("Default branch").description("The branch that clones check out and pages show.")) (branch)
         (Heading::section("Name").description("The old name keeps working until another repository takes it.")) (rename)
         (Heading::section("Picture")) (avatar_forms(visitor, repo, &base))
-        (danger_zone(visitor, repo, &base))
+        (danger_zone(visitor, repo, &base, &forks))
     };
     let title = &format!("Settings · {}", repo.full_name());
     let page = Page { title, content }
@@ -158,10 +160,15 @@ fn avatar_forms(visitor: &Visitor, repo: &Repository, base: &str) -> Markup {
     }
 }
 
-fn danger_zone(visitor: &Visitor, repo: &Repository, base: &str) -> DangerZone {
+fn danger_zone(
+    visitor: &Visitor,
+    repo: &Repository,
+    base: &str,
+    forks: &ExposedForks,
+) -> DangerZone {
     let (name, visibility) = (repo.full_name(), repo.visibility.as_str());
     let change = Confirm::new(visitor, format!("{base}/visibility"), "Change visibility")
-        .message("This applies to the code with its whole history, the releases and the wiki. Existing forks stay as they are.")
+        .message(html! { "This applies to the code with its whole history, the releases and the wiki. Existing forks stay as they are. " (forks.sentence()) })
         .field(visibility_field(visibility));
     let zone = DangerZone::new().row(
         "Visibility",

@@ -8,10 +8,10 @@ use domain::permissions::authorize_namespace;
 use domain::repositories::Filter;
 use domain::tokens::{Category, Level};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
@@ -72,13 +72,21 @@ pub(super) async fn create(
     ))
 }
 
+#[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
+#[serde(default)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ForksQuery {
+    /// Lists the public and internal forks at any depth, which stay visible if the repository is private.
+    exposed: Option<bool>,
+}
+
 /// Lists forks.
 #[utoipa::path(
     get,
     path = "/repos/{owner}/{repo}/forks",
     tag = "repository",
     operation_id = "listForks",
-    params(PageQuery),
+    params(PageQuery, ForksQuery),
     responses((status = 200, body = [Repository])),
 )]
 pub(super) async fn list(
@@ -87,9 +95,12 @@ pub(super) async fn list(
     Extension(base): Extension<BaseUrl>,
     paging: Paging,
     repo: Repo<Read>,
+    Query(query): Query<ForksQuery>,
 ) -> Result<Response, ApiError> {
+    let is_exposed = query.exposed == Some(true);
     let filter = Filter {
-        fork_of: Some(repo.key),
+        fork_of: (!is_exposed).then_some(repo.key),
+        exposed_forks_of: is_exposed.then_some(repo.key),
         ..Filter::default()
     };
     repositories::list(&state, &viewer, &base, &filter, &paging).await

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use domain::avatars::AvatarHolder;
 use domain::lfs::{LfsObject, POINTER_BYTES, parse_pointer};
 use domain::limits::LFS_BATCH;
+use domain::permissions::Flow;
 use domain::quotas::QuotaKind;
 use domain::repositories::{NewRepository, TopicSet};
-use domain::{Action, Namespace, Repository, Unit};
+use domain::{Action, Namespace, Repository, RepositoryKey, Unit};
 use frontend_core::api::ApiError;
 use frontend_core::new_commit::NewCommit;
 use frontend_core::setup::{RepositorySetup, SettingsKind};
@@ -73,6 +74,15 @@ pub async fn generate(
         return Err(FieldError::invalid("template", message));
     }
     authorize_owner(committer, &namespace)?;
+    if items.content {
+        let planned = Repository {
+            key: RepositoryKey(0),
+            owner: namespace.owner.clone(),
+            visibility: new.visibility,
+            ..template.clone()
+        };
+        check_audience(state, committer, template, &planned).await?;
+    }
     let view = View::open(&state.git, template)
         .await
         .map_err(FieldError::other)?;
@@ -117,6 +127,26 @@ pub async fn generate(
     };
     let result = Box::pin(fill).await;
     remove_on_error(state, repository, result).await
+}
+
+/// Fails if the template's files may not be copied to the repository that is about to be created.
+async fn check_audience(
+    state: &AppState,
+    committer: &Committer,
+    template: &Repository,
+    planned: &Repository,
+) -> Result<(), FieldError> {
+    let flow = committer
+        .viewer
+        .account()
+        .map_or(Flow::Requested, Flow::Template);
+    let obstacle = state.forge.repositories.check_flow(template, planned, flow);
+    let Some(widening) = obstacle.await.map_err(FieldError::other)? else {
+        return Ok(());
+    };
+    let cause = widening.describe("the template", "the new repository");
+    let message = format!("{cause}; make it private, or ask for write access to the template");
+    Err(FieldError::invalid("visibility", message))
 }
 
 async fn read_content(view: &View, tip: ObjectId) -> Result<Content, FieldError> {

@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use domain::permissions::Flow;
 use domain::{Action, authorize};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
@@ -15,6 +16,7 @@ use git_services::{
     ConflictStyle, Integrated, Integration, MergeOptions, MergeStyle, Services as _, integrate,
 };
 use git_store::{Borrowed, Change, CommitWriteError, EditContext, RefUpdate, View};
+use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -80,6 +82,15 @@ pub(crate) async fn merge_upstream(
     };
     ApiError::require(authorize(&caller.viewer, Action::Read, parent.as_ref()))?;
     let parent = parent.ok_or_else(ApiError::not_found)?;
+    let flow = state
+        .forge
+        .repositories
+        .check_flow(&parent, &writer.repository, Flow::Requested);
+    if let Some(widening) = flow.await? {
+        let cause = widening.describe("its parent", "the fork");
+        let message = format!("{cause}, so syncing would disclose the parent's commits");
+        return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+    }
     let view = View::open(&state.git, &parent).await?;
     let upstream = Upstream {
         name: parent.full_name(),
