@@ -27,6 +27,7 @@ mod last_used;
 mod leases;
 pub mod lfs;
 pub mod limits;
+pub mod name_history;
 pub mod organizations;
 pub mod permissions;
 pub mod protection;

@@ -9,6 +9,7 @@ use crate::AccountId;
 use crate::accounts::former_names::is_reserved_for_other;
 use crate::accounts::name::RESERVED;
 use crate::accounts::{CreateUserError, UserName, UserNameError};
+use crate::name_history;
 use crate::organizations::Change;
 
 /// The replacements that turn a lower-case name into its skeleton, in order. The index
@@ -52,6 +53,7 @@ impl<E: From<DbError>> Change<E> {
             is_reserved_for_other(&key, account),
             refuse(UserNameError::Held.into()),
         );
+        self.batch.push(name_history::keep_redirect(&key));
         self.batch
             .push(sql!("DELETE FROM user_redirects WHERE name_key = $1", key));
         Ok(())

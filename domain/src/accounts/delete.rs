@@ -11,6 +11,7 @@ use crate::accounts::edit::{an_administrator_remains, is_administrator};
 use crate::accounts::{Accounts, User};
 use crate::audit::Event;
 use crate::avatars::AvatarHolder;
+use crate::name_history;
 use crate::organizations::{forget_account, owns_none_alone};
 use crate::{AccountId, Failure};
 
@@ -118,6 +119,7 @@ impl Accounts {
             user.updated,
         );
         let mut batch = Batch::new();
+        batch.extend(name_history::keep_account(user.id));
         let mut guards = vec![(
             batch.push(anonymize.guarded(Guard::Rows(1))),
             DeleteUserError::Changed,

@@ -6,6 +6,7 @@ use platform_db::sql;
 use crate::accounts::former_names::remember_name;
 use crate::accounts::{Accounts, CreateUserError, Owner};
 use crate::audit::Event;
+use crate::name_history;
 use crate::organizations::Change;
 
 impl Accounts {
@@ -26,6 +27,10 @@ impl Accounts {
             self.refresh_publishers(sql!("u.id = $1", account.id))
                 .await?;
             change.claim_name(account.id, name, std::convert::identity)?;
+            change.batch.extend(name_history::keep_account(account.id));
+            change
+                .batch
+                .push(name_history::record(&self.db, None, account.id.0, name));
             change.batch.push(remember_name(account.id, &account.name));
         }
         let update = sql!(

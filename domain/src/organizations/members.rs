@@ -305,6 +305,7 @@ pub(crate) fn forget_account(account: AccountId) -> impl Iterator<Item = Stateme
         "DELETE FROM team_members WHERE team_id IN (SELECT id FROM teams WHERE organization_id = $1)",
         "DELETE FROM team_ancestors WHERE team_id IN (SELECT id FROM teams WHERE organization_id = $1)",
         "DELETE FROM teams WHERE organization_id = $1",
+        "DELETE FROM name_history WHERE scope_id = $1",
         "DELETE FROM organization_members WHERE organization_id = $1",
         "DELETE FROM organizations WHERE id = $1",
         "DELETE FROM two_factor_requirements WHERE owner_id = $1",

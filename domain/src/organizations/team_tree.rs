@@ -5,6 +5,7 @@ use platform_db::{Db, Statement, sql};
 use crate::accounts::Owner;
 use crate::audit::Event;
 use crate::limits::{ORGANIZATION_TEXT, TEAM_DEPTH, TEAM_NAME, TEAMS_PER_ORGANIZATION};
+use crate::name_history;
 use crate::organizations::error::{check, is_line};
 use crate::organizations::{Change, OrganizationError, Organizations, Team, TeamSettings};
 use crate::permissions::table::{TeamRows, sync_teams};
@@ -87,6 +88,12 @@ impl Organizations {
             OrganizationError::TeamNameTaken(settings.name.clone()),
         );
         change.batch.push(ancestor);
+        change.batch.push(name_history::record(
+            &self.db,
+            Some(organization.id),
+            id.0,
+            &settings.name,
+        ));
         change.set_parent(organization.id, id, settings.parent);
         let event = settings.event("team.create", organization);
         change.commit(&self.db, event).await?;
@@ -133,6 +140,9 @@ impl Organizations {
             old.organization_rights(),
         );
         change.require(is_unchanged, OrganizationError::Changed);
+        change
+            .batch
+            .extend(record_rename(&self.db, team, &settings.name));
         let update = sql!(
             "UPDATE teams SET name = $2, name_key = $3, description = $4, all_repositories = $5, \
              repository_rights = $6, organization_rights = $7 WHERE id = $1",
@@ -182,6 +192,7 @@ impl Organizations {
             return Err(OWNERS_ARE_FIXED);
         }
         let mut change = Change::new();
+        change.batch.push(name_history::keep_team(team.id));
         let delete = "DELETE FROM teams WHERE id = $1 AND organization_id = $2";
         let delete = sql!(delete, team.id, organization.id);
         change.require(delete, OrganizationError::NotFound("team"));
@@ -246,6 +257,15 @@ impl Change {
         );
         self.forbid(sql!(too_deep, team, TEAM_DEPTH), OrganizationError::TooDeep);
     }
+}
+
+/// Returns the statements that add a team's old and new name to the history, if they differ.
+fn record_rename(db: &Db, team: &Team, name: &str) -> Vec<Statement> {
+    if name.eq_ignore_ascii_case(&team.settings.name) {
+        return Vec::new();
+    }
+    let new = name_history::record(db, Some(team.organization), team.id.0, name);
+    vec![name_history::keep_team(team.id), new]
 }
 
 /// Returns the statements that create the team "Owners" of a new organisation.

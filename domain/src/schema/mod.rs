@@ -40,6 +40,7 @@ const STEPS: &[(&str, &str)] = &[
         "job_origin",
         "ALTER TABLE tokens ADD COLUMN job_origin TEXT",
     ),
+    ("name_history", include_str!("name_history.sql")),
 ];
 
 /// All migrations, in order.
