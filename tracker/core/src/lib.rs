@@ -38,6 +38,7 @@ pub mod query;
 mod reactions;
 mod record;
 mod relations;
+mod review_requests;
 mod search;
 mod subscriptions;
 mod timeline;

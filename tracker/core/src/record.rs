@@ -5,10 +5,9 @@ use domain::{AccountId, DbError};
 use platform_db::{Batch, Guard, Statement, sql};
 use platform_jobs::Event;
 
-use crate::limits::ROWS_PER_QUERY;
-use crate::query::{concat, fetch_in};
+use crate::query::concat;
 use crate::subscriptions::subscribe_participants;
-use crate::{Change, EntryId, Issue, IssueChanged, IssueId, Reviewer, Source, Tracker};
+use crate::{Change, EntryId, Issue, IssueChanged, Reviewer, Source, Tracker};
 
 /// A change that was added to a batch.
 #[derive(Clone, Copy, Debug)]
@@ -98,25 +97,6 @@ impl Tracker {
             batch.push(insert_entry(event)?);
         }
         event.publish(&self.db, batch)
-    }
-
-    /// Lists the pending review requests of some pull requests.
-    #[boxed::future]
-    pub async fn review_requests(
-        &self,
-        issues: &[IssueId],
-    ) -> Result<Vec<(IssueId, Reviewer)>, DbError> {
-        let select = "SELECT v.issue_id, v.reviewer_id, v.is_team FROM issue_reviewers v \
-             WHERE v.is_requested = 1 AND (v.is_team = 0 \
-             OR EXISTS (SELECT 1 FROM teams t WHERE t.id = v.reviewer_id)) AND v.issue_id";
-        let query = [select, "ORDER BY v.issue_id, v.reviewer_id"];
-        let rows: Vec<(IssueId, i64, bool)> =
-            fetch_in(&self.db, query, issues, ROWS_PER_QUERY).await?;
-        let requests = rows.into_iter().map(|(issue, id, is_team)| match is_team {
-            true => (issue, Reviewer::Team(domain::TeamId(id))),
-            false => (issue, Reviewer::User(AccountId(id))),
-        });
-        Ok(requests.collect())
     }
 }
 

@@ -15,6 +15,7 @@ use crate::error::Result;
 use crate::input::name_key;
 use crate::limits::{FILTER_VALUES, LISTED_MATCHES, SCANNED_ROWS, SORTED_ROWS};
 use crate::query::{concat, is_in};
+use crate::review_requests::TEAM_HAS_ACCESS;
 use crate::{
     IssueDetails, IssueFilter, IssueId, Kind, LabelId, Match, MilestoneId, Sort, State,
     StateCounts, Tracker, TrackerError,
@@ -387,9 +388,13 @@ fn repositories(viewer: &Viewer, kinds: &[Kind], filter: &IssueFilter) -> Statem
 
 /// Returns the conditions whose own index yields the ids of the issues.
 fn id_conditions(filter: &IssueFilter) -> Vec<Statement> {
-    const REQUESTED: &str = "issue_reviewers WHERE is_requested = 1 AND reviewer_id IN (SELECT CAST($1 AS BIGINT) \
+    let requested = format!(
+        "issue_reviewers v WHERE is_requested = 1 AND reviewer_id IN (SELECT CAST($1 AS BIGINT) \
          UNION SELECT c.ancestor_id FROM team_members m JOIN team_ancestors c ON c.team_id = m.team_id \
-         WHERE m.account_id = $1)";
+         WHERE m.account_id = $1) AND (is_team = 0 OR EXISTS (SELECT 1 FROM issues p \
+         CROSS JOIN repositories r WHERE p.id = v.issue_id AND r.id = p.repository_id \
+         AND {TEAM_HAS_ACCESS}))"
+    );
     let by_account = [
         (filter.mentioned, "issue_mentions WHERE account_id = $1"),
         (
@@ -400,7 +405,7 @@ fn id_conditions(filter: &IssueFilter) -> Vec<Statement> {
             filter.reviewed_by,
             "issue_reviewers WHERE reviewer_id = $1 AND has_reviewed = 1",
         ),
-        (filter.review_requested, REQUESTED),
+        (filter.review_requested, requested.as_str()),
     ];
     let mut sources: Vec<Statement> = by_account
         .into_iter()
