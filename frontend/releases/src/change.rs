@@ -14,7 +14,7 @@ use crate::event::{ReleaseAction, ReleaseChanged};
 use crate::limits::{NAME_BYTES, NOTES_BYTES, TITLE_CHARS};
 use crate::release::{Release, ReleaseId, Scope, Selector};
 use crate::store::ReleaseStore;
-use crate::tag::{ensure_tag, tag_ref};
+use crate::tag::{check_draft_target, ensure_tag, tag_ref};
 
 /// The fields to set. `None` keeps the current or default value.
 #[derive(Clone, Copy, Debug, Default)]
@@ -95,6 +95,8 @@ impl ReleaseStore {
         }
         if !release.is_draft {
             ensure_tag(writer, &release, now.seconds().cast_signed()).await?;
+        } else if old.is_none_or(|old| !old.is_draft || old.target != release.target) {
+            check_draft_target(writer, &release.target).await?;
         }
         let is_publication = !release.is_draft && old.is_none_or(|old| old.is_draft);
         if is_publication {

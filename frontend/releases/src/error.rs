@@ -24,6 +24,10 @@ pub(crate) enum ReleaseError {
     TagTaken(String),
     #[error("the target {0:?} is not a branch, tag or commit of this repository")]
     UnknownTarget(String),
+    #[error(
+        "the target {0:?} is not on a branch or tag; tagging it needs write access to the code"
+    )]
+    UntrustedTarget(String),
     #[error("the release was changed or deleted meanwhile; load it again")]
     Changed,
     #[error("the release already has an asset {0:?}; delete it or choose another name")]
@@ -57,7 +61,7 @@ impl ReleaseError {
         match self {
             Self::Invalid { field, .. } => Some(*field),
             Self::TagTaken(_) => Some("tag_name"),
-            Self::UnknownTarget(_) => Some("target_commitish"),
+            Self::UnknownTarget(_) | Self::UntrustedTarget(_) => Some("target_commitish"),
             _ => None,
         }
     }
@@ -79,6 +83,7 @@ impl ToFailure for ReleaseError {
             // Gitea reports an unknown target with 404.
             Self::NotFound | Self::UnknownTarget(_) => Failure::NotFound,
             Self::TagTaken(_) | Self::Changed | Self::AssetNameTaken(_) => Failure::Conflict,
+            Self::UntrustedTarget(_) => Failure::Forbidden,
             Self::Tag(error) => error.failure(),
             Self::View(error) => error.failure(),
             Self::Content(error) => error.failure(),

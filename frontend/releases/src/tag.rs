@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use domain::{Action, Unit};
 use frontend_core::AppState;
 use frontend_core::new_commit::signature;
 use git_id::{ObjectId, RefName};
@@ -18,6 +19,9 @@ use crate::release::{Release, ReleaseId};
 
 /// The fewest digits of an abbreviated commit id, as in git.
 const MIN_ID_DIGITS: usize = 4;
+
+/// The refs that an outsider's commit reaches only through someone who may push.
+const TRUSTED_REFS: [&str; 2] = ["refs/heads/", "refs/tags/"];
 
 /// Returns the object that a tag finally points to, if the tag exists.
 pub(crate) fn tagged(refs: &RefSnapshot, tag: &str) -> Option<ObjectId> {
@@ -43,7 +47,7 @@ pub(crate) async fn resolve_target(view: &View, target: &str) -> Result<ObjectId
         _ => named.map(|found| found.peeled.unwrap_or(found.id)),
     };
     let digits = target.to_ascii_lowercase();
-    let is_id = digits.len() >= MIN_ID_DIGITS && digits.bytes().all(|b| b.is_ascii_hexdigit());
+    let is_id = is_commit_id(target);
     let commits = view.run(move |services| {
         let objects = services.objects;
         let mut candidates = Vec::from_iter(named);
@@ -73,6 +77,58 @@ pub(crate) async fn resolve_target(view: &View, target: &str) -> Result<ObjectId
     }
 }
 
+fn may_push(writer: &CommitWriter) -> bool {
+    writer
+        .repository
+        .allows(&writer.viewer, Action::Write, Unit::Code)
+}
+
+/// Resolves the target of a new tag. A tag starts trusted workflows, so an account that may not push
+/// can choose only among the commits of branches and tags.
+async fn authorize_target(
+    writer: &CommitWriter,
+    view: &View,
+    target: &str,
+) -> Result<ObjectId, ReleaseError> {
+    let commit = resolve_target(view, target).await?;
+    if may_push(writer) {
+        return Ok(commit);
+    }
+    let refs = view.snapshot();
+    let unreached = view.run(move |services| {
+        let trusted = TRUSTED_REFS
+            .into_iter()
+            .flat_map(|prefix| refs.beginning_with(prefix));
+        let tips = trusted.map(|entry| entry.id).collect();
+        not_reached(services.objects, tips, &[commit], 1, services.cancel)
+    });
+    match unreached.await?.is_empty() {
+        true => Ok(commit),
+        false => Err(ReleaseError::UntrustedTarget(target.to_owned())),
+    }
+}
+
+/// Checks the new target of a draft, which someone who may push could publish without a closer look.
+/// A branch need not exist yet.
+pub(crate) async fn check_draft_target(
+    writer: &CommitWriter,
+    target: &str,
+) -> Result<(), ReleaseError> {
+    if may_push(writer) || TRUSTED_REFS.iter().any(|prefix| target.starts_with(prefix)) {
+        return Ok(());
+    } else if target.starts_with("refs/") {
+        return Err(ReleaseError::UntrustedTarget(target.to_owned()));
+    } else if is_commit_id(target) {
+        let view = View::open(&writer.store, &writer.repository).await?;
+        authorize_target(writer, &view, target).await?;
+    }
+    Ok(())
+}
+
+fn is_commit_id(text: &str) -> bool {
+    text.len() >= MIN_ID_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
 /// Creates the release's tag at its target, unless the tag exists.
 pub(crate) async fn ensure_tag(
     writer: &CommitWriter,
@@ -83,7 +139,7 @@ pub(crate) async fn ensure_tag(
     if tagged(view.refs(), &release.tag).is_some() {
         return Ok(());
     }
-    let target = resolve_target(&view, &release.target).await?;
+    let target = authorize_target(writer, &view, &release.target).await?;
     let name = tag_ref(&release.tag)?;
     let (tag, message) = (release.tag.clone(), release.tag_message.clone());
     let tagger = writer.viewer.user().map(|user| signature(user, now));
