@@ -21,6 +21,7 @@ enum Action {
     AllowEdits,
     ForbidEdits,
     Update,
+    Resume,
     DeleteBranch,
     RestoreBranch,
     Request,
@@ -95,6 +96,7 @@ async fn perform(page: &PullPage, mut form: ActionForm) -> Result<Redirect, Refu
                 .update_branch(viewer, repo, pull.clone(), form.style)
                 .await?,
         ),
+        Action::Resume => drop(pulls.resume(viewer, repo, pull.clone()).await?),
         Action::DeleteBranch => pulls.delete_branch(viewer, repo, pull).await?,
         Action::RestoreBranch => pulls.restore_branch(viewer, repo, pull).await?,
         Action::Request => {

@@ -130,7 +130,9 @@ impl<'a> MergeBox<'a> {
             }
             None => html! {},
         };
+        let may_resume = page.pulls().may_resume(page.viewer(), repo, pull).await;
         let content = html! {
+            (self.stopped(may_resume))
             (self.requirements(&requirements))
             @if let Some(state) = checks.state() {
                 details.merge-checks open[state != StatusState::Success] {
@@ -144,6 +146,24 @@ impl<'a> MergeBox<'a> {
             (self.footer(may_merge))
         };
         Ok((requirements.is_ready(), content))
+    }
+
+    fn stopped(&self, may_resume: bool) -> Markup {
+        let Some(reason) = &self.page.pull.stop_reason else {
+            return html! {};
+        };
+        let text = html! {
+            (reason) " A merge takes only the commits shown."
+            @if may_resume { " If you resume, everyone who can read this repository can read the branch and all later pushes to it." }
+        };
+        let action = html! { @if may_resume { (self.button("resume", "Share and resume")) } };
+        row(
+            Tone::Warning,
+            icons::LuLock,
+            "This pull request no longer follows its branch",
+            text,
+            action,
+        )
     }
 
     fn requirements(&self, requirements: &Requirements) -> Markup {

@@ -380,6 +380,9 @@ impl NewPage {
                 div.fields {
                     input type="hidden" name="token" value=(visitor.csrf_token());
                     @if let Some(message) = errors.get("") { (Alert::error(message)) }
+                    @if source.audience() > repo.audience() {
+                        (Alert::warning(format!("{} is {}. A pull request shows this branch, and later pushes to it, to everyone who can read {}.", source.full_name(), source.audience().as_str(), repo.full_name())))
+                    }
                     @for fault in &templates.faults { (Alert::warning(format!("A template cannot be used: {fault}"))) }
                     @if !templates.templates.is_empty() { div { (Menu::new("Choose a template").class("small").links(choices)) } }
                     (Field::text("title", "Title").value(&draft.title).required().errors(errors))

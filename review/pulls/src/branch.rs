@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use domain::permissions::AccessLevel;
+use domain::permissions::{AccessLevel, Flow};
 use domain::repositories::MergeOption;
 use domain::{Action, DbError, Repository, Unit, Viewer};
 use frontend_content::{CommitSignatures, create_branch, delete_branch};
@@ -55,18 +55,29 @@ pub enum UpdateStyle {
 const MAY_NOT_PUSH: PullError =
     PullError::Forbidden("you may not push to the head branch of this pull request");
 
-const WIDER_AUDIENCE: PullError = PullError::Forbidden(
-    "the head repository is more visible than the base, so an update would publish the base's commits",
-);
-
 const AUTHOR_MAY_NOT_READ: PullError = PullError::Forbidden(
     "the author may no longer read the base, so its commits cannot be copied to the head branch",
 );
 
 impl Pulls {
-    async fn author_reads_base(&self, pull: &Pull) -> Result<bool, DbError> {
-        let base = self.open_to_author(pull, pull.issue.repository_id, AccessLevel::Read);
-        Ok(base.await?.is_some())
+    /// Fails unless the base's history may be copied to the head's repository.
+    async fn check_update_flow(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+        writer: &CommitWriter,
+    ) -> Result<()> {
+        let repositories = &self.state().forge.repositories;
+        let obstacle = repositories.check_flow(repository, &writer.repository, Flow::Requested);
+        if let Some(widening) = obstacle.await? {
+            let cause = widening.describe("the base", "the head repository");
+            return Err(PullError::WiderAudience(cause));
+        }
+        if writer.granted_by.is_some() {
+            let base = self.open_to_author(pull, repository.key, AccessLevel::Read);
+            base.await?.ok_or(AUTHOR_MAY_NOT_READ)?;
+        }
+        Ok(())
     }
 
     /// Returns the head's repository with the viewer's grant, even if the viewer may not read it.
@@ -126,7 +137,11 @@ impl Pulls {
             && pull.is_open()
             && source.archived.is_none()
             && repository.allows(viewer, Action::Write, Unit::Code)
-            && self.fork_of(pull, AccessLevel::Write).await?.is_some()
+            && pull.stop_reason.is_none()
+            && self
+                .open_to_author(pull, source.key, AccessLevel::Write)
+                .await?
+                .is_some()
         {
             let granted_by = Some(repository.key);
             head.writer = Some(CommitWriter {
@@ -159,12 +174,7 @@ impl Pulls {
         let writer = writer.filter(|_| repository.allows(viewer, Action::Read, Unit::Code));
         let (writer, user) = writer.zip(viewer.user()).ok_or(MAY_NOT_PUSH)?;
         check_update(repository, &pull, style)?;
-        // The update copies the base's history to the head's repository.
-        if writer.repository.audience() < repository.audience() {
-            return Err(WIDER_AUDIENCE);
-        } else if writer.granted_by.is_some() && !self.author_reads_base(&pull).await? {
-            return Err(AUTHOR_MAY_NOT_READ);
-        }
+        self.check_update_flow(repository, &pull, &writer).await?;
         if writer.repository.fork_of == Some(repository.key) {
             // The LFS objects must exist before the commits that point to them.
             let lfs = &self.state().forge.lfs;

@@ -1,5 +1,6 @@
 //! Comparing two branches, and opening a pull request for them.
 
+use domain::permissions::Consent;
 use domain::repositories::MergeOption;
 use domain::{Action, Repository, RepositoryKey, Unit, Viewer};
 use git_pack::DraftPack;
@@ -9,7 +10,8 @@ use platform_jobs::Job;
 use tracker_core::{Change, Issue, Kind, NewIssue, authorize, authorize_participant};
 
 use crate::error::Result;
-use crate::jobs::{CopyLfs, SyncPull};
+use crate::jobs::SyncPull;
+use crate::lfs::CopyLfs;
 use crate::limits::{BRANCH_BYTES, FORK_DEPTH, OPEN_ATTEMPTS, REPAIR_DELAY};
 use crate::pull::open_between;
 use crate::refs::{Input, Purpose, analyze_for, head_update, merge_update, tip};
@@ -50,6 +52,7 @@ pub struct Proposal {
     /// The head's repository. It has the commits and the diff, unless the histories are unrelated.
     pub view: View,
     base_view: View,
+    consent: Option<Consent>,
 }
 
 impl Proposal {
@@ -72,6 +75,8 @@ impl Proposal {
             allow_maintainer_edit,
             analysis: self.analysis.clone(),
             refusal: None,
+            stop_reason: None,
+            consent: self.consent,
             merge: None,
             review_comments: 0,
             owners_head: String::new(),
@@ -179,6 +184,7 @@ impl Pulls {
             existing: existing?.pop(),
             view,
             base_view,
+            consent: None,
         };
         Ok((proposal, analyzed.pack))
     }
@@ -259,9 +265,9 @@ impl Pulls {
         repository: &Repository,
         mut new: NewPull,
     ) -> Result<Pull> {
-        authorize_participant(viewer, repository, Kind::Pull)?;
+        let author = authorize_participant(viewer, repository, Kind::Pull)?;
         let compared = self.compare(Purpose::Write, viewer, repository, &new.base, &new.head);
-        let (proposal, pack) = Box::pin(compared).await?;
+        let (mut proposal, pack) = Box::pin(compared).await?;
         proposal.check()?;
         let source = &proposal.head_repository;
         let owns_head = source.allows(viewer, Action::Write, Unit::Code);
@@ -276,6 +282,7 @@ impl Pulls {
                 ));
             }
         }
+        proposal.consent = self.first_consent(author, source, repository).await?;
         let is_default = owns_head && repository.merge_settings.has(MergeOption::MaintainerEdit);
         new.allow_maintainer_edit.get_or_insert(is_default);
         for _ in 0..OPEN_ATTEMPTS {
@@ -338,17 +345,7 @@ impl Pulls {
             reviewers.extend(pull.take_owners(&owned, &reviewers));
         }
         let unique = pull.claim_branches(&mut batch);
-        batch.push(sql!(
-            "INSERT INTO pulls (issue_id, repository_id, number, base_branch, head_repository_id, \
-             head_branch, allow_maintainer_edit) VALUES ($1, $2, $3, $4, $5, $6, $7)",
-            issue,
-            repository.key,
-            pull.number(),
-            pull.base_branch,
-            pull.head_repository,
-            pull.head_branch,
-            pull.allow_maintainer_edit
-        ));
+        batch.push(pull.insert()?);
         batch.push(pull.save()?.build());
         batch.push(self.add_revision(&pull, Some(author), false));
         batch.extend(self.record_initiators(viewer, &pull).await?);
@@ -362,7 +359,7 @@ impl Pulls {
         }
         SyncPull { issue }.enqueue_after(db, &mut batch, REPAIR_DELAY)?;
         if pull.is_from_fork() {
-            CopyLfs { issue }.enqueue(db, &mut batch)?;
+            CopyLfs::new(issue).enqueue(db, &mut batch)?;
         }
         match db.execute(batch).await {
             Ok(_) => Ok(Some(pull)),

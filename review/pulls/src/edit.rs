@@ -4,10 +4,12 @@ use domain::{AccountId, Action, Repository, Unit, Viewer};
 use git_id::ObjectId;
 use git_store::View;
 use platform_db::{Batch, Guard, sql};
+use platform_jobs::Job;
 use tracker_core::{Change, IssueEdit, Kind, State, authorize_participant, has_draft_prefix};
 
 use crate::create::{check_comparable, find_branch, no_branch};
 use crate::error::Result;
+use crate::lfs::CopyLfs;
 use crate::limits::SYNC_ATTEMPTS;
 use crate::refs::{analyze_only, tip};
 use crate::sync::Depth;
@@ -76,10 +78,12 @@ impl Pulls {
             if batch.len() == 1 {
                 return Ok(pull);
             }
+            let reopened_by = (!pull.is_open()).then_some(actor);
             let result = self.db().execute(batch).await;
             pull = self.reload(&pull).await?;
             match result {
                 Ok(_) => {
+                    self.track_consent(&mut pull, reopened_by).await?;
                     return self
                         .synchronize(repository, pull, Depth::All, Some(actor))
                         .await;
@@ -264,6 +268,10 @@ impl Pulls {
         let guard =
             batch.push(sql!(update, commit, merged.actor, pull.issue.id).guarded(Guard::Rows(1)));
         batch.push(pull.save()?.build());
+        if pull.is_from_fork() {
+            // Objects may have been uploaded after their commits were pushed.
+            CopyLfs::new(pull.issue.id).enqueue(self.db(), batch)?;
+        }
         let base = pull.base_branch;
         self.tracker.record(
             batch,

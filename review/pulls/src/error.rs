@@ -28,6 +28,9 @@ pub enum PullError {
     /// The viewer may not do this, for the given reason.
     #[error("{0}")]
     Forbidden(&'static str),
+    /// Commits would reach a wider audience, for the given reason.
+    #[error("the commits cannot be copied, because {0}")]
+    WiderAudience(String),
     /// A diff or patch is over its limit.
     #[error("the patch is too large to be sent; fetch the pull request's head with git instead")]
     TooLarge,
@@ -86,7 +89,7 @@ impl PullError {
         match self {
             Self::NoBranch { .. } => Failure::NotFound,
             Self::Exists(_) | Self::Conflict(_) => Failure::Conflict,
-            Self::Forbidden(_) => Failure::Forbidden,
+            Self::Forbidden(_) | Self::WiderAudience(_) => Failure::Forbidden,
             Self::TooLarge => Failure::Invalid,
             Self::Tracker(error) => error.failure(),
             Self::Write(error) => error.failure(),

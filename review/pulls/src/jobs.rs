@@ -1,11 +1,6 @@
 //! The jobs that follow pushes and edits.
 
-use std::collections::HashSet;
-
-use domain::lfs::parse_pointer;
-use domain::permissions::AccessLevel;
 use domain::{AccountId, DbError, Repository, RepositoryKey, Viewer};
-use frontend_content::read_blob;
 use git_id::ObjectId;
 use git_store::{Changes, PushOrigin, RefUpdate, View};
 use platform_db::{Batch, Db, SqlBuilder, sql};
@@ -16,9 +11,7 @@ use serde::{Deserialize, Serialize};
 use tracker_core::{Change, IssueChanged, IssueId};
 
 use crate::attribution::record_push;
-use crate::limits::{
-    CHUNK, INHERITED_REFS_PER_RUN, LFS_OBJECTS_PER_RUN, LFS_POINTER_BYTES, PULLS_PER_RUN,
-};
+use crate::limits::{CHUNK, INHERITED_REFS_PER_RUN, PULLS_PER_RUN};
 use crate::pull::{OPEN, OPEN_FROM};
 use crate::refs::{Input, PREFIX, analyze, existing, merge_update, number_of, tip};
 use crate::sync::Depth;
@@ -84,32 +77,17 @@ impl Job for SyncBase {
     }
 }
 
-/// Copies the LFS objects of a pull request's changed files from its fork.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct CopyLfs {
-    pub(crate) issue: IssueId,
-}
-
-impl Job for CopyLfs {
-    const NAME: &'static str = "pull.copy_lfs";
-
-    fn dedup_key(&self) -> Option<String> {
-        Some(self.issue.to_string())
-    }
-}
-
 pub(crate) fn register(pulls: &Pulls, registry: &mut Registry) {
     // A pull request's workflows and webhooks wait for these.
     registry.urgent(|registry| {
         registry.subscribe("pulls", pulls.clone(), on_push);
         registry.subscribe("pulls", pulls.clone(), on_issue_change);
         registry.register(pulls.clone(), |pulls, job: SyncPull| {
-            sync_pull(pulls, job.issue, None)
+            sync_pull(pulls, job.issue, None, false)
         });
     });
     registry.subscribe("pulls", pulls.clone(), on_fork);
     registry.register(pulls.clone(), sync_base);
-    registry.register(pulls.clone(), copy_lfs);
 }
 
 /// Enqueues a job for each pushed branch that is the base or the head of an open pull request.
@@ -186,7 +164,8 @@ async fn on_issue_change(pulls: Pulls, event: IssueChanged) -> JobResult {
         | Change::BaseChanged { .. }
             if event.is_pull =>
         {
-            sync_pull(pulls, event.issue, Some(event.actor)).await
+            let is_reopened = matches!(event.change, Change::Reopened);
+            sync_pull(pulls, event.issue, Some(event.actor), is_reopened).await
         }
         _ => Ok(Progress::Done),
     }
@@ -207,10 +186,18 @@ async fn writable(pulls: &Pulls, key: RepositoryKey) -> Result<Option<Repository
     Ok(found.filter(|repository| repository.archived.is_none()))
 }
 
-async fn sync_pull(pulls: Pulls, issue: IssueId, actor: Option<AccountId>) -> JobResult {
-    let Some((repository, pull)) = load(&pulls, issue).await? else {
+async fn sync_pull(
+    pulls: Pulls,
+    issue: IssueId,
+    actor: Option<AccountId>,
+    is_reopened: bool,
+) -> JobResult {
+    let Some((repository, mut pull)) = load(&pulls, issue).await? else {
         return Ok(Progress::Done);
     };
+    pulls
+        .track_consent(&mut pull, actor.filter(|_| is_reopened))
+        .await?;
     let pull = pulls
         .synchronize(&repository, pull, Depth::All, actor)
         .await?;
@@ -295,50 +282,6 @@ async fn write_merges(
         updates.extend(merge_update(view.refs(), pull));
     }
     pulls.write_refs(repository, &updates, analyzed.pack).await
-}
-
-async fn copy_lfs(pulls: Pulls, job: CopyLfs) -> JobResult {
-    let Some((repository, pull)) = load(&pulls, job.issue).await? else {
-        return Ok(Progress::Done);
-    };
-    let Some(fork) = pulls.fork_of(&pull, AccessLevel::Read).await? else {
-        return Ok(Progress::Done);
-    };
-    let view = View::open(&pulls.state().git, &fork).await?;
-    let read = view.run(move |services| {
-        let (analysis, mut ids) = (pull.analysis, HashSet::new());
-        // A head that is gone or unrelated cannot be merged.
-        if [analysis.head, analysis.merge_base]
-            .iter()
-            .all(|id| services.objects.contains(id))
-        {
-            let changes = analysis.changes(services)?.into_iter();
-            for file in changes
-                .filter_map(|change| change.after)
-                .filter(|file| file.mode.is_file())
-            {
-                let content = read_blob(services.objects, &file.id, LFS_POINTER_BYTES)?;
-                ids.extend(
-                    content
-                        .and_then(|content| parse_pointer(&content))
-                        .map(|object| object.id),
-                );
-            }
-        }
-        Ok(Vec::from_iter(ids))
-    });
-    let (lfs, ids, mut copied) = (&pulls.state().forge.lfs, read.await?, 0);
-    for ids in ids.chunks(LFS_OBJECTS_PER_RUN) {
-        let present = lfs.find(repository.key, ids).await?;
-        let mut missing = lfs.find(fork.key, ids).await?;
-        missing.retain(|object| !present.contains(object));
-        lfs.copy(&fork, &repository, &missing).await?;
-        copied += missing.len();
-        if copied >= LFS_OBJECTS_PER_RUN {
-            return Ok(Progress::More);
-        }
-    }
-    Ok(Progress::Done)
 }
 
 /// Deletes from a new fork the refs of its parent's pull requests, which it inherited.

@@ -18,7 +18,9 @@ mod codeowners;
 mod create;
 mod edit;
 mod error;
+mod follow;
 mod jobs;
+mod lfs;
 pub mod limits;
 mod model;
 mod patch;
@@ -94,6 +96,7 @@ impl Module for Pulls {
 
     fn register_jobs(&self, registry: &mut Registry) {
         jobs::register(self, registry);
+        lfs::register(self, registry);
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

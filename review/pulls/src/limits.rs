@@ -64,3 +64,9 @@ pub(crate) const INHERITED_REFS_PER_RUN: usize = 20_000;
 
 /// The largest file that can be an LFS pointer, in bytes.
 pub(crate) const LFS_POINTER_BYTES: u64 = 1024;
+
+/// The most commits that one run of a job searches for LFS pointers.
+pub(crate) const LFS_COMMITS_PER_RUN: usize = 200;
+
+/// The interval at which pull requests of earlier releases are checked for missing LFS objects.
+pub(crate) const LFS_REPAIR_INTERVAL: Duration = Duration::from_secs(600);

@@ -129,7 +129,8 @@ impl PullRequest {
             head.r#ref = format!("refs/pull/{}/head", issue.number);
         }
         let conflicts = analysis.conflicts.iter().filter(|_| pull.is_open());
-        let refusal = pull.refusal.as_ref().filter(|_| pull.is_open());
+        let refusal = pull.refusal.as_ref().map(|refusal| &refusal.reason);
+        let head_error = pull.stop_reason.as_ref().or(refusal);
         Self {
             id: issue.id.0,
             number: issue.number,
@@ -158,7 +159,7 @@ impl PullRequest {
             url,
             mergeable: pull.is_mergeable(),
             conflicted_files: conflicts.map(|conflict| conflict.path.clone()).collect(),
-            head_error: refusal.map(|refusal| refusal.reason.clone()),
+            head_error: head_error.filter(|_| pull.is_open()).cloned(),
             merged: pull.merge.is_some(),
             merged_at: pull.merge.map(|merge| rfc3339(merge.time)),
             merge_commit_sha: pull.merge.map(|merge| merge.commit.to_string()),

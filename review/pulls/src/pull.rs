@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use domain::permissions::Consent;
 use domain::{AccountId, DbError, Page, Repository, RepositoryKey, Slice, Unit, Viewer};
 use frontend_core::permission::RepoUnit;
 use git_id::ObjectId;
@@ -45,6 +46,11 @@ pub struct Pull {
     pub analysis: Analysis,
     /// Why it does not follow its head branch. Its mergeability is then [`Mergeability::TooLarge`].
     pub refusal: Option<Refusal>,
+    /// Why its head branch may not be copied to the base repository, as a sentence. It then stays at
+    /// its last head, which can be merged.
+    pub stop_reason: Option<String>,
+    /// The agreement to share a fork's branch.
+    pub(crate) consent: Option<Consent>,
     /// How it was merged.
     pub merge: Option<MergeResult>,
     /// The number of submitted comments on its lines.
@@ -123,6 +129,8 @@ struct Row {
     requested_owners: Vec<Reviewer>,
     refused_head: Option<String>,
     refusal: Option<String>,
+    stop_reason: Option<String>,
+    consent: Option<String>,
     review_comments: u64,
     merge_commit: Option<String>,
     merged_by: Option<AccountId>,
@@ -132,7 +140,7 @@ struct Row {
 const SELECT: &str = "SELECT issue_id, base_branch, head_repository_id, head_branch, \
     has_head_branch, base_commit, allow_maintainer_edit, analysis, owners_head, \
     requested_owners, refused_head, refusal, review_comments, merge_commit, merged_by, \
-    revision FROM pulls";
+    stop_reason, consent, revision FROM pulls";
 
 /// The open pull requests `p` into the repository `$1`. It reads no closed one.
 pub(crate) const OPEN: &str = "FROM issues i CROSS JOIN pulls p WHERE i.repository_id = $1 \
@@ -146,7 +154,7 @@ fn from_json<'de, D: Deserializer<'de>, T: DeserializeOwned>(input: D) -> Result
     serde_json::from_str(&String::deserialize(input)?).map_err(D::Error::custom)
 }
 
-fn to_json(value: &impl Serialize) -> Result<String, DbError> {
+pub(crate) fn to_json(value: &impl Serialize) -> Result<String, DbError> {
     serde_json::to_string(value).map_err(|error| DbError::Encode(error.to_string()))
 }
 
@@ -171,6 +179,8 @@ impl Pull {
             allow_maintainer_edit: row.allow_maintainer_edit,
             analysis: row.analysis,
             refusal,
+            stop_reason: row.stop_reason,
+            consent: row.consent.and_then(|it| serde_json::from_str(&it).ok()),
             merge: commit
                 .zip(row.merged_by)
                 .map(|(commit, by)| MergeResult { commit, by, time }),
@@ -221,13 +231,30 @@ impl Pull {
             .build()
     }
 
+    /// Returns a statement that creates its row, which [`Self::save`] completes.
+    pub(crate) fn insert(&self) -> Result<Statement, DbError> {
+        Ok(sql!(
+            "INSERT INTO pulls (issue_id, repository_id, number, base_branch, head_repository_id, \
+             head_branch, allow_maintainer_edit, consent, is_lfs_checked) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 1)",
+            self.issue.id,
+            self.issue.repository_id,
+            self.number(),
+            self.base_branch,
+            self.head_repository,
+            self.head_branch,
+            self.allow_maintainer_edit,
+            self.consent.as_ref().map(to_json).transpose()?
+        ))
+    }
+
     /// Returns a statement that stores what synchronizing changes, to which conditions can be added.
     pub(crate) fn save(&self) -> Result<SqlBuilder, DbError> {
         let base = Some(self.analysis.base).filter(|_| self.has_base_branch);
         Ok(SqlBuilder::new(sql!(
             "UPDATE pulls SET has_head_branch = $1, head_commit = $2, base_commit = $3, \
              analysis = $4, owners_head = $5, requested_owners = $6, refused_head = $7, \
-             refusal = $8, revision = revision + 1 WHERE issue_id = $9",
+             refusal = $8, stop_reason = $9, revision = revision + 1 WHERE issue_id = $10",
             self.has_head_branch,
             self.head().to_string(),
             base.map(|base| base.to_string()).unwrap_or_default(),
@@ -236,6 +263,7 @@ impl Pull {
             to_json(&self.requested_owners)?,
             self.refusal.as_ref().map(|it| it.head.to_string()),
             self.refusal.as_ref().map(|it| it.reason.clone()),
+            self.stop_reason,
             self.issue.id
         )))
     }

@@ -12,6 +12,7 @@ pub(crate) const SCHEMA: Schema = Schema {
     module: "pulls",
     migrations: &[
         ("pull requests and their revisions", TABLES),
+        ("consent and LFS repair", CONSENT),
         ("pushers and initiators", crate::attribution::TABLES),
     ],
 };
@@ -59,6 +60,15 @@ CREATE TABLE pull_revisions (
     CONSTRAINT pull_revisions_number UNIQUE (issue_id, number)
 );
 CREATE INDEX pull_revisions_repository ON pull_revisions (repository_id, id)
+";
+
+/// `consent` is JSON, and null within one repository. An earlier release leaves it null and
+/// `is_lfs_checked` 0.
+const CONSENT: &str = "
+ALTER TABLE pulls ADD COLUMN consent TEXT;
+ALTER TABLE pulls ADD COLUMN stop_reason TEXT;
+ALTER TABLE pulls ADD COLUMN is_lfs_checked BIGINT NOT NULL DEFAULT 0;
+CREATE INDEX pulls_lfs_checked ON pulls (is_lfs_checked, issue_id)
 ";
 
 /// Removes the pull requests into a repository. Those from it stay readable.

@@ -14,7 +14,8 @@ use storage_node_api::order::{Answer, Query};
 use tracker_core::{Change, CloseReason};
 
 use crate::error::Result;
-use crate::jobs::CopyLfs;
+use crate::follow::Fork;
+use crate::lfs::CopyLfs;
 use crate::limits::{PUSHED_COMMITS, PUSHER_EVENTS, SYNC_ATTEMPTS};
 use crate::refs::{Analyzed, Input, analyze, analyze_only, head_update, merge_update, tip};
 use crate::{Pull, PullError, Pulls, Refusal};
@@ -33,6 +34,8 @@ struct Branches {
     view: View,
     /// The head's repository and its refs, unless it can no longer be followed.
     source: Option<(Repository, Option<View>)>,
+    /// Why it may not be followed.
+    stop_reason: Option<String>,
     base: Option<ObjectId>,
     head: Option<ObjectId>,
 }
@@ -90,6 +93,7 @@ impl Pulls {
         if old.is_open() {
             (new.has_base_branch, new.has_head_branch) =
                 (branches.base.is_some(), branches.head.is_some());
+            new.stop_reason.clone_from(&branches.stop_reason);
             tips = [
                 branches.base.unwrap_or(tips[0]),
                 branches.head.unwrap_or(tips[1]),
@@ -100,7 +104,13 @@ impl Pulls {
             return Ok(Some(old.clone()));
         }
         let is_retry = old.is_open() && refused.is_some();
-        let flags = |pull: &Pull| (pull.has_base_branch, pull.has_head_branch);
+        let flags = |pull: &Pull| {
+            (
+                pull.has_base_branch,
+                pull.has_head_branch,
+                pull.stop_reason.clone(),
+            )
+        };
         let is_deleted = old.is_open() && branches.source.is_some() && branches.head.is_none();
         let is_changed = flags(&new) != flags(old) || is_deleted || is_retry || old.needs_owners();
         let has_new_head = tips[1] != old.head() || head_update(refs, old).is_some();
@@ -170,15 +180,13 @@ impl Pulls {
     async fn branches(&self, repository: &Repository, pull: &Pull) -> Result<Branches> {
         let view = View::open(&self.state().git, repository).await?;
         let is_followed = pull.is_open() || head_update(view.refs(), pull).is_some();
-        let source = match pull.is_from_fork() {
-            false => Some((repository.clone(), None)),
-            true if !is_followed => None,
-            true => match self.fork_of(pull, AccessLevel::Read).await? {
-                Some(fork) => Some((
-                    fork.clone(),
-                    Some(View::open(&self.state().git, &fork).await?),
-                )),
-                None => None,
+        let (source, stop_reason) = match pull.is_from_fork() {
+            false => (Some((repository.clone(), None)), None),
+            true if !is_followed => (None, None),
+            true => match self.open_fork(repository, pull).await? {
+                Fork::Followed(fork) => (Some((fork.0, Some(fork.1))), None),
+                Fork::Stopped(reason) => (None, Some(reason)),
+                Fork::Deleted => (None, None),
             },
         };
         let refs = source
@@ -188,18 +196,9 @@ impl Pulls {
             base: tip(view.refs(), &pull.base_branch),
             head: refs.and_then(|refs| tip(refs, &pull.head_branch)),
             source,
+            stop_reason,
             view,
         })
-    }
-
-    /// Returns the head's repository if the author still has this access to its code. Otherwise
-    /// the pull request would keep publishing a private branch.
-    pub(crate) async fn fork_of(
-        &self,
-        pull: &Pull,
-        level: AccessLevel,
-    ) -> Result<Option<Repository>, DbError> {
-        self.open_to_author(pull, pull.head_repository, level).await
     }
 
     /// Returns a repository if the pull request's author has this access to its code.
@@ -319,11 +318,8 @@ impl Pulls {
                 new.issue.is_closed = true;
             }
         }
-        if new.is_from_fork() && new.head() != old.head() {
-            CopyLfs {
-                issue: new.issue.id,
-            }
-            .enqueue(self.db(), &mut batch)?;
+        if new.is_from_fork() && (new.head() != old.head() || new.stop_reason != old.stop_reason) {
+            CopyLfs::new(new.issue.id).enqueue(self.db(), &mut batch)?;
         }
         if new.needs_owners() {
             let owned = self.code_owners(repository, &new).await?;

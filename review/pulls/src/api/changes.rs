@@ -229,3 +229,23 @@ pub(super) async fn update(
         .await?;
     Ok(StatusCode::OK)
 }
+
+/// Lets a stopped pull request follow its head branch again, for the base's present readers.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/pulls/{index}/resume",
+    tag = "repository",
+    operation_id = "repoResumePullRequest",
+    params(("index" = u64, Path, description = "The number of the pull request")),
+    responses(
+        (status = 200, body = PullRequest),
+        (status = 409, description = "The pull request is closed"),
+    ),
+)]
+pub(super) async fn resume(InPull(context, pull): InPull) -> Result<Json<PullRequest>, ApiError> {
+    let pull = context
+        .pulls
+        .resume(&context.viewer, &context.repo, pull)
+        .await?;
+    context.model(pull).await
+}

@@ -30,6 +30,7 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(find::by_branches))
         .routes(routes!(find::by_commit))
         .routes(routes!(changes::update))
+        .routes(routes!(changes::resume))
         .routes(routes!(content::commits))
         .routes(routes!(content::files))
         .routes(routes!(reviewers::request, reviewers::remove))
