@@ -9,7 +9,7 @@ use tracker_core::{Change, Kind, Reviewer, authorize_participant};
 
 use crate::edit::authorize_edit;
 use crate::error::Result;
-use crate::limits::{CHUNK, REVIEWERS};
+use crate::limits::REVIEWERS;
 use crate::{Pull, PullError, Pulls};
 
 /// Returns the right to read pull requests.
@@ -173,13 +173,18 @@ impl Pulls {
             found.push(Reviewer::User(user));
         }
         for name in teams {
-            let key = [name.trim().to_ascii_lowercase()];
+            let select = teams_with(repository, read_pulls())
+                .push(sql!(
+                    "AND t.name_key = $1",
+                    name.trim().to_ascii_lowercase()
+                ))
+                .build();
             let team = match sees_teams(viewer, repository) && !name.contains('\0') {
-                true => self.teams_with(repository, read_pulls(), &key).await?.pop(),
+                true => self.db().fetch_optional::<TeamId>(select).await?,
                 false => None,
             };
             let message = || format!("{name:?} is not a team with access to this repository");
-            let (team, _) = team.ok_or_else(|| PullError::invalid("team_reviewers", message()))?;
+            let team = team.ok_or_else(|| PullError::invalid("team_reviewers", message()))?;
             found.push(Reviewer::Team(team));
         }
         let mut seen = HashSet::new();
@@ -217,28 +222,16 @@ impl Pulls {
                         .is_empty()));
         Ok(is_allowed.then_some(user.id))
     }
+}
 
-    /// Finds, by their names in lower case, the teams that have or inherit any of `rights`.
-    pub(crate) async fn teams_with(
-        &self,
-        repository: &Repository,
-        rights: Rights,
-        names: &[String],
-    ) -> Result<Vec<(TeamId, String)>, DbError> {
-        let select = "SELECT t.id, t.name_key FROM teams t WHERE t.organization_id = $1 AND EXISTS \
-            (SELECT 1 FROM teams g WHERE g.organization_id = $1 AND (g.repository_rights & $3) <> 0 \
-            AND (g.id = t.id OR g.id IN (SELECT a.ancestor_id FROM team_ancestors a WHERE a.team_id = t.id)) \
-            AND (g.all_repositories = 1 OR g.id IN \
-            (SELECT r.team_id FROM team_repositories r WHERE r.repository_id = $2)))";
-        let mut found = Vec::new();
-        for names in names.chunks(CHUNK) {
-            let mut select =
-                SqlBuilder::new(sql!(select, repository.owner.id, repository.key, rights));
-            let select = select.push_in("AND t.name_key", names).build();
-            found.extend(self.db().fetch_all::<(TeamId, String)>(select).await?);
-        }
-        Ok(found)
-    }
+/// Returns a query for the ids of the teams `t` that have or inherit any of `rights`.
+pub(crate) fn teams_with(repository: &Repository, rights: Rights) -> SqlBuilder {
+    let select = "SELECT t.id FROM teams t WHERE t.organization_id = $1 AND EXISTS \
+        (SELECT 1 FROM teams g WHERE g.organization_id = $1 AND (g.repository_rights & $3) <> 0 \
+        AND (g.id = t.id OR g.id IN (SELECT a.ancestor_id FROM team_ancestors a WHERE a.team_id = t.id)) \
+        AND (g.all_repositories = 1 OR g.id IN \
+        (SELECT r.team_id FROM team_repositories r WHERE r.repository_id = $2)))";
+    SqlBuilder::new(sql!(select, repository.owner.id, repository.key, rights))
 }
 
 fn check_count(users: &[String], teams: &[String]) -> Result<()> {

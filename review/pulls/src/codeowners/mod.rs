@@ -1,29 +1,27 @@
 //! Code owners: finding the CODEOWNERS file, resolving its names, and applying it to a pull request.
 
+mod file;
 mod parse;
+mod resolve;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 
-use domain::permissions::Rights;
-use domain::{AccountId, DbError, Repository, TeamId, Unit};
-use frontend_content::{TreeNode, decode_path, read_blob};
-use frontend_markup::text::decode;
+use domain::{AccountId, Repository, TeamId};
+use file::{File, Location};
+use frontend_content::decode_path;
 use git_id::ObjectId;
-use git_pack::{Objects, ReadError};
+use git_pack::ReadError;
+use git_services::Services;
 use git_store::View;
-use parse::{Rule, parse};
-use platform_db::{SqlBuilder, sql};
+use parse::Rule;
 use tracker_core::Reviewer;
 
 use crate::error::Result;
-use crate::limits::{CHUNK, CODE_OWNERS, CODEOWNERS_BYTES, CODEOWNERS_ERRORS, REVIEWERS};
+use crate::limits::{CODEOWNERS_ERRORS, REVIEWERS};
 use crate::{Analysis, Pull, Pulls};
 
 pub use parse::LineError;
-
-/// The directories that may have the file. The first one counts.
-const DIRECTORIES: [&str; 5] = [".devflow", ".gitea", ".github", "", "docs"];
 
 /// The changed files that one line of CODEOWNERS covers, and their owners.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -36,60 +34,27 @@ pub struct OwnedFiles {
     pub teams: Vec<TeamId>,
     /// The files. A renamed file counts under both its paths.
     pub paths: Vec<String>,
+    /// Why an owner of the line, or the whole file, cannot be used, as a sentence with the remedy.
+    pub problem: Option<String>,
+    /// Whether the files are CODEOWNERS itself, whose change may be the remedy.
+    pub is_repair: bool,
 }
 
-/// A parsed CODEOWNERS file.
-struct File {
-    path: String,
-    rules: Vec<Rule>,
-    errors: Vec<LineError>,
-}
-
-impl File {
-    fn read(objects: &Objects, commit: &ObjectId) -> Result<Option<Self>, ReadError> {
-        for directory in DIRECTORIES {
-            let tree = TreeNode::find(objects, commit, directory)?;
-            let Some(tree) = tree.filter(|tree| tree.mode == git_services::Mode::Directory) else {
-                continue;
-            };
-            let entries = objects.tree(&tree.id)?.unwrap_or_default();
-            let Some(entry) = entries
-                .iter()
-                .find(|entry| entry.name.eq_ignore_ascii_case(b"CODEOWNERS"))
-            else {
-                continue;
-            };
-            let path = format!("{directory}/{}", decode_path(&entry.name))
-                .trim_start_matches('/')
-                .to_owned();
-            let Some(file) =
-                TreeNode::follow(objects, commit, &path)?.filter(|file| file.mode.is_file())
-            else {
-                continue;
-            };
-            let content = read_blob(objects, &file.id, CODEOWNERS_BYTES)?;
-            let (rules, errors) = match content.as_deref().and_then(decode) {
-                Some(decoded) => parse(&decoded.text),
-                None => {
-                    let suggestion =
-                        format!("save it as text of at most {} MiB", CODEOWNERS_BYTES >> 20);
-                    let error = LineError {
-                        line: 1,
-                        column: 1,
-                        kind: "Unreadable file",
-                        suggestion,
-                        source: String::new(),
-                    };
-                    (Vec::new(), vec![error])
-                }
-            };
-            return Ok(Some(Self {
-                path,
-                rules,
-                errors,
-            }));
-        }
-        Ok(None)
+impl OwnedFiles {
+    /// Returns an entry for CODEOWNERS itself and one for the other paths, as far as there are any.
+    fn with_paths(&self, location: &Location, paths: Vec<String>) -> Vec<Self> {
+        let is_own =
+            |path: &String| *path == location.path || path.as_bytes() == location.content_path;
+        let (own, others): (Vec<_>, Vec<_>) = paths.into_iter().partition(is_own);
+        [(own, true), (others, false)]
+            .into_iter()
+            .filter(|(paths, _)| !paths.is_empty())
+            .map(|(paths, is_repair)| Self {
+                paths,
+                is_repair,
+                ..self.clone()
+            })
+            .collect()
     }
 }
 
@@ -132,7 +97,7 @@ impl Pull {
 
 impl Pulls {
     /// Returns the owners of a pull request's changed files, by the CODEOWNERS of its base. Files
-    /// without an owner who has write access are left out.
+    /// for which it names nobody are left out.
     #[boxed::future]
     pub async fn code_owners(
         &self,
@@ -155,56 +120,44 @@ impl Pulls {
         let analysis = analysis.clone();
         let commit = analysis.base;
         let Some(file) = base
-            .read(move |objects| File::read(objects, &commit))
+            .read(move |objects| File::read(objects, commit))
             .await?
         else {
             return Ok(Vec::new());
         };
-        let read = head.run(move |services| {
-            let changes = analysis.changes(services)?;
-            let sides = changes
-                .iter()
-                .flat_map(|change| [&change.before, &change.after])
-                .flatten();
-            let mut by_rule: BTreeMap<usize, Vec<String>> = BTreeMap::new();
-            for path in sides
-                .map(|side| decode_path(&side.path))
-                .collect::<BTreeSet<_>>()
-            {
-                if services.cancel.load(Ordering::Relaxed) {
-                    return Err(ReadError::Cancelled);
-                }
-                let names: Vec<_> = path.split('/').map(|name| name.chars().collect()).collect();
-                if let Some(index) = file
-                    .rules
-                    .iter()
-                    .rposition(|rule| rule.pattern.matches(&names))
-                {
-                    by_rule.entry(index).or_default().push(path);
-                }
-            }
-            let rules = file.rules.into_iter().enumerate();
-            Ok(rules
-                .filter_map(|(index, rule)| Some((rule, by_rule.remove(&index)?)))
-                .collect())
-        });
-        let matched: Vec<(Rule, Vec<String>)> = read.await?;
-        let rules: Vec<&Rule> = matched.iter().map(|(rule, _)| rule).collect();
-        let owners = self.resolve(repository, &rules).await?;
-        let mut owned = Vec::new();
-        for (rule, paths) in matched {
+        let (location, mut rules) = (file.location, file.rules);
+        rules.extend(file.errors.iter().filter_map(Rule::recover));
+        rules.extend(file.unreadable.is_some().then(Rule::for_all_files));
+        rules.sort_by_key(|rule| rule.line);
+        let matched = head.run(move |services| match_changes(services, &analysis, rules));
+        let (rules, paths): (Vec<_>, Vec<_>) = matched.await?.into_iter().unzip();
+        let owners = self.resolve(repository, base, &location, &rules).await?;
+        let (path, mut owned) = (&location.path, Vec::new());
+        let unreadable = file
+            .unreadable
+            .map(|remedy| format!("{path} cannot be read: {remedy}."));
+        for (rule, paths) in rules.iter().zip(paths) {
+            let line = rule.line;
             let mut files = OwnedFiles {
-                line: rule.line,
-                paths,
+                line,
+                problem: unreadable.clone(),
                 ..OwnedFiles::default()
             };
-            for owner in rule.owners.iter().filter_map(|(_, name)| owners.get(name)) {
-                match *owner {
-                    Reviewer::User(id) => files.users.push(id),
-                    Reviewer::Team(id) => files.teams.push(id),
+            for (_, word) in &rule.owners {
+                match owners.get(line, word) {
+                    Some(Reviewer::User(id)) => files.users.push(id),
+                    Some(Reviewer::Team(id)) => files.teams.push(id),
+                    None => {
+                        let remedy = owners.remedy(line, word);
+                        files.problem = Some(format!(
+                            "Line {line} of {path} names an owner who cannot approve: {remedy}."
+                        ));
+                    }
                 }
             }
-            owned.extend(Some(files).filter(|files| files.users.len() + files.teams.len() > 0));
+            if !rule.owners.is_empty() || files.problem.is_some() {
+                owned.extend(files.with_paths(&location, paths));
+            }
         }
         Ok(owned)
     }
@@ -218,19 +171,19 @@ impl Pulls {
     ) -> Result<Option<(String, Vec<LineError>)>> {
         let view = View::open(&self.state().git, repository).await?;
         let Some(mut file) = view
-            .read(move |objects| File::read(objects, &commit))
+            .read(move |objects| File::read(objects, commit))
             .await?
         else {
             return Ok(None);
         };
         let owners = self
-            .resolve(repository, &Vec::from_iter(&file.rules))
+            .resolve(repository, &view, &file.location, &file.rules)
             .await?;
         let words = file
             .rules
             .iter()
             .flat_map(|rule| rule.owners.iter().map(move |word| (rule, word)));
-        let unknown = words.filter(|(_, (_, name))| !owners.contains_key(name));
+        let unknown = words.filter(|(rule, (_, name))| owners.get(rule.line, name).is_none());
         file.errors.extend(
             unknown
                 .take(CODEOWNERS_ERRORS)
@@ -238,71 +191,39 @@ impl Pulls {
                     line: rule.line,
                     column: *column,
                     kind: "Unknown owner",
-                    suggestion: format!(
-                        "make sure that {name} exists and has write access to the repository"
-                    ),
+                    suggestion: owners.remedy(rule.line, name),
                     source: rule.source.clone(),
                 }),
         );
         file.errors.sort_by_key(|error| (error.line, error.column));
         file.errors.truncate(CODEOWNERS_ERRORS);
-        Ok(Some((file.path, file.errors)))
+        Ok(Some((file.location.path, file.errors)))
     }
+}
 
-    /// Finds the owners that rules name, as far as they may write the code.
-    async fn resolve(
-        &self,
-        repository: &Repository,
-        rules: &[&Rule],
-    ) -> Result<HashMap<String, Reviewer>, DbError> {
-        let names: BTreeSet<&str> = rules
-            .iter()
-            .flat_map(|rule| &rule.owners)
-            .map(|(_, name)| name.as_str())
-            .collect();
-        let names: Vec<&str> = names.into_iter().take(CODE_OWNERS).collect();
-        let (rights, mut found) = (Rights::to_write(Unit::Code), HashMap::new());
-        for names in names.chunks(CHUNK) {
-            let users: Vec<_> = names
-                .iter()
-                .filter_map(|name| name.strip_prefix('@'))
-                .collect();
-            let select = SqlBuilder::new(sql!("SELECT k.matched, u.id FROM ("))
-                .push_in(
-                    "SELECT id, '@' || name_key AS matched FROM users WHERE name_key",
-                    users,
-                )
-                .push_in(
-                    "UNION ALL SELECT id, email_key FROM users WHERE email_key",
-                    names,
-                )
-                .push(sql!("UNION ALL SELECT user_id, email_key FROM user_emails"))
-                .push_in("WHERE is_verified = 1 AND email_key", names)
-                .push(sql!(
-                    ") AS k CROSS JOIN users u WHERE u.id = k.id AND u.is_active = 1 \
-                     AND u.is_organization = 0 AND (u.id = $1 OR u.is_admin = 1 OR EXISTS \
-                     (SELECT 1 FROM access a WHERE a.account_id = u.id AND a.owner_id = $1 \
-                     AND a.repository_id IN (0, $2) AND (a.rights & $3) <> 0))",
-                    repository.owner.id,
-                    repository.key,
-                    rights
-                ))
-                .build();
-            let users: Vec<(String, AccountId)> = self.db().fetch_all(select).await?;
-            found.extend(
-                users
-                    .into_iter()
-                    .map(|(name, id)| (name, Reviewer::User(id))),
-            );
+/// Returns the rules that decide about changed files, each with its files.
+fn match_changes(
+    services: &dyn Services,
+    analysis: &Analysis,
+    rules: Vec<Rule>,
+) -> Result<Vec<(Rule, Vec<String>)>, ReadError> {
+    let changes = analysis.changes(services)?;
+    let sides = changes
+        .iter()
+        .flat_map(|change| [&change.before, &change.after])
+        .flatten();
+    let mut by_rule: BTreeMap<usize, Vec<String>> = BTreeMap::new();
+    for path in BTreeSet::from_iter(sides.map(|side| decode_path(&side.path))) {
+        if services.cancel().load(Ordering::Relaxed) {
+            return Err(ReadError::Cancelled);
         }
-        let prefix = format!("@{}/", repository.owner.name.to_ascii_lowercase());
-        let teams: Vec<_> = names
-            .iter()
-            .filter_map(|name| Some(name.strip_prefix(&prefix)?.to_owned()))
-            .collect();
-        for (id, name) in self.teams_with(repository, rights, &teams).await? {
-            found.insert(format!("{prefix}{name}"), Reviewer::Team(id));
+        let names: Vec<_> = path.split('/').map(|name| name.chars().collect()).collect();
+        if let Some(index) = rules.iter().rposition(|rule| rule.pattern.matches(&names)) {
+            by_rule.entry(index).or_default().push(path);
         }
-        Ok(found)
     }
+    let rules = rules.into_iter().enumerate();
+    Ok(rules
+        .filter_map(|(index, rule)| Some((rule, by_rule.remove(&index)?)))
+        .collect())
 }

@@ -2,6 +2,8 @@
 
 use crate::limits::CODEOWNERS_PATTERN_BYTES;
 
+const INVALID_OWNER: &str = "Invalid owner";
+
 /// A problem in one line of a CODEOWNERS file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LineError {
@@ -30,6 +32,36 @@ pub(super) struct Rule {
     pub(super) owners: Vec<Word>,
 }
 
+impl Rule {
+    /// Returns the rule of a line that was skipped for a malformed owner. It still claims its files.
+    pub(super) fn recover(error: &LineError) -> Option<Self> {
+        let mut words = words(&error.source).into_iter();
+        let (_, pattern) = words.next().filter(|_| error.kind == INVALID_OWNER)?;
+        let mut owners = Vec::from_iter(words.map(|(at, word)| (at, word.to_lowercase())));
+        if error.source.chars().count() == CODEOWNERS_PATTERN_BYTES {
+            // The text was shortened, so its last word may be the start of another name.
+            owners.pop();
+            owners.push((error.column, String::new()));
+        }
+        Some(Self {
+            line: error.line,
+            source: error.source.clone(),
+            pattern: Pattern::parse(&pattern).ok()?,
+            owners,
+        })
+    }
+
+    /// Returns a rule that matches every file and has no owner.
+    pub(super) fn for_all_files() -> Self {
+        Self {
+            line: 1,
+            source: String::new(),
+            pattern: Pattern(vec![None]),
+            owners: Vec::new(),
+        }
+    }
+}
+
 /// Parses a file. A line with an error is skipped.
 pub(super) fn parse(text: &str) -> (Vec<Rule>, Vec<LineError>) {
     let (mut rules, mut errors) = (Vec::new(), Vec::new());
@@ -48,7 +80,7 @@ pub(super) fn parse(text: &str) -> (Vec<Rule>, Vec<LineError>) {
             (_, Some((column, _))) => {
                 let forms = "write each owner as @user, @organization/team or an email address, \
                              with spaces between them";
-                (*column, "Invalid owner", forms)
+                (*column, INVALID_OWNER, forms)
             }
             (Ok(pattern), None) => {
                 rules.push(Rule {
@@ -91,7 +123,7 @@ fn words(line: &str) -> Vec<Word> {
     words
 }
 
-fn is_owner(word: &str) -> bool {
+pub(super) fn is_owner(word: &str) -> bool {
     let is_name = |name: &str| {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
         !name.is_empty() && name.bytes().all(is_plain)

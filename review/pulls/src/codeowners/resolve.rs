@@ -1,0 +1,237 @@
+//! Resolving the owners that CODEOWNERS names.
+//!
+//! A name means the account or team that had it when its line was committed. It therefore follows a
+//! rename, and whoever takes a name later inherits no line.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use domain::name_history::{Holders, holders};
+use domain::permissions::Rights;
+use domain::{AccountId, DbError, Repository, TeamId, Unit};
+use git_pack::ReadError;
+use git_services::{BlameError, LogOptions, Services};
+use git_store::View;
+use platform_db::{SqlBuilder, sql};
+use tracker_core::Reviewer;
+
+use crate::Pulls;
+use crate::analysis::read_commit;
+use crate::codeowners::file::Location;
+use crate::codeowners::parse::{Rule, is_owner};
+use crate::error::Result;
+use crate::limits::{CHUNK, CODE_OWNERS};
+use crate::reviewers::teams_with;
+
+/// The owners that some rules name. The maps are keyed by the words of the file.
+#[derive(Default)]
+pub(super) struct Owners {
+    names: HashMap<String, Holders>,
+    addresses: HashMap<String, AccountId>,
+    /// The first word that is over the limit, in sorted order.
+    cutoff: Option<String>,
+    /// When each line was committed. It is read only if a name was reused.
+    written: HashMap<usize, u64>,
+    writers: HashSet<Reviewer>,
+}
+
+impl Owners {
+    /// Returns the owner that a word of a line means, if it may write the code.
+    pub(super) fn get(&self, line: usize, word: &str) -> Option<Reviewer> {
+        self.meant(line, word)
+            .filter(|owner| self.writers.contains(owner))
+    }
+
+    /// Returns the remedy for a word that [`Self::get`] does not find.
+    pub(super) fn remedy(&self, line: usize, word: &str) -> String {
+        let has_passed = |it: &Holders| it.at(self.time(line)) != it.at(u64::MAX);
+        if !is_owner(word) {
+            "write each owner as @user, @organization/team or an email address".to_owned()
+        } else if self.cutoff.as_deref().is_some_and(|cutoff| word >= cutoff) {
+            format!("name at most {CODE_OWNERS} different owners")
+        } else if self.names.get(word).is_some_and(has_passed) {
+            format!(
+                "{word} has passed to someone else since the line was written, so edit the line to confirm or replace it"
+            )
+        } else {
+            format!("make sure that {word} exists and has write access to the repository")
+        }
+    }
+
+    fn time(&self, line: usize) -> u64 {
+        self.written.get(&line).copied().unwrap_or(0)
+    }
+
+    fn meant(&self, line: usize, word: &str) -> Option<Reviewer> {
+        if let Some(id) = self.addresses.get(word) {
+            return Some(Reviewer::User(*id));
+        }
+        let id = self.names.get(word)?.at(self.time(line))?;
+        Some(match word.contains('/') {
+            true => Reviewer::Team(TeamId(id)),
+            false => Reviewer::User(AccountId(id)),
+        })
+    }
+}
+
+impl Pulls {
+    /// Finds the owners that rules of the file at `location` name.
+    #[boxed::future]
+    pub(super) async fn resolve(
+        &self,
+        repository: &Repository,
+        view: &View,
+        location: &Location,
+        rules: &[Rule],
+    ) -> Result<Owners> {
+        let words = BTreeSet::from_iter(
+            rules
+                .iter()
+                .flat_map(|rule| &rule.owners)
+                .map(|(_, word)| word.clone()),
+        );
+        let mut words = Vec::from_iter(words.into_iter().filter(|word| is_owner(word)));
+        let cutoff = words.get(CODE_OWNERS).cloned();
+        words.truncate(CODE_OWNERS);
+        let (names, addresses): (Vec<_>, Vec<_>) =
+            words.into_iter().partition(|word| word.starts_with('@'));
+        let mut owners = Owners {
+            names: self.find_names(repository, &names).await?,
+            addresses: self.find_addresses(&addresses).await?,
+            cutoff,
+            ..Owners::default()
+        };
+        if owners.names.values().any(Holders::is_reused) {
+            let (location, lines) = (
+                location.clone(),
+                Vec::from_iter(rules.iter().map(|rule| rule.line)),
+            );
+            owners.written = view
+                .run(move |services| line_times(services, &location, &lines))
+                .await?;
+            // A date in the future would give the line to every later holder.
+            let now = self.db().now().seconds();
+            owners.written.retain(|_, time| *time <= now);
+        }
+        let mut meant = HashSet::new();
+        for rule in rules {
+            meant.extend(
+                rule.owners
+                    .iter()
+                    .filter_map(|(_, word)| owners.meant(rule.line, word)),
+            );
+        }
+        owners.writers = self.writers_among(repository, meant).await?;
+        Ok(owners)
+    }
+
+    async fn find_names(
+        &self,
+        repository: &Repository,
+        words: &[String],
+    ) -> Result<HashMap<String, Holders>, DbError> {
+        let (mut accounts, mut teams, owner) = (Vec::new(), Vec::new(), repository.owner.id);
+        for word in words {
+            let mut parts = word[1..].split('/').map(str::to_owned);
+            accounts.extend(parts.next());
+            teams.extend(parts.next());
+        }
+        accounts.dedup();
+        let accounts = holders(self.db(), None, &accounts).await?;
+        let teams = holders(self.db(), Some(owner), &teams).await?;
+        let find = |word: &String| {
+            let found = match word[1..].split_once('/') {
+                None => accounts.get(&word[1..])?,
+                Some((organization, team)) if accounts.get(organization)?.includes(owner.0) => {
+                    teams.get(team)?
+                }
+                Some(_) => return None,
+            };
+            Some((word.clone(), found.clone()))
+        };
+        Ok(words.iter().filter_map(find).collect())
+    }
+
+    async fn find_addresses(
+        &self,
+        addresses: &[String],
+    ) -> Result<HashMap<String, AccountId>, DbError> {
+        let mut found = HashMap::new();
+        for addresses in addresses.chunks(CHUNK) {
+            let select = SqlBuilder::new(sql!("SELECT email_key, id FROM users"))
+                .push_in("WHERE email_key", addresses)
+                .push(sql!("UNION ALL SELECT email_key, user_id FROM user_emails"))
+                .push_in("WHERE is_verified = 1 AND email_key", addresses)
+                .build();
+            found.extend(self.db().fetch_all::<(String, AccountId)>(select).await?);
+        }
+        Ok(found)
+    }
+
+    async fn writers_among(
+        &self,
+        repository: &Repository,
+        owners: HashSet<Reviewer>,
+    ) -> Result<HashSet<Reviewer>, DbError> {
+        let (mut users, mut teams, mut found) = (Vec::new(), Vec::new(), HashSet::new());
+        for owner in owners {
+            match owner {
+                Reviewer::User(id) => users.push(id),
+                Reviewer::Team(id) => teams.push(id),
+            }
+        }
+        let rights = Rights::to_write(Unit::Code);
+        for users in users.chunks(CHUNK) {
+            let select = sql!(
+                "SELECT u.id FROM users u WHERE u.is_active = 1 AND u.is_organization = 0 \
+                 AND (u.id = $1 OR u.is_admin = 1 OR EXISTS (SELECT 1 FROM access a \
+                 WHERE a.account_id = u.id AND a.owner_id = $1 AND a.repository_id IN (0, $2) \
+                 AND (a.rights & $3) <> 0))",
+                repository.owner.id,
+                repository.key,
+                rights
+            );
+            let select = SqlBuilder::new(select).push_in("AND u.id", users).build();
+            let ids: Vec<AccountId> = self.db().fetch_all(select).await?;
+            found.extend(ids.into_iter().map(Reviewer::User));
+        }
+        for teams in teams.chunks(CHUNK) {
+            let select = teams_with(repository, rights)
+                .push_in("AND t.id", teams)
+                .build();
+            let ids: Vec<TeamId> = self.db().fetch_all(select).await?;
+            found.extend(ids.into_iter().map(Reviewer::Team));
+        }
+        Ok(found)
+    }
+}
+
+/// Returns the Unix times at which lines were committed. In a file that git does not split into the
+/// same lines, such as one in UTF-16, that is the file's last change.
+fn line_times(
+    services: &dyn Services,
+    location: &Location,
+    lines: &[usize],
+) -> Result<HashMap<usize, u64>, ReadError> {
+    let (path, mut times) = (location.content_path.clone(), HashMap::new());
+    let blamed = match services.blame(&location.commit, &path, None) {
+        Ok(blamed) => blamed,
+        Err(BlameError::NotText { .. }) => Vec::new(),
+        Err(BlameError::Read(error)) => return Err(error),
+        // Without a time, a name means its first holder.
+        Err(BlameError::NoSuchFile | BlameError::TooLong { .. }) => return Ok(times),
+    };
+    let options = LogOptions {
+        path,
+        limit: 1,
+        ..LogOptions::default()
+    };
+    let last = services.log(&location.commit, &options)?.commits.pop();
+    for &line in lines {
+        let index = blamed.partition_point(|it| (it.lines.end as usize) < line);
+        if let Some(commit) = blamed.get(index).map(|it| it.commit).or(last) {
+            let time = read_commit(services, &commit)?.committer.time;
+            times.insert(line, u64::try_from(time).unwrap_or(0));
+        }
+    }
+    Ok(times)
+}
