@@ -1,8 +1,9 @@
 //! Permissions on issues and pull requests.
 
-use domain::accounts::{USER_IS_LISTED, Visibility};
+use domain::accounts::Visibility;
 use domain::permissions::{
-    ACCESS_IN_EFFECT, AccessLevel, Reason, Rights, authorize_unit, readable_repositories,
+    ACCESS_IN_EFFECT, AccessLevel, Reason, Rights, authorize_unit, listed_owners,
+    readable_repositories,
 };
 use domain::repositories::RepositoryVisibility;
 use domain::tokens::{Category, Level};
@@ -240,10 +241,11 @@ pub(crate) fn readable_unit(viewer: &Viewer, unit: Unit) -> Statement {
 }
 
 /// Returns the start of a query for the ids of the repositories `r`, up to an `AND`.
-pub(crate) fn select_repositories() -> Statement {
+pub(crate) fn select_repositories(viewer: &Viewer) -> Statement {
     sql!(format!(
         "SELECT r.id FROM repositories r JOIN users u ON u.id = r.owner_id \
-         WHERE r.state || '' = 'active' AND {USER_IS_LISTED} AND"
+         WHERE r.state || '' = 'active' AND {} AND",
+        listed_owners(viewer)
     ))
 }
 
@@ -251,7 +253,7 @@ pub(crate) fn select_repositories() -> Statement {
 pub fn readable_condition(viewer: &Viewer) -> Statement {
     concat([
         sql!("EXISTS ("),
-        select_repositories(),
+        select_repositories(viewer),
         sql!("r.id = i.repository_id AND CASE WHEN i.is_pull = 1 THEN"),
         readable_unit(viewer, Unit::Pulls),
         sql!("ELSE"),
@@ -279,6 +281,9 @@ fn granted(repository: &Repository, rights: Statement) -> Statement {
 pub(crate) fn is_reader(repository: &Repository, kind: Kind) -> Statement {
     if !repository.has_unit(kind.unit()) {
         return sql!("1 = 0");
+    }
+    if repository.owner.is_disabled() {
+        return sql!("u.is_active = 1 AND u.is_admin = 1");
     }
     let is_open = match (repository.visibility, repository.owner.visibility) {
         (RepositoryVisibility::Private, _) => sql!("1 = 0"),

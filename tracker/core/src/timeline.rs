@@ -21,7 +21,7 @@ fn visible_entries(viewer: &Viewer, issue: &Issue) -> Statement {
         sql!(start, issue.id),
         readable_condition(viewer),
         sql!(")) AND (t.source_repository_id IS NULL OR EXISTS ("),
-        select_repositories(),
+        select_repositories(viewer),
         sql!("r.id = t.source_repository_id AND"),
         readable_unit(viewer, Unit::Code),
         sql!("))"),

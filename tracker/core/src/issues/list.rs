@@ -373,7 +373,7 @@ fn readable_kinds(
 fn repositories(viewer: &Viewer, kinds: &[Kind], filter: &IssueFilter) -> Statement {
     const OF_TEAM: &str = "AND (r.owner_id IN (SELECT organization_id FROM teams WHERE id = $1 \
          AND all_repositories = 1) OR r.id IN (SELECT repository_id FROM team_repositories WHERE team_id = $1))";
-    let mut parts = vec![sql!("("), select_repositories(), sql!("(1 = 0")];
+    let mut parts = vec![sql!("("), select_repositories(viewer), sql!("(1 = 0")];
     parts.extend(
         kinds
             .iter()
