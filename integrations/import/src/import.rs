@@ -2,7 +2,7 @@
 
 use domain::permissions::{Audience, Reason, authorize_namespace};
 use domain::tokens::{Category, Level};
-use domain::{AccountId, DbError, Namespace, Page, RepositoryKey, Slice, User, Viewer};
+use domain::{Access, AccountId, DbError, Namespace, Page, RepositoryKey, Slice, User, Viewer};
 use frontend_core::api::{ApiError, lookup};
 use frontend_core::error::status;
 use http::StatusCode;
@@ -12,6 +12,7 @@ use platform_jobs::Job;
 use runtime::Timestamp;
 use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize};
+use storage_node_api::ReadPoint;
 
 use crate::ImportModule;
 use crate::checkpoint::Checkpoint;
@@ -131,6 +132,22 @@ impl ImportModule {
         Ok((import, namespace.ok_or_else(ApiError::not_found)?))
     }
 
+    /// Returns whether the user for whom an import runs may still create its repository.
+    pub(crate) async fn creator_may_continue(&self, import: &Import) -> Result<bool, DbError> {
+        let forge = &self.state.forge;
+        let creator = forge
+            .accounts
+            .by_id(import.creator_id, ReadPoint::Linearizable);
+        let viewer = creator
+            .await?
+            .map_or(Viewer::Anonymous, Viewer::with_password);
+        let owner = forge
+            .organizations
+            .namespace_by_id(&viewer, import.owner_id)
+            .await?;
+        Ok(owner.is_some_and(|it| authorize_namespace(&viewer, &it) == Access::Granted))
+    }
+
     /// Lists the imports that a user started, where they may still create repositories; newest first.
     pub(crate) async fn list(
         &self,
@@ -160,6 +177,10 @@ impl ImportModule {
         let update = "UPDATE imports SET state = 'running', revision = revision + 1, failures = 0, \
                       message = '', due = $2 WHERE id = $1 AND state <> 'finished'";
         let mut batch = Batch::from(sql!(update, id, self.db.now()).guarded(Guard::Rows(1)));
+        if !self.creator_may_continue(&import).await? {
+            let take_over = "UPDATE imports SET creator_id = $2 WHERE id = $1";
+            batch.push(sql!(take_over, id, viewer.account()));
+        }
         if !credentials.secret.is_empty() {
             batch.push(self.store_credentials(id, credentials).await?);
         }

@@ -55,6 +55,10 @@ pub(crate) async fn run_imports(
     let result = if import.state == State::Failed {
         let batch = import.is_unchanged().into();
         repositories.abandon_import(&repository, batch).await
+    } else if !module.creator_may_continue(&import).await? {
+        let message = "the user who started the import may no longer create repositories here; \
+                       an owner can continue it";
+        record(&module, &import, Stop::Permanent(message.to_owned())).await
     } else {
         let mut run = Run::new(&module, import, repository);
         match Box::pin(run.advance()).await {

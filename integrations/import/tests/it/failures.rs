@@ -136,6 +136,40 @@ async fn a_rate_limit_is_waited_out_without_requests_or_repeated_work() {
 }
 
 #[tokio::test]
+async fn an_import_stops_when_its_creator_leaves_and_an_owner_continues_it() {
+    let (world, (fake, _)) = (World::start().await, source().await);
+    world
+        .send("alice", "POST /orgs", json!({"username": "team"}), 201)
+        .await;
+    let join = api::request("root", "PUT /orgs/team/memberships/bob");
+    assert!(
+        world
+            .forge
+            .send(join.json(&json!({"role": "owner"})))
+            .await
+            .status
+            < 300
+    );
+    fake.fail("/issues/comments", status(503));
+    let body = with(everything(&fake, "github"), json!({"repo_owner": "team"}));
+    let started = world.send("bob", "POST /imports", body, 202).await;
+    assert_eq!(world.after(0, &started).await["state"], "waiting");
+
+    api::call(&world.forge, "alice", "DELETE /orgs/team/members/bob", 204).await;
+    let requests = fake.requests("/");
+    let report = fields(&world.after(700, &started).await, "/state /message");
+    assert!(
+        report.starts_with("failed the user who started"),
+        "{report}"
+    );
+    assert_eq!(fake.requests("/"), requests);
+
+    let retry = api::request("alice", &format!("POST /imports/{}/retry", started["id"]));
+    assert!(world.forge.send(retry.json(&json!({}))).await.status < 300);
+    assert_eq!(counts(&world.after(0, &started).await), COUNTS);
+}
+
+#[tokio::test]
 async fn a_source_that_dies_is_tried_again_and_then_continued_on_request() {
     let (world, (fake, _)) = (World::start().await, source().await);
     for _ in 0..9 {
