@@ -10,6 +10,8 @@ mod output;
 mod cli;
 mod commands;
 mod config;
+#[cfg(test)]
+mod lifecycle_tests;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod memory;
 mod modules;

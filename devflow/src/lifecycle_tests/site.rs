@@ -1,0 +1,99 @@
+//! A forge with every module of the binary, on a manual clock.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource};
+use platform_db::sql;
+use platform_outbound::{Encryption, MailConfig};
+use platform_testkit::forge::Builder;
+use platform_testkit::smtp::PUBLIC_URL;
+use platform_testkit::{TestForge, manual_clock};
+use runtime::{Clock, ManualClock};
+
+use super::outside::Outside;
+use super::table::read;
+use crate::config::Config;
+
+#[derive(Debug)]
+struct NoCluster;
+
+#[async_trait]
+impl ClusterSource for NoCluster {
+    async fn report(&self) -> Result<ClusterReport, ClusterError> {
+        Err("the storage is in memory".into())
+    }
+}
+
+pub(super) struct Site {
+    pub(super) forge: TestForge,
+    pub(super) outside: Arc<Outside>,
+    clock: ManualClock,
+}
+
+impl Site {
+    /// Starts a forge whose only account is the administrator `root`.
+    pub(super) async fn start(builder: Builder) -> Self {
+        let ((runtime, clock), outside) = (manual_clock(), Outside::start().await);
+        let builder = builder.runtime(runtime).modules(|state| {
+            let config: Config = read("devflow.toml");
+            crate::modules::features(state, &config, Arc::new(NoCluster))
+                .unwrap()
+                .0
+        });
+        let start = builder.start_with(|config| {
+            config.public_url = Some(PUBLIC_URL.to_owned());
+            config.mail = MailConfig {
+                host: Some("127.0.0.1".to_owned()),
+                port: Some(outside.mail_port),
+                encryption: Encryption::try_from("none".to_owned()).unwrap(),
+                from: Some("code@example.org".to_owned()),
+                ..MailConfig::default()
+            };
+        });
+        let forge = Box::pin(start).await;
+        forge.account("root", true).await;
+        Self {
+            forge,
+            outside,
+            clock,
+        }
+    }
+
+    /// Waits until no job is due or running, nor any task that a job started for a hook or a mirror.
+    pub(super) async fn settle(&self) {
+        let tasks = "SELECT id FROM webhooks WHERE busy_until > $1 \
+                     UNION ALL SELECT id FROM mirrors WHERE busy_until > $1";
+        // A task that ends between the two checks can leave a new job, so both must pass twice.
+        let mut quiet_polls = 0;
+        while quiet_polls < 2 {
+            self.forge.run_jobs().await;
+            let busy = self
+                .forge
+                .forge
+                .db
+                .fetch_all::<i64>(sql!(tasks, self.clock.now()));
+            if busy.await.unwrap().is_empty() {
+                quiet_polls += 1;
+            } else {
+                quiet_polls = 0;
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        }
+    }
+
+    /// Lets time pass, and finishes the background work before and after.
+    pub(super) async fn advance(&self, time: Duration) {
+        self.settle().await;
+        self.clock.advance(time);
+        self.settle().await;
+    }
+
+    /// Describes the jobs that failed. A flow that ends by an error has not been stopped on purpose.
+    pub(super) async fn job_errors(&self) -> Vec<String> {
+        let query = "SELECT 'the job ' || name || ' failed: ' || last_error AS message \
+                     FROM jobs WHERE last_error IS NOT NULL";
+        self.forge.forge.db.fetch_all(sql!(query)).await.unwrap()
+    }
+}
