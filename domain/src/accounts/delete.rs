@@ -9,10 +9,11 @@ use platform_db::{Batch, DbError, Guard, Statement, sql};
 
 use crate::accounts::edit::{an_administrator_remains, is_administrator};
 use crate::accounts::{Accounts, User};
-use crate::audit::Event;
+use crate::audit::{Actor, Event};
 use crate::avatars::AvatarHolder;
 use crate::name_history;
 use crate::organizations::{forget_account, owns_none_alone};
+use crate::repositories::{RESTORABLE, hand_over_restorable};
 use crate::{AccountId, Failure};
 
 /// A kind of data that accounts own. In its statements `$1` is the account's id.
@@ -36,9 +37,26 @@ const REPOSITORIES: OwnedData = OwnedData {
     delete: &[
         // With `updated` at 0, the reconciler's next run erases them.
         "UPDATE repositories SET state = 'deleting', updated = 0 WHERE owner_id = $1",
+    ],
+};
+
+/// The removed repositories that nobody has taken over.
+const REMOVED_REPOSITORIES: OwnedData = OwnedData {
+    name: "deleted repositories",
+    exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
+    delete: &[
         "UPDATE removals SET state = 'purging' WHERE kind = 'repository' \
          AND thing IN (SELECT id FROM removed_repositories WHERE owner_id = $1)",
     ],
+};
+
+/// Users who delete their own account leave nobody to take these over.
+const RESTORABLE_REPOSITORIES: OwnedData = OwnedData {
+    name: "deleted repositories that can be restored",
+    exists: RESTORABLE,
+    delete_foreign: None,
+    delete: &[],
 };
 
 /// Deploy keys that the account added to other repositories belong to those, and are paused.
@@ -97,17 +115,25 @@ impl Accounts {
         kinds.unwrap_or_else(PoisonError::into_inner).push(data);
     }
 
-    /// Deletes an account for good and frees its name and address. Unless `purge` is set, fails
-    /// while the account owns anything.
-    #[boxed::future]
-    pub async fn delete(&self, user: &User, purge: bool) -> Result<(), DeleteUserError> {
+    /// Returns the kinds of data that an account may own, in the order of their deletion.
+    fn owned_kinds(&self, account: AccountId) -> Vec<OwnedData> {
+        let is_own = Actor::current().account == Some(account);
         let mut kinds = vec![REPOSITORIES];
+        kinds.extend(is_own.then_some(RESTORABLE_REPOSITORIES));
+        kinds.push(REMOVED_REPOSITORIES);
         kinds.extend(
             self.owned_data
                 .read()
                 .unwrap_or_else(PoisonError::into_inner)
                 .iter(),
         );
+        kinds
+    }
+
+    /// Deletes an account for good and frees its name and address. Unless `purge` is set, fails
+    /// while the account owns anything, and its restorable repositories pass to the caller.
+    #[boxed::future]
+    pub async fn delete(&self, user: &User, purge: bool) -> Result<(), DeleteUserError> {
         // No valid name or address begins with a slash and lacks an at sign.
         let anonymize = sql!(
             "UPDATE users SET name = 'Ghost', name_key = $1, email = '', email_key = $1, \
@@ -150,7 +176,10 @@ impl Accounts {
         if user.avatar.is_some() {
             batch.extend(AvatarHolder::Account(&user.into()).release(&self.blobs));
         }
-        for kind in kinds {
+        if !purge {
+            batch.extend(hand_over_restorable(&self.db, user).await?);
+        }
+        for kind in self.owned_kinds(user.id) {
             if !purge {
                 let owns_none = sql!(kind.exists, user.id).guarded(Guard::Rows(0));
                 guards.push((batch.push(owns_none), DeleteUserError::Owns(kind.name)));

@@ -18,6 +18,7 @@
 //! Not here: objects and pushes, which are git's.
 
 mod activity;
+mod adoption;
 mod classification;
 mod collaborators;
 mod content;
@@ -55,6 +56,8 @@ mod visibility;
 mod wiki;
 
 pub use activity::ActivitySource;
+pub use adoption::AdoptionStep;
+pub(crate) use adoption::{RESTORABLE, hand_over_restorable};
 pub use classification::Classification;
 pub use collaborators::Collaborator;
 pub use content::ContentError;

@@ -59,8 +59,8 @@ impl Repositories {
         self.removed_as(Subject::Nobody, key).await
     }
 
-    /// Lists the removed repositories that the viewer owns, of one owner or of all, the most
-    /// recently removed first.
+    /// Lists the removed repositories that the viewer owns, the most recently removed first. `owner`
+    /// limits them to those of one account and of the organisations that it owns.
     #[boxed::future]
     pub async fn list_removed(
         &self,
@@ -80,7 +80,8 @@ impl Repositories {
             condition.push(sql!("AND")).push(owned);
         }
         if let Some(owner) = owner {
-            condition.push(sql!("AND r.owner_id = $1", owner));
+            let owned = granted_owners(owner, "r.owner_id", Rights::OWN);
+            condition.push(sql!("AND")).push(owned);
         }
         if someone.scopes.public_only() {
             condition.push(sql!("AND r.is_private = 0 AND u.visibility = 'public'"));

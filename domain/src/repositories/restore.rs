@@ -1,4 +1,4 @@
-use platform_db::{DbError, time};
+use platform_db::{Batch, DbError, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
 use crate::Failure;
@@ -90,7 +90,9 @@ impl Repositories {
             forget_name(restored.owner.id, &restored.name),
             Event::for_repository("repository.restore", &restored).statement(&self.db),
         ];
-        match self.db.execute_raw(statements).await {
+        let mut batch = Batch::from(statements);
+        batch.append(self.prepare_adoption(&restored).await?);
+        match self.db.execute_raw(batch).await {
             Ok(_) => Ok(restored),
             Err(ExecuteError::Guard { statement: 0, .. }) => Err(RestoreError::NotFound),
             Err(ExecuteError::Guard { statement: 1, .. }) => Err(RestoreError::LimitReached),

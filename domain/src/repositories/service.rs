@@ -14,7 +14,7 @@ use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
 use crate::repositories::visibility::{narrower_origin, rank_of};
 use crate::repositories::{
-    ActivitySource, DeletionPolicy, PurgeStep, Repository, RepositoryCreated,
+    ActivitySource, AdoptionStep, DeletionPolicy, PurgeStep, Repository, RepositoryCreated,
 };
 use crate::{AccountId, Commits, Namespace, RepositoryKey, social};
 
@@ -29,6 +29,7 @@ pub struct Repositories {
     pub(crate) domains: Arc<BTreeMap<String, DedupDomain>>,
     pub(super) purge_steps: Arc<RwLock<Vec<Arc<dyn PurgeStep>>>>,
     pub(super) activity_sources: Arc<RwLock<Vec<ActivitySource>>>,
+    pub(super) adoption_steps: Arc<RwLock<Vec<Arc<dyn AdoptionStep>>>>,
     pub(super) deletion_policy: Arc<OnceLock<Box<dyn DeletionPolicy>>>,
     pub(crate) protection: Arc<OnceLock<Box<dyn ProtectionSource>>>,
 }
@@ -43,6 +44,7 @@ impl Repositories {
             domains: Arc::default(),
             purge_steps: Arc::default(),
             activity_sources: Arc::default(),
+            adoption_steps: Arc::default(),
             deletion_policy: Arc::default(),
             protection: Arc::default(),
         }

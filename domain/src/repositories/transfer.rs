@@ -221,6 +221,11 @@ impl Repositories {
         change
             .batch
             .extend([sql!(touch, repository.key, self.db.now())]);
+        let adopted = Repository {
+            owner: to.owner.clone(),
+            ..repository.clone()
+        };
+        change.batch.append(self.prepare_adoption(&adopted).await?);
         change.execute(&self.db, [sent, received]).await?;
         let moved = self.by_key(repository.key).await?;
         Ok(Repository {

@@ -47,7 +47,9 @@ pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
     delete_foreign: None,
     delete: &[
-        "DELETE FROM labels WHERE owner_id = $1 AND is_organization = 1",
+        // Repositories that outlive the organisation still have to copy the others. The sweep deletes them.
+        "DELETE FROM labels WHERE owner_id = $1 AND is_organization = 1 \
+         AND NOT EXISTS (SELECT 1 FROM issue_labels x WHERE x.label_id = labels.id)",
         "UPDATE issues SET assignee_count = assignee_count - 1, version = version + 1 \
          WHERE id IN (SELECT issue_id FROM issue_assignees WHERE account_id = $1)",
         "DELETE FROM issue_assignees WHERE account_id = $1",
@@ -144,7 +146,8 @@ pub(crate) async fn clean_up(tracker: Tracker, job: CleanUp) -> Result<Progress,
     Ok(run_round(&tracker.db, batch).await?)
 }
 
-/// Deletes uploads that no post has claimed, and old records of deletions for the search index.
+/// Deletes uploads that no post has claimed, unused labels of deleted organisations, and old records
+/// of deletions for the search index.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Sweep;
 
@@ -159,6 +162,12 @@ pub(crate) async fn sweep(tracker: Tracker, _: Sweep) -> Result<Progress, JobErr
     let mut batch = Batch::new();
     let is_expired = sql!("issue_id IS NULL AND created < $1", uploads);
     delete_attachments(&mut batch, &tracker.state.forge.blobs, is_expired);
+    let is_unused = "owner_id IN (SELECT id FROM users WHERE is_deleted = 1) AND is_organization = 1 \
+         AND NOT EXISTS (SELECT 1 FROM issue_labels x WHERE x.label_id = labels.id)";
+    let delete = format!(
+        "DELETE FROM labels WHERE id IN (SELECT id FROM labels WHERE {is_unused} ORDER BY id + 0 LIMIT $1)"
+    );
+    batch.push(sql!(delete, DELETE_BATCH));
     // The newest revision stays, because indexes recognise their database by it.
     let is_old = "deleted > 0 AND deleted < $1 AND revision + 0 < (SELECT max(revision) FROM issue_revisions)";
     batch.push(delete_some(

@@ -91,7 +91,7 @@ impl LabelOwner<'_> {
     }
 
     /// Returns a statement that inserts those of some labels whose names are free.
-    fn insert(self, labels: &[Label]) -> Statement {
+    pub(crate) fn insert(self, labels: &[Label]) -> Statement {
         let (owner, is_organization) = self.columns();
         let rows = labels.iter().map(|it| {
             let key = input::name_key(&it.name);

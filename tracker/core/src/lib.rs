@@ -18,6 +18,7 @@
 mod access;
 mod accounts;
 mod activity;
+mod adoption;
 mod attachments;
 mod change;
 mod cleanup;
@@ -113,6 +114,10 @@ impl Tracker {
         state.forge.quotas.add_source(attachments::USAGE);
         let repositories = &state.forge.repositories;
         repositories.add_activity_source(activity::select_latest);
+        repositories.add_adoption_step(Arc::new(adoption::KeepLabels {
+            db: state.forge.db.clone(),
+            blobs: state.forge.blobs.clone(),
+        }));
         Self {
             state: Arc::clone(state),
             db: state.forge.db.clone(),
@@ -173,6 +178,7 @@ impl Module for Tracker {
         registry.subscribe("tracker", self.clone(), links::read_pushed_commits);
         registry.subscribe("activity", self.clone(), activity::record);
         registry.register(self.clone(), cleanup::clean_up);
+        registry.register(self.clone(), adoption::relabel);
         registry.schedule(
             Schedule::every(limits::SWEEP_INTERVAL),
             self.clone(),

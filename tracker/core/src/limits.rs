@@ -87,3 +87,5 @@ pub(crate) const SCANNED_ROWS: u32 = 10_000;
 pub(crate) const SORTED_ROWS: u64 = 20_000;
 /// The most references from the commits of one pushed branch.
 pub(crate) const REFERENCES_PER_PUSH: usize = 500;
+/// The issues that get new labels in one batch after a transfer.
+pub const RELABELED_ISSUES: u32 = 200;

@@ -236,7 +236,8 @@ fn current_password(name: &str, label: &str) -> Field {
 }
 
 fn danger_zone(visitor: &Visitor, user: &User, uses_password: bool) -> Markup {
-    let purge = "Also delete all my repositories and packages";
+    let purge =
+        "Also delete all my repositories and packages, including those that could be restored";
     let confirm = Confirm::new(visitor, DELETE, "Delete account")
         .title("Delete your account?")
         .message("This cannot be undone. Your keys and tokens stop working, and anyone can take your name.")

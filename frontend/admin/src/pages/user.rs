@@ -302,7 +302,7 @@ fn danger_zone(visitor: &Visitor, user: &User, has_two_factor: bool) -> Markup {
     if visitor.viewer.account() != Some(user.id) {
         let delete = Confirm::new(visitor, action_path(user, "delete"), "Delete user")
             .title(format!("Delete {}?", user.name))
-            .message("The account, its keys and its tokens are deleted for good.")
+            .message("The account, its keys and its tokens are deleted for good. Unless you erase them, its deleted repositories pass to you and stay restorable.")
             .field(Field::checkbox(
                 "purge",
                 "Also erase the user's repositories and packages",

@@ -257,7 +257,7 @@ fn settings_page(
         .submit("Save");
     let delete = Confirm::new(visitor, format!("{path}/delete"), "Delete organisation")
         .title(format!("Delete {name}?"))
-        .message("Its teams and its deleted repositories go with it, and anyone can take its name. This cannot be undone.")
+        .message("Its teams and its deleted packages go with it. This cannot be undone. Its deleted repositories pass to you, and stay restorable in your settings for the rest of their time.")
         .type_name(name);
     let danger = DangerZone::new().row(
         "Delete this organisation",

@@ -80,6 +80,10 @@ async fn page(
             ul {
                 li { "Its present address redirects to the new one." }
                 li { "Collaborators and deploy keys keep their access. Teams lose theirs, and you may lose yours." }
+                @if repo.owner.is_organization {
+                    li { "Issues and pull requests keep their labels." }
+                }
+                li { "The present owner’s secrets, variables, runners, webhooks and rules no longer apply to it, and its cards leave that owner’s boards." }
                 li { "Packages stay with their owner and are no longer linked to it." }
             }
             (Form::post(visitor, path(repo))

@@ -56,7 +56,7 @@ pub(super) struct RestoreRepoOption {
     name: Option<String>,
 }
 
-/// Lists the signed-in user's deleted repositories.
+/// Lists the deleted repositories of the signed-in user and of the organizations that they own.
 #[utoipa::path(
     get,
     path = "/user/deleted/repos",

@@ -4,6 +4,7 @@
 
 mod comments;
 mod issues;
+mod ownership;
 mod privacy;
 mod triage;
 

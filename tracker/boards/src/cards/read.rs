@@ -120,7 +120,7 @@ async fn complete(tracker: &Tracker, rows: Vec<Row>, readable: &Readable) -> Res
     let labels = distinct(items.iter().flat_map(|card| &card.labels).copied());
     let assignees = distinct(items.iter().flat_map(|card| &card.assignees).copied());
     let milestones = distinct(items.iter().filter_map(|card| card.milestone));
-    // After a transfer, issues keep the labels of the former organisation, but do not show them.
+    // Labels of a former organisation are not shown until they have been replaced.
     let select_labels = format!(
         "SELECT id, is_organization, name, color, description, is_exclusive, is_archived \
          FROM labels WHERE (is_organization = 0 OR owner_id + 0 = {owner}) AND id"

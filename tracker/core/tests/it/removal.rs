@@ -247,13 +247,13 @@ async fn issues_outlive_their_authors_and_their_organization() {
             details.assignees.len(),
             details.labels.len()
         ),
-        ("Ghost", 0, 0)
+        ("Ghost", 0, 1)
     );
     call(forge, "alice", "DELETE /orgs/acme", 204).await;
     assert_empty(
         &world,
         &[
-            "labels",
+            "labels WHERE is_organization = 1",
             "issue_subscriptions",
             "issues WHERE assignee_count <> 0",
         ],
