@@ -175,6 +175,9 @@ pub const SEARCH: usize = 200;
 /// Unfinished repositories are left to whoever began them for this long.
 pub const RECONCILE_AFTER: Duration = Duration::from_secs(30);
 
+/// The time after which a new repository that still waits for its first commit is erased.
+pub const INITIALIZE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+
 /// Unfinished repositories that one run of the reconciler takes up.
 pub const RECONCILED: u32 = 256;
 

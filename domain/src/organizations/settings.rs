@@ -3,7 +3,7 @@
 use platform_db::{Statement, sql};
 
 use crate::accounts::{CreateUserError, Owner, USER_COLUMNS, Visibility, check_email, read_user};
-use crate::audit::Event;
+use crate::audit::{Actor, Event};
 use crate::limits::{FULL_NAME, ORGANIZATION_TEXT};
 use crate::organizations::error::{check, is_line};
 use crate::organizations::team_tree::insert_owners_team;
@@ -156,8 +156,9 @@ impl Organizations {
         change.guard(insert, OrganizationError::Name(taken));
         change.batch.push(sql!(
             "INSERT INTO organizations (id, base_level, base_rights, members_create_repositories, \
-             admins_change_teams) VALUES ($1, 'none', 0, 0, 0)",
-            id
+             admins_change_teams, creator_id) VALUES ($1, 'none', 0, 0, 0, $2)",
+            id,
+            Actor::current().account.unwrap_or(owner.id),
         ));
         change.batch.extend(new.settings.statements(id));
         change.batch.extend(insert_owners_team(&self.db, id));

@@ -5,10 +5,12 @@ use storage_node_api::order::{Command, ReadError};
 use storage_node_api::{DedupDomain, RepositoryId};
 
 use crate::accounts::Owner;
+use crate::guarded::try_execute;
 use crate::limits::DESCRIPTION;
 use crate::permissions::{Unit, Units, table};
+use crate::repositories::initialize::hide;
 use crate::repositories::repository::{Row, State};
-use crate::repositories::service::{IS_BELOW_LIMIT, MAY_CREATE, creator_in, insert};
+use crate::repositories::service::{IS_BELOW_LIMIT, MAY_CREATE, NAME_IS_FREE, creator_in, insert};
 use crate::repositories::{
     Repositories, Repository, RepositoryCreated, RepositoryName, RepositoryNameError,
     RepositoryVisibility,
@@ -156,9 +158,36 @@ impl Repositories {
         namespace: Namespace,
         new: NewRepository<'_>,
     ) -> Result<Repository, CreateRepositoryError> {
+        let row = self.reserve(namespace, new, false).await?;
+        self.finish_create(&row).await?;
+        self.activate_as(&row.repository).await?;
+        Ok(row.repository)
+    }
+
+    /// Stores the row of a new repository, in place of what an interrupted creation has left.
+    #[boxed::future]
+    pub(super) async fn reserve(
+        &self,
+        namespace: Namespace,
+        new: NewRepository<'_>,
+        is_initializing: bool,
+    ) -> Result<Row, CreateRepositoryError> {
         let (creator, _) = creator_in(&namespace);
         let row = self.new_row(namespace, new).await?;
-        let row = match self.db.execute_raw(insert(&self.db, &row, creator)).await {
+        let mut statements = insert(&self.db, &row, creator);
+        statements.extend(is_initializing.then(|| hide(row.repository.key)));
+        let mut result = self.db.execute_raw(statements.clone()).await;
+        if matches!(
+            result,
+            Err(ExecuteError::Guard {
+                statement: NAME_IS_FREE,
+                ..
+            })
+        ) && self.discard_namesake(&row.repository).await?
+        {
+            result = self.db.execute_raw(statements).await;
+        }
+        let row = match result {
             Ok(_) => row,
             Err(ExecuteError::Guard {
                 statement: MAY_CREATE,
@@ -171,13 +200,15 @@ impl Repositories {
                 ..
             }) => return Err(CreateRepositoryError::LimitReached),
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
-                self.take_up(row, creator).await?
+                let row = self.take_up(row, creator).await?;
+                if is_initializing && !try_execute(&self.db, hide(row.repository.key)).await? {
+                    return Err(CreateRepositoryError::NameTaken(row.repository.name));
+                }
+                row
             }
             Err(error) => return Err(DbError::from(error).into()),
         };
-        self.finish_create(&row).await?;
-        self.activate_as(&row.repository).await?;
-        Ok(row.repository)
+        Ok(row)
     }
 
     /// Makes a row visible if it has the settings that were asked for: of two
@@ -189,7 +220,8 @@ impl Repositories {
     ) -> Result<(), CreateRepositoryError> {
         let update = sql!(
             "UPDATE repositories SET state = 'active', updated = $1 WHERE id = $2 \
-             AND state <> 'deleting' AND is_private = $3 AND is_internal = $4 AND description = $5",
+             AND state IN ('creating', 'active') \
+             AND is_private = $3 AND is_internal = $4 AND description = $5",
             self.db.now(),
             asked.key,
             asked.visibility.is_private(),

@@ -48,8 +48,8 @@ impl Repositories {
         subject: impl Into<Subject<'a>>,
         key: RepositoryKey,
     ) -> Result<Option<Repository>, DbError> {
-        self.by_key_at(subject.into(), key, ReadPoint::Linearizable)
-            .await
+        let rows = self.rows_by_key(subject.into(), key, ReadPoint::Linearizable);
+        Ok(active(rows.await?))
     }
 
     /// Like [`by_key_as`](Self::by_key_as) without a grant, for jobs.
@@ -58,6 +58,8 @@ impl Repositories {
         self.by_key_as(Subject::Nobody, key).await
     }
 
+    /// Reads a repository again for a request that already has it. That includes the hidden one to
+    /// which the request adds the first commit.
     #[boxed::future]
     pub(crate) async fn by_key_at(
         &self,
@@ -65,12 +67,23 @@ impl Repositories {
         key: RepositoryKey,
         point: ReadPoint,
     ) -> Result<Option<Repository>, DbError> {
+        let row = self.rows_by_key(subject, key, point).await?.pop();
+        let row = row.filter(|row| matches!(row.state, State::Active | State::Importing));
+        Ok(row.map(|row| row.repository))
+    }
+
+    #[boxed::future]
+    async fn rows_by_key(
+        &self,
+        subject: Subject<'_>,
+        key: RepositoryKey,
+        point: ReadPoint,
+    ) -> Result<Vec<Row>, DbError> {
         let Statement { sql, params, .. } = select_rows(subject)
             .push(sql!("WHERE r.id = $1", key))
             .build();
         let mut rows = self.db.query_at(point, &sql, params).await?;
-        let rows: Result<_, _> = rows.iter_mut().map(read_row).collect();
-        Ok(active(rows?))
+        rows.iter_mut().map(read_row).collect()
     }
 
     /// Returns a repository that was looked up before its viewer was known, with that viewer's

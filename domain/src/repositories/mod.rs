@@ -31,6 +31,9 @@ mod events;
 mod find;
 mod fork;
 mod import;
+mod initialize;
+#[cfg(test)]
+mod initialize_tests;
 mod list;
 mod merge_settings;
 mod mirror;

@@ -52,6 +52,7 @@ impl Repositories {
     #[boxed::future]
     pub async fn reconcile(&self) -> Result<Reconciled, DbError> {
         let mut reconciled = self.reconcile_creations().await?;
+        reconciled.undone += self.discard_interrupted().await?;
         for row in self.unfinished("deleting").await? {
             reconciled.count(self.erase_or_defer(&row.repository).await);
         }

@@ -70,7 +70,7 @@ impl Repositories {
                 [KIND.into(), key.clone()],
             )
             .guarded(Guard::Rows(1)),
-            is_below_limit(restored.owner.id),
+            is_below_limit(restored.owner.id, restored.key),
             Statement::new(
                 "SELECT id FROM repositories WHERE owner_id = $1 AND name_key = $2",
                 [restored.owner.id.into(), name_key.clone()],

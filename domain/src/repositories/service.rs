@@ -105,7 +105,7 @@ pub(super) fn insert(db: &Db, row: &Row, creator: Option<AccountId>) -> Vec<Stat
     let mut statements = vec![
         name_is_free(repository.owner.id, &repository.name),
         may_create(repository.owner.id, creator),
-        is_below_limit(repository.owner.id),
+        is_below_limit(repository.owner.id, repository.key),
         sql!(
             "INSERT INTO repositories (id, owner_id, name, name_key, storage, object_format, \
              initial_head, is_private, is_internal, is_template, description, state, fork_of, \
@@ -147,12 +147,19 @@ pub(super) const MAY_CREATE: usize = 1;
 /// The index of the statement of [`insert`] that fails if the owner may have no more repositories.
 pub(super) const IS_BELOW_LIMIT: usize = 2;
 
-/// Returns a guard that the owner may have another repository.
-pub(super) fn is_below_limit(owner: AccountId) -> Statement {
-    let reached = "SELECT id FROM users WHERE id = $1 AND is_admin = 0 AND CASE \
-         WHEN max_repositories < 0 THEN -2 ELSE (SELECT count(*) FROM repositories \
-         WHERE owner_id = $1 AND state IN ('active', 'importing')) END >= max_repositories";
-    sql!(reached, owner).guarded(Guard::Rows(0))
+/// Returns a guard that the owner may have the repository besides its others. A user's limit also
+/// covers the organisations that the user created and still owns.
+pub(super) fn is_below_limit(owner: AccountId, repository: RepositoryKey) -> Statement {
+    const CREATED: &str = "FROM organizations o JOIN organization_members m ON m.organization_id = o.id \
+         AND m.account_id = o.creator_id WHERE m.role = 'owner' AND";
+    const COUNT: &str = "SELECT count(*) FROM repositories r WHERE r.id <> $2 \
+         AND r.state || '' IN ('active', 'importing') AND r.owner_id";
+    let reached = format!(
+        "SELECT u.id FROM users u WHERE u.id IN ($1, (SELECT o.creator_id {CREATED} o.id = $1)) \
+         AND u.is_admin + 0 = 0 AND CASE WHEN u.max_repositories < 0 THEN -2 ELSE ({COUNT} = u.id) \
+         + ({COUNT} IN (SELECT o.id {CREATED} o.creator_id = u.id)) END >= u.max_repositories"
+    );
+    sql!(reached, owner, repository).guarded(Guard::Rows(0))
 }
 
 /// Returns a guard that the owner has no repository of this name.

@@ -247,7 +247,10 @@ fn begin(repository: &Repository, to: &Owner) -> Result<Change<TransferError>, T
     );
     let taken = TransferError::NameTaken(repository.name.clone());
     change.guard(name_is_free(to.id, &repository.name), taken);
-    change.guard(is_below_limit(to.id), TransferError::LimitReached);
+    change.guard(
+        is_below_limit(to.id, repository.key),
+        TransferError::LimitReached,
+    );
     Ok(change)
 }
 

@@ -41,6 +41,7 @@ const STEPS: &[(&str, &str)] = &[
         "ALTER TABLE tokens ADD COLUMN job_origin TEXT",
     ),
     ("name_history", include_str!("name_history.sql")),
+    ("creation", include_str!("creation.sql")),
 ];
 
 /// All migrations, in order.

@@ -18,6 +18,7 @@ use http::StatusCode;
 
 use crate::api::model::{Repository, describe, describe_all};
 use crate::api::repository_options::EditRepoOption;
+use crate::manage::authorize_visibility;
 
 /// Lists the repositories that the signed-in user owns or was granted.
 #[utoipa::path(

@@ -1,8 +1,8 @@
 //! Creating a repository with its first commit.
 
-use domain::permissions::authorize_namespace;
-use domain::repositories::NewRepository;
-use domain::{Namespace, Repository, Unit};
+use domain::permissions::{Reason, authorize_namespace, privileged_user};
+use domain::repositories::{NewRepository, RepositoryVisibility};
+use domain::{Namespace, Repository, Unit, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::new_commit::{NewCommit, now, signature};
 use frontend_core::time::day;
@@ -72,32 +72,59 @@ pub async fn create(
     files: InitialFiles<'_>,
 ) -> Result<Repository, FieldError> {
     authorize_owner(committer, &namespace)?;
+    authorize_visibility(&committer.viewer, new.visibility)?;
     let owner = &namespace.owner;
     let holder = Some(owner.full_name.trim()).filter(|name| !name.is_empty());
     let edits = files.render(&new, holder.unwrap_or(&owner.name), &day(now(state))[..4])?;
     let commit = initial_commit(state, committer)?;
     let repositories = &state.forge.repositories;
-    let repository = repositories.create(namespace, new).await?;
-    let fill = async {
-        if edits.is_empty() {
-            return Ok(());
-        }
-        let writer = committer.writer(state, repository.clone(), Unit::Code);
-        let write = writer.write(move |context| {
-            commit.create(context, |tree| {
-                Ok(edit_files(context.draft, tree, edits.clone())?)
-            })
-        });
-        write.await?;
-        if let Some(license) = licenses::find(files.license) {
-            repositories
-                .set_licenses(repository.key, &[license.name])
-                .await?;
-        }
-        Ok(())
+    if edits.is_empty() {
+        return Ok(repositories.create(namespace, new).await?);
+    }
+    let repository = repositories.begin_initializing(namespace, new).await?;
+    let writer = committer.writer(state, repository.clone(), Unit::Code);
+    let write = writer.write(move |context| {
+        commit.create(context, |tree| {
+            Ok(edit_files(context.draft, tree, edits.clone())?)
+        })
+    });
+    let written = write.await.map(drop).map_err(ApiError::from);
+    publish(state, &repository, written).await?;
+    let Some(license) = licenses::find(files.license) else {
+        return Ok(repository);
     };
-    let result = fill.await;
-    remove_on_error(state, repository, result).await
+    let stored = repositories
+        .set_licenses(repository.key, &[license.name])
+        .await;
+    remove_on_error(state, repository, stored.map_err(ApiError::from)).await
+}
+
+/// Makes a hidden repository visible if its first commit was written, and otherwise erases it.
+pub(super) async fn publish(
+    state: &AppState,
+    repository: &Repository,
+    written: Result<(), ApiError>,
+) -> Result<(), FieldError> {
+    let repositories = &state.forge.repositories;
+    let Err(error) = written else {
+        return Ok(repositories.finish_initializing(repository).await?);
+    };
+    repositories.abandon_initializing(repository).await?;
+    Err(FieldError::other(error))
+}
+
+/// Checks that a `public-only` token could still see a repository with this visibility.
+pub(crate) fn authorize_visibility(
+    viewer: &Viewer,
+    visibility: RepositoryVisibility,
+) -> Result<(), FieldError> {
+    if visibility.is_private() && privileged_user(viewer).is_none() {
+        return Err(FieldError::of(
+            Some("visibility"),
+            ApiError::forbidden(Reason::PublicOnly),
+        ));
+    }
+    Ok(())
 }
 
 /// Checks that the committer may create repositories in the namespace.
@@ -118,7 +145,7 @@ pub(super) fn initial_commit(
     ))
 }
 
-/// Deletes a new repository whose content could not be added, so that the request can be repeated.
+/// Deletes a new repository whose settings could not be added, so that the request can be repeated.
 /// It stays restorable, because someone may already have pushed to it.
 pub(crate) async fn remove_on_error(
     state: &AppState,

@@ -7,8 +7,8 @@ mod license_index;
 pub mod licenses;
 mod template;
 
-pub(crate) use create::remove_on_error;
 pub use create::{InitialFiles, authorize_owner, create};
+pub(crate) use create::{authorize_visibility, remove_on_error};
 pub use error::FieldError;
 pub use license_index::LicenseModule;
 pub use template::{TemplateItems, generate, may_copy};

@@ -20,7 +20,9 @@ use git_services::{CachedServices, Services as _};
 use git_store::limits::MAX_COPIED_PACK_BYTES;
 use git_store::{Change, CommitWriteError, CommitWriter, View, pack_objects};
 
-use crate::manage::create::{authorize_owner, initial_commit, remove_on_error};
+use crate::manage::create::{
+    authorize_owner, authorize_visibility, initial_commit, publish, remove_on_error,
+};
 use crate::manage::error::FieldError;
 
 /// The most files and directories of a template.
@@ -74,6 +76,7 @@ pub async fn generate(
         return Err(FieldError::invalid("template", message));
     }
     authorize_owner(committer, &namespace)?;
+    authorize_visibility(&committer.viewer, new.visibility)?;
     if items.content {
         let planned = Repository {
             key: RepositoryKey(0),
@@ -98,12 +101,14 @@ pub async fn generate(
     };
     let commit = initial_commit(state, committer)?;
     let repositories = &state.forge.repositories;
-    let mut repository = repositories.create(namespace, new).await?;
+    let mut repository = repositories.begin_initializing(namespace, new).await?;
+    let writer = committer.writer(state, repository.clone(), Unit::Code);
+    let written = match content {
+        Some(content) => Box::pin(write_content(state, template, &writer, commit, content)).await,
+        None => Ok(()),
+    };
+    publish(state, &repository, written).await?;
     let fill = async {
-        if let Some(content) = content {
-            let writer = committer.writer(state, repository.clone(), Unit::Code);
-            write_content(state, template, &writer, commit, content).await?;
-        }
         let topics = repositories.topics(template.key).await?;
         if items.topics && !topics.is_empty() {
             let topics = TopicSet::new(topics.iter().map(String::as_str))?;

@@ -119,3 +119,21 @@ async fn deleting_a_user_erases_restorable_repositories_only_on_request() {
     "#;
     script.run(lines).await;
 }
+
+#[tokio::test]
+async fn the_limit_of_repositories_covers_the_organizations_that_a_user_creates() {
+    let mut script = start().await;
+    script.forge.account("admin", true).await;
+    script.run(SETUP).await;
+    let lines = r#"
+        admin PATCH /admin/users/alice {"max_repo_creation":2} => 200
+        alice POST /orgs/second/repos {"name":"more"} => 403 limit of repositories
+        alice POST /user/repos {"name":"more","auto_init":true} => 403 limit of repositories
+        alice POST ~/forks {"organization":"second"} => 403
+        alice POST /repos/first/app/transfer {"new_owner":"second"} => 202
+        admin POST /admin/users/alice/orgs {"username":"company"} => 201
+        alice POST /orgs/company/repos {"name":"more"} => 201
+        alice POST /repos/company/more/transfer {"new_owner":"first"} => 403
+    "#;
+    script.run(lines).await;
+}
