@@ -8,9 +8,11 @@ use serde::Deserialize;
 
 use crate::accounts::{OWNER_COLUMNS, Owner, USER_IS_LISTED, read_owner};
 use crate::limits::{ACTIVITY_RETENTION, FEED_WINDOW};
-use crate::permissions::{Rights, granted_repositories, readable_repositories, visible_accounts};
+use crate::permissions::{
+    Rights, authorize_browsing, granted_repositories, readable_repositories, visible_accounts,
+};
 use crate::social::{ActivityKind, Details, Social};
-use crate::{AccountId, Page, Repository, RepositoryKey, Slice, TeamId, Unit, Viewer};
+use crate::{Access, AccountId, Page, Repository, RepositoryKey, Slice, TeamId, Unit, Viewer};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
@@ -101,8 +103,14 @@ impl Feed {
     /// Returns a query for the [`Row`]s of a period, the latest first.
     fn select_rows(self, viewer: &Viewer, period: Statement) -> Statement {
         let columns = "e.id, e.kind, e.actor_id, e.repository_id, e.created, e.ref_name, e.details";
+        // Routes check the scope `repository`, which covers all other kinds.
+        let in_scope = match authorize_browsing(viewer, Unit::Issues.category()) {
+            Access::Granted => "",
+            _ => "AND e.kind NOT LIKE '%issue'",
+        };
         // `+ 0` keeps the planner from scanning everyone's activity in the order of time.
         self.select(columns, viewer)
+            .push(sql!(in_scope))
             .push(period)
             .push(sql!("ORDER BY e.created + 0 DESC, e.id"))
             .build()

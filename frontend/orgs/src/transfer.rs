@@ -27,7 +27,7 @@ pub(crate) async fn start(
     new_owner: &str,
     teams: &[TeamId],
 ) -> Result<Started, ApiError> {
-    let user = viewer.user().ok_or_else(ApiError::not_found)?;
+    let user = privileged_user(viewer).ok_or_else(|| ApiError::forbidden(Reason::PublicOnly))?;
     let to = find_recipient(state, viewer, new_owner).await?;
     let is_direct = authorize_namespace(viewer, &to) == Access::Granted;
     if !teams.is_empty() {
@@ -126,6 +126,7 @@ impl Offer {
         let refusal = || ApiError::forbidden(Reason::NotPermitted);
         let to = self.recipient.as_ref().ok_or_else(refusal)?;
         ApiError::require(authorize_namespace(viewer, to))?;
+        privileged_user(viewer).ok_or_else(|| ApiError::forbidden(Reason::PublicOnly))?;
         let (quotas, repository) = (&state.forge.quotas, &self.repository);
         quotas.charge_repository(&to.owner, repository).await?;
         Ok(state

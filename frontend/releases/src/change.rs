@@ -2,6 +2,7 @@
 
 use domain::accounts::AccountMapping;
 use domain::audit::Event;
+use domain::permissions::privileged_user;
 use domain::repositories::RepositoryCount;
 use domain::social::ReleasePublished;
 use domain::{DbError, Repository, RepositoryKey};
@@ -85,6 +86,10 @@ impl ReleaseStore {
             ..edit
         };
         edit.apply(&mut release)?;
+        if release.is_draft && privileged_user(&writer.viewer).is_none() {
+            let message = "the access token is public-only, and a draft is not public";
+            return Err(ReleaseError::invalid("draft", message));
+        }
         let scope = Scope {
             repository: repository.key,
             with_drafts: true,

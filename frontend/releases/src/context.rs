@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use domain::permissions::AccessLevel;
+use domain::permissions::{AccessLevel, privileged_user};
 use domain::{Repository, Unit, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Permission, Releases, Repo};
@@ -70,9 +70,9 @@ impl<P> Context<P> {
 }
 
 /// Returns the releases that a reader sees. Drafts are for accounts that may write releases, also
-/// with a read-only token or in an archived repository.
+/// with a read-only token or in an archived repository, but not with a `public-only` token.
 pub(crate) fn scope(repository: &Repository, viewer: &Viewer) -> Scope {
-    let user = viewer.user();
+    let user = privileged_user(viewer);
     let level = user.map(|user| repository.rights_of(user).level_on(Unit::Releases));
     Scope {
         repository: repository.key,

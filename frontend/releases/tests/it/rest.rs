@@ -265,3 +265,22 @@ async fn a_deleted_release_leaves_the_feeds() {
     .await;
     assert!(!is_in_feed().await);
 }
+
+#[tokio::test]
+async fn a_public_only_token_has_no_access_to_drafts() {
+    let forge = start().await;
+    let root = forge.account("maintainer", true).await;
+    let token = forge.token(&root, &["all", "public-only"]).await;
+    let mut script = platform_testkit::script::Script::new(forge);
+    script.set("public", token);
+    let lines = r#"
+        maintainer POST ~/releases {"tag_name":"v8","draft":true} => 201 as draft
+        maintainer GET ~/releases => 200 /tag_name=v8
+        $public GET ~/releases => 200 []
+        $public GET ~/releases/$draft/assets => 404
+        $public PATCH ~/releases/$draft {"draft":false} => 404
+        $public POST ~/releases {"tag_name":"v9","draft":true} => 422 public-only
+        $public POST ~/releases {"tag_name":"v9"} => 201
+    "#;
+    script.run(lines).await;
+}

@@ -95,8 +95,7 @@ pub(super) async fn status(
     repo: Repo<Read>,
 ) -> Result<Json<DevFlowStatus>, ApiError> {
     // The services' messages are not for every reader. `Repo<Write>` would refuse a token that only reads.
-    let level = viewer
-        .user()
+    let level = domain::permissions::privileged_user(&viewer)
         .map(|user| repo.rights_of(user).level_on(Unit::Code));
     if level < Some(AccessLevel::Write) {
         return Err(ApiError::forbidden(Reason::NotPermitted));

@@ -190,3 +190,34 @@ async fn feeds_show_the_current_titles_of_readable_issues() {
     "#)
     .await;
 }
+
+#[tokio::test]
+async fn tokens_stay_within_their_scopes_in_feeds_creation_and_transfers() {
+    let mut script = start().await;
+    let dave = script.forge.user("dave").await;
+    for (name, scopes) in [
+        ("code", &["read:repository"][..]),
+        ("issues", &["read:repository", "read:issue"]),
+        ("public", &["all", "public-only"]),
+    ] {
+        let token = script.forge.token(&dave, scopes).await;
+        script.set(name, token);
+    }
+    let lines = r#"
+        dave POST /user/repos {"name":"vault","private":true} => 201
+        dave POST /repos/dave/vault/issues {"title":"secret-title"} => 201
+        jobs
+        $issues GET /repos/dave/vault/activities/feeds => 200 secret-title
+        $code GET /repos/dave/vault/activities/feeds => 200 /op_type=create_repo
+        $public POST /user/repos {"name":"app","private":true} => 403 public-only
+        $public POST /user/repos {"name":"app","visibility":"internal"} => 403 public-only
+        $public POST /user/repos {"name":"app","template":true,"auto_init":true} => 201
+        $public POST /repos/dave/app/generate {"name":"copy","private":true,"git_content":true} => 403 public-only
+        $public PATCH /repos/dave/app {"private":true} => 403 public-only
+        $public PATCH /repos/dave/app {"description":"Open"} => 200
+        $public POST /repos/dave/app/transfer {"new_owner":"bob"} => 403 public-only
+        alice POST ~/transfer {"new_owner":"dave"} => 201
+        $public POST ~/transfer/accept => 403 public-only
+    "#;
+    script.run(lines).await;
+}
