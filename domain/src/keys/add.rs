@@ -1,12 +1,13 @@
-use platform_db::{DbError, time};
+use platform_db::{DbError, sql, time};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
+use crate::audit::Event;
 use crate::automations::{Kind, NewAutomation, Place};
 use crate::keys::event::Change;
 use crate::keys::{Key, KeyOwner, Keys, PublicKey, PublicKeyError};
 use crate::limits::{KEY_TITLE, KEYS_PER_OWNER};
 use crate::organizations::is_no_service_account;
-use crate::{Failure, KeyId};
+use crate::{AccountId, Failure, KeyId, RepositoryKey};
 
 /// What a key is to be.
 #[derive(Clone, Copy, Debug)]
@@ -106,6 +107,8 @@ impl Keys {
                 by: Some(by),
             }));
         }
+        let release = self.release_from_deleted(&key).await?;
+        statements.splice(TITLE_GUARD + 1..TITLE_GUARD + 1, release);
         match self.db.execute_raw(statements).await {
             Ok(_) => Ok(key),
             Err(ExecuteError::Guard { statement, .. }) if statement == TITLE_GUARD => {
@@ -120,6 +123,38 @@ impl Keys {
             }
             Err(error) => Err(AddKeyError::Db(error.into())),
         }
+    }
+
+    /// Returns the statements that take a key from a deleted repository. A public key is no secret,
+    /// so only the user who added it and the other repositories of that owner can take it.
+    async fn release_from_deleted(&self, key: &Key) -> Result<Vec<Statement>, DbError> {
+        let (user, target) = match key.owner {
+            KeyOwner::Account(account) => (account, RepositoryKey(0)),
+            KeyOwner::Repository { repository, by } => (by, repository),
+        };
+        let query = "SELECT k.id, k.repository_id, r.owner_id, u.name || '/' || r.name AS full_name \
+             FROM keys k JOIN removed_repositories r ON r.id = k.repository_id \
+             JOIN users u ON u.id = r.owner_id WHERE k.fingerprint = $1 AND (k.user_id = $2 \
+             OR r.owner_id IN ($2, (SELECT owner_id FROM repositories WHERE id = $3)))";
+        let found: Option<(i64, RepositoryKey, AccountId, String)> = self
+            .db
+            .fetch_optional(sql!(query, key.fingerprint, user, target))
+            .await?;
+        let Some((id, repository, owner, name)) = found else {
+            return Ok(Vec::new());
+        };
+        let delete = "DELETE FROM keys WHERE id = $1 \
+             AND EXISTS (SELECT 1 FROM removed_repositories WHERE id = $2)";
+        let event = Event::new("deploy_key.delete", name)
+            .owner(owner)
+            .repository(repository);
+        Ok(vec![
+            sql!(delete, id, repository),
+            crate::automations::Automations::forget(id),
+            event
+                .detail("fingerprint", &key.fingerprint)
+                .statement(&self.db),
+        ])
     }
 }
 

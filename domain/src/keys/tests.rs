@@ -193,3 +193,31 @@ async fn a_certificate_is_good_until_its_end() {
     let endless = Viewer::with_certificate(alice, None);
     assert_eq!(present(&forge, &endless).await, endless);
 }
+
+#[tokio::test]
+async fn the_replacement_of_a_deleted_repository_takes_its_key_and_a_stranger_cannot() {
+    let forge = forge().await;
+    let (alice, bob) = (user(&forge, "alice").await, user(&forge, "bob").await);
+    let of = |it: &Repository| KeyOwner::Repository {
+        repository: it.key,
+        by: it.owner.id,
+    };
+    let add = async |owner| forge.keys.add(owner, new("ci", FIRST)).await.map(drop);
+    let old = private_repository(&forge, &alice, "old").await;
+    let replacement = private_repository(&forge, &alice, "new").await;
+    let foreign = private_repository(&forge, &bob, "new").await;
+    add(of(&old)).await.unwrap();
+    assert_eq!(add(of(&replacement)).await, Err(AddKeyError::InUse));
+    forge
+        .repositories
+        .remove(&old, Duration::from_secs(60))
+        .await
+        .unwrap();
+    assert_eq!(add(of(&foreign)).await, Err(AddKeyError::InUse));
+    assert_eq!(
+        add(KeyOwner::Account(bob.id)).await,
+        Err(AddKeyError::InUse)
+    );
+    add(of(&replacement)).await.unwrap();
+    assert_eq!(forge.keys.list(of(&old), SLICE).await.unwrap().total, 0);
+}
