@@ -1,13 +1,14 @@
 //! Stars, watching, following, blocking and activity.
 //!
 //! The counts in `users` and `repositories` change in the batch that changes the rows they count.
-//! They include accounts and repositories that a viewer may not see; lists do not.
+//! They include accounts and repositories that a viewer may not see; `counts` leaves those out.
 //!
 //! Not here: permission checks. Callers pass repositories and accounts that the viewer may see.
 
 mod activity;
 mod blocks;
 mod cleanup;
+mod counts;
 mod feed;
 mod follows;
 mod marks;
@@ -128,6 +129,9 @@ impl Social {
             .push(sql!(format!(") AND {USER_IS_LISTED} AND")))
             .push(visible_accounts(viewer))
             .build();
-        page_of_accounts(&self.db, OWNER_COLUMNS, from, slice, read_owner).await
+        let mut page = page_of_accounts(&self.db, OWNER_COLUMNS, from, slice, read_owner).await?;
+        let counts = Vec::from_iter(page.items.iter_mut().map(|it| (it.id, &mut it.social)));
+        self.restrict_counts(viewer, counts).await?;
+        Ok(page)
     }
 }

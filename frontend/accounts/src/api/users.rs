@@ -25,11 +25,18 @@ use utoipa::ToSchema;
     responses((status = 200, body = User)),
 )]
 pub(super) async fn current(
+    State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
 ) -> Result<Json<User>, ApiError> {
-    let user = signed_in(&viewer, Level::Read, Category::User)?;
-    Ok(Json(User::of(user, &viewer, &base)))
+    let mut user = signed_in(&viewer, Level::Read, Category::User)?.clone();
+    let counts = vec![(user.id, &mut user.social)];
+    state
+        .forge
+        .social()
+        .restrict_counts(&viewer, counts)
+        .await?;
+    Ok(Json(User::of(&user, &viewer, &base)))
 }
 
 /// Gets a user, or an organization in the form of one.
@@ -48,11 +55,18 @@ pub(super) async fn get(
     Path(name): Path<String>,
 ) -> Result<Json<User>, ApiError> {
     let reader = profile_reader(&viewer);
-    if let Some(user) = state.forge.accounts.find_visible(reader, &name).await? {
+    let social = state.forge.social();
+    if let Some(mut user) = state.forge.accounts.find_visible(reader, &name).await? {
+        social
+            .restrict_counts(reader, vec![(user.id, &mut user.social)])
+            .await?;
         return Ok(Json(User::of(&user, &viewer, &base)));
     }
-    let organization = lookup::namespace(&state, reader, &name).await?;
-    Ok(Json(User::owner(&organization.owner, &base)))
+    let mut owner = lookup::namespace(&state, reader, &name).await?.owner;
+    social
+        .restrict_counts(reader, vec![(owner.id, &mut owner.social)])
+        .await?;
+    Ok(Json(User::owner(&owner, &base)))
 }
 
 /// Returns the viewer for looking up a profile. Any token finds public ones; the others need `read:user`.
@@ -104,10 +118,16 @@ pub(super) async fn search(
         id: (query.uid != 0).then_some(AccountId(query.uid)),
         ..UserFilter::default()
     };
-    let page = state
+    let mut page = state
         .forge
         .accounts
         .list(&viewer, filter, paging.slice())
+        .await?;
+    let counts = Vec::from_iter(page.items.iter_mut().map(|it| (it.id, &mut it.social)));
+    state
+        .forge
+        .social()
+        .restrict_counts(&viewer, counts)
         .await?;
     let users = page.items.iter().map(|user| User::of(user, &viewer, &base));
     let results = UserSearchResults {

@@ -97,8 +97,12 @@ pub(super) async fn list(visitor: Visitor, repo: Repo<Read>) -> Result<Response,
         ..Filter::default()
     };
     let repositories = &visitor.state().forge.repositories;
-    let forks = repositories
+    let mut forks = repositories
         .list(&visitor.viewer, &filter, pager.slice())
+        .await?;
+    let social = visitor.state().forge.social();
+    forks.items = social
+        .with_visible_counts(&visitor.viewer, &forks.items)
         .await?;
     let button = Button::link("Create a fork", format!("/{name}/fork")).icon(icons::LuGitFork);
     let content = html! {

@@ -256,6 +256,10 @@ pub async fn describe_all(
     });
     let parents: HashSet<_> = all.iter().map(|parent| parent.key).collect();
     all.extend_from_slice(repositories);
+    let social = state.forge.social();
+    let mut all = social.with_visible_counts(viewer, &all).await?;
+    let owners = Vec::from_iter(all.iter_mut().map(|it| (it.owner.id, &mut it.owner.social)));
+    social.restrict_counts(viewer, owners).await?;
     let keys: Vec<_> = all.iter().map(|row| row.key).collect();
     let (forks, classes, records) = tokio::join!(
         service.count_forks(viewer, &keys),

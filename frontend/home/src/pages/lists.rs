@@ -51,9 +51,13 @@ async fn repository_rows(
         .map(|repository| repository.key)
         .collect();
     let classes = visitor.state().forge.repositories.classify(&keys).await?;
+    let social = visitor.state().forge.social();
+    let repositories = social
+        .with_visible_counts(&visitor.viewer, repositories)
+        .await?;
     Ok(html! {
         div.card { ul.list {
-            @for repository in repositories {
+            @for repository in &repositories {
                 @let topics = classes.get(&repository.key).map(|class| class.topics.as_slice());
                 (repository_row(visitor, repository, topics.unwrap_or_default(), ""))
             }

@@ -200,3 +200,34 @@ async fn only_owners_manage_an_organizations_blocks() {
             .is_empty()
     );
 }
+
+#[tokio::test]
+async fn counts_leave_out_what_the_viewer_may_not_see() {
+    let mut script = platform_testkit::script::Script::new(Harness::start().await.forge);
+    script.forge.account("operator", true).await;
+    let lines = r#"
+        alice PUT /user/starred/alice/secret => 204
+        alice PUT /user/following/bob => 204
+        bob PUT /user/starred/alice/open => 204
+        bob PUT /repos/alice/open/subscription => 200
+        bob PUT /user/following/alice => 204
+        operator PATCH /admin/users/bob {"visibility":"limited"} => 200
+        - GET /repos/alice/open => 200 {"stars_count":0,"watchers_count":1,"owner":{"starred_repos_count":0}}
+        carol GET /repos/alice/open => 200 {"stars_count":1,"watchers_count":2}
+        - GET /users/alice => 200 {"starred_repos_count":0,"followers_count":0,"following_count":0}
+        - GET /users/search?q=alice => 200 {"data":[{"starred_repos_count":0}]}
+        carol GET /users/bob/followers => 200 /starred_repos_count=0
+        alice GET /user => 200 {"starred_repos_count":1,"followers_count":1,"following_count":1}
+        alice DELETE /repos/alice/secret => 204
+        alice GET /user => 200 {"starred_repos_count":0}
+    "#;
+    script.run(lines).await;
+    let browser = platform_testkit::Browser::new(&script.forge);
+    assert!(browser.page("/alice/open/stars").await.contains("0 stars"));
+    assert!(
+        browser
+            .page("/alice")
+            .await
+            .contains("<strong>0</strong> followers")
+    );
+}

@@ -244,7 +244,9 @@ async fn repositories_page(
         team: Some(team.id),
         ..all.clone()
     };
-    let page = repositories.list(viewer, &filter, pager.slice()).await?;
+    let mut page = repositories.list(viewer, &filter, pager.slice()).await?;
+    let social = visitor.state().forge.social();
+    page.items = social.with_visible_counts(viewer, &page.items).await?;
     let may_change = org.includes(viewer, Audience::Owners) && !team.settings.all_repositories;
     let mut names = Vec::new();
     if may_change {

@@ -27,6 +27,8 @@ pub(super) async fn repository_actions(
         .count_forks(&visitor.viewer, &[key])
         .await?;
     let forks = forks.get(&key).copied().unwrap_or(0);
+    let social = state.forge.social();
+    let (stars, watchers) = social.count_marks(&visitor.viewer, repository).await?;
     let path = format!("/{}", repository.full_name());
     let toggle = |mark: Mark, symbol, labels: [&str; 2]| {
         let is_set = marks.iter().any(|(found, _)| *found == mark);
@@ -54,11 +56,11 @@ pub(super) async fn repository_actions(
         div.row {
             div.button-group {
                 (toggle(Mark::Watch, icons::LuEye, ["Watch", "Unwatch"]))
-                (count(repository.watcher_count, "watcher", "watchers"))
+                (count(watchers, "watcher", "watchers"))
             }
             div.button-group {
                 (toggle(Mark::Star, icons::LuStar, ["Star", "Unstar"]))
-                (count(repository.star_count, "star", "stars"))
+                (count(stars, "star", "stars"))
             }
             // The module that creates repositories has the pages for forks.
             @if may_fork && visitor.has_link("/repo/create") {
@@ -87,7 +89,10 @@ pub(super) async fn profile_actions(visitor: &Visitor, owner: &Owner) -> Result<
                 .inline(button)
         }
     };
-    let counts = owner.social;
+    let (social, mut counts) = (visitor.state().forge.social(), owner.social);
+    social
+        .restrict_counts(&visitor.viewer, vec![(owner.id, &mut counts)])
+        .await?;
     Ok(html! {
         (button)
         div.follow-counts {

@@ -52,6 +52,8 @@ pub(super) async fn render(
         .topics(repo.key)
         .await?;
     let licenses = licenses::detect(&page.view, location.tip).await?;
+    let social = page.visitor.state().forge.social();
+    let (stars, watchers) = social.count_marks(viewer, repo).await?;
     let count = |symbol: Icon, count: u64, one: &str, many: &str| {
         let label = html! { (icon(symbol)) (plural(count, one, many)) };
         html! { li { @if count > 0 { a href={ (page.url) "/" (many) } { (label) } } @else { span { (label) } } } }
@@ -80,8 +82,8 @@ pub(super) async fn render(
                 @for license in licenses.iter() {
                     li { a href=(location.url("src", &license.path)) title=(license.name) { (icon(icons::LuScale)) (license.id) " licence" } }
                 }
-                (count(icons::LuStar, repo.star_count, "star", "stars"))
-                (count(icons::LuEye, repo.watcher_count, "watcher", "watchers"))
+                (count(icons::LuStar, stars, "star", "stars"))
+                (count(icons::LuEye, watchers, "watcher", "watchers"))
                 @if repo.allows(viewer, Action::Read, Unit::Releases) { (count(icons::LuTag, repo.release_count, "release", "releases")) }
             }
             (language_bar(languages))
