@@ -1,7 +1,8 @@
 //! Creating, editing and deleting mirrors.
 
 use async_trait::async_trait;
-use domain::audit::Event;
+use domain::audit::{Actor, Event};
+use domain::automations::{Automations, Kind, NewAutomation, Place};
 use domain::repositories::{MirrorInterval, PurgeStep};
 use domain::{Failure, Repositories, Repository};
 use git_store::View;
@@ -97,6 +98,13 @@ impl MirrorsModule {
                 settings.prunes,
             ));
         }
+        let target = (
+            settings.remote.address(),
+            lfs_server.map_or("", |server| server.address()),
+        );
+        if old.is_none_or(|old| (old.address.as_str(), old.lfs_endpoint.as_str()) != target) {
+            batch.push(self.record_user(id, repository, settings));
+        }
         let action = old.map_or("mirror.create", |_| "mirror.edit");
         let event = event(
             action,
@@ -114,6 +122,20 @@ impl MirrorsModule {
             Err(error) if error.failure() == Failure::Conflict => Err(MirrorError::Changed),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// Returns the statement that makes the current user responsible for a mirror.
+    fn record_user(&self, id: MirrorId, repository: &Repository, settings: &Settings) -> Statement {
+        self.state.forge.automations.record(NewAutomation {
+            id: id.0,
+            kind: match settings.direction {
+                Direction::Pull => Kind::PullMirror,
+                Direction::Push => Kind::PushMirror,
+            },
+            place: Place::Repository(repository.key),
+            name: settings.remote.address(),
+            by: Actor::current().account,
+        })
     }
 
     /// Returns the statement that adds a row without settings.
@@ -200,6 +222,7 @@ impl MirrorsModule {
         let mut batch = vec![
             sql!("DELETE FROM mirrors WHERE id = $1", mirror.id).guarded(Guard::Rows(1)),
             delete_credentials(mirror.id),
+            Automations::forget(mirror.id.0),
             event.statement(&self.db),
         ];
         if mirror.is_pull() {

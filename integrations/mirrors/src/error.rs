@@ -1,5 +1,6 @@
 //! The module's error type.
 
+use domain::automations::Pause;
 use domain::secrets::SecretError;
 use domain::{DbError, Failure};
 use frontend_core::error::ToFailure;
@@ -25,6 +26,9 @@ pub enum MirrorError {
     /// Another request changed the mirror first.
     #[error("the mirror was changed or deleted meanwhile; load it again")]
     Changed,
+    /// The mirror does not sync until it is taken over.
+    #[error("{}", .0.refusal("mirror"))]
+    Paused(Pause),
     /// The repository has as many push mirrors as it may.
     #[error("a repository has at most {PUSH_MIRRORS} push mirrors; delete one first")]
     TooMany,
@@ -68,7 +72,7 @@ impl ToFailure for MirrorError {
         match self {
             Self::Invalid { .. } | Self::TooMany => Failure::Invalid,
             Self::NotFound => Failure::NotFound,
-            Self::Changed | Self::NotEmpty => Failure::Conflict,
+            Self::Changed | Self::NotEmpty | Self::Paused(_) => Failure::Conflict,
             Self::Secret(error) => error.failure(),
             Self::Key(_) => Failure::Internal,
             Self::View(error) => error.failure(),

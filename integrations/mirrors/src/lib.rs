@@ -5,6 +5,7 @@
 //! job hands due mirrors to tasks that hold a lease, so that no worker waits for a remote.
 
 mod api;
+mod automation;
 mod change;
 mod credentials;
 mod error;
@@ -22,6 +23,7 @@ mod webhook;
 use std::sync::Arc;
 
 use axum::{Extension, Router};
+use domain::automations::Source;
 use domain::repositories::PurgeStep;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_client::GitClient;
@@ -98,6 +100,10 @@ impl Module for MirrorsModule {
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
         vec![Arc::new(change::PurgeMirrors(self.db.clone()))]
+    }
+
+    fn automations(&self) -> Vec<Source> {
+        vec![automation::PULL, automation::PUSH]
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

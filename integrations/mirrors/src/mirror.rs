@@ -1,5 +1,6 @@
 //! A mirror's row, and looking it up.
 
+use domain::automations::{Pause, pause_of};
 use domain::repositories::MirrorInterval;
 use domain::{Repository, RepositoryKey};
 use platform_db::{DbError, SqlBuilder, Statement, id_type, sql, text_enum};
@@ -15,7 +16,7 @@ const SELECT: &str = "SELECT m.id, m.repository_id, m.direction, m.name, m.addre
     m.public_key, m.host_keys, m.has_lfs, m.lfs_endpoint, m.has_wiki, m.push_interval, \
     m.syncs_on_push, m.webhook_token, m.created, m.revision, m.due, m.requests, m.fence, \
     m.busy_until, m.attempted, m.succeeded, m.failures, m.last_error, m.last_warning, \
-    m.is_lfs_complete FROM mirrors m";
+    m.is_lfs_complete";
 
 id_type! {
     pub(crate) struct MirrorId;
@@ -65,10 +66,12 @@ pub(crate) struct Mirror {
     pub(crate) last_warning: String,
     /// Whether a pull mirror has the LFS objects of all its commits.
     pub(crate) is_lfs_complete: bool,
+    pub(crate) pause: Option<Pause>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Status {
+    Paused,
     Queued,
     Running,
     Succeeded,
@@ -78,6 +81,7 @@ pub(crate) enum Status {
 impl Status {
     pub(crate) fn as_str(self) -> &'static str {
         match self {
+            Self::Paused => "paused",
             Self::Queued => "queued",
             Self::Running => "running",
             Self::Succeeded => "succeeded",
@@ -91,8 +95,15 @@ impl Mirror {
         self.direction == Direction::Pull
     }
 
+    /// Refuses a request for a sync that would not start.
+    pub(crate) fn require_unpaused(&self) -> Result<(), MirrorError> {
+        self.pause
+            .map_or(Ok(()), |pause| Err(MirrorError::Paused(pause)))
+    }
+
     pub(crate) fn status(&self, now: Timestamp) -> Status {
         match self.due {
+            _ if self.pause.is_some() => Status::Paused,
             _ if self.busy_until > now => Status::Running,
             Some(due) if due <= now => Status::Queued,
             _ if self.failures > 0 => Status::Failed,
@@ -117,7 +128,8 @@ impl Mirror {
 
 /// Returns the query for mirrors `m`, completed by joins and conditions.
 pub(crate) fn select(rest: Statement) -> Statement {
-    SqlBuilder::new(sql!(SELECT)).push(rest).build()
+    let select = format!("{SELECT}, {} AS pause FROM mirrors m", pause_of("m.id"));
+    SqlBuilder::new(sql!(select)).push(rest).build()
 }
 
 /// Returns the query for a repository's mirrors of one direction, the oldest first.

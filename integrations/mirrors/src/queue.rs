@@ -1,5 +1,6 @@
 //! Marking mirrors as due: on request, after a push, and on their schedule.
 
+use domain::automations::pause_of;
 use domain::repositories::wiki_counterpart;
 use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress, RefsPushed};
@@ -17,7 +18,8 @@ const ACTIVE: &str = "JOIN repositories r ON r.id = m.repository_id \
 /// Returns the rest of a query for mirrors `m` that should start a sync now, the most overdue first.
 pub(crate) fn startable(now: Timestamp, limit: usize) -> Statement {
     let rest = "AND m.due <= $1 AND m.busy_until <= $1 ORDER BY m.due, m.id LIMIT $2";
-    sql!(format!("{ACTIVE} {rest}"), now, limit)
+    let pause = pause_of("m.id");
+    sql!(format!("{ACTIVE} AND {pause} IS NULL {rest}"), now, limit)
 }
 
 /// Queues a sync of each mirror. One that is running syncs once more afterwards.

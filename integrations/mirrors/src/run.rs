@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use domain::Repositories;
+use domain::automations::pause_of;
 use platform_db::{Batch, DbError, Guard, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
@@ -85,7 +86,7 @@ impl MirrorsModule {
     }
 
     /// Renews the lease. Returns an error at the time limit, and `None` once the mirror was changed,
-    /// deleted or taken over.
+    /// paused, deleted or claimed by another task.
     async fn hold_lease(&self, mirror: &Mirror) -> Option<SyncError> {
         let clock = &self.db.runtime().clock;
         let started = clock.monotonic();
@@ -99,7 +100,11 @@ impl MirrorsModule {
                 });
             }
             let renew = sql!(
-                "UPDATE mirrors SET busy_until = $4 WHERE id = $1 AND fence = $2 AND revision = $3",
+                format!(
+                    "UPDATE mirrors SET busy_until = $4 WHERE id = $1 AND fence = $2 \
+                     AND revision = $3 AND {} IS NULL",
+                    pause_of("$1")
+                ),
                 mirror.id,
                 mirror.fence,
                 mirror.revision,

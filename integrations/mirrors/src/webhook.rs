@@ -48,7 +48,8 @@ async fn receive(
     let mirror = mirror.filter(|it| it.is_pull() && equal(&it.webhook_token, &query.token));
     let mirror = mirror.ok_or_else(ApiError::not_found)?;
     // A queued sync will see this change too, so a burst of calls costs no writes.
-    if mirror.status(module.db.now()) != Status::Queued {
+    let waits = mirror.pause.is_some() && mirror.due.is_some();
+    if !waits && mirror.status(module.db.now()) != Status::Queued {
         queue::request(&module.db, &[mirror.id]).await?;
     }
     Ok(StatusCode::ACCEPTED)

@@ -3,6 +3,8 @@
 use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use domain::audit::Actor;
+use domain::automations::{Kind, NewAutomation};
 use domain::secrets::Secrets;
 use domain::{DbError, Repository, Slice};
 use frontend_core::request::BaseUrl;
@@ -142,6 +144,7 @@ impl WebhooksModule {
             icon_url: String::new(),
             color: String::new(),
             is_active: false,
+            pause: None,
             has_secret: false,
             has_authorization: false,
             base_url: base.as_str().to_owned(),
@@ -164,6 +167,7 @@ impl WebhooksModule {
     ) -> Result<Hook, HookError> {
         base.as_str().clone_into(&mut hook.base_url);
         self.save(scope, &mut hook, edit, false).await?;
+        hook.pause = self.state.forge.automations.pause(hook.id.0).await?;
         Ok(hook)
     }
 
@@ -174,6 +178,7 @@ impl WebhooksModule {
         mut edit: HookEdit,
         is_new: bool,
     ) -> Result<(), HookError> {
+        let previous_url = hook.url.clone();
         edit.apply_url(hook)?;
         edit.apply(hook)?;
         let secrets = self.set_secrets(hook, &edit).await?;
@@ -189,6 +194,15 @@ impl WebhooksModule {
         }
         batch.push(update(hook, previous).guarded(Guard::Rows(1)));
         batch.extend(secrets);
+        if is_new || hook.url != previous_url {
+            batch.push(self.state.forge.automations.record(NewAutomation {
+                id: hook.id.0,
+                kind: Kind::Webhook,
+                place: scope.place(),
+                name: hook.origin(),
+                by: Actor::current().account,
+            }));
+        }
         let action = match is_new {
             true => "webhook.create",
             false => "webhook.edit",

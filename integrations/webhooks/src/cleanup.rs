@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 use domain::Repository;
 use domain::accounts::OwnedData;
+use domain::automations::Automations;
 use domain::repositories::PurgeStep;
 use domain::secrets::Secrets;
 use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
@@ -33,6 +34,7 @@ pub(crate) fn delete_hook(id: HookId) -> Batch {
     Batch::from(vec![
         Secrets::delete(SECRET, id.0),
         Secrets::delete(AUTHORIZATION, id.0),
+        Automations::forget(id.0),
         sql!("DELETE FROM webhooks WHERE id = $1", id),
     ])
 }

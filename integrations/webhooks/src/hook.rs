@@ -1,6 +1,7 @@
 //! Hooks, their scopes, and finding them.
 
 use domain::audit::Event;
+use domain::automations::{Kind, Origin, Pause, Place, Source, pause_of};
 use domain::{DbError, Namespace, Page, Repository, Slice, User};
 use frontend_core::request::{BaseUrl, Scheme};
 use http::{HeaderMap, Uri};
@@ -21,6 +22,19 @@ pub(crate) const AUTHORIZATION: &str = "webhook.authorization";
 const COLUMNS: &str = "h.id, h.scope, h.holder_id, h.format, h.name, h.url, h.content_type, \
     h.events, h.branch_filter, h.channel, h.username, h.icon_url, h.color, h.is_active, \
     h.has_secret, h.has_authorization, h.base_url, h.last_state, h.busy_until, h.created, h.updated";
+
+pub(crate) const AUTOMATION: Source = Source {
+    kind: Kind::Webhook,
+    rows: "SELECT id, CASE scope WHEN 'repository' THEN holder_id ELSE 0 END AS repository_id, \
+           holder_id AS owner_id, created, url AS name, '' AS detail FROM webhooks",
+    exists: "SELECT 1 FROM webhooks h WHERE h.id = au.id",
+    describe: |row| {
+        let host = origin(&row.name).to_owned();
+        let details = vec![("id", row.id.to_string()), ("host", host.clone())];
+        (host, Origin::Audited("webhook.create", details))
+    },
+    on_take_over: None,
+};
 
 id_type! {
     /// The id of a hook.
@@ -73,6 +87,15 @@ impl Scope {
         }
     }
 
+    pub(crate) fn place(&self) -> Place {
+        match self {
+            Self::Repository(repository) => Place::Repository(repository.key),
+            Self::Organization(namespace) => Place::Owner(namespace.owner.id),
+            Self::User(user) => Place::Owner(user.id),
+            Self::Instance => Place::Site,
+        }
+    }
+
     /// Returns an audit event about a hook. It names only the target's host, as a path may be secret.
     pub(crate) fn audit(&self, action: &'static str, hook: &Hook) -> Event {
         let event = match self {
@@ -104,6 +127,7 @@ pub(crate) struct Hook {
     pub(crate) icon_url: String,
     pub(crate) color: String,
     pub(crate) is_active: bool,
+    pub(crate) pause: Option<Pause>,
     pub(crate) has_secret: bool,
     pub(crate) has_authorization: bool,
     /// The server's URL in the request that last saved the hook.
@@ -119,13 +143,18 @@ pub(crate) struct Hook {
 impl Hook {
     /// Returns the scheme, host and port of the URL, which is stored in normal form.
     pub(crate) fn origin(&self) -> &str {
-        let third_slash = self.url.match_indices('/').nth(2);
-        third_slash.map_or("", |(at, _)| &self.url[..at])
+        origin(&self.url)
     }
 }
 
+fn origin(url: &str) -> &str {
+    let third_slash = url.match_indices('/').nth(2);
+    third_slash.map_or("", |(at, _)| &url[..at])
+}
+
 fn select(rest: Statement) -> Statement {
-    SqlBuilder::new(sql!(format!("SELECT {COLUMNS} FROM")))
+    let pause = pause_of("h.id");
+    SqlBuilder::new(sql!(format!("SELECT {COLUMNS}, {pause} AS pause FROM")))
         .push(rest)
         .build()
 }

@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use axum::{Extension, Router};
 use domain::accounts::OwnedData;
+use domain::automations::Source;
 use domain::repositories::PurgeStep;
 use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
@@ -92,6 +93,10 @@ impl Module for WebhooksModule {
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
         vec![Arc::new(cleanup::PurgeHooks(self.db.clone()))]
+    }
+
+    fn automations(&self) -> Vec<Source> {
+        vec![hook::AUTOMATION]
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {

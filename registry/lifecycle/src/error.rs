@@ -1,5 +1,6 @@
 //! The errors of this crate.
 
+use domain::automations::Pause;
 use domain::secrets::SecretError;
 use frontend_core::error::ToFailure;
 use http::StatusCode;
@@ -18,6 +19,8 @@ pub(crate) enum Error {
     Invalid { field: &'static str, rule: String },
     #[error("the rule is paused; resume it first")]
     Paused,
+    #[error("{}", .0.refusal("rule"))]
+    Unauthorized(Pause),
     /// The bundle is truncated, damaged or no bundle at all.
     #[error("{0}")]
     Bundle(String),
@@ -63,7 +66,7 @@ impl ToFailure for Error {
         match self {
             Self::RuleNotFound => Failure::NotFound,
             Self::Invalid { .. } | Self::Bundle(_) => Failure::Invalid,
-            Self::Paused => Failure::Conflict,
+            Self::Paused | Self::Unauthorized(_) => Failure::Conflict,
             // Unlike `Unavailable`, this kind is not logged as a failure of the storage tier.
             Self::Target(..) => Failure::Overloaded,
             Self::Secret(error) => error.failure(),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::{Extension, Router};
 use domain::accounts::OwnedData;
+use domain::automations::Source;
 use frontend_core::{AppState, Module};
 use platform_blobs::Blobs;
 use platform_db::{Db, Schema};
@@ -14,7 +15,7 @@ use registry_protocol::PackageServer;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::SCHEDULE_INTERVAL;
-use crate::replication::{Replicate, on_change};
+use crate::replication::{AUTOMATION, Replicate, on_change};
 use crate::retention::Retain;
 use crate::rules::StartDueRules;
 use crate::schema::{OWNED_RULES, SCHEMA};
@@ -63,6 +64,10 @@ impl Module for LifecycleModule {
         jobs.register(service(), Retain::run);
         jobs.register(service(), Replicate::run);
         jobs.subscribe("replication", service(), on_change);
+    }
+
+    fn automations(&self) -> Vec<Source> {
+        vec![AUTOMATION]
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use domain::AccountId;
-use domain::audit::Event;
+use domain::audit::{Actor, Event};
+use domain::automations::{Automations, Kind, NewAutomation, Pause, Place, pause_of};
 use domain::secrets::Secrets;
 use frontend_core::permission::Administer;
 use platform_db::{Batch, Db, DbError, Guard, Statement, id_type, sql};
@@ -23,7 +24,12 @@ use crate::retention::Retention;
 /// The kind of a replication's token in `module_secrets`.
 pub(crate) const SECRET_KIND: &str = "registry_replication";
 
-const SELECT: &str = "SELECT id, owner_id, settings, status, due FROM registry_rules";
+fn select(rest: &str) -> String {
+    let pause = pause_of("r.id");
+    format!(
+        "SELECT id, owner_id, settings, status, due, {pause} AS pause FROM registry_rules r {rest}"
+    )
+}
 
 /// The right to manage an owner's rules.
 pub(crate) type Access = OwnerAccess<Administer>;
@@ -51,6 +57,11 @@ pub(crate) trait Settings:
 
     fn is_paused(&self) -> bool;
 
+    /// Returns where the rule sends packages, if it does.
+    fn destination(&self) -> Option<String> {
+        None
+    }
+
     /// Returns the secret to store with the rule, if one was given.
     fn secret(&self) -> Option<&str> {
         None
@@ -69,6 +80,8 @@ pub(crate) struct Rule<S> {
     pub(crate) status: Status,
     /// The time of its next scheduled run.
     pub(crate) due: Timestamp,
+    /// Why a replication does not run, whatever its settings say.
+    pub(crate) pause: Option<Pause>,
 }
 
 fn parse_json<'de, D: Deserializer<'de>, T: DeserializeOwned>(column: D) -> Result<T, D::Error> {
@@ -110,7 +123,7 @@ fn event<S: Settings>(action: &'static str, access: &Access, id: RuleId) -> Even
 impl Lifecycle {
     /// Lists an owner's rules of one kind, oldest first.
     pub(crate) async fn rules<S: Settings>(&self, access: &Access) -> Result<Vec<Rule<S>>> {
-        let query = format!("{SELECT} WHERE owner_id = $1 AND kind = $2 ORDER BY created, id");
+        let query = select("WHERE owner_id = $1 AND kind = $2 ORDER BY created, id");
         Ok(self
             .db
             .fetch_all(sql!(query, access.owner().id, S::KIND))
@@ -124,7 +137,7 @@ impl Lifecycle {
     }
 
     pub(crate) async fn find_rule<S: Settings>(&self, id: RuleId) -> Result<Option<Rule<S>>> {
-        let query = sql!(format!("{SELECT} WHERE id = $1 AND kind = $2"), id, S::KIND);
+        let query = sql!(select("WHERE id = $1 AND kind = $2"), id, S::KIND);
         Ok(self.db.fetch_optional(query).await?)
     }
 
@@ -160,6 +173,15 @@ impl Lifecycle {
             }
         };
         let mut batch = Batch::from(write.guarded(Guard::Rows(1)));
+        if let Some(name) = settings.destination().filter(|_| old.is_none()) {
+            batch.push(self.registry.state.forge.automations.record(NewAutomation {
+                id: id.0,
+                kind: Kind::PackageReplication,
+                place: Place::Owner(owner),
+                name: &name,
+                by: Actor::current().account,
+            }));
+        }
         if let Some(secret) = settings.secret() {
             let secrets = &self.registry.state.forge.secrets;
             batch.push(secrets.store(SECRET_KIND, id.0, secret).await?);
@@ -189,6 +211,7 @@ impl Lifecycle {
             sql!("DELETE FROM registry_sent_versions WHERE rule_id = $1", id),
             sql!("DELETE FROM registry_sent_packages WHERE rule_id = $1", id),
             Secrets::delete(SECRET_KIND, id.0),
+            Automations::forget(id.0),
             sql!("DELETE FROM registry_rules WHERE id = $1", id),
             event::<S>("package_rule.delete", access, id).statement(&self.db),
         ];
@@ -198,7 +221,11 @@ impl Lifecycle {
 
     /// Starts a rule now. A replication compares every version with the target again.
     pub(crate) async fn run_rule<S: Settings>(&self, access: &Access, id: RuleId) -> Result<()> {
-        if self.rule::<S>(access, id).await?.settings.is_paused() {
+        let rule = self.rule::<S>(access, id).await?;
+        if let Some(pause) = rule.pause {
+            return Err(Error::Unauthorized(pause));
+        }
+        if rule.settings.is_paused() {
             return Err(Error::Paused);
         }
         let mut batch = Batch::from(vec![

@@ -1,6 +1,7 @@
 //! The last stage, which makes the repository visible.
 
 use domain::Repositories;
+use domain::audit::Actor;
 use domain::secrets::Secrets;
 use integrations_mirrors::{PullMirror, parse_interval};
 use platform_db::{Batch, sql};
@@ -24,9 +25,14 @@ impl Run<'_> {
                 lfs_endpoint: self.lfs_endpoint(),
                 wiki: options.wiki,
             };
-            module
-                .mirrors
-                .make_pull_mirror(&self.repository, mirror)
+            // The user who started the import is responsible for the mirror.
+            let actor = Actor {
+                account: Some(import.creator_id),
+                name: format!("import {}", import.id),
+                ..Actor::default()
+            };
+            actor
+                .scope(module.mirrors.make_pull_mirror(&self.repository, mirror))
                 .await?;
         }
         let (view, now) = (self.view().await?, db.now());

@@ -40,7 +40,7 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
     path = "/repos/{owner}/{repo}/mirror-sync",
     tag = "repository",
     operation_id = "repoMirrorSync",
-    responses((status = 200)),
+    responses((status = 200), (status = 409, description = "The mirror is paused")),
 )]
 async fn sync_pull(
     Extension(module): Extension<MirrorsModule>,
@@ -50,6 +50,7 @@ async fn sync_pull(
         let message = "the repository is not a pull mirror";
         return Err(ApiError::new(StatusCode::BAD_REQUEST, message));
     };
+    mirror.require_unpaused()?;
     queue::request(&module.db, &[mirror.id]).await?;
     Ok(StatusCode::OK)
 }

@@ -1,6 +1,7 @@
 //! The JSON of the REST routes.
 
 use domain::Repository;
+use domain::automations::Pause;
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
 use runtime::Timestamp;
@@ -103,8 +104,10 @@ struct Common {
     last_error: String,
     /// The warning of the last sync.
     last_warning: String,
-    /// `queued`, `running`, `succeeded` or `failed`.
+    /// `queued`, `running`, `succeeded`, `failed` or `paused`.
     status: &'static str,
+    /// Why it is paused until an administrator takes it over, as in `Automation`.
+    paused_reason: Option<&'static str>,
     interval: String,
     /// For SSH, the key that the remote must accept.
     public_key: String,
@@ -124,6 +127,7 @@ impl Common {
             last_error: mirror.last_error.clone(),
             last_warning: mirror.last_warning.clone(),
             status: mirror.status(now).as_str(),
+            paused_reason: mirror.pause.map(Pause::as_str),
             interval: mirror.interval(repository).to_string(),
             public_key: mirror.public_key.clone(),
             host_keys: mirror.host_keys.clone(),

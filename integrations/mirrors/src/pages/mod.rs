@@ -11,7 +11,9 @@ use axum::{Extension, Router};
 use domain::Repository;
 use frontend_core::permission::{Administer, Repo};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
-use frontend_ui::components::{Alert, Button, EmptyState, Heading, Tone, badge, relative_time};
+use frontend_ui::components::{
+    Alert, Button, EmptyState, Heading, Tone, badge, pause_note, relative_time,
+};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Form};
 use frontend_ui::icons;
@@ -103,8 +105,9 @@ async fn list(
 
 /// Renders a mirror's status and its buttons.
 fn row(visitor: &Visitor, repository: &Repository, mirror: &Mirror, links: bool) -> Markup {
-    let is_paused = mirror.is_pull() && repository.archived.is_some();
+    let is_paused = mirror.pause.is_some() || (mirror.is_pull() && repository.archived.is_some());
     let (tone, status) = match mirror.status(visitor.now()) {
+        Status::Paused => (Tone::Warning, "paused"),
         _ if is_paused => (Tone::Neutral, "paused while archived"),
         Status::Queued => (Tone::Neutral, "queued"),
         Status::Running => (Tone::Info, "syncing"),
@@ -138,6 +141,7 @@ fn row(visitor: &Visitor, repository: &Repository, mirror: &Mirror, links: bool)
                 @if links { (edit.aria_label(label("Edit"))) }
                 (delete_button(visitor, repository, mirror))
             }
+            (pause_note(mirror.pause, &format!("/{}/settings/automations", repository.full_name())))
             @if !mirror.last_error.is_empty() {
                 div.mirror-problem.mirror-text { (Alert::error(format!("Last error: {}", mirror.last_error))) }
             } @else if !mirror.last_warning.is_empty() {
@@ -175,6 +179,7 @@ async fn sync(
     _: CsrfForm,
 ) -> Result<Response, PageError> {
     let mirror = module.by_name(&repo, &name).await?;
+    mirror.require_unpaused()?;
     queue::request(&module.db, &[mirror.id]).await?;
     let next = redirect_back(&visitor, root(&repo));
     let message = "The sync was queued. Reload this page to see its result.";

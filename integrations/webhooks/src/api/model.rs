@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use domain::automations::Pause;
 use frontend_core::api::{ApiError, Unsupported, require_one_of};
 use frontend_core::time::rfc3339;
 use serde::{Deserialize, Serialize};
@@ -55,6 +56,8 @@ pub(crate) struct HookModel {
     /// Whether requests are signed. Gitea has no such field.
     has_secret: bool,
     active: bool,
+    /// Why it is paused until an administrator takes it over, as in `Automation`.
+    paused_reason: Option<&'static str>,
     created_at: String,
     updated_at: String,
 }
@@ -82,6 +85,7 @@ impl HookModel {
             has_authorization_header: hook.has_authorization,
             has_secret: hook.has_secret,
             active: hook.is_active,
+            paused_reason: hook.pause.map(Pause::as_str),
             created_at: rfc3339(hook.created),
             updated_at: rfc3339(hook.updated),
         }

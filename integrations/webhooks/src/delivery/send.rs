@@ -119,10 +119,12 @@ impl WebhooksModule {
         let (clock, mut exchange) = (&self.db.runtime().clock, Exchange::default());
         let (attempted, started) = (clock.now(), clock.monotonic());
         let (is_event, attempts) = (delivery.cause == Cause::Event, delivery.attempts + 1);
-        let (status, error, may_retry) = match secrets {
+        let (status, error, may_retry) = match (hook.pause, secrets) {
             _ if is_event && !hook.is_active => (0, "the webhook is inactive".to_owned(), false),
-            Err(error) => (0, error.to_string(), true),
-            Ok(secrets) => match self.post(hook, secrets, delivery, &mut exchange).await {
+            // The delivery stays in the log, from which it can be sent again.
+            (Some(pause), _) => (0, pause.refusal("webhook"), false),
+            (None, Err(error)) => (0, error.to_string(), true),
+            (None, Ok(secrets)) => match self.post(hook, secrets, delivery, &mut exchange).await {
                 Ok(status) => (status, String::new(), true),
                 Err(error) => (
                     0,

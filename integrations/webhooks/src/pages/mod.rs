@@ -9,7 +9,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
-use frontend_ui::components::{Button, EmptyState, Heading, Pager, Tone, badge};
+use frontend_ui::components::{Button, EmptyState, Heading, Pager, Tone, badge, pause_note};
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
 use frontend_ui::layout::Page;
@@ -74,6 +74,11 @@ impl Context {
         }
     }
 
+    /// Returns the path of the scope's automations, which is beside that of its hooks.
+    fn automations_path(&self) -> String {
+        format!("{}automations", self.root().trim_end_matches("hooks"))
+    }
+
     fn path(&self, hook: &Hook, rest: &str) -> String {
         format!("{}/{}{rest}", self.root(), hook.id)
     }
@@ -130,6 +135,7 @@ async fn list(visitor: Visitor, _: CurrentUser, context: Context) -> Result<Resp
 fn row(visitor: &Visitor, context: &Context, hook: &Hook) -> Markup {
     let (tone, state) = match hook.last_state {
         _ if !hook.is_active => (Tone::Neutral, "inactive"),
+        _ if hook.pause.is_some() => (Tone::Warning, "paused"),
         None => (Tone::Neutral, "no deliveries yet"),
         Some(State::Succeeded) => (Tone::Success, "last delivery succeeded"),
         Some(State::Pending | State::Failed) => (Tone::Danger, "last delivery failed"),
@@ -148,6 +154,7 @@ fn row(visitor: &Visitor, context: &Context, hook: &Hook) -> Markup {
                     span { (hook.format.as_str()) }
                     span { (events) }
                 }
+                (pause_note(hook.pause, &context.automations_path()))
             }
             (deliveries.small().aria_label(format!("Deliveries of {}", title(hook))))
             (form::delete_button(visitor, context, hook))

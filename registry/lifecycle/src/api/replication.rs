@@ -3,6 +3,7 @@
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
+use domain::automations::Pause;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
@@ -19,6 +20,8 @@ pub(super) struct PackageReplicationRule {
     id: i64,
     settings: Replication,
     status: PackageRuleStatus,
+    /// Why it is paused until an administrator takes it over, as in `Automation`.
+    paused_reason: Option<&'static str>,
 }
 
 impl From<Rule<Replication>> for PackageReplicationRule {
@@ -27,6 +30,7 @@ impl From<Rule<Replication>> for PackageReplicationRule {
             id: rule.id.0,
             settings: rule.settings,
             status: rule.status.into(),
+            paused_reason: rule.pause.map(Pause::as_str),
         }
     }
 }

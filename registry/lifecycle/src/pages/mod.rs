@@ -96,6 +96,7 @@ fn describe_selection(package_type: &str, name: &str) -> String {
 fn state_badge<S: Settings>(rule: &Rule<S>) -> Markup {
     html! {
         @if rule.settings.is_paused() { (badge(Tone::Neutral, "Paused")) }
+        @else if rule.pause.is_some() { (badge(Tone::Warning, "Paused")) }
         @else if rule.status.failures > 0 { (badge(Tone::Danger, "Failing")) }
         @else if rule.status.cursor.is_some() { (badge(Tone::Info, "Running")) }
     }
@@ -103,6 +104,9 @@ fn state_badge<S: Settings>(rule: &Rule<S>) -> Markup {
 
 fn last_error<S>(visitor: &Visitor, rule: &Rule<S>) -> Markup {
     html! {
+        @if let Some(pause) = rule.pause {
+            div.small.wrap { strong { "Not running: " } (pause.refusal("rule")) "." }
+        }
         @if let Some((time, message)) = &rule.status.last_error {
             div.small.wrap { strong { "Last error " (relative_time(visitor, *time)) ": " } (message) }
         }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use domain::AccountId;
+use domain::automations::{Kind, Origin, Source};
 use frontend_core::error::public_message;
 use platform_db::{Batch, Db, DbError, Page, Slice, sql};
 use platform_jobs::{Job, JobError, Progress};
@@ -21,6 +22,19 @@ use crate::error::{Result, invalid};
 use crate::limits::{JOIN_TIMEOUT, MAX_RETRY, MAX_TEXT_BYTES, MIN_RETRY};
 use crate::module::Lifecycle;
 use crate::rules::{Access, RuleId, Settings, write_status};
+
+pub(crate) const AUTOMATION: Source = Source {
+    kind: Kind::PackageReplication,
+    rows: "SELECT id, 0 AS repository_id, owner_id, created, settings AS name, '' AS detail \
+           FROM registry_rules WHERE kind = 'replication'",
+    exists: "SELECT 1 FROM registry_rules r WHERE r.id = au.id",
+    describe: |row| {
+        let settings: Replication = serde_json::from_str(&row.name).unwrap_or_default();
+        let origin = Origin::Audited("package_rule.create", vec![("rule", row.id.to_string())]);
+        (settings.destination().unwrap_or_default(), origin)
+    },
+    on_take_over: Some(|id, _, db, batch| Replication::enqueue(RuleId(id), db, batch)),
+};
 
 /// The settings of a replication rule.
 #[derive(Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
@@ -107,6 +121,10 @@ impl Settings for Replication {
         self.paused
     }
 
+    fn destination(&self) -> Option<String> {
+        Some(format!("{}/{}", self.target_url, self.target_owner))
+    }
+
     fn secret(&self) -> Option<&str> {
         Some(self.target_token.as_str()).filter(|token| !token.is_empty())
     }
@@ -160,7 +178,7 @@ impl Job for Replicate {
 impl Replicate {
     pub(crate) async fn run(service: Arc<Lifecycle>, job: Self) -> Result<Progress, JobError> {
         let found = service.find_rule::<Replication>(job.rule).await?;
-        let Some(rule) = found.filter(|rule| !rule.settings.paused) else {
+        let Some(rule) = found.filter(|rule| !rule.settings.paused && rule.pause.is_none()) else {
             return Ok(Progress::Done);
         };
         let (db, mut status, mut batch) = (&service.db, rule.status.clone(), Batch::new());
