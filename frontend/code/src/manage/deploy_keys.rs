@@ -1,10 +1,13 @@
 //! The page of a repository's deploy keys.
 
 use axum::response::{IntoResponse, Response};
+use domain::automations::Pause;
 use domain::keys::{AddKeyError, Key, KeyOwner, NewKey};
 use domain::{KeyId, Repository, User};
 use frontend_core::permission::{Administer, Repo};
-use frontend_ui::components::{Button, EmptyState, Heading, Pager, Tone, badge, relative_time};
+use frontend_ui::components::{
+    Button, EmptyState, Heading, Pager, Tone, badge, pause_note, relative_time,
+};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
 use frontend_ui::icons;
@@ -112,6 +115,8 @@ async fn page(
         .keys
         .list(owner(repo, user), pager.slice())
         .await?;
+    let ids = Vec::from_iter(keys.items.iter().map(|key| key.id.0));
+    let pauses = visitor.state().forge.automations.pauses(&ids).await?;
     let key = Field::textarea("key", "Public key")
         .value(&input.key)
         .placeholder("ssh-ed25519 …");
@@ -130,7 +135,7 @@ async fn page(
         @if keys.items.is_empty() {
             (EmptyState::new(icons::LuKeyRound, "No deploy keys", "Create a key with ssh-keygen and paste its public half below."))
         } @else {
-            div.card { ul.list { @for key in &keys.items { (row(visitor, repo, key)) } } }
+            div.card { ul.list { @for key in &keys.items { (row(visitor, repo, key, pauses.get(&key.id.0).copied())) } } }
         }
         (pager.links(keys.total))
         (Heading::section("Add a deploy key")) (form)
@@ -142,7 +147,7 @@ async fn page(
     Ok((errors.status(), page).into_response())
 }
 
-fn row(visitor: &Visitor, repo: &Repository, key: &Key) -> Markup {
+fn row(visitor: &Visitor, repo: &Repository, key: &Key, pause: Option<Pause>) -> Markup {
     let delete = Confirm::new(
         visitor,
         format!("{}/delete", path(repo)),
@@ -161,7 +166,9 @@ fn row(visitor: &Visitor, repo: &Repository, key: &Key) -> Markup {
             div.grow {
                 span.name { (key.title) } " "
                 @if key.read_only { (badge(Tone::Neutral, "read-only")) } @else { (badge(Tone::Warning, "read and write")) }
+                @if pause.is_some() { " " (badge(Tone::Warning, "paused")) }
                 p.mono.small { (key.fingerprint) }
+                (pause_note(pause, &format!("/{}/settings/automations", repo.full_name())))
                 div.meta {
                     span { "Added " (relative_time(visitor, key.created)) }
                     @match key.last_used {

@@ -139,6 +139,14 @@ async fn authorize(
     let mut context =
         GitRequestContext::with(state, current, viewer.into(), path, Needs::Refs).await?;
     if context.viewer == Viewer::Anonymous {
+        if let Viewer::DeployKey(key) = viewer
+            && let Some(pause) = state.forge.automations.pause(key.id.0).await?
+        {
+            return Err(GitError::new(
+                StatusCode::FORBIDDEN,
+                pause.refusal("deploy key"),
+            ));
+        }
         return Err(GitError::new(
             StatusCode::FORBIDDEN,
             "what you signed in with is no longer valid",

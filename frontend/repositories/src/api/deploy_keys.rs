@@ -44,10 +44,20 @@ pub(super) async fn list(
     let owner = key_owner(&repo, &viewer)?;
     let page = list_keys(&state, owner, &paging, &query).await?;
     let repository = describe(&state, &repo, &viewer, &base).await?;
+    let ids = Vec::from_iter(page.items.iter().map(|key| key.id.0));
+    let pauses = state.forge.automations.pauses(&ids).await?;
     let items: Vec<_> = page
         .items
         .iter()
-        .map(|key| DeployKey::new(key, &repo.full_name(), repository.clone(), &base))
+        .map(|key| {
+            DeployKey::new(
+                key,
+                pauses.get(&key.id.0).copied(),
+                &repo.full_name(),
+                repository.clone(),
+                &base,
+            )
+        })
         .collect();
     Ok(paging.respond(&items, page.total))
 }
@@ -74,6 +84,7 @@ pub(super) async fn get(
     let repository = describe(&state, &repo, &viewer, &base).await?;
     Ok(Json(DeployKey::new(
         &key,
+        state.forge.automations.pause(id).await?,
         &repo.full_name(),
         repository,
         &base,
@@ -107,7 +118,13 @@ pub(super) async fn add(
     let repository = describe(&state, &repo, &viewer, &base).await?;
     Ok((
         StatusCode::CREATED,
-        Json(DeployKey::new(&key, &repo.full_name(), repository, &base)),
+        Json(DeployKey::new(
+            &key,
+            None,
+            &repo.full_name(),
+            repository,
+            &base,
+        )),
     ))
 }
 

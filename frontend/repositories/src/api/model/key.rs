@@ -1,3 +1,4 @@
+use domain::automations::Pause;
 use domain::keys::Key;
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
@@ -17,11 +18,19 @@ pub(crate) struct DeployKey {
     fingerprint: String,
     created_at: String,
     read_only: bool,
+    /// Why it is paused until an administrator takes it over, as in `Automation`.
+    paused_reason: Option<&'static str>,
     repository: Repository,
 }
 
 impl DeployKey {
-    pub(crate) fn new(key: &Key, full_name: &str, repository: Repository, base: &BaseUrl) -> Self {
+    pub(crate) fn new(
+        key: &Key,
+        pause: Option<Pause>,
+        full_name: &str,
+        repository: Repository,
+        base: &BaseUrl,
+    ) -> Self {
         Self {
             id: key.id.0,
             key_id: key.id.0,
@@ -31,6 +40,7 @@ impl DeployKey {
             fingerprint: key.fingerprint.clone(),
             created_at: rfc3339(key.created),
             read_only: key.read_only,
+            paused_reason: pause.map(Pause::as_str),
             repository,
         }
     }
