@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use ci_engine::{Assignee, Job, Status};
 use ci_protocol::runner::Task;
+use domain::automations::pause_of;
 use frontend_core::request::BaseUrl;
 use platform_db::{Batch, Guard, sql};
 use tokio::sync::oneshot;
@@ -102,7 +103,10 @@ impl Dispatch {
             return Ok(None);
         };
         // The offer was made for the runner as it was when its request arrived.
-        let unchanged = "WHERE id = $1 AND revision = $2";
+        let unchanged = format!(
+            "WHERE id = $1 AND revision = $2 AND {} IS NULL",
+            pause_of("$1")
+        );
         let guard = match runner.is_ephemeral {
             true => {
                 format!("UPDATE ci_runners SET revision = revision + 1 {unchanged} AND {IS_UNUSED}")

@@ -9,6 +9,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::{Bytes, BytesMut};
 use ci_protocol::{TOKEN_HEADER, UUID_HEADER};
 use domain::Failure;
+use domain::automations::Pause;
 use frontend_core::error::{ToFailure, public_message};
 use frontend_core::request::{BodyError, BodyStream, read_body};
 use futures_util::StreamExt;
@@ -62,6 +63,15 @@ impl ConnectError {
             Code::Unauthenticated,
             "the registration token is wrong, or was reset",
         )
+    }
+
+    pub(crate) fn refuse_paused_token(pause: Option<Pause>) -> Result<(), Self> {
+        pause.map_or(Ok(()), |pause| {
+            Err(Self::new(
+                Code::Unauthenticated,
+                pause.refusal("registration token"),
+            ))
+        })
     }
 }
 

@@ -19,6 +19,7 @@ use axum::middleware::from_fn_with_state;
 use ci_engine::Engine;
 use ci_logs::Logs;
 use domain::accounts::OwnedData;
+use domain::automations::Source;
 use domain::repositories::PurgeStep;
 use frontend_core::request::{Area, observe};
 use frontend_core::{AppState, Module};
@@ -99,6 +100,10 @@ impl Module for Dispatch {
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
         vec![Arc::new(self.runners.clone())]
+    }
+
+    fn automations(&self) -> Vec<Source> {
+        runners::AUTOMATIONS.into()
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {

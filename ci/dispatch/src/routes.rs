@@ -70,6 +70,7 @@ async fn register(State(dispatch): Shared, request: Request) -> Reply<RunnerResp
     let request: RegisterRequest = dispatch.read(request, SMALL_BODY_BYTES).await?;
     let token = dispatch.runners.find_token(&request.token).await?;
     let token = token.ok_or_else(ConnectError::unknown_token)?;
+    ConnectError::refuse_paused_token(token.pause)?;
     let (runner, uuid, secret) = dispatch.runners.register(&token, &request).await?;
     Ok(describe(runner, uuid, secret))
 }
@@ -126,6 +127,7 @@ async fn list_queue(
         .await?
         .filter(|_| scheme.eq_ignore_ascii_case("bearer"));
     let token = token.ok_or_else(ConnectError::unknown_token)?;
+    ConnectError::refuse_paused_token(token.pause)?;
     let lists = query.iter().filter(|(name, _)| name == "labels");
     let labels = label_names(lists.flat_map(|(_, list)| list.split(',')))?;
     let profile = Profile {

@@ -243,7 +243,11 @@ impl Waiting {
     /// Removes the waiter that gets a job: of those that match, the one that has waited longest.
     fn choose(&self, job: &QueuedJob, open: &mut Vec<u64>) -> Option<Waiter> {
         let mut state = self.lock();
-        let matches = |it: &Waiter| !it.runner.is_disabled && Profile::of(&it.runner).matches(job);
+        let matches = |it: &Waiter| {
+            !it.runner.is_disabled
+                && it.runner.pause.is_none()
+                && Profile::of(&it.runner).matches(job)
+        };
         let index = open
             .iter()
             .position(|number| state.waiters.get(number).is_some_and(matches))?;

@@ -126,8 +126,10 @@ impl Triggers {
                 &files[..]
             };
             let actor = pusher.unwrap_or(repository.owner.id);
-            index.schedules = Schedule::all(scheduled, &index.schedules, actor, self.db.now());
+            let schedules = Schedule::all(scheduled, &index.schedules, actor, self.db.now());
             let mut batch = Batch::from(self.store_workflows(repository.key, &files));
+            batch.extend(self.record_schedules(repository, &index.schedules, &schedules, pusher));
+            index.schedules = schedules;
             self.wake_schedules(repository.key, &index, &mut batch)?;
             self.save_index(repository.key, &mut index, batch).await?;
         }

@@ -5,6 +5,7 @@
 //! keeps the schedules, and spares most events the reading of a repository's packs.
 
 mod api;
+mod automation;
 mod diff;
 mod dispatch;
 mod error;
@@ -24,6 +25,7 @@ use std::sync::Arc;
 use axum::{Extension, Router};
 use ci_engine::Engine;
 use domain::Repository;
+use domain::automations::Source;
 use domain::repositories::PurgeStep;
 use frontend_core::{AppState, Module};
 use git_store::PushCheck;
@@ -93,6 +95,10 @@ impl Module for Triggers {
             events::register(self, registry);
             registry.register(self.clone(), schedule::run);
         });
+    }
+
+    fn automations(&self) -> Vec<Source> {
+        vec![automation::SCHEDULES]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -1,6 +1,8 @@
 //! The `schedule` event. Each repository has one job, which waits in the queue for its next tick.
 
+use ci_engine::WorkflowId;
 use ci_workflow::Cron;
+use domain::automations::Place;
 use domain::{AccountId, Repository, RepositoryKey};
 use platform_db::Batch;
 use platform_jobs::{Job, JobError, Progress};
@@ -15,13 +17,13 @@ use crate::limits::{SCHEDULE_GAP, SCHEDULES};
 use crate::source::{File, Source};
 
 /// One entry of a workflow's `schedule`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Schedule {
-    path: String,
+    pub(crate) path: String,
     cron: String,
     timezone: Option<String>,
     /// The account that pushed the entry.
-    actor: AccountId,
+    pub(crate) actor: AccountId,
     /// The first tick that has not run; `None` if no date matches.
     due: Option<Timestamp>,
 }
@@ -176,9 +178,17 @@ impl Triggers {
                 due,
             } in due
             {
+                let (key, automations) = (repository.key, &self.state.forge.automations);
+                let found = automations
+                    .find(Place::Repository(key), WorkflowId::of(key, path).0)
+                    .await?;
+                if found.as_ref().is_some_and(|it| it.pause.is_some()) {
+                    continue;
+                }
+                let actor = found.and_then(|it| it.responsible_id).unwrap_or(*actor);
                 let zone = timezone.as_deref().unwrap_or_default();
                 let occurrence = format!("{} {cron} {zone}", due.unwrap_or(now).millis());
-                let run = self.new_run("schedule", occurrence, Some(*actor));
+                let run = self.new_run("schedule", occurrence, Some(actor));
                 let payload = self
                     .payload(repository, run.actor_id, json!({ "schedule": cron }))
                     .await?;

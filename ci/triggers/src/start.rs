@@ -20,6 +20,7 @@ impl Triggers {
         self.engine.config.enabled
             && repository.has_unit(Unit::Actions)
             && repository.archived.is_none()
+            && !repository.owner.is_disabled()
     }
 
     /// Loads the repository of an event, unless the event can start no run in it.

@@ -3,6 +3,7 @@
 //! Methods check no permissions. Those that take a `batch` commit it together with their change, which
 //! is the place for an audit event.
 
+mod automation;
 mod cleanup;
 mod groups;
 mod health;
@@ -13,6 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use ci_engine::{Engine, Error, Json, Result};
+use domain::automations::{Automations, Pause, pause_of};
 use domain::secrets::Secrets;
 use domain::{AccountId, RepositoryKey};
 use platform_db::{
@@ -21,6 +23,7 @@ use platform_db::{
 use runtime::Timestamp;
 use serde::Deserialize;
 
+pub(crate) use self::automation::AUTOMATIONS;
 pub(crate) use self::cleanup::{OWNED_DATA, SCHEMA, register_jobs};
 pub use self::groups::{DEFAULT_GROUP, GroupId, GroupSettings, RunnerGroup};
 pub use self::health::Health;
@@ -52,6 +55,14 @@ text_enum! {
 }
 
 impl RunnerScope {
+    fn new(kind: ScopeKind, holder: i64) -> Self {
+        match kind {
+            ScopeKind::Instance => Self::Instance,
+            ScopeKind::Owner => Self::Owner(AccountId(holder)),
+            ScopeKind::Repository => Self::Repository(RepositoryKey(holder)),
+        }
+    }
+
     /// Returns the value of `holder_id` columns. Ids are random, so one column serves all kinds.
     pub(crate) fn holder(self) -> i64 {
         match self {
@@ -94,6 +105,8 @@ pub struct Runner {
     pub is_ephemeral: bool,
     /// Whether it gets no new jobs.
     pub is_disabled: bool,
+    /// Why it gets no new jobs until it is taken over, if so.
+    pub pause: Option<Pause>,
     /// Whether it has a job that has not ended.
     pub is_busy: bool,
     /// When it registered.
@@ -105,11 +118,7 @@ pub struct Runner {
 impl Runner {
     /// Returns its scope.
     pub fn scope(&self) -> RunnerScope {
-        match self.kind {
-            ScopeKind::Instance => RunnerScope::Instance,
-            ScopeKind::Owner => RunnerScope::Owner(AccountId(self.holder_id)),
-            ScopeKind::Repository => RunnerScope::Repository(RepositoryKey(self.holder_id)),
-        }
+        RunnerScope::new(self.kind, self.holder_id)
     }
 }
 
@@ -138,6 +147,7 @@ pub struct RunnerChange {
 pub struct Runners {
     db: Db,
     secrets: Secrets,
+    automations: Automations,
     /// The contacts that are not written yet.
     contacts: Arc<Mutex<BTreeMap<RunnerId, Timestamp>>>,
 }
@@ -147,11 +157,12 @@ const IS_BUSY: &str =
     "EXISTS (SELECT 1 FROM ci_jobs j WHERE j.runner_id = r.id AND j.status = 'in_progress')";
 
 fn select(rest: Statement) -> SqlBuilder {
+    let pause = pause_of("r.id");
     let mut query = SqlBuilder::new(sql!(format!(
         "SELECT r.id, r.kind, r.holder_id, r.revision, r.name, r.version, r.labels, r.group_id, \
          g.name AS group_name, coalesce(g.repositories, 'null') AS repositories, r.is_ephemeral, \
-         r.is_disabled, CASE WHEN {IS_BUSY} THEN 1 ELSE 0 END AS is_busy, r.created, r.last_seen \
-         FROM ci_runners r LEFT JOIN ci_runner_groups g ON g.id = r.group_id"
+         r.is_disabled, CASE WHEN {IS_BUSY} THEN 1 ELSE 0 END AS is_busy, r.created, r.last_seen, \
+         {pause} AS pause FROM ci_runners r LEFT JOIN ci_runner_groups g ON g.id = r.group_id"
     )));
     query.push(rest);
     query
@@ -206,6 +217,7 @@ impl Runners {
         Self {
             db: engine.db.clone(),
             secrets: engine.state.forge.secrets.clone(),
+            automations: engine.state.forge.automations.clone(),
             contacts: Arc::default(),
         }
     }
@@ -275,6 +287,7 @@ impl Runners {
     #[boxed::future]
     pub async fn delete(&self, runner: &Runner, batch: Batch) -> Result<()> {
         let mut checked = Checked::new(batch);
+        checked.batch.push(Automations::forget(runner.id.0));
         checked.require(
             sql!("DELETE FROM ci_runners WHERE id = $1", runner.id),
             Error::NotFound("runner"),

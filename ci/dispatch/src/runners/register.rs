@@ -2,10 +2,11 @@
 
 use ci_engine::limits::{NAME_CHARS, one_line};
 use ci_engine::{Error, Json, Result};
+use domain::automations::Kind;
 use platform_db::{Batch, DbError, sql};
 
 use super::tokens::{RegistrationToken, hash};
-use super::{Checked, Runner, RunnerId, Runners, select};
+use super::{Checked, Runner, RunnerId, RunnerScope, Runners, select};
 use crate::limits::{RUNNER_LABELS, RUNNERS_PER_SCOPE};
 
 /// Returns the names of labels such as `Ubuntu-Latest:host`, in lower case and without repetitions.
@@ -89,6 +90,10 @@ impl Runners {
             Error::Invalid(full),
         );
         checked.require(insert, Error::NotFound("registration token"));
+        let scope = RunnerScope::new(token.kind, token.holder_id);
+        checked
+            .batch
+            .extend(self.record(scope, (Kind::Runner, id.0), &name, token.responsible_id));
         checked.execute(&self.db).await?;
         Ok((
             self.find(id).await?.ok_or(Error::NotFound("runner"))?,

@@ -1,13 +1,16 @@
 //! Registration tokens. Each scope and each group has at most one, which registers any number of runners.
 
 use ci_engine::{Error, Json, Result};
-use domain::RepositoryKey;
+use domain::audit::Actor;
+use domain::automations::{Automations, Kind, Pause, pause_of};
 use domain::secrets::Secrets;
+use domain::{AccountId, RepositoryKey};
 use platform_db::{Batch, DbError, Statement, sql};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
-use super::{Checked, GroupId, RunnerScope, Runners};
+use super::automation::TOKEN_NAME;
+use super::{Checked, GroupId, RunnerScope, Runners, ScopeKind};
 
 /// The `kind` in `module_secrets` of a token. The holder is the id of its row.
 const SECRET_KIND: &str = "ci.runner_token";
@@ -19,6 +22,9 @@ const TOKEN: &str = "FROM ci_runner_tokens WHERE holder_id = $1 AND group_id = $
 #[derive(Debug, Deserialize)]
 pub(crate) struct RegistrationToken {
     pub(super) id: i64,
+    pub(super) kind: ScopeKind,
+    pub(super) responsible_id: Option<AccountId>,
+    pub(crate) pause: Option<Pause>,
     pub(crate) holder_id: i64,
     pub(crate) group_name: Option<String>,
     pub(crate) repositories: Json<Option<Vec<RepositoryKey>>>,
@@ -33,10 +39,14 @@ fn group_key(group: Option<GroupId>) -> i64 {
     group.map_or(0, |id| id.0)
 }
 
-pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Statement; 2] {
+pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Statement; 3] {
     let [ids, delete] = [format!("SELECT id {TOKEN}"), format!("DELETE {TOKEN}")]
         .map(|text| sql!(text, scope.holder(), group_key(group)));
-    [Secrets::delete_selected(SECRET_KIND, ids), delete]
+    [
+        Automations::forget_selected(ids.clone()),
+        Secrets::delete_selected(SECRET_KIND, ids),
+        delete,
+    ]
 }
 
 /// Returns the statement that deletes the secrets of all tokens of an account or a repository.
@@ -54,6 +64,7 @@ impl Runners {
     }
 
     /// Returns the token that registers runners in a scope and a group. The first call creates it.
+    /// A paused one is replaced, because somebody knows it who should not.
     #[boxed::future]
     pub async fn registration_token(
         &self,
@@ -73,6 +84,14 @@ impl Runners {
                     result => return result,
                 }
             };
+            if self.automations.pause(id).await?.is_some() {
+                return self
+                    .reset_registration_token(scope, group, Batch::new())
+                    .await;
+            }
+            if let Some(record) = self.record_token(scope, id) {
+                self.db.execute(record).await?;
+            }
             let reset = || {
                 Error::Conflict("the registration token was reset meanwhile; try again".to_owned())
             };
@@ -90,6 +109,15 @@ impl Runners {
     ) -> Result<String> {
         batch.extend(delete_tokens(scope, group));
         self.create_token(scope, group, batch).await
+    }
+
+    fn record_token(&self, scope: RunnerScope, id: i64) -> Option<Statement> {
+        self.record(
+            scope,
+            (Kind::RunnerToken, id),
+            TOKEN_NAME,
+            Actor::current().account,
+        )
     }
 
     async fn create_token(
@@ -113,6 +141,7 @@ impl Runners {
         checked
             .batch
             .push(self.secrets.store(SECRET_KIND, id, &token).await?);
+        checked.batch.extend(self.record_token(scope, id));
         checked.execute(&self.db).await?;
         Ok(token)
     }
@@ -121,8 +150,13 @@ impl Runners {
         &self,
         token: &str,
     ) -> Result<Option<RegistrationToken>, DbError> {
-        let query = "SELECT t.id, t.holder_id, g.name AS group_name, coalesce(g.repositories, 'null') AS repositories \
-            FROM ci_runner_tokens t LEFT JOIN ci_runner_groups g ON g.id = t.group_id WHERE t.token_hash = $1";
+        let pause = pause_of("t.id");
+        let query = format!(
+            "SELECT t.id, t.kind, t.holder_id, {pause} AS pause, \
+            (SELECT x.responsible_id FROM automations x WHERE x.id = t.id) AS responsible_id, \
+            g.name AS group_name, coalesce(g.repositories, 'null') AS repositories \
+            FROM ci_runner_tokens t LEFT JOIN ci_runner_groups g ON g.id = t.group_id WHERE t.token_hash = $1"
+        );
         self.db
             .fetch_optional(sql!(query, hash(token.trim())))
             .await

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::response::Response;
 use ci_dispatch::runners::{DEFAULT_GROUP, Health, Runner, RunnerFilter};
+use domain::automations::Pause;
 use domain::tokens::{Category, Level};
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
@@ -42,6 +43,8 @@ struct ActionRunner {
     status: &'static str,
     busy: bool,
     disabled: bool,
+    /// Why it is paused until an administrator takes it over, as in `Automation`.
+    paused_reason: Option<&'static str>,
     ephemeral: bool,
     labels: Vec<ActionRunnerLabel>,
     version: String,
@@ -77,6 +80,7 @@ impl ActionRunner {
             status: if is_offline { "offline" } else { "online" },
             busy: runner.is_busy,
             disabled: runner.is_disabled,
+            paused_reason: runner.pause.map(Pause::as_str),
             ephemeral: runner.is_ephemeral,
             labels: labels.collect(),
             version: runner.version,

@@ -98,8 +98,10 @@ fn summary(page: &PageContext, runner: &Runner) -> Markup {
             }
             (badge(tone, status))
             @if runner.is_disabled { (badge(Tone::Warning, "disabled")) }
+            @if runner.pause.is_some() { (badge(Tone::Warning, "paused")) }
             @if runner.is_ephemeral { (badge(Tone::Neutral, "ephemeral")) }
         }
+        @if let Some(pause) = runner.pause { p.small { "It gets no jobs: " (pause.refusal("runner")) "." } }
         p.mono { (runner.labels.join(", ")) }
         div.meta {
             span { (scope) }

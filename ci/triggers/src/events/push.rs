@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ci_engine::NewRun;
+use domain::automations::{Automations, Kind};
 use domain::tokens::ACTIONS_ACCOUNT;
 use domain::{AccountId, Repository};
 use git_id::ObjectId;
@@ -15,6 +16,7 @@ use storage_node_api::RepositoryId;
 
 use super::{DONE, JobResult};
 use crate::Triggers;
+use crate::automation::person;
 use crate::diff::{Diff, Start};
 use crate::error::Result;
 use crate::limits::{BRANCHES_PER_PUSH, RUNS_PER_PUSH, TAGS_PER_PUSH};
@@ -84,10 +86,11 @@ pub(super) async fn on_push(triggers: Triggers, mut event: RefsPushed) -> JobRes
     };
     let (updates, mut runs) = (push.updates(), 0);
     let head = push.view.refs().head_target().map(|head| head.as_str());
-    let mut needs_index = event
+    let moves_head = event
         .updates
         .iter()
         .any(|update| Some(update.name.as_str()) == head);
+    let mut needs_index = moves_head;
     for update in updates {
         if runs >= RUNS_PER_PUSH {
             break;
@@ -104,9 +107,17 @@ pub(super) async fn on_push(triggers: Triggers, mut event: RefsPushed) -> JobRes
         }
     }
     if needs_index {
-        triggers
+        let (index, _) = triggers
             .refresh(&repository, push.actor.or(Some(repository.owner.id)))
             .await?;
+        // A page or another event may have indexed this push first, without knowing the pusher.
+        if let Some(pusher) = person(&repository, push.actor)
+            && moves_head
+            && !index.schedules.is_empty()
+        {
+            let update = Automations::attribute(Kind::Schedule, repository.key, event.time, pusher);
+            triggers.db.execute(update).await?;
+        }
     }
     DONE
 }
