@@ -1,7 +1,8 @@
 //! Environments, their rules, and the review of deployments.
 
 use ci_workflow::filter::Filter;
-use domain::{AccountId, RepositoryKey, TeamId, Viewer};
+use domain::permissions::Admitted;
+use domain::{AccountId, Repository, RepositoryKey, TeamId, Unit, Viewer};
 use platform_db::{Batch, DbError, Guard, id_type, sql};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -56,6 +57,14 @@ impl EnvironmentRules {
         !self.users.is_empty() || !self.teams.is_empty()
     }
 
+    /// Returns why no job can be approved, given the [remaining reviewers](Engine::reviewers).
+    pub fn blocked_reason(&self, remaining: &Admitted) -> Option<&'static str> {
+        let reason = "Deployments are blocked, because none of the environment's reviewers is an \
+            active member or collaborator who can read this repository's runs. \
+            An administrator has to choose other reviewers.";
+        (self.has_reviewers() && remaining.is_empty()).then_some(reason)
+    }
+
     /// Returns whether the rules for branches and tags admit a ref.
     pub fn allows(&self, git_ref: &str) -> bool {
         let matches = |prefix: &str, patterns: &[String]| {
@@ -88,6 +97,19 @@ impl Engine {
             .await
     }
 
+    /// Returns the reviewers of an environment who still count.
+    #[boxed::future]
+    pub async fn reviewers(
+        &self,
+        repository: &Repository,
+        rules: &EnvironmentRules,
+    ) -> Result<Admitted, DbError> {
+        let repositories = &self.state.forge.repositories;
+        repositories
+            .admitted(repository, Unit::Actions, &rules.users, &rules.teams)
+            .await
+    }
+
     /// Returns whether the viewer is a reviewer of an environment for this run.
     #[boxed::future]
     pub async fn may_review(
@@ -105,17 +127,21 @@ impl Engine {
         {
             return Ok(false);
         }
-        let mut is_reviewer = rules.users.contains(&user);
+        let forge = &self.state.forge;
+        let Some(repository) = forge.repositories.by_key(run.repository_id).await? else {
+            return Ok(false);
+        };
+        // The members of a child team do not review for its parent.
+        let mut teams = Vec::new();
         for team in &rules.teams {
-            is_reviewer = is_reviewer
-                || self
-                    .state
-                    .forge
-                    .organizations
-                    .team_has_member(*team, user)
-                    .await?;
+            if forge.organizations.team_has_member(*team, user).await? {
+                teams.push(*team);
+            }
         }
-        Ok(is_reviewer)
+        forge
+            .repositories
+            .list_admits(&repository, Unit::Actions, &rules.users, &teams, user)
+            .await
     }
 
     /// Returns the environments for which jobs of a run wait, each with those jobs.

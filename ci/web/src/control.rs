@@ -27,6 +27,7 @@ pub(crate) struct Pending {
     pub(crate) environment: Environment,
     pub(crate) jobs: Vec<Job>,
     pub(crate) may_review: bool,
+    pub(crate) blocked_reason: Option<&'static str>,
     pub(crate) users: Vec<Owner>,
     /// The reviewing teams by name. Only the organisation's members see them.
     pub(crate) teams: Vec<(TeamId, String)>,
@@ -84,16 +85,18 @@ impl Context {
         let (engine, mut pending) = (&self.engine, Vec::new());
         for (environment, jobs) in engine.pending_deployments(run).await? {
             let rules = &environment.rules;
-            let accounts = self.accounts(rules.users.iter().copied()).await?;
+            let reviewers = engine.reviewers(&self.repo, rules).await?;
+            let accounts = self.accounts(reviewers.users.iter().copied()).await?;
             pending.push(Pending {
                 may_review: self.review_access() == Access::Granted
                     && engine.may_review(&self.viewer, run, &environment).await?,
-                users: rules
+                blocked_reason: rules.blocked_reason(&reviewers),
+                users: reviewers
                     .users
                     .iter()
                     .filter_map(|id| accounts.get(id).cloned())
                     .collect(),
-                teams: self.teams(&rules.teams).await?,
+                teams: self.teams(&reviewers.teams).await?,
                 environment,
                 jobs,
             });

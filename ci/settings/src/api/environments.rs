@@ -59,6 +59,9 @@ enum EnvironmentRule {
     RequiredReviewers {
         prevent_self_review: bool,
         reviewers: Vec<EnvironmentReviewer>,
+        /// Why nobody can approve; absent while somebody can.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        blocked_reason: Option<&'static str>,
     },
     BranchPolicy,
 }
@@ -127,6 +130,7 @@ async fn model(context: &Context, environment: Environment) -> Result<Environmen
         },
         repository,
     ) = (environment, context.repository()?);
+    let remaining = context.engine.reviewers(repository, &rules).await?;
     let names = context.reviewer_names(&rules).await?;
     let users = names
         .users
@@ -150,6 +154,7 @@ async fn model(context: &Context, environment: Environment) -> Result<Environmen
             .then_some(EnvironmentRule::RequiredReviewers {
                 prevent_self_review: rules.prevent_self_review,
                 reviewers,
+                blocked_reason: rules.blocked_reason(&remaining),
             }),
         has_patterns.then_some(EnvironmentRule::BranchPolicy),
     ];

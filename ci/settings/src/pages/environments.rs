@@ -108,6 +108,9 @@ async fn show(page: PageContext) -> PageResult {
     let names = page.reviewer_names(rules).await?;
     let is_incomplete =
         names.users.len() + names.teams.len() < rules.users.len() + rules.teams.len();
+    let remaining = page.engine.reviewers(page.repository()?, rules).await?;
+    let mut lapsed = names.users.clone();
+    lapsed.retain(|(id, _)| remaining.users.iter().all(|user| user.0 != *id));
     let join = |names: Vec<(i64, String)>| {
         Vec::from_iter(names.into_iter().map(|(_, name)| name)).join(", ")
     };
@@ -121,6 +124,11 @@ async fn show(page: PageContext) -> PageResult {
         block_on_findings: rules.block_on_findings.clone().unwrap_or_default(),
     };
     let notice = html! {
+        @if let Some(reason) = rules.blocked_reason(&remaining) {
+            (Alert::error(reason))
+        } @else if !lapsed.is_empty() {
+            (Alert::warning(format!("Only active members and collaborators can approve, so these reviewers cannot: {}.", join(lapsed))))
+        }
         @if is_incomplete {
             (Alert::warning("A reviewer no longer exists. Saving removes it, and without any, jobs need no approval."))
         }

@@ -122,6 +122,9 @@ pub(super) struct PendingDeployment {
     wait_timer: u32,
     wait_timer_started_at: Option<String>,
     current_user_can_approve: bool,
+    /// Why nobody can approve; absent while somebody can.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    blocked_reason: Option<&'static str>,
     /// Objects with the `type` `User` or `Team`, and the `reviewer`.
     #[schema(value_type = Vec<Object>)]
     reviewers: Vec<Value>,
@@ -146,6 +149,7 @@ pub(super) async fn pending_deployments(context: Context) -> Reply<Vec<PendingDe
             wait_timer,
             wait_timer_started_at: started.filter(|_| wait_timer > 0).map(rfc3339),
             current_user_can_approve: pending.may_review,
+            blocked_reason: pending.blocked_reason,
             reviewers: pending
                 .users
                 .iter()

@@ -129,6 +129,7 @@ impl Frame {
                         @if rules.wait_minutes > 0 { " once the timer of " (rules.wait_minutes) " min has run out" }
                         "."
                     }
+                    @if let Some(reason) = pending.blocked_reason { (Alert::warning(reason)) }
                     @if pending.may_review { (form) }
                 }
             }
