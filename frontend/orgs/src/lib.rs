@@ -3,6 +3,7 @@
 //! The model and its tables are in `domain`, because git needs them on every request.
 
 mod api;
+mod automations;
 mod handover;
 mod pages;
 mod rules;
@@ -27,15 +28,17 @@ impl OrgsModule {
 
 impl Module for OrgsModule {
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes()
+        api::routes().merge(automations::api::routes())
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes()
+        pages::routes().merge(automations::pages::routes())
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        pages::navigation()
+        let mut entries = pages::navigation();
+        entries.extend(automations::pages::navigation());
+        entries
     }
 
     fn assets(&self) -> Vec<Asset> {

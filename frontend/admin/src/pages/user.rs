@@ -4,8 +4,9 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use domain::User;
 use domain::accounts::{AccountEdit, EditAccountError, Visibility};
+use domain::automations::Place;
 use frontend_core::error::public_message;
-use frontend_ui::components::{Button, DangerZone, Heading, date};
+use frontend_ui::components::{Alert, Button, DangerZone, Heading, date, describe_automations};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form, check_confirmation};
 use frontend_ui::layout::Page;
@@ -209,11 +210,17 @@ async fn page(
 ) -> Result<Response, PageError> {
     let forge = &visitor.state().forge;
     let quotas = forge.quotas.of(user.id).await?;
+    let automations = forge
+        .automations
+        .depending_on(Place::Site, &[user.id])
+        .await?;
+    let automations_path = format!("/-/admin/automations?responsible={}", user.name);
     let has_two_factor = forge.two_factor.is_enabled(user.id).await?;
     let two_factor = if has_two_factor { "on" } else { "off" };
     let heading = Heading::page(html! { (user.name) " " (badges(user)) })
         .description(html! { "Joined " (date(user.created)) ". Two-factor authentication is " (two_factor) "." })
         .action(Button::link("Profile", format!("/{}", user.name)))
+        .action(Button::link("Automations", &automations_path))
         .action(Button::link(
             "Audit log",
             format!("/-/admin/audit?owner={}", user.name),
@@ -233,6 +240,12 @@ async fn page(
         .button(Button::submit("Reset password"));
     let content = html! {
         (heading)
+        @if let Some(summary) = describe_automations(&automations, user.id) {
+            (Alert::info(html! {
+                "Disabling or deleting this account pauses " strong { (summary) } ". "
+                a href=(automations_path) { "Review or take over" }
+            }))
+        }
         (account_form(visitor, user, values).errors(&account_errors))
         (Heading::section("Repositories")
             .description("Give them to another owner when the user leaves. The account can stay disabled.")

@@ -2,6 +2,7 @@
 
 use axum::response::{IntoResponse, Response};
 use domain::Repository;
+use domain::automations::Place;
 use domain::organizations::{Team, TeamFilter};
 use domain::permissions::{AccessLevel, Rights};
 use frontend_core::permission::{Administer, Repo};
@@ -15,6 +16,7 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use http::StatusCode;
 use maud::{Markup, html};
 
+use crate::automations::pages::Dependents;
 use crate::pages::components::{
     NameForm, actions, add_form, form_errors, level_form, remove_button, report, team_entry,
     unknown_user, user_field, with_status,
@@ -53,6 +55,9 @@ async fn page(
         .repositories
         .collaborators(repo.key, pager.slice())
         .await?;
+    let users = Vec::from_iter(page.items.iter().map(|it| it.user.id));
+    let root = format!("/{}", repo.full_name());
+    let dependents = Dependents::load(visitor, Place::Repository(repo.key), &root, &users).await?;
     let teams = teams(visitor, repo).await?;
     let level = Field::select("level", "Permission", LEVELS).value(&form.level);
     let content = html! {
@@ -67,7 +72,7 @@ async fn page(
                         @let name = &collaborator.user.name;
                         (account_row(&(&collaborator.user).into(), actions(html! {
                             (level_form(visitor, &path, name, &LEVELS, collaborator.level.as_str()))
-                            (remove_button(visitor, format!("{path}/delete"), name, "They lose the access that they have as a collaborator."))
+                            (remove_button(visitor, format!("{path}/delete"), name, dependents.explain(&collaborator.user, "They lose the access that they have as a collaborator.")))
                         })))
                     }
                 }

@@ -95,7 +95,7 @@ pub(super) fn remove_button(
     visitor: &Visitor,
     action: String,
     name: &str,
-    consequence: &str,
+    consequence: impl Render,
 ) -> Confirm {
     Confirm::new(visitor, action, "Remove")
         .title(format!("Remove {name}?"))

@@ -1,6 +1,7 @@
 //! The people of an organisation.
 
 use axum::response::{IntoResponse, Response};
+use domain::automations::Place;
 use domain::organizations::{Member, Role};
 use domain::permissions::Audience;
 use domain::{Namespace, User};
@@ -16,6 +17,7 @@ use http::StatusCode;
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use crate::automations::pages::Dependents;
 use crate::pages::components::{
     NameForm, actions, add_form, form_errors, level_form, remove_button, report, unknown_user,
     user_field, with_status,
@@ -56,6 +58,12 @@ async fn page(
         .organizations
         .members(viewer, org, pager.slice())
         .await?;
+    let mut dependents = Dependents::default();
+    if org.includes(viewer, Audience::Owners) {
+        let users = Vec::from_iter(members.items.iter().map(|it| it.user.id));
+        let root = format!("/org/{}", org.owner.name);
+        dependents = Dependents::load(visitor, Place::Owner(org.owner.id), &root, &users).await?;
+    }
     let content = html! {
         @if org.includes(viewer, Audience::Owners) {
             @let role = Field::select("level", "Role", ROLES).value(&form.level);
@@ -66,7 +74,7 @@ async fn page(
                 (EmptyState::new(icons::LuUser, "No public members", "Members can make their membership public on this page."))
             } @else {
                 ul.list {
-                    @for member in &members.items { (account_row(&(&member.user).into(), controls(visitor, org, member))) }
+                    @for member in &members.items { (account_row(&(&member.user).into(), controls(visitor, org, member, &dependents))) }
                 }
             }
         }
@@ -81,7 +89,12 @@ async fn page(
     ))
 }
 
-fn controls(visitor: &Visitor, org: &Namespace, member: &Member) -> Markup {
+fn controls(
+    visitor: &Visitor,
+    org: &Namespace,
+    member: &Member,
+    dependents: &Dependents,
+) -> Markup {
     let (path, name) = (path(org), &member.user.name);
     let is_self = visitor.user().is_some_and(|user| user.id == member.user.id);
     if !org.includes(&visitor.viewer, Audience::Members) {
@@ -98,7 +111,7 @@ fn controls(visitor: &Visitor, org: &Namespace, member: &Member) -> Markup {
         }
         @if is_owner {
             (level_form(visitor, &path, name, &ROLES, member.role.as_str()))
-            (remove_button(visitor, format!("{path}/remove"), name, consequence))
+            (remove_button(visitor, format!("{path}/remove"), name, dependents.explain(&member.user, consequence)))
         } @else {
             (badge(Tone::Info, member.role.as_str()))
         }

@@ -14,6 +14,7 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::html;
 use serde::Deserialize;
 
+use crate::automations::pages::transfer_preview;
 use crate::pages::components::{actions, with_status};
 use crate::transfer::{self, Offer, Started};
 
@@ -62,6 +63,7 @@ async fn page(
         .into_iter()
         .map(|it| it.owner)
         .filter(|it| it.id != repo.owner.id);
+    let automations = transfer_preview(visitor, repo).await?;
     let new_owner = Field::text("new_owner", "New owner")
         .value(&form.new_owner)
         .suggestions(owners.map(|owner| owner.name))
@@ -79,13 +81,15 @@ async fn page(
         } @else {
             ul {
                 li { "Its present address redirects to the new one." }
-                li { "Collaborators and deploy keys keep their access. Teams lose theirs, and you may lose yours." }
+                li { "Collaborators keep their access. Teams lose theirs, and you may lose yours." }
+                li { "Those who lose their access no longer count as approvers or reviewers." }
                 @if repo.owner.is_organization {
                     li { "Issues and pull requests keep their labels." }
                 }
                 li { "The present owner’s secrets, variables, runners, webhooks and rules no longer apply to it, and its cards leave that owner’s boards." }
                 li { "Packages stay with their owner and are no longer linked to it." }
             }
+            (automations)
             (Form::post(visitor, path(repo))
                 .errors(errors)
                 .field(new_owner.autocomplete("off").required())
