@@ -7,12 +7,11 @@ use frontend_core::api::{ApiError, lookup};
 use frontend_core::error::status;
 use http::StatusCode;
 use integrations_sources::Credentials;
-use platform_db::{Batch, Guard, SqlBuilder, Statement, id_type, sql, text_enum};
+use platform_db::{Batch, Guard, ReadPoint, SqlBuilder, Statement, id_type, sql, text_enum};
 use platform_jobs::Job;
 use runtime::Timestamp;
 use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize};
-use storage_node_api::ReadPoint;
 
 use crate::ImportModule;
 use crate::checkpoint::Checkpoint;
