@@ -9,6 +9,7 @@ use review_reviews::StandingVerdict;
 use tracker_core::{Reviewer, Verdict};
 
 use crate::error::Result;
+use crate::limits::LISTED_NAMES;
 use crate::requirements::{count, naming};
 use crate::{Merger, Requirement, RequirementKind};
 
@@ -53,6 +54,12 @@ impl Tally<'_> {
     }
 
     fn code_owners(&self, owned: &[OwnedFiles], author: AccountId) -> Requirement {
+        // An administrator takes part in the repair of a file that nobody else can approve.
+        let is_by_administrator = self
+            .people
+            .get(&author)
+            .is_some_and(Person::is_administrator);
+        let may_repair = |person: &Person| person.is_administrator() || is_by_administrator;
         let is_approved = |files: &OwnedFiles| {
             let mut approvals = self
                 .with(Verdict::Approved)
@@ -60,20 +67,25 @@ impl Tally<'_> {
             approvals.any(|approval| {
                 self.people.get(&approval.reviewer).is_some_and(|person| {
                     let is_in_team = files.teams.iter().any(|team| person.teams.contains(team));
-                    let is_owner = is_in_team || files.users.contains(&approval.reviewer);
+                    let is_owner = is_in_team
+                        || files.users.contains(&approval.reviewer)
+                        || (files.is_orphaned && files.is_repair && may_repair(person));
                     is_owner && (person.may_write() || self.rule.counts_review(person))
                 })
             })
         };
         // Nobody could approve the files that only the author owns.
-        let is_own = |files: &OwnedFiles| files.teams.is_empty() && files.users == [author];
+        let is_own = |files: &OwnedFiles| {
+            files.teams.is_empty() && files.users == [author] && !files.is_orphaned
+        };
         let waiting = owned
             .iter()
             .filter(|files| !is_own(files) && !is_approved(files));
         let problem = naming(
             "A code owner must approve",
-            waiting.flat_map(|files| &files.paths),
+            waiting.clone().flat_map(|files| &files.paths),
         );
+        let problem = problem.map(|text| text + &explain_orphaned(waiting));
         RequirementKind::CodeOwners.item(problem, "No file waits for a code owner's approval.")
     }
 }
@@ -108,7 +120,8 @@ impl Merger {
                 .verdicts
                 .iter()
                 .map(|it| it.reviewer)
-                .chain(requested),
+                .chain(requested)
+                .chain([pull.issue.author_id]),
         );
         let tally = Tally {
             rule,
@@ -179,6 +192,22 @@ impl Merger {
         }
         Ok(())
     }
+}
+
+/// Returns the sentences that say why nobody can approve some of the files, each after a space.
+fn explain_orphaned<'a>(waiting: impl Iterator<Item = &'a OwnedFiles>) -> String {
+    let orphaned = waiting.filter(|files| files.is_orphaned);
+    let mut problems = Vec::from_iter(orphaned.filter_map(|files| files.problem.as_deref()));
+    problems.dedup();
+    problems.truncate(LISTED_NAMES);
+    if problems.is_empty() {
+        return String::new();
+    }
+    format!(
+        " {} Correct CODEOWNERS in a pull request of its own; if that file has no owner left, an \
+         administrator can approve it.",
+        problems.join(" ")
+    )
 }
 
 /// Returns a sentence that ends in a counted noun, unless the number is 0.

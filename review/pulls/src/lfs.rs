@@ -1,8 +1,8 @@
 //! Copying the LFS objects of every commit of a pull request from its fork to the base repository.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 
-use domain::lfs::parse_pointer;
+use domain::lfs::{LfsObject, parse_pointer};
 use domain::permissions::Flow;
 use domain::{DbError, Repository, RepositoryKey};
 use frontend_content::read_blob;
@@ -13,7 +13,6 @@ use git_store::View;
 use platform_db::{Batch, SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use serde::{Deserialize, Serialize};
-use storage_node_api::BlobId;
 use tracker_core::IssueId;
 
 use crate::analysis::read_commit;
@@ -140,7 +139,8 @@ async fn copy(pulls: Pulls, job: CopyLfs) -> Result<Progress, JobError> {
         view = View::open(git, &fork).await?;
     }
     let read = view.run(move |services| find_pointers(services, &pull.analysis, &job.after));
-    let ((ids, last), mut copied) = (read.await?, 0);
+    let ((objects, last), mut copied) = (read.await?, 0);
+    let ids = Vec::from_iter(objects.iter().map(|object| object.id));
     for ids in ids.chunks(LFS_OBJECTS_PER_RUN) {
         let present = forge.lfs.find(base.key, ids).await?;
         let mut missing = forge.lfs.find(fork.key, ids).await?;
@@ -164,7 +164,7 @@ fn find_pointers(
     services: &dyn Services,
     analysis: &Analysis,
     after: &str,
-) -> Result<(Vec<BlobId>, Option<ObjectId>), ReadError> {
+) -> Result<(Vec<LfsObject>, Option<ObjectId>), ReadError> {
     let objects = services.objects();
     // A head that is gone cannot be merged.
     if !objects.contains(&analysis.head) || !objects.contains(&analysis.merge_base) {
@@ -181,7 +181,7 @@ fn find_pointers(
         renames: false,
         ..DiffOptions::default()
     };
-    let (mut seen, mut ids) = (HashSet::new(), BTreeSet::new());
+    let (mut seen, mut found) = (HashSet::new(), Vec::new());
     for id in commits.iter().take(LFS_COMMITS_PER_RUN) {
         let commit = read_commit(services, id)?;
         let parent = commit.parents.first().map(|id| read_commit(services, id));
@@ -190,9 +190,9 @@ fn find_pointers(
         for file in changes.into_iter().filter_map(|change| change.after) {
             if file.mode.is_file() && seen.insert(file.id) {
                 let content = read_blob(objects, &file.id, LFS_POINTER_BYTES)?;
-                ids.extend(content.and_then(|it| parse_pointer(&it)).map(|it| it.id));
+                found.extend(content.and_then(|it| parse_pointer(&it)));
             }
         }
     }
-    Ok((Vec::from_iter(ids), last))
+    Ok((found, last))
 }

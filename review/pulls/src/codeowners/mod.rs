@@ -36,6 +36,8 @@ pub struct OwnedFiles {
     pub paths: Vec<String>,
     /// Why an owner of the line, or the whole file, cannot be used, as a sentence with the remedy.
     pub problem: Option<String>,
+    /// Whether the problem leaves nobody who could approve.
+    pub is_orphaned: bool,
     /// Whether the files are CODEOWNERS itself, whose change may be the remedy.
     pub is_repair: bool,
 }
@@ -105,8 +107,27 @@ impl Pulls {
         pull: &Pull,
     ) -> Result<Vec<OwnedFiles>> {
         let view = View::open(&self.state().git, repository).await?;
-        self.owners_of(repository, &view, &view, &pull.analysis)
-            .await
+        let mut owned = self
+            .owners_of(repository, &view, &view, &pull.analysis)
+            .await?;
+        let author = pull.issue.author_id;
+        let teams = Vec::from_iter(owned.iter().flat_map(|files| &files.teams).copied());
+        let staffed = self.teams_with_members(&teams, author).await?;
+        for files in &mut owned {
+            if files.users.iter().any(|user| *user != author)
+                || files.teams.iter().any(|team| staffed.contains(team))
+            {
+                continue;
+            }
+            if !files.teams.is_empty() {
+                let line = files.line;
+                files.problem = Some(format!(
+                    "The teams on line {line} of CODEOWNERS have no member who can approve: add one."
+                ));
+            }
+            files.is_orphaned = files.problem.is_some();
+        }
+        Ok(owned)
     }
 
     /// Like [`Self::code_owners`], with the base and the head in different views.

@@ -124,6 +124,25 @@ impl Pulls {
         Ok(owners)
     }
 
+    /// Returns those of the teams that have an active member besides `author`, also in a child team.
+    pub(super) async fn teams_with_members(
+        &self,
+        teams: &[TeamId],
+        author: AccountId,
+    ) -> Result<HashSet<TeamId>, DbError> {
+        let select = "SELECT t.id FROM teams t WHERE EXISTS (SELECT 1 FROM team_ancestors c \
+            JOIN team_members m ON m.team_id = c.team_id JOIN users u ON u.id = m.account_id \
+            WHERE c.ancestor_id = t.id AND u.is_active = 1 AND u.id <> $1)";
+        let mut found = HashSet::new();
+        for teams in teams.chunks(CHUNK) {
+            let select = SqlBuilder::new(sql!(select, author))
+                .push_in("AND t.id", teams)
+                .build();
+            found.extend(self.db().fetch_all::<TeamId>(select).await?);
+        }
+        Ok(found)
+    }
+
     async fn find_names(
         &self,
         repository: &Repository,
