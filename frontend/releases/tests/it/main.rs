@@ -5,6 +5,7 @@
 mod assets;
 mod pages;
 mod rest;
+mod targets;
 
 use frontend_code::CodeModule;
 use frontend_releases::ReleasesModule;

@@ -4,6 +4,7 @@
 
 mod after;
 mod auto;
+mod code_owners;
 mod crash;
 mod methods;
 mod queue;

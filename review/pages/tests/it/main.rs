@@ -5,6 +5,7 @@ mod conversation;
 mod files;
 mod merging;
 mod new;
+mod stopped;
 
 use frontend_core::Module;
 use platform_testkit::pulls::Project;

@@ -2,7 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+mod audience;
 mod forks;
+mod lfs;
 mod refs;
 mod refusals;
 mod rest;

@@ -215,3 +215,81 @@ async fn teams_review_and_only_members_see_them() {
         assert_eq!(column(&pull["requested_reviewers_teams"], "name"), teams);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_team_owns_its_files_after_renames_until_it_loses_access() {
+    let (h, pulls) = (Harness::start().await, "/repos/corp/project/pulls");
+    let change = async |line: &str, body, status| send(&h.forge, "alice", line, body, status).await;
+    change("POST /orgs", json!({ "username": "acme" }), 201).await;
+    h.commit("main", &[("CODEOWNERS", "* @Acme/Devs\n")]).await;
+    h.commit("topic", &[("a.txt", "a\n")]).await;
+    h.send(
+        "alice",
+        "POST /forks",
+        json!({ "organization": "acme" }),
+        202,
+    )
+    .await;
+    let edit = format!("PATCH /teams/{}", create_teams(&h).await[0]);
+    change(&edit, json!({ "name": "core" }), 200).await;
+    change("POST /orgs/acme/rename", json!({ "new_name": "corp" }), 204).await;
+    change("POST /orgs", json!({ "username": "acme" }), 201).await;
+    let other = json!({ "name": "devs", "permission": "write", "includes_all_repositories": true });
+    change("POST /orgs/corp/teams", other, 201).await;
+    let new = json!({ "title": "T", "head": "topic", "base": "main" });
+    let pull = change(&format!("POST {pulls}"), new, 201).await.json();
+    assert_eq!(column(&pull["requested_reviewers_teams"], "name"), "core");
+
+    let repository = h
+        .forge
+        .forge
+        .repositories
+        .find("corp", "project")
+        .await
+        .unwrap()
+        .unwrap();
+    let pull = h.pulls.find(&repository, 1).await.unwrap().unwrap();
+    let problem = async || {
+        let files = h
+            .pulls
+            .code_owners(&repository, &pull)
+            .await
+            .unwrap()
+            .remove(0);
+        assert!(files.is_orphaned);
+        files.problem.unwrap()
+    };
+    assert!(problem().await.contains("no member who can approve"));
+    change(&edit, json!({ "includes_all_repositories": false }), 200).await;
+    assert!(problem().await.contains("has passed to someone else"));
+    assert_eq!(h.pulls.requested(&pull).await.unwrap(), []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_counts_only_while_its_reviewer_may_read() {
+    let (h, _) = Harness::with_pull().await;
+    h.send(
+        "alice",
+        "POST /pulls/1/requested_reviewers",
+        json!({ "reviewers": ["carol"] }),
+        201,
+    )
+    .await;
+    send(
+        &h.forge,
+        "alice",
+        "PATCH /repos/alice/project",
+        json!({ "private": true }),
+        200,
+    )
+    .await;
+    assert_eq!(requested(&h, 1).await, "");
+    h.send(
+        "alice",
+        "PUT /collaborators/carol",
+        json!({ "permission": "read" }),
+        204,
+    )
+    .await;
+    assert_eq!(requested(&h, 1).await, "carol");
+}

@@ -1,0 +1,126 @@
+//! Required approval by code owners who were renamed, replaced or cannot be found.
+
+use std::time::Duration;
+
+use domain::permissions::AccessLevel;
+use serde_json::json;
+
+use crate::World;
+
+/// Starts with the further writer dave, this CODEOWNERS, and bob's pull request 1 that adds `a`.
+async fn start(owners: &str) -> World {
+    let world = World::start().await;
+    add_writer(&world, "dave").await;
+    world.commit("main", &[("CODEOWNERS", owners)]).await;
+    world
+        .protect(json!({"require_code_owner_approval": true}))
+        .await;
+    world.propose("a").await;
+    world.clock.advance(Duration::from_secs(2));
+    world
+}
+
+async fn add_writer(world: &World, name: &str) {
+    let (user, repository) = (world.forge.user(name).await, world.repository().await);
+    let repositories = &world.forge.forge.repositories;
+    repositories
+        .put_collaborator(&repository, &user, AccessLevel::Write)
+        .await
+        .unwrap();
+}
+
+async fn rename(world: &World, old: &str, new: &str) {
+    let accounts = &world.forge.forge.accounts;
+    let user = accounts.by_name(old).await.unwrap().unwrap();
+    accounts.rename(&(&user).into(), new).await.unwrap();
+}
+
+/// Replaces CODEOWNERS with Base64 content, at the server's time.
+async fn rewrite(world: &World, content: &str) {
+    world.clock.advance(Duration::from_secs(2));
+    let old = world.get("/contents/CODEOWNERS").await;
+    let file = json!({"content": content, "sha": old["sha"]});
+    world
+        .send("alice", "PUT /contents/CODEOWNERS", file, 200)
+        .await;
+}
+
+#[tokio::test]
+async fn a_line_stays_with_a_renamed_owner_when_the_name_is_taken() {
+    let world = start("\u{feff}a @Dave\r\n").await;
+    rename(&world, "dave", "david").await;
+    world.refused(1, "A code owner must approve: a.").await;
+    add_writer(&world, "erin").await;
+    rename(&world, "erin", "dave").await;
+    world.review("dave", 1, "APPROVED").await;
+    world.refused(1, "A code owner must approve: a.").await;
+    world.review("david", 1, "APPROVED").await;
+    world.merge("bob", 1, json!({"do": "merge"}), 200).await;
+}
+
+#[tokio::test]
+async fn the_name_of_a_deleted_owner_counts_again_once_its_line_is_edited() {
+    let world = start("a @dave\n").await;
+    let accounts = &world.forge.forge.accounts;
+    let dave = accounts.by_name("dave").await.unwrap().unwrap();
+    accounts.delete(&dave, false).await.unwrap();
+    world.refused(1, "make sure that @dave exists").await;
+    add_writer(&world, "dave").await;
+    world.review("dave", 1, "APPROVED").await;
+    // "a @dave\nb @bob\n"
+    rewrite(&world, "YSBAZGF2ZQpiIEBib2IK").await;
+    world.refused(1, "@dave has passed to someone else").await;
+    // "/a @dave\n"
+    rewrite(&world, "L2EgQGRhdmUK").await;
+    world.merge("bob", 1, json!({"do": "merge"}), 200).await;
+}
+
+#[tokio::test]
+async fn lines_and_files_that_cannot_be_used_block_and_say_why() {
+    let (world, large) = (start("").await, "# comment\n".repeat(400_000));
+    let pointer = format!(
+        "version https://git-lfs.github.com/spec/v1\noid sha256:{}\nsize 2\n",
+        "a".repeat(64)
+    );
+    for (owners, reason) in [
+        ("* @dave\na @nobody\n", "Line 2 of CODEOWNERS"),
+        ("a @carol\n", "@carol exists and has write access"),
+        ("a @bob @nobody\n", "@nobody exists"),
+        ("a dave\n", "write each owner as @user"),
+        ("\0\0\0\u{1}\u{2}\0\0", "save it as plain text"),
+        (&large, "at most 3 MiB"),
+        (&pointer, "not in LFS"),
+    ] {
+        world.commit("main", &[("CODEOWNERS", owners)]).await;
+        world.refused(1, reason).await;
+    }
+    world
+        .commit("main", &[("CODEOWNERS", "* @nobody\na\n")])
+        .await;
+    world.merge("bob", 1, json!({"do": "merge"}), 200).await;
+}
+
+#[tokio::test]
+async fn a_repair_needs_an_administrator_and_a_second_person() {
+    for (broken, author, approver) in [
+        ("* @nobody\n", "bob", "alice"),
+        ("\0\0\0\u{1}\u{2}\0\0", "alice", "dave"),
+    ] {
+        let world = start(broken).await;
+        world.review("alice", 1, "APPROVED").await;
+        world.refused(1, "in a pull request of its own").await;
+        world
+            .commit("repair", &[("CODEOWNERS", "* @alice\n")])
+            .await;
+        world.open(author, "repair").await;
+        let insufficient = if author == "bob" { "dave" } else { "carol" };
+        world.review(insufficient, 2, "APPROVED").await;
+        world.refused(2, "must approve: CODEOWNERS.").await;
+        world.review(approver, 2, "APPROVED").await;
+        for number in [2, 1] {
+            world
+                .merge("bob", number, json!({"do": "merge"}), 200)
+                .await;
+        }
+    }
+}
