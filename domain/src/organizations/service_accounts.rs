@@ -132,6 +132,7 @@ impl Organizations {
             sql!(is_full, organization.id, SERVICE_ACCOUNTS),
             OrganizationError::Refused(refusal),
         );
+        self.accounts.refresh_reservation(name).await?;
         change.claim_name(id, name, OrganizationError::Name)?;
         let key = name.to_ascii_lowercase();
         // `email_key` is no address, so no password reset or identity provider finds the account.

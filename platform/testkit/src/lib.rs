@@ -15,6 +15,7 @@ pub mod pulls;
 pub mod script;
 mod server;
 pub mod smtp;
+pub mod two_factor;
 
 pub use browser::Browser;
 pub use forge::{PASSWORD, Server, TestForge, manual_clock};

@@ -127,7 +127,7 @@ async fn page(
                 (Button::link("Set it up for your own account first", ENROLL_PATH))
             }
         } } }
-        (Heading::section("People without it").description("Service accounts, deploy keys and the tokens of jobs need none."))
+        (Heading::section("People without it").description("Service accounts and the tokens of jobs need none."))
         div.card {
             @if unenrolled.total == 0 {
                 (EmptyState::new(icons::LuShieldCheck, "Nobody", "Everyone has two-factor authentication."))
@@ -155,7 +155,8 @@ fn switch(
     }
     let people = plural(unenrolled, "person has", "people have");
     confirm("Require").title("Require two-factor authentication?").trigger(Button::plain("Require").primary())
-        .message(format!("{people} not set it up. Without it, access stops at once, also for tokens and SSH keys."))
+        .message(format!("{people} not set it up. Without it, access stops at once, also for tokens and SSH keys, \
+             and the webhooks, mirrors and deploy keys that a person is responsible for pause."))
 }
 
 fn row(person: &Unenrolled, is_site: bool) -> Markup {

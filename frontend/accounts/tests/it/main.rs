@@ -10,3 +10,4 @@ mod settings;
 mod sign_up;
 mod site;
 mod support;
+mod token_expiry;

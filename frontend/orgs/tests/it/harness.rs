@@ -55,6 +55,36 @@ impl Harness {
         api::listed(&self.forge, user, path, field).await
     }
 
+    /// Like [`send`](Self::send), with an access token. A null body is left out.
+    pub(crate) async fn with_token(
+        &self,
+        token: &str,
+        line: &str,
+        body: Value,
+        status: u16,
+    ) -> Response {
+        let request = api::request("", line).token(token);
+        let request = if body.is_null() {
+            request
+        } else {
+            request.json(&body)
+        };
+        let response = self.forge.send(request).await;
+        assert_eq!(
+            response.status,
+            status,
+            "{line} {body}: {}",
+            response.text()
+        );
+        response
+    }
+
+    /// Creates a token of a user with one scope.
+    pub(crate) async fn token(&self, name: &str, scope: &str) -> String {
+        let user = self.forge.forge.accounts.by_name(name).await.unwrap();
+        self.forge.token(&user.unwrap(), &[scope]).await
+    }
+
     /// Creates a team in acme and returns its REST path.
     pub(crate) async fn team(&self, options: Value) -> String {
         let team = self

@@ -7,4 +7,6 @@ mod harness;
 mod pages;
 mod protocols;
 mod rest;
+mod service_accounts;
 mod transfers;
+mod two_factor;

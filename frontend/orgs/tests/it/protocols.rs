@@ -29,7 +29,7 @@ pub(crate) async fn download(h: &Harness, user: &str, repository: &str) -> u16 {
 }
 
 /// Gives bob an SSH key, and returns the setting with which git uses it.
-async fn ssh_setting(h: &Harness) -> String {
+pub(crate) async fn ssh_setting(h: &Harness) -> String {
     let key = h.forge.path("key");
     let mut keygen = Command::new("ssh-keygen");
     keygen

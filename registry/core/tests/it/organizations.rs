@@ -1,10 +1,13 @@
 //! The packages of an organisation.
 
-use domain::organizations::{NewOrganization, Role, TeamSettings};
-use domain::permissions::{AccessLevel, Rights};
+use domain::organizations::{NewOrganization, Role, ServiceAccountEdit, TeamSettings};
+use domain::permissions::{AccessLevel, Reason, Rights};
 use domain::repositories::{Edit, NewRepository, RepositoryVisibility};
+use domain::two_factor::RequirementScope;
 use domain::{Unit, Viewer};
 use frontend_core::permission::{Administer, Read, Write};
+use platform_testkit::two_factor::enroll;
+use platform_testkit::{Browser, PASSWORD};
 use registry_core::{PackageKey, RegistryError};
 
 use crate::harness::{Harness, key, version};
@@ -146,4 +149,59 @@ async fn teams_and_the_linked_repository_give_access_to_packages() {
         .await
         .unwrap();
     assert_eq!(level(&h, &as_carol).await, 0);
+}
+
+#[tokio::test]
+async fn required_two_factor_withholds_packages_and_a_service_account_owns_none() {
+    let h = Harness::start().await;
+    let (forge, alice) = (h.forge.frontend().forge(), h.alice.user().unwrap());
+    let (organizations, carol) = (&forge.organizations, h.forge.user("carol").await);
+    let new = NewOrganization {
+        name: "acme",
+        ..NewOrganization::default()
+    };
+    let acme = &organizations.create(alice, new).await.unwrap().owner;
+    organizations
+        .set_role(acme, &carol, Role::Owner)
+        .await
+        .unwrap();
+    let target = h.registry.open(&h.alice, of_acme("app")).await.unwrap();
+    Box::pin(h.registry.publish(target, &version("1")))
+        .await
+        .unwrap();
+    enroll(
+        &Browser::sign_in(&h.forge, "alice").await,
+        PASSWORD,
+        forge.db.now(),
+    )
+    .await;
+    let scope = RequirementScope::Organization(acme);
+    forge
+        .two_factor
+        .set_required(scope, alice, true)
+        .await
+        .unwrap();
+    let carol = Viewer::with_password(carol);
+    assert_eq!(level(&h, &carol).await, 0);
+    let refused = h.registry.open::<Read>(&carol, of_acme("app")).await.err();
+    assert!(matches!(
+        refused,
+        Some(RegistryError::Forbidden(Reason::TwoFactor))
+    ));
+    enroll(
+        &Browser::sign_in(&h.forge, "carol").await,
+        PASSWORD,
+        forge.db.now(),
+    )
+    .await;
+    assert_eq!(level(&h, &carol).await, 3);
+
+    let robot = organizations.create_service_account(acme, "robot", ServiceAccountEdit::default());
+    let robot = Viewer::with_password(robot.await.unwrap().user);
+    let own = PackageKey {
+        owner: "robot".to_owned(),
+        ..key("app")
+    };
+    assert!(h.registry.open::<Write>(&robot, own).await.is_err());
+    assert_eq!(level(&h, &robot).await, 0);
 }
