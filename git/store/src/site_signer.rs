@@ -30,8 +30,8 @@ impl SiteSigner {
         let Some(key) = forge.secrets.signing_key().await? else {
             return Ok(None);
         };
-        let addresses = forge.accounts.emails(user).await?.into_iter();
-        let verified = addresses.filter(|it| it.is_verified).map(|it| it.address);
+        let addresses = forge.accounts.emails(user.id).await?.into_iter();
+        let verified = addresses.filter(|it| it.is_verified).map(|it| it.email);
         Ok(Some(Arc::new(Self {
             key,
             names: vec![user.name.clone(), user.full_name.trim().to_owned()],

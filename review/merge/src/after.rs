@@ -76,9 +76,9 @@ impl Merger {
         };
         if self
             .protection
-            .branch_rule(&source, &pull.head_branch)
+            .branch_rules(&source, &pull.head_branch)
             .await?
-            .is_none()
+            .is_empty()
         {
             let (viewer, repository) = self.act_as(actor, pull.issue.repository_id).await?;
             self.pulls()

@@ -1,10 +1,10 @@
 //! A branch rule's requirements for reviews.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
-use domain::{AccountId, Repository};
+use domain::{AccountId, Repository, Unit};
 use review_protection::{BranchSettings, Person};
-use review_pulls::{OwnedFiles, Pull};
+use review_pulls::{Attribution, OwnedFiles, Pull};
 use review_reviews::StandingVerdict;
 use tracker_core::{Reviewer, Verdict};
 
@@ -13,11 +13,26 @@ use crate::limits::LISTED_NAMES;
 use crate::requirements::{count, naming};
 use crate::{Merger, Requirement, RequirementKind};
 
+const STALE: &str = "Approvals of earlier changes no longer count.";
+const BY_SERVICE_ACCOUNT: &str = "A service account cannot approve.";
+const BY_INITIATOR: &str =
+    "The people behind the job or service account that opened it cannot approve.";
+const BY_PUSHER: &str = "The last pusher cannot approve.";
+const UNKNOWN_INITIATOR: &str =
+    "It needs one more than usual, because no known person started the job that opened it.";
+const UNKNOWN_PUSHER: &str = "The last pusher is not known, so no approval can be checked against them. \
+     Unless the push has only just happened, push a change from a user's account.";
+const UNAPPROVED_PUSH: &str = "Someone other than the last pusher must approve the latest changes.";
+const TOO_FEW_APPROVERS: &str = "Too few of the rule's approvers are still members or collaborators with \
+     access; an administrator must update its list.";
+
 /// The standing verdicts on a pull request, as one rule counts them.
 struct Tally<'a> {
     rule: &'a BranchSettings,
     verdicts: Vec<StandingVerdict>,
     people: HashMap<AccountId, Person>,
+    /// Why approvals do not count, or why more are needed.
+    notes: Vec<&'static str>,
 }
 
 impl Tally<'_> {
@@ -35,22 +50,44 @@ impl Tally<'_> {
         approval.is_stale && (self.rule.dismiss_stale_approvals || self.rule.ignore_stale_approvals)
     }
 
-    fn approvals(&self) -> Requirement {
+    /// Drops the approvals of some accounts, and notes the reason if there were any.
+    fn exclude(&mut self, note: &'static str, accounts: &BTreeSet<AccountId>) {
+        let before = self.verdicts.len();
+        self.verdicts
+            .retain(|it| it.verdict != Verdict::Approved || !accounts.contains(&it.reviewer));
+        if self.verdicts.len() < before {
+            self.notes.push(note);
+        }
+    }
+
+    fn approvals(&self, required: u64) -> Requirement {
         let counted = self
             .with(Verdict::Approved)
             .filter(|it| self.counts(it.reviewer));
         let (stale, valid): (Vec<_>, Vec<_>) = counted.partition(|it| self.is_outdated(it));
-        let (valid, required) = (valid.len() as u64, u64::from(self.rule.required_approvals));
+        let valid = valid.len() as u64;
         let tally = format!(
             "It has {valid} of {}.",
             count(required, "required approval")
         );
-        let note = match stale.is_empty() {
-            true => "",
-            false => " Approvals of earlier changes no longer count.",
+        let mut sentences = vec![tally.as_str()];
+        sentences.extend((!stale.is_empty()).then_some(STALE));
+        sentences.extend(self.notes.iter().copied());
+        RequirementKind::Approvals.item((valid < required).then(|| sentences.join(" ")), &tally)
+    }
+
+    fn last_push(&self, pushers: &Attribution) -> Requirement {
+        let is_approved = self
+            .with(Verdict::Approved)
+            .any(|it| !it.is_stale && self.counts(it.reviewer));
+        let problem = match pushers.has_unknown {
+            true => Some(UNKNOWN_PUSHER),
+            false => (!is_approved).then_some(UNAPPROVED_PUSH),
         };
-        RequirementKind::Approvals
-            .item((valid < required).then(|| format!("{tally}{note}")), &tally)
+        RequirementKind::LastPush.item(
+            problem.map(str::to_owned),
+            "Someone other than the last pusher approved the latest changes.",
+        )
     }
 
     fn code_owners(&self, owned: &[OwnedFiles], author: AccountId) -> Requirement {
@@ -102,6 +139,7 @@ impl Merger {
             || rule.block_on_rejected_reviews
             || rule.block_on_official_review_requests
             || rule.require_code_owner_approval
+            || rule.require_last_push_approval
             || rule.require_resolved_threads;
         if !is_needed {
             return Ok(Vec::new());
@@ -123,12 +161,13 @@ impl Merger {
                 .chain(requested)
                 .chain([pull.issue.author_id]),
         );
-        let tally = Tally {
+        let mut tally = Tally {
+            notes: Vec::new(),
             rule,
             people: self.protection.people(repository, &accounts).await?,
             verdicts: summary.verdicts,
         };
-        let mut items = Vec::from_iter((rule.required_approvals > 0).then(|| tally.approvals()));
+        let mut items = self.approval_items(repository, pull, &mut tally).await?;
         if rule.block_on_rejected_reviews {
             let objections = tally
                 .with(Verdict::ChangesRequested)
@@ -167,6 +206,52 @@ impl Merger {
         Ok(items)
     }
 
+    /// Drops the approvals that are no second person's, and returns what the rule requires of the rest.
+    async fn approval_items(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+        tally: &mut Tally<'_>,
+    ) -> Result<Vec<Requirement>> {
+        let rule = tally.rule;
+        let mut required = u64::from(
+            rule.required_approvals
+                .max(rule.require_last_push_approval.into()),
+        );
+        let services = tally
+            .people
+            .iter()
+            .filter(|(_, person)| person.is_service_account);
+        let services = services.map(|(id, _)| *id).collect();
+        tally.exclude(BY_SERVICE_ACCOUNT, &services);
+        let initiators = self.pulls().initiators(pull).await?;
+        tally.exclude(BY_INITIATOR, &initiators.accounts);
+        if initiators.has_unknown && (required > 0 || rule.require_code_owner_approval) {
+            // Any one of the approvers could be that person.
+            required = required.max(1) + 1;
+            tally.notes.push(UNKNOWN_INITIATOR);
+        }
+        let mut last_push = None;
+        if rule.require_last_push_approval {
+            let pushers = self.reviews.last_pushers(repository, pull).await?;
+            tally.exclude(BY_PUSHER, &pushers.accounts);
+            last_push = Some(tally.last_push(&pushers));
+        }
+        if rule.enable_approvals_whitelist && required > 0 {
+            let users = Vec::from_iter(rule.approvers.users.iter().copied());
+            let teams = Vec::from_iter(rule.approvers.teams.iter().copied());
+            let repositories = &self.state().forge.repositories;
+            let left = repositories
+                .admitted(repository, Unit::Code, &users, &teams)
+                .await?;
+            if left.teams.is_empty() && (left.users.len() as u64) < required {
+                tally.notes.push(TOO_FEW_APPROVERS);
+            }
+        }
+        let approvals = (required > 0).then(|| tally.approvals(required));
+        Ok(approvals.into_iter().chain(last_push).collect())
+    }
+
     /// Dismisses the approvals of earlier changes, if the rule says so. They already do not count.
     pub(crate) async fn dismiss_stale_approvals(
         &self,
@@ -174,11 +259,11 @@ impl Merger {
         pull: Pull,
         pusher: AccountId,
     ) -> Result<()> {
-        let rule = self
+        let rules = self
             .protection
-            .branch_rule(repository, &pull.base_branch)
+            .branch_rules(repository, &pull.base_branch)
             .await?;
-        if !pull.is_open() || !rule.is_some_and(|rule| rule.dismiss_stale_approvals) {
+        if !pull.is_open() || !rules.iter().any(|rule| rule.dismiss_stale_approvals) {
             return Ok(());
         }
         let pull = self.pulls().refresh(repository, pull).await?;

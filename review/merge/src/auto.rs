@@ -73,7 +73,7 @@ impl Merger {
         row: &Pending,
         job: &ResumeMerge,
     ) -> Result<Progress> {
-        let Candidate { pull, rule, .. } = self.candidate(repository, row.number).await?;
+        let Candidate { pull, rules, .. } = self.candidate(repository, row.number).await?;
         row.require_same(&pull)?;
         let mut batch = Batch::new();
         let head = pull.head().to_string();
@@ -91,9 +91,7 @@ impl Merger {
             );
             let update = "UPDATE pending_merges SET id = $1, head = $2, contexts = $3";
             batch.push(row.only(sql!(update, self.db().new_id(), head, to_json(&contexts)?)));
-        } else if !rule.is_some_and(|rule| rule.enable_status_check)
-            && !contexts.is_subset(&self.reported(row).await?)
-        {
+        } else if !rules.requires_statuses() && !contexts.is_subset(&self.reported(row).await?) {
             // A new head has no statuses at first, which does not mean that it passed.
             job.enqueue_after(self.db(), &mut batch, RECHECK_INTERVAL)?;
         } else {

@@ -7,7 +7,7 @@ use domain::permissions::{Access, authorize_unit};
 use domain::repositories::{MergeMethod, MergeOption};
 use domain::{Action, Repository, RepositoryKey, Unit, User, Viewer};
 use git_store::{PushOrigin, View};
-use review_protection::BranchRule;
+use review_protection::EffectiveRules;
 use review_pulls::Pull;
 use tracker_core::{Kind, TrackerError};
 
@@ -42,7 +42,7 @@ impl BranchLocks {
 /// An open pull request with its current head, and what decides about its merge.
 pub(crate) struct Candidate {
     pub(crate) pull: Pull,
-    pub(crate) rule: Option<BranchRule>,
+    pub(crate) rules: EffectiveRules,
     pub(crate) view: View,
 }
 
@@ -167,13 +167,13 @@ impl Merger {
             (pull, view) = tokio::try_join!(find(), self.view(repository))?;
         }
         require_open(&pull)?;
-        let rule = self
+        let rules = self
             .protection
-            .branch_rule(repository, &pull.base_branch)
+            .branch_rules(repository, &pull.base_branch)
             .await?;
         // Without a rule, the merge itself shows whether a base that moved conflicts.
         let is_base_known = tip(&view, &pull.base_branch).is_some_and(|base| {
-            base == pull.analysis.base || (rule.is_none() && pull.is_mergeable())
+            base == pull.analysis.base || (rules.is_empty() && pull.is_mergeable())
         });
         let is_head_known = tip(&view, &pull.head_branch) == Some(pull.head());
         if pull.is_from_fork() || !is_base_known || !is_head_known || !pull.has_base_branch {
@@ -185,7 +185,7 @@ impl Merger {
                 return Err(MergeError::Busy);
             }
         }
-        Ok(Candidate { pull, rule, view })
+        Ok(Candidate { pull, rules, view })
     }
 
     async fn attempt(
@@ -196,7 +196,7 @@ impl Merger {
         request: &MergeRequest,
         source: Option<&Pending>,
     ) -> Result<Outcome> {
-        let (user, Candidate { pull, rule, view }) = (authorize(viewer, repository)?, candidate);
+        let (user, Candidate { pull, rules, view }) = (authorize(viewer, repository)?, candidate);
         let purpose = Purpose {
             method: request.options.method,
             awaits_all_statuses: request.when_ready,
@@ -236,7 +236,7 @@ impl Merger {
         }
         // A rule was evaluated for one base, so the branch must still be there.
         let base = tip(view, &pull.base_branch);
-        let base = base.filter(|base| rule.is_none() || *base == pull.analysis.base);
+        let base = base.filter(|base| rules.is_empty() || *base == pull.analysis.base);
         let base = base.ok_or(MergeError::Busy)?;
         let signing = self.signing(viewer, candidate, base, method).await?;
         let recipe = self.recipe(user, pull, method, &request.options, signing);

@@ -23,6 +23,8 @@ text_enum! {
         Permission = "permission",
         /// Enough approvals count.
         Approvals = "approvals",
+        /// Someone other than the last pusher approved the latest changes.
+        LastPush = "last_push",
         /// No reviewer requests changes.
         RequestedChanges = "requested_changes",
         /// No requested review is pending.

@@ -10,7 +10,7 @@ use git_store::PushOrigin;
 use platform_db::{Batch, sql};
 use platform_jobs::{Job, JobError, Progress};
 use review_findings::Gate;
-use review_protection::BranchRule;
+use review_protection::EffectiveRules;
 use serde::{Deserialize, Serialize};
 
 use crate::commit::tip;
@@ -50,10 +50,12 @@ pub(crate) async fn run(merger: Merger, job: AdvanceQueue) -> Result<Progress, J
 
 impl Merger {
     async fn advance(&self, repository: &Repository, job: &AdvanceQueue) -> Result<Progress> {
-        let rule = self.protection.branch_rule(repository, &job.branch).await?;
-        let builds = rule
-            .as_ref()
-            .map_or(1, |rule| rule.merge_queue_builds.max(1));
+        let rules = self
+            .protection
+            .branch_rules(repository, &job.branch)
+            .await?;
+        let rule = rules.queue();
+        let builds = rule.map_or(1, |rule| rule.merge_queue_builds.max(1));
         let rows = self
             .queue_rows(repository.key, &job.branch, builds as usize)
             .await?;
@@ -99,11 +101,10 @@ impl Merger {
     ) -> Result<MergeGroup> {
         let candidate = self.candidate(repository, row.number).await?;
         row.require_same(&candidate.pull)?;
-        let rule = candidate
-            .rule
-            .as_ref()
-            .filter(|rule| rule.enable_merge_queue);
-        let rule = rule.ok_or_else(|| MergeError::cancelled("the merge queue was turned off"))?;
+        let rules = &candidate.rules;
+        if rules.queue().is_none() {
+            return Err(MergeError::cancelled("the merge queue was turned off"));
+        }
         let parent = before.or(tip(&candidate.view, &row.branch));
         let parent = parent.ok_or_else(|| MergeError::cancelled("the base branch was deleted"))?;
         let is_current = |group: &MergeGroup| {
@@ -116,9 +117,9 @@ impl Merger {
             return Ok(group);
         }
         // New advisories, or the merge of an entry that this one is based on, start the scans again.
-        let is_scanning = rule.block_on_critical_findings
+        let is_scanning = rules.iter().any(|rule| rule.block_on_critical_findings)
             && self.gate(repository, &candidate.pull).await? == Gate::Pending;
-        if self.has_passed(row, rule, &group, is_scanning).await? {
+        if self.has_passed(row, rules, &group, is_scanning).await? {
             self.merge_group(row, &candidate, &group).await?;
             return Err(MergeError::AlreadyMerged);
         }
@@ -176,13 +177,13 @@ impl Merger {
     async fn has_passed(
         &self,
         row: &Pending,
-        rule: &BranchRule,
+        rules: &EffectiveRules,
         group: &MergeGroup,
         is_scanning: bool,
     ) -> Result<bool> {
         let statuses = &self.state().forge.statuses;
         let checks =
-            rule.required_checks(&statuses.latest(row.repository_id, &group.commit).await?);
+            rules.required_checks(&statuses.latest(row.repository_id, &group.commit).await?);
         let failed = checks
             .iter()
             .filter(|check| check.state.is_some_and(StatusState::has_failed));
@@ -190,8 +191,11 @@ impl Merger {
         let waiting = checks.iter().filter(|check| !check.has_passed());
         let scans = is_scanning.then_some("security scans");
         let waiting = list(waiting.map(|check| check.pattern.as_str()).chain(scans));
-        let is_late =
-            |built: runtime::Timestamp| built.plus(rule.queue_timeout()) <= self.db().now();
+        let is_late = |built: runtime::Timestamp| {
+            rules
+                .queue()
+                .is_some_and(|rule| built.plus(rule.queue_timeout()) <= self.db().now())
+        };
         if !failed.is_empty() {
             Err(MergeError::Cancelled(format!(
                 "required checks failed: {failed}"

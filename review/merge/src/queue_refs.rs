@@ -104,10 +104,10 @@ impl PushCheck for QueueBranches {
                 continue;
             };
             let state = self.0.upgrade().ok_or("the frontend is shutting down")?;
-            let rule = Protection::new(&state)
-                .branch_rule(push.repository, base)
+            let rules = Protection::new(&state)
+                .branch_rules(push.repository, base)
                 .await?;
-            if rule.is_some_and(|rule| rule.enable_merge_queue) {
+            if rules.queue().is_some() {
                 *verdict = Verdict::Deny(format!(
                     "the merge queue of {base} keeps this branch; push to the pull request instead"
                 ));

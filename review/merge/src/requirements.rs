@@ -6,7 +6,7 @@ use domain::repositories::MergeMethod;
 use domain::statuses::StatusState;
 use domain::{Action, Repository, Viewer};
 use review_findings::Gate;
-use review_protection::{BranchRule, BranchSettings, Person, Violations};
+use review_protection::{BranchRule, BranchSettings, EffectiveRules, Person, Violations};
 use review_pulls::{Mergeability, Pull};
 use tracker_core::Kind;
 
@@ -78,9 +78,9 @@ impl Merger {
     ) -> Result<Requirements> {
         tracker_core::authorize(viewer, repository, Kind::Pull, Action::Read)?;
         let candidate = Candidate {
-            rule: self
+            rules: self
                 .protection
-                .branch_rule(repository, &pull.base_branch)
+                .branch_rules(repository, &pull.base_branch)
                 .await?,
             view: self.view(repository).await?,
             pull: pull.clone(),
@@ -95,11 +95,13 @@ impl Merger {
         candidate: &Candidate,
         purpose: Purpose,
     ) -> Result<Requirements> {
-        let (pull, rule) = (&candidate.pull, candidate.rule.as_ref());
+        let (pull, rules) = (&candidate.pull, &candidate.rules);
+        let lacks_key = rules.iter().any(|rule| rule.require_signed_commits)
+            && self.state().forge.secrets.signing_key().await?.is_none();
         let mut found = Requirements {
             head: pull.head(),
             items: state_items(pull),
-            methods: methods(repository, rule),
+            methods: methods(repository, rules, lacks_key),
             may_override: false,
         };
         if found.lacks(RequirementKind::Open) {
@@ -110,18 +112,19 @@ impl Merger {
         }
         let method = purpose.method.or(found.methods.first().copied());
         let blockers = async { Ok(self.tracker().open_blockers(viewer, &pull.issue).await?) };
-        let statuses = self.status_item(repository, candidate, purpose);
-        let by_rule = async {
-            match rule {
-                Some(rule) => {
-                    Box::pin(self.rule_items(viewer, repository, candidate, rule, method))
-                        .await
-                        .map(Some)
-                }
-                None => Ok(None),
+        let statuses = async {
+            match purpose.awaits_all_statuses && !rules.requires_statuses() {
+                true => self.status_item(repository, pull, None).await.map(Some),
+                false => Ok(None),
             }
         };
-        let (blockers, statuses, by_rule) = tokio::try_join!(blockers, statuses, by_rule)?;
+        let person = async {
+            Ok(match rules.is_empty() {
+                true => Person::default(),
+                false => self.protection.person(viewer, repository).await?,
+            })
+        };
+        let (blockers, statuses, person) = tokio::try_join!(blockers, statuses, person)?;
         if blockers > 0 {
             let message = format!("It is blocked by {}.", count(blockers, "open issue"));
             found
@@ -129,14 +132,27 @@ impl Merger {
                 .push(RequirementKind::Dependencies.unmet(message));
         }
         found.items.extend(statuses);
-        let (person, items) = by_rule.unzip();
-        found.items.extend(items.into_iter().flatten());
-        let ruled = rule.zip(person.as_ref());
+        let mut overrides_all = !rules.is_empty();
+        for rule in rules.iter() {
+            let items =
+                Box::pin(self.rule_items(viewer, repository, candidate, rule, method, lacks_key));
+            for mut item in items.await? {
+                overrides_all &= item.is_met || rule.may_override(&person);
+                if !item.is_met && rule.is_of_organization() && item.kind != RequirementKind::Queue
+                {
+                    item.message = format!("{} The {} requires this.", item.message, rule.label());
+                }
+                if !found.items.contains(&item) {
+                    found.items.push(item);
+                }
+            }
+        }
+        let refusing = rules.iter().find(|rule| !rule.may_merge(&person));
         found
             .items
-            .extend(permission_item(viewer, repository, ruled));
+            .extend(permission_item(viewer, repository, refusing));
         let unmet = || found.items.iter().filter(|item| !item.is_met);
-        found.may_override = ruled.is_some_and(|(rule, person)| rule.may_override(person))
+        found.may_override = overrides_all
             && unmet().next().is_some()
             && unmet().all(|item| item.kind.is_overridable());
         Ok(found)
@@ -146,13 +162,23 @@ impl Merger {
         &self,
         viewer: &Viewer,
         repository: &Repository,
-        Candidate { pull, view, .. }: &Candidate,
+        Candidate { pull, view, rules }: &Candidate,
         rule: &BranchRule,
         method: Option<MergeMethod>,
-    ) -> Result<(Person, Vec<Requirement>)> {
+        lacks_key: bool,
+    ) -> Result<Vec<Requirement>> {
         let range = (pull.analysis.base, pull.head());
-        let (person, violations, mut items) = tokio::try_join!(
-            async { Ok(self.protection.person(viewer, repository).await?) },
+        let statuses = async {
+            match rule.enable_status_check {
+                true => self
+                    .status_item(repository, pull, Some(&rule.settings))
+                    .await
+                    .map(Some),
+                false => Ok(None),
+            }
+        };
+        let (statuses, violations, reviews) = tokio::try_join!(
+            statuses,
             async {
                 Ok(self
                     .protection
@@ -161,7 +187,8 @@ impl Merger {
             },
             self.review_items(repository, pull, rule),
         )?;
-        items.extend(commit_items(rule, &violations, method));
+        let mut items = Vec::from_iter(statuses.into_iter().chain(reviews));
+        items.extend(commit_items(rule, &violations, method, lacks_key));
         if rule.block_on_critical_findings {
             items.push(self.findings_item(repository, pull).await?);
         }
@@ -173,7 +200,8 @@ impl Merger {
             let message = "The merge would differ from the changes shown; update the branch.";
             items.push(RequirementKind::UpToDate.unmet(message));
         }
-        if rule.enable_merge_queue {
+        // Another rule's queue also brings the branch up to date, so this rule then depends on it.
+        if rule.enable_merge_queue || (rule.block_on_outdated_branch && rules.queue().is_some()) {
             let message = format!(
                 "Pull requests reach {} through its merge queue.",
                 pull.base_branch
@@ -191,7 +219,7 @@ impl Merger {
                 RequirementKind::UpToDate.item(problem, "The branch is up to date with its base."),
             );
         }
-        Ok((person, items))
+        Ok(items)
     }
 
     pub(crate) async fn gate(&self, repository: &Repository, pull: &Pull) -> Result<Gate> {
@@ -217,20 +245,14 @@ impl Merger {
         Ok(RequirementKind::Findings.item(problem, "There are no critical security findings."))
     }
 
+    /// Returns the requirement for the statuses that a rule names, or else for all reported ones.
     async fn status_item(
         &self,
         repository: &Repository,
-        candidate: &Candidate,
-        purpose: Purpose,
-    ) -> Result<Option<Requirement>> {
-        let rule = candidate
-            .rule
-            .as_deref()
-            .filter(|rule| rule.enable_status_check);
-        if rule.is_none() && !purpose.awaits_all_statuses {
-            return Ok(None);
-        }
-        let head = candidate.pull.head();
+        pull: &Pull,
+        rule: Option<&BranchSettings>,
+    ) -> Result<Requirement> {
+        let head = pull.head();
         let statuses = self
             .state()
             .forge
@@ -270,20 +292,21 @@ impl Merger {
             .into_iter()
             .flatten()
             .reduce(|all, next| format!("{all} {next}"));
-        Ok(Some(
-            RequirementKind::Statuses.item(problem, "All required checks have passed."),
-        ))
+        Ok(RequirementKind::Statuses.item(problem, "All required checks have passed."))
     }
 }
 
-/// Returns the allowed methods, the default first.
-fn methods(repository: &Repository, rule: Option<&BranchRule>) -> Vec<MergeMethod> {
+/// Returns the allowed methods, the default first. Without a key for required signatures, no method may
+/// make a commit.
+fn methods(repository: &Repository, rules: &EffectiveRules, lacks_key: bool) -> Vec<MergeMethod> {
     let settings = repository.merge_settings;
-    let of_queue = rule
+    let of_queue = rules
+        .iter()
         .filter(|rule| rule.enable_merge_queue)
-        .and_then(|rule| rule.queue_method());
+        .find_map(|rule| rule.queue_method());
     let mut methods = of_queue.map_or_else(|| settings.methods().collect(), |only| vec![only]);
-    methods.retain(|method| rule.is_none_or(|rule| rule.allows_method(*method)));
+    methods.retain(|method| rules.iter().all(|rule| rule.allows_method(*method)));
+    methods.retain(|method| !lacks_key || *method == MergeMethod::FastForward);
     methods.sort_by_key(|method| *method != settings.default_method());
     methods
 }
@@ -327,20 +350,15 @@ fn state_items(pull: &Pull) -> Vec<Requirement> {
 fn permission_item(
     viewer: &Viewer,
     repository: &Repository,
-    ruled: Option<(&BranchRule, &Person)>,
+    refusing: Option<&BranchRule>,
 ) -> Option<Requirement> {
-    let message = match ruled {
+    let message = match refusing {
         _ if repository.archived.is_some() => "The repository is archived.".to_owned(),
         _ if authorize(viewer, repository).is_err() => {
             "Only users with write access can merge.".to_owned()
         }
-        Some((rule, person)) if !rule.may_merge(person) => {
-            format!(
-                "The branch rule \"{}\" does not allow you to merge.",
-                rule.pattern
-            )
-        }
-        _ => return None,
+        Some(rule) => format!("The {} does not allow you to merge.", rule.label()),
+        None => return None,
     };
     Some(RequirementKind::Permission.unmet(message))
 }
@@ -350,6 +368,7 @@ fn commit_items(
     rule: &BranchSettings,
     violations: &Violations,
     method: Option<MergeMethod>,
+    lacks_key: bool,
 ) -> Vec<Requirement> {
     let mut items = Vec::new();
     let is_fast_forward = method == Some(MergeMethod::FastForward);
@@ -357,8 +376,10 @@ fn commit_items(
         let unsigned = violations
             .unsigned_commit
             .map(|id| format!("The commit {id} has no verified signature."));
-        let rewritten =
-            (!is_fast_forward).then(|| "Only a fast-forward keeps all commits signed.".to_owned());
+        let rewritten = (lacks_key && !is_fast_forward).then(|| {
+            "The server has no signing key, so only a fast-forward keeps all commits signed."
+                .to_owned()
+        });
         items.push(RequirementKind::SignedCommits.item(
             unsigned.or(rewritten),
             "All commits have verified signatures.",

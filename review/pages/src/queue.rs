@@ -37,8 +37,8 @@ pub(crate) async fn show(
         repo,
     } = &context;
     let entries = merger.queue(&visitor.viewer, repo, &branch).await?;
-    let rule = merger.protection.branch_rule(repo, &branch).await?;
-    if entries.is_empty() && !rule.is_some_and(|rule| rule.enable_merge_queue) {
+    let rules = merger.protection.branch_rules(repo, &branch).await?;
+    if entries.is_empty() && rules.queue().is_none() {
         return Err(PageError::not_found());
     }
     let commits: Vec<_> = entries

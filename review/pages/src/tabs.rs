@@ -64,14 +64,12 @@ pub(crate) struct Checks<'a> {
 
 impl<'a> Checks<'a> {
     pub(crate) async fn load(page: &PullPage, statuses: &'a [Status]) -> Result<Self, PageError> {
-        let rule = page
+        let rules = page
             .merger
             .protection
-            .branch_rule(page.repo(), &page.pull.base_branch)
+            .branch_rules(page.repo(), &page.pull.base_branch)
             .await?;
-        let required = rule
-            .filter(|_| page.pull.is_open())
-            .map(|rule| rule.required_checks(statuses));
+        let required = page.pull.is_open().then(|| rules.required_checks(statuses));
         Ok(Self {
             statuses,
             required: required.unwrap_or_default(),

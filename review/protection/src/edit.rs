@@ -8,10 +8,10 @@ use domain::audit::Event;
 use domain::{DbError, Repository};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
-use frontend_core::permission::{Administer, Repo};
+use frontend_core::permission::{Administer, Org, Owners, Repo, path_parameters};
 use frontend_core::setup::{RepositorySetup, SettingsKind};
 use http::request::Parts;
-use platform_db::{Batch, Guard, sql};
+use platform_db::{Batch, sql};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
@@ -19,9 +19,11 @@ use utoipa::ToSchema;
 use crate::limits::RULES;
 use crate::pattern::Pattern;
 use crate::people::{ListChange, Names};
-use crate::rule::{Rules, Settings, TagRule};
+use crate::rule::{DEFAULT_BRANCH, Rules, Settings, TagRule};
+use crate::scope::Scope;
+use crate::selection::Selection;
 use crate::settings::BranchProtectionOption;
-use crate::store::RuleStore;
+use crate::store::{RuleStore, is_within_limit};
 use crate::{Allowlist, BranchRule, Protection, ProtectionError, Rule, RuleId};
 
 /// The fields of a tag rule. In a request, absent ones keep their value.
@@ -32,6 +34,12 @@ pub(crate) struct TagProtectionOption {
     /// The users who may create, move and delete the tags.
     whitelist_usernames: Option<Vec<String>>,
     whitelist_teams: Option<Vec<String>>,
+    /// Only for an organisation: patterns for the names of its repositories; by default `*`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    repositories: Option<Vec<String>>,
+    /// Only for an organisation: patterns for the repositories that are exempt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    excluded_repositories: Option<Vec<String>>,
 }
 
 impl TagProtectionOption {
@@ -40,13 +48,21 @@ impl TagProtectionOption {
             name_pattern: Some(rule.pattern.clone()),
             whitelist_usernames: Some(names.users(rule)),
             whitelist_teams: Some(names.teams(rule)),
+            repositories: rule.selection.as_ref().map(|it| it.included.clone()),
+            excluded_repositories: rule.selection.as_ref().map(|it| it.excluded.clone()),
         }
     }
 }
 
-/// The rules of a repository. As an extractor it requires the permission to administer it.
+#[derive(Deserialize)]
+struct HolderPath {
+    org: Option<String>,
+}
+
+/// The rules of the repository or organisation in a request's path. As an extractor it requires an
+/// administrator of the former, or an owner of the latter.
 pub(crate) struct Editor {
-    pub(crate) repo: Repository,
+    pub(crate) scope: Scope,
     pub(crate) rules: Rules,
     pub(crate) store: RuleStore,
 }
@@ -58,11 +74,26 @@ impl FromRequestParts<Arc<AppState>> for Editor {
         parts: &mut Parts,
         state: &Arc<AppState>,
     ) -> Result<Self, ApiError> {
-        let repo = Repo::<Administer>::from_request_parts(parts, state).await?;
-        let db = state.forge.db.clone();
-        let (repo, store) = (repo.into_inner(), RuleStore { db });
-        let rules = store.rules(&repo).await?;
-        Ok(Self { repo, rules, store })
+        let store = RuleStore::new(&state.forge);
+        let (rules, scope) = if path_parameters::<HolderPath>(parts).await?.org.is_some() {
+            let org = Org::<Owners>::from_request_parts(parts, state)
+                .await?
+                .into_inner();
+            (
+                store.of_organization(org.owner.id).await?,
+                Scope::Organization(Box::new(org)),
+            )
+        } else {
+            let repo = Repo::<Administer>::from_request_parts(parts, state)
+                .await?
+                .into_inner();
+            (store.own(&repo).await?, Scope::Repository(Box::new(repo)))
+        };
+        Ok(Self {
+            scope,
+            rules,
+            store,
+        })
     }
 }
 
@@ -73,6 +104,21 @@ pub(crate) fn by_id<S>(rules: &[Rule<S>], id: RuleId) -> Result<&Rule<S>, Protec
 }
 
 impl Editor {
+    /// Returns the organisation's rules that apply to this repository. Their selections are left out,
+    /// since they may name repositories that the viewer cannot see.
+    pub(crate) async fn inherited(&self) -> Result<Rules, DbError> {
+        let Some(repository) = self.scope.repository() else {
+            return Ok(Rules::default());
+        };
+        let mut rules = self.store.inherited(repository).await?;
+        rules
+            .branches
+            .iter_mut()
+            .for_each(|rule| rule.selection = None);
+        rules.tags.iter_mut().for_each(|rule| rule.selection = None);
+        Ok(rules)
+    }
+
     /// Returns a rule that is not stored yet, and comes after the others.
     pub(crate) fn blank<S: Settings>(&self, others: &[Rule<S>]) -> Rule<S> {
         let now = self.store.db.now();
@@ -85,6 +131,7 @@ impl Editor {
             updated: now,
             revision: 0,
             compiled: Pattern::Name(String::new()),
+            selection: self.scope.is_organization().then(Selection::all),
         }
     }
 
@@ -103,9 +150,21 @@ impl Editor {
             let message = "name one branch or pattern, without spaces and without refs/heads/";
             return Err(ProtectionError::invalid("rule_name", message));
         }
+        if rule.is_of_organization() && rule.pattern.contains('~') && !rule.is_for_default_branch()
+        {
+            let message =
+                format!("no branch has ~ in its name; use {DEFAULT_BRANCH} for the default branch");
+            return Err(ProtectionError::invalid("rule_name", message));
+        }
+        if let Some(selection) = &mut rule.selection {
+            selection.change(
+                options.repositories.take(),
+                options.excluded_repositories.take(),
+            )?;
+        }
         rule.priority = (options.priority.filter(|it| *it > 0)).unwrap_or(rule.priority);
         for change in options.apply(&mut rule.settings) {
-            self.store.change_list(&self.repo, change).await?;
+            self.store.change_list(&self.scope, change).await?;
         }
         rule.settings.normalize()?;
         self.save(old, rule).await
@@ -120,12 +179,15 @@ impl Editor {
         self.check_writable()?;
         let mut rule = old.cloned().unwrap_or_else(|| self.blank(&self.rules.tags));
         set_pattern(&mut rule, options.name_pattern)?;
+        if let Some(selection) = &mut rule.selection {
+            selection.change(options.repositories, options.excluded_repositories)?;
+        }
         let change = ListChange {
             list: &mut rule.settings,
             users: ("whitelist_usernames", options.whitelist_usernames),
             teams: ("whitelist_teams", options.whitelist_teams),
         };
-        self.store.change_list(&self.repo, change).await?;
+        self.store.change_list(&self.scope, change).await?;
         self.save(old, rule).await
     }
 
@@ -137,24 +199,8 @@ impl Editor {
         let db = &self.store.db;
         rule.updated = db.now();
         let mut batch = Batch::new();
-        batch.push(match old {
-            None => self.store.insert(&self.repo, &rule),
-            Some(old) => sql!(
-                "UPDATE protection_rules SET pattern = $1, priority = $2, settings = $3, \
-                 updated = $4, revision = revision + 1 WHERE id = $5 AND revision = $6",
-                rule.pattern,
-                rule.priority,
-                json!(rule.settings).to_string(),
-                rule.updated,
-                old.id,
-                old.revision
-            )
-            .guarded(Guard::Rows(1)),
-        });
-        let excess = "SELECT id FROM protection_rules WHERE repository_id = $1 AND kind = $2 \
-                      ORDER BY pattern LIMIT 1 OFFSET $3";
-        let excess = sql!(excess, self.repo.key, S::KIND, RULES);
-        let excess = batch.push(excess.guarded(Guard::Rows(0)));
+        batch.push(self.store.save(&self.scope, &rule));
+        let excess = batch.push(is_within_limit(&self.scope, S::KIND));
         let action = S::ACTIONS[usize::from(old.is_some())];
         let event = self
             .event(action, &rule)
@@ -175,13 +221,16 @@ impl Editor {
 
     pub(crate) async fn delete<S: Settings>(&self, rule: &Rule<S>) -> Result<(), ProtectionError> {
         self.check_writable()?;
-        let delete = sql!("DELETE FROM protection_rules WHERE id = $1", rule.id);
+        let delete = match self.scope {
+            Scope::Repository(_) => sql!("DELETE FROM protection_rules WHERE id = $1", rule.id),
+            Scope::Organization(_) => sql!("DELETE FROM organization_rules WHERE id = $1", rule.id),
+        };
         let event = self.event(S::ACTIONS[2], rule).statement(&self.store.db);
         self.store.db.execute(vec![delete, event]).await?;
         Ok(())
     }
 
-    /// Puts these branch rules first, in this order. The others follow in theirs.
+    /// Puts these branch rules of a repository first, in this order. The others follow in theirs.
     pub(crate) async fn reorder(&self, first: &[RuleId]) -> Result<(), ProtectionError> {
         self.check_writable()?;
         let rules = &self.rules.branches;
@@ -197,7 +246,7 @@ impl Editor {
         let numbered = rules.iter().zip(1_u32..);
         batch.extend(numbered.map(|(rule, priority)| sql!(update, priority, rule.id)));
         let order: Vec<_> = rules.iter().map(|rule| rule.pattern.as_str()).collect();
-        let event = Event::for_repository("branch_protection.reorder", &self.repo);
+        let event = self.scope.event("branch_protection.reorder");
         batch.push(
             event
                 .detail("order", order.join(" "))
@@ -208,14 +257,14 @@ impl Editor {
     }
 
     fn check_writable(&self) -> Result<(), ProtectionError> {
-        match self.repo.archived {
+        match self.scope.repository().and_then(|it| it.archived) {
             Some(_) => Err(ProtectionError::Archived),
             None => Ok(()),
         }
     }
 
     fn event<S>(&self, action: &'static str, rule: &Rule<S>) -> Event {
-        Event::for_repository(action, &self.repo).detail("pattern", &rule.pattern)
+        self.scope.event(action).detail("pattern", &rule.pattern)
     }
 }
 
@@ -236,6 +285,7 @@ fn changes<S: Settings>(old: Option<&Rule<S>>, new: &Rule<S>) -> String {
     let describe = |rule: &Rule<S>| {
         let mut values = json!(rule.settings);
         (values["pattern"], values["priority"]) = (json!(rule.pattern), json!(rule.priority));
+        values["repositories"] = json!(rule.selection);
         values
     };
     let before = old.map_or_else(|| json!(S::default()), describe);
@@ -258,7 +308,7 @@ impl Protection {
         let Rules {
             mut branches,
             mut tags,
-        } = self.store.rules(template).await?;
+        } = self.store.own(template).await?;
         let mut lists: Vec<&mut Allowlist> = Vec::new();
         lists.extend(branches.iter_mut().flat_map(|it| it.settings.lists_mut()));
         lists.extend(tags.iter_mut().map(|rule| &mut rule.settings));

@@ -21,7 +21,7 @@ pub enum ProtectionError {
     NotFound,
     #[error("a rule with the pattern {0:?} already exists")]
     Exists(String),
-    #[error("a repository has at most {RULES} branch rules and {RULES} tag rules")]
+    #[error("a repository or organisation has at most {RULES} branch rules and {RULES} tag rules")]
     TooManyRules,
     #[error("the rule was changed or deleted meanwhile; load it again")]
     Changed,

@@ -1,7 +1,7 @@
 //! Branch and tag protection, the routes of commit statuses, and the settings page for merging.
 //!
-//! * [`Protection::branch_rule`] returns the [`BranchRule`] that applies to a branch: the first, by
-//!   priority, whose pattern matches. It dereferences to its [`BranchSettings`].
+//! * [`Protection::branch_rules`] returns the [`EffectiveRules`] of a branch: those of the organisation
+//!   and of the repository. Each [`BranchRule`] dereferences to its [`BranchSettings`].
 //! * [`Protection::people`] loads the rights and teams of accounts, by which
 //!   [`BranchSettings::may_merge`], [`BranchSettings::counts_review`] and their like decide.
 //! * [`BranchSettings::required_checks`] compares a commit's statuses with the required ones.
@@ -12,6 +12,7 @@
 mod api;
 mod checks;
 mod edit;
+mod effective;
 mod error;
 mod inspect;
 mod limits;
@@ -21,12 +22,16 @@ mod people;
 mod push;
 mod rename;
 mod rule;
+mod scope;
+mod selection;
 mod settings;
+mod source;
 mod store;
 
 use std::sync::Arc;
 
 use axum::Router;
+use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use domain::{DbError, Repository};
 use frontend_core::setup::RepositorySetup;
@@ -37,6 +42,7 @@ use utoipa_axum::router::OpenApiRouter;
 
 pub use api::CommitStatus;
 pub use checks::RequiredCheck;
+pub use effective::EffectiveRules;
 pub use error::ProtectionError;
 pub use inspect::Violations;
 pub use people::{Allowlist, Person};
@@ -57,22 +63,26 @@ pub struct Protection {
 impl Protection {
     /// Creates the service.
     pub fn new(state: &Arc<AppState>) -> Self {
-        let db = state.forge.db.clone();
-        let store = RuleStore { db };
-        state.forge.protected_branches.set_source(store.clone());
+        let store = RuleStore::new(&state.forge);
+        state
+            .forge
+            .protected_branches
+            .set_source(source::Source(store.db.clone()));
         let state = Arc::clone(state);
         Self { state, store }
     }
 
-    /// Returns the rule that applies to a branch, which is named without `refs/heads/`.
+    /// Returns the rules that apply to a branch, which is named without `refs/heads/`.
     #[boxed::future]
-    pub async fn branch_rule(
+    pub async fn branch_rules(
         &self,
         repository: &Repository,
         branch: &str,
-    ) -> Result<Option<BranchRule>, DbError> {
+    ) -> Result<EffectiveRules, DbError> {
         let rules = self.store.rules(repository).await?;
-        Ok(rules.for_branch(branch).cloned())
+        Ok(EffectiveRules(
+            rules.for_branch(branch).into_iter().cloned().collect(),
+        ))
     }
 }
 
@@ -98,7 +108,11 @@ impl Module for Protection {
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
-        vec![Arc::new(self.store.clone())]
+        vec![Arc::new(store::Purge(self.store.db.clone()))]
+    }
+
+    fn owned_data(&self) -> Vec<OwnedData> {
+        vec![store::OWNED_DATA]
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

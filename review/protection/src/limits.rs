@@ -1,6 +1,6 @@
 //! The limits of protection rules.
 
-/// The most branch rules of a repository, and the most tag rules.
+/// The most branch rules of a repository or organisation, and the most tag rules.
 pub(crate) const RULES: u32 = 100;
 
 /// The most characters of one pattern.

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use domain::permissions::{AccessLevel, Rights};
+use domain::accounts::Owner;
+use domain::permissions::{ACCESS_IN_EFFECT, AccessLevel, Rights};
 use domain::repositories::RepositoryVisibility;
 use domain::{AccountId, Action, DbError, Repository, TeamId, Unit, Viewer};
 use platform_db::{SqlBuilder, Statement, ToValue, sql};
@@ -10,10 +11,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{IDS_PER_QUERY, LIST_ITEMS};
+use crate::scope::Scope;
 use crate::store::RuleStore;
 use crate::{Protection, ProtectionError};
 
-/// Users and teams. Ids of deleted ones may remain, and match nobody.
+/// Users and teams. Ids of those who left or were deleted may remain, and match nobody.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Allowlist {
@@ -24,10 +26,11 @@ pub struct Allowlist {
 }
 
 impl Allowlist {
-    /// Returns whether a person is listed, directly or through a team.
+    /// Returns whether a person is listed, directly or through a team, and still has access.
     pub fn includes(&self, person: &Person) -> bool {
-        person.account.is_some_and(|id| self.users.contains(&id))
-            || !self.teams.is_disjoint(&person.teams)
+        let is_listed = person.account.is_some_and(|id| self.users.contains(&id))
+            || !self.teams.is_disjoint(&person.teams);
+        is_listed && person.is_admitted
     }
 }
 
@@ -36,6 +39,10 @@ impl Allowlist {
 pub struct Person {
     account: Option<AccountId>,
     level: AccessLevel,
+    /// Whether it still counts if a list names it.
+    is_admitted: bool,
+    /// Whether it is a service account, which cannot approve.
+    pub is_service_account: bool,
     /// The owner's teams that it belongs to, with their ancestors.
     pub teams: BTreeSet<TeamId>,
 }
@@ -54,6 +61,10 @@ impl Person {
     /// Returns whether it administers the repository.
     pub fn is_administrator(&self) -> bool {
         self.level >= AccessLevel::Admin
+    }
+
+    pub(crate) fn is_owner(&self) -> bool {
+        self.level >= AccessLevel::Owner
     }
 
     pub(crate) fn is_deploy_key(&self) -> bool {
@@ -158,17 +169,19 @@ impl RuleStore {
     ) -> Result<HashMap<AccountId, Person>, DbError> {
         let owner = &repository.owner;
         let grants = sql!(
-            "SELECT u.id, u.is_admin, u.is_restricted, a.rights FROM users u LEFT JOIN access a \
-             ON a.account_id = u.id AND a.owner_id = $1 AND a.repository_id IN (0, $2) \
-             WHERE u.is_active = 1 AND u.id",
+            format!(
+                "SELECT u.id, u.is_admin, u.is_restricted, COALESCE(u.service_of, 0), a.rights \
+                 FROM users u LEFT JOIN access a ON a.account_id = u.id AND a.owner_id = $1 \
+                 AND a.repository_id IN (0, $2) AND {ACCESS_IN_EFFECT} WHERE u.is_active = 1 AND u.id"
+            ),
             owner.id,
             repository.key
         );
-        let grants: Vec<(AccountId, bool, bool, Option<Rights>)> =
+        let grants: Vec<(AccountId, bool, bool, i64, Option<Rights>)> =
             self.fetch_in(grants, accounts).await?;
         let is_open = repository.audience() != RepositoryVisibility::Private;
         let mut people: HashMap<AccountId, Person> = HashMap::new();
-        for (id, is_admin, is_restricted, rights) in grants {
+        for (id, is_admin, is_restricted, service_of, rights) in grants {
             let person = people.entry(id).or_default();
             let implied = match is_admin || id == owner.id {
                 true => AccessLevel::Owner,
@@ -177,7 +190,20 @@ impl RuleStore {
             };
             let granted = rights.unwrap_or_default().level_on(Unit::Code);
             person.account = Some(id);
+            person.is_service_account = service_of != 0;
             person.level = person.level.max(implied).max(granted);
+        }
+        for accounts in accounts.chunks(IDS_PER_QUERY) {
+            for id in self
+                .repositories
+                .admitted(repository, Unit::Code, accounts, &[])
+                .await?
+                .users
+            {
+                people
+                    .entry(id)
+                    .and_modify(|person| person.is_admitted = true);
+            }
         }
         if owner.is_organization {
             let teams = sql!(
@@ -200,43 +226,65 @@ impl RuleStore {
 
     pub(crate) async fn names(
         &self,
-        repository: &Repository,
+        owner: &Owner,
         lists: Vec<&Allowlist>,
     ) -> Result<Names, DbError> {
         let users: Vec<AccountId> = lists.iter().flat_map(|it| &it.users).copied().collect();
         let teams: Vec<TeamId> = lists.iter().flat_map(|it| &it.teams).copied().collect();
         let of_users = sql!("SELECT id, name FROM users WHERE is_deleted = 0 AND id");
         let of_teams = "SELECT id, name FROM teams WHERE organization_id = $1 AND id";
-        let of_teams = sql!(of_teams, repository.owner.id);
+        let of_teams = sql!(of_teams, owner.id);
         Ok(Names {
             users: self.fetch_in(of_users, &users).await?.into_iter().collect(),
             teams: self.fetch_in(of_teams, &teams).await?.into_iter().collect(),
         })
     }
 
-    /// Looks up the new names of a list. A user who is added must be able to read the repository.
+    /// Returns the accounts that may be added to a list: the readers of a repository, or the members of
+    /// an organisation.
+    async fn eligible(
+        &self,
+        scope: &Scope,
+        accounts: &[AccountId],
+    ) -> Result<Vec<AccountId>, DbError> {
+        let Some(repository) = scope.repository() else {
+            let members = "SELECT account_id FROM organization_members WHERE organization_id = $1 AND account_id";
+            return self
+                .fetch_in(sql!(members, scope.owner().id), accounts)
+                .await;
+        };
+        let people = self.people(repository, accounts).await?.into_iter();
+        Ok(people
+            .filter(|(_, person)| person.may_read())
+            .map(|(id, _)| id)
+            .collect())
+    }
+
+    /// Looks up the new names of a list.
     pub(crate) async fn change_list(
         &self,
-        repository: &Repository,
+        scope: &Scope,
         change: ListChange<'_>,
     ) -> Result<(), ProtectionError> {
         if let (field, Some(names)) = change.users {
             let query = sql!("SELECT name_key, id FROM users WHERE is_deleted = 0 AND name_key");
             let found = self.look_up::<AccountId>(field, names, query).await?;
             let ids: Vec<_> = found.iter().filter_map(|(_, id)| *id).collect();
-            let people = self.people(repository, &ids).await?;
-            let is_known = |id: &AccountId| {
-                change.list.users.contains(id) || people.get(id).is_some_and(Person::may_read)
+            let eligible = self.eligible(scope, &ids).await?;
+            let condition = match scope.is_organization() {
+                true => "is a member of this organisation",
+                false => "has access to this repository",
             };
+            let is_known = |id: &AccountId| change.list.users.contains(id) || eligible.contains(id);
             let users = found.into_iter().map(|(name, id)| {
-                let message = format!("no user {name:?} has access to this repository");
+                let message = format!("no user {name:?} {condition}");
                 id.filter(is_known)
                     .ok_or(ProtectionError::invalid(field, message))
             });
             change.list.users = users.collect::<Result<_, _>>()?;
         }
         if let (field, Some(names)) = change.teams {
-            let owner = &repository.owner;
+            let owner = scope.owner();
             let query = "SELECT name_key, id FROM teams WHERE organization_id = $1 AND name_key";
             let found = self.look_up::<TeamId>(field, names, sql!(query, owner.id));
             let teams = found.await?.into_iter().map(|(name, id)| {

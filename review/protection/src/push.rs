@@ -13,7 +13,7 @@ use git_services::merge_bases;
 use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, View};
 
 use crate::inspect::{Inspection, Range};
-use crate::rule::Rules;
+use crate::rule::RepositoryRules;
 use crate::store::RuleStore;
 use crate::{BranchRule, Person, ProtectionError, Violations};
 
@@ -29,13 +29,20 @@ impl PushCheck for Enforcer {
             return Ok(verdicts);
         }
         let state = self.0.upgrade().ok_or("the frontend is shutting down")?;
-        let db = state.forge.db.clone();
-        let store = RuleStore { db };
-        let rules = store.rules(push.repository).await?;
-        if rules.branches.is_empty() && rules.tags.is_empty() {
+        let store = RuleStore::new(&state.forge);
+        let mut rules = store.rules(push.repository).await?;
+        if rules.is_empty() {
             return Ok(verdicts);
         }
+        let is_initial = !rules.inherited.branches.is_empty() && is_initial(&state, push).await?;
+        if is_initial {
+            rules.default_branch = None;
+            for rule in &mut rules.inherited.branches {
+                rule.settings.protected_file_patterns.clear();
+            }
+        }
         let review = Review {
+            is_initial,
             person: store.person(push.actor, push.repository).await?,
             state,
             rules,
@@ -50,33 +57,53 @@ impl PushCheck for Enforcer {
     }
 }
 
+/// Returns whether a push creates the first branches of a repository.
+async fn is_initial(state: &AppState, push: &IncomingPush<'_>) -> Result<bool, CheckError> {
+    if push.is_preview() {
+        return Ok(true);
+    }
+    if push.updates.iter().any(|update| !update.old.is_null()) {
+        return Ok(false);
+    }
+    let view = View::open(&state.git, push.repository).await?;
+    Ok(view.refs().beginning_with("refs/heads/").is_empty())
+}
+
 /// One push to a repository that has rules.
 struct Review<'a> {
     state: Arc<AppState>,
-    rules: Rules,
+    rules: RepositoryRules,
     push: &'a IncomingPush<'a>,
     person: Person,
+    /// Whether it creates the first branches. No pull request could, so the organisation's rules let
+    /// any writer push them, with any files.
+    is_initial: bool,
 }
 
 impl Review<'_> {
     async fn objection(&self, update: &RefCommand) -> Result<Option<String>, CheckError> {
         if let Some(tag) = update.name.as_tag() {
-            let rules = self.rules.for_tag(tag);
-            let is_listed = rules.iter().any(|rule| rule.includes(&self.person));
-            return Ok(rules.first().filter(|_| !is_listed).map(|rule| {
+            return Ok(self.rules.refusing_tag(tag, &self.person).map(|rule| {
+                let keeper = match rule.is_of_organization() {
+                    true => "an owner of the organisation",
+                    false => "an administrator of the repository",
+                };
                 format!(
-                    "the tag rule \"{}\" does not allow you to create, move or delete {tag}; \
-                     use another name, or ask an administrator of the repository",
-                    rule.pattern
+                    "the {} does not allow you to create, move or delete {tag}; \
+                     use another name, or ask {keeper}",
+                    rule.label()
                 )
             }));
         }
-        let branch = update.name.as_branch();
-        let Some(rule) = branch.and_then(|branch| self.rules.for_branch(branch)) else {
+        let Some(branch) = update.name.as_branch() else {
             return Ok(None);
         };
-        let reason = self.branch_objection(rule, update).await?;
-        Ok(reason.map(|reason| format!("the branch rule \"{}\" {reason}", rule.pattern)))
+        for rule in self.rules.for_branch(branch) {
+            if let Some(reason) = self.branch_objection(rule, update).await? {
+                return Ok(Some(format!("the {} {reason}", rule.label())));
+            }
+        }
+        Ok(None)
     }
 
     async fn branch_objection(
@@ -95,7 +122,8 @@ impl Review<'_> {
             return Ok((!rule.may_delete(person)).then(|| NO_DELETION.to_owned()));
         }
         let is_merge = self.push.origin == PushOrigin::Merge;
-        let may_push = is_merge || rule.may_push(person);
+        let may_push =
+            is_merge || rule.may_push(person) || (self.is_initial && rule.is_of_organization());
         if !may_push && (rule.unprotected_file_patterns.is_empty() || update.old.is_null()) {
             return Ok(Some(NO_PUSH.to_owned()));
         }
@@ -151,11 +179,14 @@ impl Review<'_> {
     /// Returns the commits that a new branch may build on unchecked: the tip of the default branch,
     /// then those of the branches under the same rule.
     async fn accepted_tips(&self, rule: &BranchRule) -> Result<Vec<ObjectId>, CheckError> {
+        if self.is_initial {
+            return Ok(Vec::new());
+        }
         let view = View::open(&self.state.git, self.push.repository).await?;
         let siblings = view.refs().refs().iter().filter(|entry| {
             let branch = entry.name.as_branch();
-            let found = branch.and_then(|branch| self.rules.for_branch(branch));
-            found.is_some_and(|found| found.id == rule.id)
+            let found = branch.map(|branch| self.rules.for_branch(branch));
+            found.is_some_and(|found| found.iter().any(|it| it.id == rule.id))
         });
         let default = view.refs().head_id().into_iter();
         Ok(default.chain(siblings.map(|entry| entry.id)).collect())

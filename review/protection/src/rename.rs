@@ -5,6 +5,7 @@ use frontend_core::api::ApiError;
 use http::StatusCode;
 
 use crate::edit::{Editor, set_pattern};
+use crate::scope::Scope;
 use crate::{BranchRule, Protection, ProtectionError};
 
 /// The rule that is named after a branch, before and after the branch is renamed.
@@ -17,6 +18,7 @@ pub struct RuleMove {
 impl Protection {
     /// Checks that the rules let the viewer give up a branch's name. A rule of exactly that name
     /// follows the branch, which only an administrator may cause. Any other must allow deleting it.
+    /// Only an owner may rename a default branch that the organisation protects as such.
     #[boxed::future]
     pub async fn prepare_rename(
         &self,
@@ -26,13 +28,21 @@ impl Protection {
         new: &str,
     ) -> Result<Option<RuleMove>, ApiError> {
         let mut rules = self.store.rules(repository).await?;
-        let position = rules.branches.iter().position(|rule| rule.pattern == old);
-        let own = position.map(|position| rules.branches.remove(position));
+        let position = rules
+            .own
+            .branches
+            .iter()
+            .position(|rule| rule.pattern == old);
+        let own = position.map(|position| rules.own.branches.remove(position));
         let person = self.store.person(viewer, repository).await?;
-        if let Some(rule) = rules.for_branch(old).filter(|it| !it.may_delete(&person)) {
+        let refuses = |rule: &&BranchRule| match rule.is_for_default_branch() {
+            true => !person.is_owner(),
+            false => !rule.may_delete(&person),
+        };
+        if let Some(rule) = rules.for_branch(old).into_iter().find(refuses) {
             let message = format!(
-                "the branch rule \"{}\" does not allow you to rename this branch",
-                rule.pattern
+                "the {} does not allow you to rename this branch",
+                rule.label()
             );
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
@@ -43,7 +53,7 @@ impl Protection {
             let message = "only an administrator of the repository may rename a protected branch";
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
-        if rules.branches.iter().any(|rule| rule.pattern == new) {
+        if rules.own.branches.iter().any(|rule| rule.pattern == new) {
             return Err(ProtectionError::Exists(new.to_owned()).into());
         }
         let mut moved = own.clone();
@@ -66,8 +76,8 @@ impl Protection {
         change: RuleMove,
     ) -> Result<(), ProtectionError> {
         let editor = Editor {
-            repo: repository.clone(),
-            rules: self.store.rules(repository).await?,
+            scope: Scope::Repository(Box::new(repository.clone())),
+            rules: self.store.own(repository).await?,
             store: self.store.clone(),
         };
         editor.save(Some(&change.old), change.new).await.map(drop)

@@ -8,7 +8,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::pattern::Pattern;
-use crate::{Allowlist, BranchSettings};
+use crate::selection::Selection;
+use crate::{Allowlist, BranchSettings, Person};
+
+/// In a rule of an organisation, the pattern for each repository's default branch. No branch can
+/// have this name.
+pub(crate) const DEFAULT_BRANCH: &str = "~DEFAULT_BRANCH";
 
 id_type! {
     /// The id of a rule.
@@ -22,7 +27,7 @@ pub struct Rule<S> {
     pub id: RuleId,
     /// Its pattern, which is also its name.
     pub pattern: String,
-    /// Its place among the repository's rules, lowest first.
+    /// Its place among its holder's rules, lowest first.
     pub priority: u32,
     /// Its permissions and requirements.
     pub settings: S,
@@ -33,6 +38,8 @@ pub struct Rule<S> {
     /// The number of times that it was saved; 0 for a new rule.
     pub(crate) revision: u64,
     pub(crate) compiled: Pattern,
+    /// The repositories of an organisation's rule; `None` for a repository's own.
+    pub(crate) selection: Option<Selection>,
 }
 
 /// A rule for branches.
@@ -46,6 +53,64 @@ impl<S> Deref for Rule<S> {
 
     fn deref(&self) -> &S {
         &self.settings
+    }
+}
+
+impl<S> Rule<S> {
+    /// Returns whether it belongs to an organisation.
+    pub fn is_of_organization(&self) -> bool {
+        self.selection.is_some()
+    }
+
+    /// Returns whether it applies to a repository of this name.
+    pub(crate) fn selects(&self, name: &str) -> bool {
+        self.selection.as_ref().is_none_or(|it| it.contains(name))
+    }
+
+    fn label_as(&self, kind: &str) -> String {
+        let holder = if self.is_of_organization() {
+            "organisation's "
+        } else {
+            ""
+        };
+        format!("{holder}{kind} rule \"{}\"", self.pattern)
+    }
+}
+
+impl BranchRule {
+    /// Names it for a message, after "the".
+    pub fn label(&self) -> String {
+        self.label_as(BranchSettings::KIND)
+    }
+
+    /// Returns whether a person may merge despite its unmet requirements. The administrators of an
+    /// organisation's rule are the owners of that organisation.
+    pub fn may_override(&self, person: &Person) -> bool {
+        let administers = match self.is_of_organization() {
+            true => person.is_owner(),
+            false => person.is_administrator(),
+        };
+        let as_administrator = administers && !self.block_admin_merge_override;
+        let as_listed = self.enable_bypass_allowlist && self.bypassers.includes(person);
+        self.may_merge(person) && (as_administrator || as_listed)
+    }
+
+    pub(crate) fn is_for_default_branch(&self) -> bool {
+        self.is_of_organization() && self.pattern == DEFAULT_BRANCH
+    }
+
+    /// Returns whether it matches a branch. While there is no `default` branch, any may become that.
+    pub(crate) fn covers(&self, branch: &str, default: Option<&str>) -> bool {
+        match self.is_for_default_branch() {
+            true => default.is_none_or(|default| default == branch),
+            false => self.compiled.matches(branch),
+        }
+    }
+}
+
+impl TagRule {
+    pub(crate) fn label(&self) -> String {
+        self.label_as(Allowlist::KIND)
     }
 }
 
@@ -89,20 +154,58 @@ impl Settings for Allowlist {
     }
 }
 
-/// All rules of a repository, by priority.
+/// The rules of one repository or organisation, by priority.
 #[derive(Debug, Default)]
 pub(crate) struct Rules {
     pub(crate) branches: Vec<BranchRule>,
     pub(crate) tags: Vec<TagRule>,
 }
 
-impl Rules {
-    pub(crate) fn for_branch(&self, branch: &str) -> Option<&BranchRule> {
-        self.branches.iter().find(|it| it.compiled.matches(branch))
+/// All rules that apply to a repository.
+#[derive(Debug, Default)]
+pub(crate) struct RepositoryRules {
+    pub(crate) own: Rules,
+    /// Those of its organisation that select it.
+    pub(crate) inherited: Rules,
+    /// Loaded only if a rule needs it.
+    pub(crate) default_branch: Option<String>,
+}
+
+impl RepositoryRules {
+    pub(crate) fn is_empty(&self) -> bool {
+        [&self.own, &self.inherited]
+            .iter()
+            .all(|it| it.branches.is_empty() && it.tags.is_empty())
     }
 
-    pub(crate) fn for_tag(&self, tag: &str) -> Vec<&TagRule> {
-        let rules = self.tags.iter();
-        rules.filter(|rule| rule.compiled.matches(tag)).collect()
+    /// Returns every inherited rule that matches, and then the first own one.
+    pub(crate) fn for_branch(&self, branch: &str) -> Vec<&BranchRule> {
+        let covers = |rule: &&BranchRule| rule.covers(branch, self.default_branch.as_deref());
+        let own = self.own.branches.iter().find(covers);
+        self.inherited
+            .branches
+            .iter()
+            .filter(covers)
+            .chain(own)
+            .collect()
+    }
+
+    /// Returns a rule that keeps a person from changing a tag. Every inherited rule that matches must
+    /// list the person, and one of the own ones.
+    pub(crate) fn refusing_tag(&self, tag: &str, person: &Person) -> Option<&TagRule> {
+        let covers = |rule: &&TagRule| rule.compiled.matches(tag);
+        let inherited = self
+            .inherited
+            .tags
+            .iter()
+            .filter(covers)
+            .find(|rule| !rule.includes(person));
+        let is_listed = self
+            .own
+            .tags
+            .iter()
+            .filter(covers)
+            .any(|rule| rule.includes(person));
+        inherited.or(self.own.tags.iter().find(covers).filter(|_| !is_listed))
     }
 }

@@ -38,12 +38,19 @@ macro_rules! settings {
         /// The fields of a branch rule. In a request, absent ones keep their value or default.
         #[derive(Debug, Serialize, Deserialize, ToSchema)]
         pub(crate) struct BranchProtectionOption {
-            /// The name of a branch, or a pattern such as `release/**`.
+            /// The name of a branch, or a pattern such as `release/**`. An organisation's rule may
+            /// have `~DEFAULT_BRANCH`.
             pub(crate) rule_name: Option<String>,
             /// The former name of `rule_name`. Only creation reads it.
             pub(crate) branch_name: Option<String>,
-            /// Of the rules that match a branch, the one with the lowest priority applies.
+            /// Of a repository's rules that match a branch, the one with the lowest priority applies.
             pub(crate) priority: Option<u32>,
+            /// Only for an organisation: patterns for the names of its repositories; by default `*`.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub(crate) repositories: Option<Vec<String>>,
+            /// Only for an organisation: patterns for the repositories that are exempt.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub(crate) excluded_repositories: Option<Vec<String>>,
             $($(#[$doc])* $name: Option<$type>,)*
             $($(#[$list_doc])* $users: Option<Vec<String>>, $teams: Option<Vec<String>>,)*
         }
@@ -57,6 +64,8 @@ macro_rules! settings {
                     rule_name: Some(rule.pattern.clone()),
                     branch_name: Some(if is_name { rule.pattern.clone() } else { String::new() }),
                     priority: Some(rule.priority),
+                    repositories: rule.selection.as_ref().map(|it| it.included.clone()),
+                    excluded_repositories: rule.selection.as_ref().map(|it| it.excluded.clone()),
                     $($name: Some(settings.$name),)*
                     $(
                         $users: Some(names.users(&settings.$list)),
@@ -124,6 +133,8 @@ settings! {
         dismiss_stale_approvals: bool = false,
         /// Whether approvals of earlier changes do not count.
         ignore_stale_approvals: bool = false,
+        /// Whether the last pusher cannot approve, and someone else must approve the latest changes.
+        require_last_push_approval: bool = false,
         /// Whether an owner of each changed file must approve.
         require_code_owner_approval: bool = false,
         /// Whether every review thread must be resolved.
@@ -192,17 +203,10 @@ impl BranchSettings {
         person.may_write() && (!self.enable_merge_whitelist || self.mergers.includes(person))
     }
 
-    /// Returns whether a person may merge despite unmet requirements.
-    pub fn may_override(&self, person: &Person) -> bool {
-        let as_administrator = person.is_administrator() && !self.block_admin_merge_override;
-        let as_listed = self.enable_bypass_allowlist && self.bypassers.includes(person);
-        self.may_merge(person) && (as_administrator || as_listed)
-    }
-
     /// Returns whether a person's approval, request for changes or pending review counts.
     pub fn counts_review(&self, person: &Person) -> bool {
         match self.enable_approvals_whitelist {
-            true => person.may_read() && self.approvers.includes(person),
+            true => self.approvers.includes(person),
             false => person.may_write(),
         }
     }
@@ -212,14 +216,11 @@ impl BranchSettings {
         !self.enable_approvals_whitelist || self.approvers.teams.contains(&team)
     }
 
-    /// Returns whether a merge method can produce what the rule requires. The server does not sign
-    /// its commits, so signed commits leave only fast-forwarding.
+    /// Returns whether a merge method can produce what the rule requires.
     pub fn allows_method(&self, method: MergeMethod) -> bool {
         match method {
-            MergeMethod::FastForward => true,
-            _ if self.require_signed_commits => false,
             MergeMethod::Merge | MergeMethod::RebaseMerge => !self.require_linear_history,
-            MergeMethod::Rebase | MergeMethod::Squash => true,
+            MergeMethod::Rebase | MergeMethod::Squash | MergeMethod::FastForward => true,
         }
     }
 
@@ -281,10 +282,6 @@ impl BranchSettings {
 
     fn check_queue(&self) -> Result<(), ProtectionError> {
         let (field, message) = match self.queue_method() {
-            _ if self.enable_merge_queue && self.require_signed_commits => (
-                "enable_merge_queue",
-                "the queue makes unsigned commits, so it cannot be used with signed commits",
-            ),
             None if self.merge_queue_method.is_empty() => return Ok(()),
             None | Some(MergeMethod::FastForward) => (
                 "merge_queue_method",

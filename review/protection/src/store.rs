@@ -1,24 +1,28 @@
-//! The table of rules.
+//! The tables of rules.
 
 use async_trait::async_trait;
-use domain::protection::{BranchProtection, ProtectionSource};
-use domain::repositories::PurgeStep;
-use domain::{Action, DbError, Repository, Unit, Viewer};
-use platform_db::{Db, Schema, Statement, sql};
+use domain::accounts::OwnedData;
+use domain::repositories::{ContentError, PurgeStep};
+use domain::{AccountId, DbError, Forge, Repositories, Repository};
+use platform_db::{Db, Guard, Schema, SqlBuilder, Statement, sql};
 use platform_jobs::{JobError, Progress};
 use runtime::Timestamp;
 use serde::Deserialize;
+use serde_json::json;
 use storage_node_api::metadata::QueryError;
 
-use crate::rule::{Rules, Settings};
+use crate::limits::RULES;
+use crate::rule::{RepositoryRules, Rules, Settings};
+use crate::scope::Scope;
 use crate::{Allowlist, BranchRule, BranchSettings, Rule, RuleId};
 
 /// `kind` is `branch` or `tag`. `settings` is JSON, so a push reads all rules with one query.
 pub(crate) const SCHEMA: Schema = Schema {
     module: "protection",
-    migrations: &[(
-        "rules",
-        "
+    migrations: &[
+        (
+            "rules",
+            "
 CREATE TABLE protection_rules (
     id BIGINT NOT NULL PRIMARY KEY,
     repository_id BIGINT NOT NULL,
@@ -32,13 +36,41 @@ CREATE TABLE protection_rules (
     CONSTRAINT protection_rules_pattern UNIQUE (repository_id, kind, pattern)
 )
 ",
-    )],
+        ),
+        ("rules of organisations", ORGANIZATION_RULES),
+    ],
 };
 
-/// Reads and writes rules. Unlike `Protection`, the forge may own it.
+/// `selection` is JSON. Several rules may have the same pattern, for different repositories.
+const ORGANIZATION_RULES: &str = "
+CREATE TABLE organization_rules (
+    id BIGINT NOT NULL PRIMARY KEY,
+    organization_id BIGINT NOT NULL,
+    kind TEXT NOT NULL,
+    pattern TEXT NOT NULL,
+    priority BIGINT NOT NULL,
+    settings TEXT NOT NULL,
+    selection TEXT NOT NULL,
+    created BIGINT NOT NULL,
+    updated BIGINT NOT NULL,
+    revision BIGINT NOT NULL
+);
+CREATE INDEX organization_rules_holder ON organization_rules (organization_id, kind, pattern, id)
+";
+
+/// Rules do not keep their organisation from being deleted.
+pub(crate) const OWNED_DATA: OwnedData = OwnedData {
+    name: "protection rules",
+    exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
+    delete_foreign: None,
+    delete: &["DELETE FROM organization_rules WHERE organization_id = $1"],
+};
+
+/// Reads and writes rules.
 #[derive(Clone, Debug)]
 pub(crate) struct RuleStore {
     pub(crate) db: Db,
+    pub(crate) repositories: Repositories,
 }
 
 #[derive(Deserialize)]
@@ -51,11 +83,14 @@ struct Row {
     created: Timestamp,
     updated: Timestamp,
     revision: u64,
+    /// Empty for a repository's rule.
+    selection: String,
 }
 
 impl Row {
     fn decode<S: Settings>(self) -> Result<Rule<S>, DbError> {
         let settings = serde_json::from_str(&self.settings);
+        let selection = (!self.selection.is_empty()).then(|| serde_json::from_str(&self.selection));
         Ok(Rule {
             id: self.id,
             compiled: S::compile(&self.pattern).map_err(DbError::Decode)?,
@@ -65,32 +100,48 @@ impl Row {
             created: self.created,
             updated: self.updated,
             revision: self.revision,
+            selection: selection
+                .transpose()
+                .map_err(|error| DbError::Decode(error.to_string()))?,
         })
     }
 }
 
+/// Returns no rows while a cluster upgrade delays the table.
+async fn fetch_rows(db: &Db, query: Statement) -> Result<Vec<Row>, DbError> {
+    match db.fetch_all(query).await {
+        Err(DbError::Query(QueryError::BadStatement { message }))
+            if message.contains("no such table") || message.contains("does not exist") =>
+        {
+            Ok(Vec::new())
+        }
+        result => result,
+    }
+}
+
+fn select_own(repository: &Repository) -> Statement {
+    let query = "SELECT id, kind, pattern, priority, settings, created, updated, revision, '' AS selection \
+                 FROM protection_rules WHERE repository_id = $1 ORDER BY priority, created, id";
+    sql!(query, repository.key)
+}
+
+fn select_of_organization(organization: AccountId) -> Statement {
+    let query = "SELECT id, kind, pattern, priority, settings, created, updated, revision, selection \
+                 FROM organization_rules WHERE organization_id = $1 ORDER BY priority, created, id";
+    sql!(query, organization)
+}
+
 impl RuleStore {
-    /// Returns no rows while a cluster upgrade delays the table.
-    async fn rows(&self, repository: &Repository) -> Result<Vec<Row>, DbError> {
-        let query = "SELECT id, kind, pattern, priority, settings, created, updated, revision \
-                     FROM protection_rules WHERE repository_id = $1 ORDER BY priority, created, id";
-        match self.db.fetch_all(sql!(query, repository.key)).await {
-            Err(DbError::Query(QueryError::BadStatement { message }))
-                if message.contains("no such table") || message.contains("does not exist") =>
-            {
-                Ok(Vec::new())
-            }
-            result => result,
+    pub(crate) fn new(forge: &Forge) -> Self {
+        Self {
+            db: forge.db.clone(),
+            repositories: forge.repositories.clone(),
         }
     }
 
-    pub(crate) async fn rules(&self, repository: &Repository) -> Result<Rules, DbError> {
+    async fn load(&self, query: Statement) -> Result<Rules, DbError> {
         let mut rules = Rules::default();
-        // A wiki has the key of its repository.
-        if repository.is_wiki() {
-            return Ok(rules);
-        }
-        for row in self.rows(repository).await? {
+        for row in fetch_rows(&self.db, query).await? {
             match row.kind.as_str() {
                 BranchSettings::KIND => rules.branches.push(row.decode()?),
                 Allowlist::KIND => rules.tags.push(row.decode()?),
@@ -100,7 +151,64 @@ impl RuleStore {
         Ok(rules)
     }
 
-    /// Returns the statement that adds a rule.
+    pub(crate) async fn own(&self, repository: &Repository) -> Result<Rules, DbError> {
+        self.load(select_own(repository)).await
+    }
+
+    pub(crate) async fn of_organization(&self, organization: AccountId) -> Result<Rules, DbError> {
+        self.load(select_of_organization(organization)).await
+    }
+
+    /// Returns the rules of a repository's organisation that select it.
+    pub(crate) async fn inherited(&self, repository: &Repository) -> Result<Rules, DbError> {
+        if !repository.owner.is_organization {
+            return Ok(Rules::default());
+        }
+        let mut rules = self.of_organization(repository.owner.id).await?;
+        rules.branches.retain(|rule| rule.selects(&repository.name));
+        rules.tags.retain(|rule| rule.selects(&repository.name));
+        Ok(rules)
+    }
+
+    pub(crate) async fn rules(&self, repository: &Repository) -> Result<RepositoryRules, DbError> {
+        // A wiki has the key of its repository.
+        if repository.is_wiki() {
+            return Ok(RepositoryRules::default());
+        }
+        let (own, inherited) = tokio::try_join!(self.own(repository), self.inherited(repository))?;
+        let default_branch = match inherited
+            .branches
+            .iter()
+            .any(BranchRule::is_for_default_branch)
+        {
+            true => self.default_branch(repository).await?,
+            false => None,
+        };
+        Ok(RepositoryRules {
+            own,
+            inherited,
+            default_branch,
+        })
+    }
+
+    /// Returns the branch that HEAD names; `None` while the repository is empty.
+    pub(crate) async fn default_branch(
+        &self,
+        repository: &Repository,
+    ) -> Result<Option<String>, DbError> {
+        match self.repositories.record(repository).await {
+            Ok(record) => Ok(record
+                .head
+                .as_branch()
+                .filter(|_| record.packs > 0)
+                .map(str::to_owned)),
+            Err(ContentError::Gone) => Ok(None),
+            Err(ContentError::Read(_)) => Err(QueryError::Unavailable.into()),
+            Err(error) => Err(DbError::Decode(error.to_string())),
+        }
+    }
+
+    /// Returns the statement that adds a rule to a repository.
     pub(crate) fn insert<S: Settings>(&self, repository: &Repository, rule: &Rule<S>) -> Statement {
         sql!(
             "INSERT INTO protection_rules (id, repository_id, kind, pattern, priority, settings, \
@@ -110,46 +218,92 @@ impl RuleStore {
             S::KIND,
             rule.pattern,
             rule.priority,
-            serde_json::json!(rule.settings).to_string(),
+            json!(rule.settings).to_string(),
             self.db.now()
         )
     }
-}
 
-#[async_trait]
-impl PurgeStep for RuleStore {
-    async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        if !self.rows(repository).await?.is_empty() {
-            let delete = "DELETE FROM protection_rules WHERE repository_id = $1";
-            self.db.execute(sql!(delete, repository.key)).await?;
-        }
-        Ok(Progress::Done)
+    /// Returns the statement that adds a new rule, or replaces the revision that was loaded.
+    pub(crate) fn save<S: Settings>(&self, scope: &Scope, rule: &Rule<S>) -> Statement {
+        let (settings, selection) = (
+            json!(rule.settings).to_string(),
+            json!(rule.selection).to_string(),
+        );
+        let update = match (scope, rule.revision) {
+            (Scope::Repository(repository), 0) => return self.insert(repository, rule),
+            (Scope::Organization(namespace), 0) => {
+                return sql!(
+                    "INSERT INTO organization_rules (id, organization_id, kind, pattern, priority, settings, \
+                 selection, created, updated, revision) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $8, 1)",
+                    rule.id,
+                    namespace.owner.id,
+                    S::KIND,
+                    rule.pattern,
+                    rule.priority,
+                    settings,
+                    selection,
+                    rule.updated
+                );
+            }
+            (Scope::Repository(_), _) => sql!("UPDATE protection_rules SET"),
+            (Scope::Organization(_), _) => {
+                sql!("UPDATE organization_rules SET selection = $1,", selection)
+            }
+        };
+        let values = sql!(
+            "pattern = $1, priority = $2, settings = $3, updated = $4, revision = revision + 1 \
+             WHERE id = $5 AND revision = $6",
+            rule.pattern,
+            rule.priority,
+            settings,
+            rule.updated,
+            rule.id,
+            rule.revision
+        );
+        SqlBuilder::new(update)
+            .push(values)
+            .build()
+            .guarded(Guard::Rows(1))
     }
 }
 
+/// Returns a guard that the holder has no more rules of a kind than it may have.
+pub(crate) fn is_within_limit(scope: &Scope, kind: &str) -> Statement {
+    let of_holder = match scope {
+        Scope::Repository(it) => sql!(
+            "SELECT id FROM protection_rules WHERE repository_id = $1",
+            it.key
+        ),
+        Scope::Organization(it) => sql!(
+            "SELECT id FROM organization_rules WHERE organization_id = $1",
+            it.owner.id
+        ),
+    };
+    let excess = sql!(
+        "AND kind = $1 ORDER BY pattern, id LIMIT 1 OFFSET $2",
+        kind,
+        RULES
+    );
+    SqlBuilder::new(of_holder)
+        .push(excess)
+        .build()
+        .guarded(Guard::Rows(0))
+}
+
+/// Removes the rules of a repository that is being erased.
+#[derive(Debug)]
+pub(crate) struct Purge(pub(crate) Db);
+
 #[async_trait]
-impl ProtectionSource for RuleStore {
-    async fn describe(
-        &self,
-        viewer: &Viewer,
-        repository: &Repository,
-        branches: &[&str],
-    ) -> Result<Vec<Option<BranchProtection>>, DbError> {
-        let rules = self.rules(repository).await?;
-        let person = match repository.allows(viewer, Action::Write, Unit::Code) {
-            true if !rules.branches.is_empty() => self.person(viewer, repository).await?,
-            _ => Default::default(),
-        };
-        let describe = |rule: &BranchRule| BranchProtection {
-            rule: rule.pattern.clone(),
-            required_approvals: rule.required_approvals,
-            required_statuses: (rule.enable_status_check)
-                .then(|| rule.status_check_contexts.clone()),
-            may_push: rule.may_push(&person),
-            may_merge: rule.may_merge(&person),
-            may_delete: rule.may_delete(&person),
-        };
-        let found = branches.iter().map(|branch| rules.for_branch(branch));
-        Ok(found.map(|rule| rule.map(describe)).collect())
+impl PurgeStep for Purge {
+    async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
+        if !fetch_rows(&self.0, select_own(repository))
+            .await?
+            .is_empty()
+        {
+            let delete = "DELETE FROM protection_rules WHERE repository_id = $1";
+            self.0.execute(sql!(delete, repository.key)).await?;
+        }
+        Ok(Progress::Done)
     }
 }

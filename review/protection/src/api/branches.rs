@@ -31,9 +31,12 @@ pub(super) struct UpdateBranchProtectionPriories {
     ids: Vec<i64>,
 }
 
-async fn models(editor: &Editor, rules: &[BranchRule]) -> Result<Vec<BranchProtection>, ApiError> {
+pub(super) async fn models(
+    editor: &Editor,
+    rules: &[BranchRule],
+) -> Result<Vec<BranchProtection>, ApiError> {
     let lists = rules.iter().flat_map(|rule| rule.lists()).collect();
-    let names = editor.store.names(&editor.repo, lists).await?;
+    let names = editor.store.names(editor.scope.owner(), lists).await?;
     let models = rules.iter().map(|rule| BranchProtection {
         id: rule.id.0,
         fields: BranchProtectionOption::of(rule, &names),
@@ -43,7 +46,10 @@ async fn models(editor: &Editor, rules: &[BranchRule]) -> Result<Vec<BranchProte
     Ok(models.collect())
 }
 
-async fn model(editor: &Editor, rule: &BranchRule) -> Result<Json<BranchProtection>, ApiError> {
+pub(super) async fn model(
+    editor: &Editor,
+    rule: &BranchRule,
+) -> Result<Json<BranchProtection>, ApiError> {
     let model = models(editor, std::slice::from_ref(rule)).await?.pop();
     model.map(Json).ok_or_else(ApiError::not_found)
 }

@@ -23,9 +23,12 @@ pub(super) struct TagProtection {
     updated_at: String,
 }
 
-async fn models(editor: &Editor, rules: &[TagRule]) -> Result<Vec<TagProtection>, ApiError> {
+pub(super) async fn models(
+    editor: &Editor,
+    rules: &[TagRule],
+) -> Result<Vec<TagProtection>, ApiError> {
     let lists = rules.iter().map(|rule| &rule.settings).collect();
-    let names = editor.store.names(&editor.repo, lists).await?;
+    let names = editor.store.names(editor.scope.owner(), lists).await?;
     let models = rules.iter().map(|rule| TagProtection {
         id: rule.id.0,
         fields: TagProtectionOption::of(rule, &names),
@@ -35,7 +38,10 @@ async fn models(editor: &Editor, rules: &[TagRule]) -> Result<Vec<TagProtection>
     Ok(models.collect())
 }
 
-async fn model(editor: &Editor, rule: &TagRule) -> Result<Json<TagProtection>, ApiError> {
+pub(super) async fn model(
+    editor: &Editor,
+    rule: &TagRule,
+) -> Result<Json<TagProtection>, ApiError> {
     let model = models(editor, std::slice::from_ref(rule)).await?.pop();
     model.map(Json).ok_or_else(ApiError::not_found)
 }

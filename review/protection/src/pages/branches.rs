@@ -12,11 +12,12 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::html;
 
 use super::form::Item::{self, Lines, Number, People, Select, Switch, Text};
-use super::form::{Filled, Input, errors_of, input_of, parse};
-use super::{RulePath, render, row, url};
+use super::form::{Filled, Input, errors_of, input_of, items_for, parse};
+use super::{RulePath, inherited_list, render, row, url};
 use crate::BranchSettings;
 use crate::edit::Editor;
 use crate::limits::SUGGESTED_CONTEXTS;
+use crate::scope::Scope;
 use crate::settings::BranchProtectionOption;
 
 #[rustfmt::skip]
@@ -42,6 +43,7 @@ const FORM: &[Item] = &[
         People("approvals_whitelist_username", "approvals_whitelist_teams"),
     ]),
     Switch("require_code_owner_approval", "Require approval by code owners", "As the file CODEOWNERS of the base branch names them.", &[]),
+    Switch("require_last_push_approval", "The last pusher cannot approve", "Someone else must approve the latest changes. A job's push counts for the people behind its run.", &[]),
     Switch("dismiss_stale_approvals", "Dismiss approvals when a push alters the diff", "", &[]),
     Switch("ignore_stale_approvals", "Do not count approvals of earlier changes", "They stay visible and are not dismissed.", &[]),
     Switch("block_on_rejected_reviews", "Block merging while changes are requested", "", &[]),
@@ -69,11 +71,23 @@ const FORM: &[Item] = &[
         People("bypass_allowlist_usernames", "bypass_allowlist_teams"),
     ]),
     Item::Heading("Commits and files"),
-    Switch("require_signed_commits", "Require signed commits", "The server does not sign commits, so pull requests can then only be fast-forwarded.", &[]),
+    Switch("require_signed_commits", "Require signed commits", "The server signs the commits that it makes for merges and web edits.", &[]),
     Switch("require_linear_history", "Require a linear history", "Merge commits are refused.", &[]),
     Text("protected_file_patterns", "Protected files", "Pushes and merges may not change them. Separate patterns with semicolons, as in LICENSE;ci/**."),
     Text("unprotected_file_patterns", "Unprotected files", "Everyone with write access may push changes that touch only these."),
 ];
+
+/// Returns the form, with the texts that differ for an organisation.
+#[rustfmt::skip]
+fn items(scope: &Scope) -> Vec<Item> {
+    let adapt = |item| match item {
+        _ if !scope.is_organization() => item,
+        Text(name @ "rule_name", label, _) => Text(name, label, "~DEFAULT_BRANCH for each repository's default branch, a name such as main, or a pattern such as release/*."),
+        Switch(name @ "block_admin_merge_override", ..) => Switch(name, "Hold owners to these requirements", "Administrators of repositories are always held to them.", &[]),
+        _ => item,
+    };
+    items_for(scope, FORM).into_iter().map(adapt).collect()
+}
 
 fn summary(rule: &BranchSettings) -> String {
     let approvals = plural(rule.required_approvals.into(), "approval", "approvals");
@@ -84,6 +98,10 @@ fn summary(rule: &BranchSettings) -> String {
         (rule.enable_push && !is_restricted, "Pushes allowed"),
         (rule.required_approvals > 0, approvals.as_str()),
         (rule.require_code_owner_approval, "code owners"),
+        (
+            rule.require_last_push_approval,
+            "last pusher cannot approve",
+        ),
         (rule.enable_status_check, "status checks"),
         (rule.require_signed_commits, "signed commits"),
         (rule.require_linear_history, "linear history"),
@@ -99,24 +117,33 @@ pub(super) async fn list(
     _: CurrentUser,
     editor: Editor,
 ) -> Result<Response, PageError> {
-    let (list, rules) = (url(&editor.repo, "branches"), &editor.rules.branches);
+    let (list, rules) = (url(&editor.scope, "branches"), &editor.rules.branches);
     let add = Button::link("Add rule", format!("{list}/new")).primary();
+    let (inherited, is_ordered) = (
+        editor.inherited().await?.branches,
+        !editor.scope.is_organization(),
+    );
+    let description = match is_ordered {
+        true => "The first rule that matches a branch applies to it.",
+        false => "Every rule that matches applies, in addition to a repository's own.",
+    };
     let content = html! {
-        (Heading::page("Branch protection").description("The first rule that matches a branch applies to it.").action(add))
-        @if rules.is_empty() {
+        (Heading::page("Branch protection").description(description).action(add))
+        @if rules.is_empty() && inherited.is_empty() {
             (EmptyState::new(icons::LuShield, "No protected branches", "Add a rule to require reviews and checks, and to prevent force-pushes and deletion."))
-        } @else {
+        } @else if !rules.is_empty() {
             div.card { ul.list {
                 @for (index, rule) in rules.iter().enumerate() {
                     @let raise = Button::submit(format!("Move {} up", rule.pattern)).icon_only(icons::LuArrowUp).small();
-                    @let tools = html! { @if index > 0 { (Form::post(&visitor, format!("{list}/{}/raise", rule.id)).inline(raise)) } };
+                    @let tools = html! { @if index > 0 && is_ordered { (Form::post(&visitor, format!("{list}/{}/raise", rule.id)).inline(raise)) } };
                     (row(&visitor, &list, rule, &summary(rule), &tools))
                 }
             } }
         }
+        (inherited_list(&editor.scope, &inherited, summary))
     };
     let page = ("Branch protection", content);
-    render(&visitor, &editor.repo, page, &Errors::new()).await
+    render(&visitor, &editor.scope, page, &Errors::new()).await
 }
 
 /// `GET /{owner}/{repo}/settings/branches/{id}` and `…/new`
@@ -128,7 +155,10 @@ pub(super) async fn show(
 ) -> Result<Response, PageError> {
     let blank = editor.blank(&editor.rules.branches);
     let rule = path.find(&editor.rules.branches)?.unwrap_or(&blank);
-    let names = editor.store.names(&editor.repo, rule.lists()).await?;
+    let names = editor
+        .store
+        .names(editor.scope.owner(), rule.lists())
+        .await?;
     let input = input_of(&BranchProtectionOption::of(rule, &names));
     form_page(&visitor, &editor, &path, &input, &Errors::new()).await
 }
@@ -142,7 +172,7 @@ pub(super) async fn save(
     CsrfForm(input): CsrfForm<Input>,
 ) -> Result<Response, PageError> {
     let old = path.find(&editor.rules.branches)?;
-    let errors = match parse(FORM, &input) {
+    let errors = match parse(&items(&editor.scope), &input) {
         Err(errors) => errors,
         Ok(options) => match editor.save_branch_rule(old, options).await {
             Ok(_) => return Ok(back(&editor, "The rule was saved.").into_response()),
@@ -182,7 +212,7 @@ pub(super) async fn delete(
 }
 
 fn back(editor: &Editor, message: &str) -> Redirect {
-    redirect(url(&editor.repo, "branches")).success(message)
+    redirect(url(&editor.scope, "branches")).success(message)
 }
 
 async fn form_page(
@@ -192,9 +222,12 @@ async fn form_page(
     input: &Input,
     errors: &Errors,
 ) -> Result<Response, PageError> {
-    let repo = &editor.repo;
-    let recent = visitor.state().forge.statuses.recent_contexts(repo.key);
-    let recent: Vec<_> = recent.await?.into_iter().take(SUGGESTED_CONTEXTS).collect();
+    let scope = &editor.scope;
+    let mut recent: Vec<String> = Vec::new();
+    if let Some(repo) = scope.repository() {
+        let reported = visitor.state().forge.statuses.recent_contexts(repo.key);
+        recent.extend(reported.await?.into_iter().take(SUGGESTED_CONTEXTS));
+    }
     let examples = match recent.is_empty() {
         true => String::new(),
         false => format!("Recently reported: {}", recent.join(", ")),
@@ -202,12 +235,12 @@ async fn form_page(
     let filled = Filled {
         input,
         errors,
-        has_teams: repo.owner.is_organization,
+        has_teams: scope.owner().is_organization,
         examples: &examples,
     };
-    let form = filled.add_to(Form::post(visitor, visitor.path()), FORM);
-    let form = form.submit("Save rule").cancel(url(repo, "branches"));
+    let form = filled.add_to(Form::post(visitor, visitor.path()), &items(scope));
+    let form = form.submit("Save rule").cancel(url(scope, "branches"));
     let title = path.id.map_or("New branch rule", |_| "Edit branch rule");
     let content = html! { (Heading::page(title)) (form) };
-    render(visitor, repo, (title, content), errors).await
+    render(visitor, scope, (title, content), errors).await
 }

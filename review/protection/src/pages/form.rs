@@ -10,8 +10,10 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use crate::ProtectionError;
+use crate::scope::Scope;
 
 /// A part of a form. Fields have a name, a label and a hint.
+#[derive(Clone, Copy)]
 pub(super) enum Item {
     Heading(&'static str),
     Text(&'static str, &'static str, &'static str),
@@ -29,6 +31,20 @@ pub(super) enum Item {
     People(&'static str, &'static str),
 }
 
+#[rustfmt::skip]
+const SELECTION: &[Item] = &[
+    Item::Lines("repositories", "Repositories", "One name or pattern per line, such as service-*. Use * for all, including future ones."),
+    Item::Lines("excluded_repositories", "Except these repositories", "One name or pattern per line."),
+];
+
+/// Returns a form's items. For an organisation, the repositories follow the first one.
+pub(super) fn items_for(scope: &Scope, items: &[Item]) -> Vec<Item> {
+    match scope.is_organization() {
+        true => [&items[..1], SELECTION, &items[1..]].concat(),
+        false => items.to_vec(),
+    }
+}
+
 /// The text of each field, as a browser sends it.
 pub(super) type Input = HashMap<String, String>;
 
@@ -37,11 +53,13 @@ pub(super) fn input_of(fields: &impl Serialize) -> Input {
     let text = |name: &str, value: &Value| match value {
         Value::Array(items) => {
             let items: Vec<_> = items.iter().filter_map(Value::as_str).collect();
-            items.join(if name.ends_with("contexts") {
-                "\n"
-            } else {
-                ", "
-            })
+            items.join(
+                if name.ends_with("contexts") || name.ends_with("repositories") {
+                    "\n"
+                } else {
+                    ", "
+                },
+            )
         }
         Value::String(text) => text.clone(),
         other => other.to_string(),

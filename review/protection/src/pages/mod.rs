@@ -10,9 +10,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use domain::{Repository, Unit};
+use domain::Unit;
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
-use frontend_ui::components::Button;
+use frontend_ui::components::{Button, Heading};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, Errors};
 use frontend_ui::icons;
@@ -21,9 +21,25 @@ use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 
 use crate::Rule;
+use crate::scope::Scope;
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
-    let path = |rest: &str| format!("/{{owner}}/{{repo}}/settings/{rest}");
+    const REPOSITORY: &str = "/{owner}/{repo}/settings";
+    rule_routes(REPOSITORY)
+        .route(
+            &format!("{REPOSITORY}/branches/{{id}}/raise"),
+            post(branches::raise),
+        )
+        .route(
+            &format!("{REPOSITORY}/pulls"),
+            get(pulls::show).post(pulls::save),
+        )
+        .merge(rule_routes("/org/{org}/settings"))
+}
+
+/// Returns the pages that repositories and organisations share.
+fn rule_routes(settings: &str) -> Router<Arc<AppState>> {
+    let path = |rest: &str| format!("{settings}/{rest}");
     Router::new()
         .route(&path("branches"), get(branches::list))
         .route(
@@ -34,12 +50,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             &path("branches/{id}"),
             get(branches::show).post(branches::save),
         )
-        .route(&path("branches/{id}/raise"), post(branches::raise))
         .route(&path("branches/{id}/delete"), post(branches::delete))
         .route(&path("tags"), get(tags::show).post(tags::save))
         .route(&path("tags/{id}"), get(tags::show).post(tags::save))
         .route(&path("tags/{id}/delete"), post(tags::delete))
-        .route(&path("pulls"), get(pulls::show).post(pulls::save))
 }
 
 pub(crate) fn navigation() -> Vec<NavigationEntry> {
@@ -47,7 +61,14 @@ pub(crate) fn navigation() -> Vec<NavigationEntry> {
         let entry = NavigationEntry::new(NavigationArea::RepositorySettings, label, path);
         entry.icon(icon).order(order)
     };
+    let of_organization = |label, path, icon, order| {
+        NavigationEntry::new(NavigationArea::OrganizationSettings, label, path)
+            .icon(icon)
+            .order(order)
+    };
     vec![
+        of_organization("Branch rules", "/settings/branches", icons::LuGitBranch, 33),
+        of_organization("Tag rules", "/settings/tags", icons::LuTag, 34),
         entry("Branches", "/settings/branches", icons::LuGitBranch, 30),
         entry("Tags", "/settings/tags", icons::LuTag, 31),
         entry(
@@ -75,19 +96,47 @@ impl RulePath {
     }
 }
 
-fn url(repo: &Repository, page: &str) -> String {
-    format!("/{}/settings/{page}", repo.full_name())
+fn url(scope: &Scope, page: &str) -> String {
+    match scope {
+        Scope::Repository(repo) => format!("/{}/settings/{page}", repo.full_name()),
+        Scope::Organization(org) => format!("/org/{}/settings/{page}", org.owner.name),
+    }
 }
 
 async fn render(
     visitor: &Visitor,
-    repo: &Repository,
+    scope: &Scope,
     (title, content): (&str, Markup),
     errors: &Errors,
 ) -> Result<Response, PageError> {
-    let title = &format!("{title} · {}", repo.full_name());
-    let page = Page { title, content }.in_repository_settings(visitor, repo);
-    Ok((errors.status(), page.await?).into_response())
+    let page = match scope {
+        Scope::Repository(repo) => {
+            let title = &format!("{title} · {}", repo.full_name());
+            Page { title, content }
+                .in_repository_settings(visitor, repo)
+                .await?
+        }
+        Scope::Organization(org) => {
+            let title = &format!("{title} · {}", org.owner.name);
+            Page { title, content }.in_organization_settings(visitor, org)
+        }
+    };
+    Ok((errors.status(), page).into_response())
+}
+
+/// Renders the organisation's rules on a repository's page; nothing if there are none.
+fn inherited_list<S>(scope: &Scope, rules: &[Rule<S>], summary: impl Fn(&S) -> String) -> Markup {
+    let title = format!("Rules of {}", scope.owner().name);
+    html! {
+        @if !rules.is_empty() {
+            (Heading::section(title.as_str()).description("They apply in addition to this repository's rules. Only the organisation's owners can change them."))
+            div.card { ul.list {
+                @for rule in rules {
+                    li.row { div.grow { span.name.mono { (rule.pattern) } p { (summary(&rule.settings)) } } }
+                }
+            } }
+        }
+    }
 }
 
 /// Renders a rule as a row of the list at `list`.
@@ -99,7 +148,11 @@ fn row<S>(visitor: &Visitor, list: &str, rule: &Rule<S>, summary: &str, tools: &
         .trigger(trigger.aria_label(format!("Delete the rule {pattern}")));
     html! {
         li.row {
-            div.grow { a.name.mono href=(url) { (pattern) } p { (summary) } }
+            div.grow {
+                a.name.mono href=(url) { (pattern) }
+                @if let Some(selection) = &rule.selection { p.wrap { (selection.summary()) } }
+                p { (summary) }
+            }
             (tools)
             (Button::link("Edit", &url).small().aria_label(format!("Edit the rule {pattern}")))
             (delete)

@@ -10,8 +10,9 @@ use frontend_ui::redirect::{Redirect, redirect};
 use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::html;
 
-use super::form::{Filled, Input, Item, errors_of, input_of, parse};
-use super::{RulePath, render, row, url};
+use super::form::{Filled, Input, Item, errors_of, input_of, items_for, parse};
+use super::{RulePath, inherited_list, render, row, url};
+use crate::Allowlist;
 use crate::edit::{Editor, TagProtectionOption};
 
 const FORM: &[Item] = &[
@@ -42,8 +43,8 @@ pub(super) async fn save(
     CsrfForm(input): CsrfForm<Input>,
 ) -> Result<Response, PageError> {
     let old = path.find(&editor.rules.tags)?;
-    let back = redirect(url(&editor.repo, "tags"));
-    let errors = match parse(FORM, &input) {
+    let back = redirect(url(&editor.scope, "tags"));
+    let errors = match parse(&items_for(&editor.scope, FORM), &input) {
         Err(errors) => errors,
         Ok(options) => match editor.save_tag_rule(old, options).await {
             Ok(_) => return Ok(back.success("The rule was saved.").into_response()),
@@ -64,7 +65,7 @@ pub(super) async fn delete(
     editor
         .delete(rule.ok_or_else(PageError::not_found)?)
         .await?;
-    Ok(redirect(url(&editor.repo, "tags")).success("The rule was deleted."))
+    Ok(redirect(url(&editor.scope, "tags")).success("The rule was deleted."))
 }
 
 async fn page(
@@ -74,36 +75,49 @@ async fn page(
     input: Option<Input>,
     errors: &Errors,
 ) -> Result<Response, PageError> {
-    let (repo, rules) = (&editor.repo, &editor.rules.tags);
-    let lists = rules.iter().map(|rule| &rule.settings).collect();
-    let names = editor.store.names(repo, lists).await?;
-    let edited = path.find(rules)?;
-    let stored = edited.map(|rule| input_of(&TagProtectionOption::of(rule, &names)));
+    let (scope, rules) = (&editor.scope, &editor.rules.tags);
+    let inherited = editor.inherited().await?.tags;
+    let lists = rules
+        .iter()
+        .chain(&inherited)
+        .map(|rule| &rule.settings)
+        .collect();
+    let names = editor.store.names(scope.owner(), lists).await?;
+    let summary = |list: &Allowlist| {
+        let people = [names.users(list), names.teams(list)].concat().join(", ");
+        if people.is_empty() {
+            "Nobody".to_owned()
+        } else {
+            people
+        }
+    };
+    let (edited, blank) = (path.find(rules)?, editor.blank(rules));
+    let stored = input_of(&TagProtectionOption::of(edited.unwrap_or(&blank), &names));
     let filled = Filled {
-        input: &input.or(stored).unwrap_or_default(),
+        input: &input.unwrap_or(stored),
         errors,
-        has_teams: repo.owner.is_organization,
+        has_teams: scope.owner().is_organization,
         examples: "",
     };
-    let list = url(repo, "tags");
-    let form = filled.add_to(Form::post(visitor, visitor.path()), FORM);
+    let list = url(scope, "tags");
+    let form = filled.add_to(Form::post(visitor, visitor.path()), &items_for(scope, FORM));
     let content = html! {
         (Heading::page("Tag protection").description("Only the listed users and teams may create, move or delete a tag that matches a rule."))
         @if edited.is_some() {
             (Heading::section("Edit tag rule")) (form.submit("Save rule").cancel(&list))
         } @else {
-            @if rules.is_empty() {
+            @if rules.is_empty() && inherited.is_empty() {
                 (EmptyState::new(icons::LuShield, "No protected tags", "Add a rule below to reserve tags such as those of releases."))
-            } @else {
+            } @else if !rules.is_empty() {
                 div.card { ul.list {
                     @for rule in rules {
-                        @let people = [names.users(rule), names.teams(rule)].concat().join(", ");
-                        (row(visitor, &list, rule, if people.is_empty() { "Nobody" } else { &people }, &html! {}))
+                        (row(visitor, &list, rule, &summary(&rule.settings), &html! {}))
                     }
                 } }
             }
+            (inherited_list(scope, &inherited, summary))
             (Heading::section("Add a tag rule")) (form.submit("Add rule"))
         }
     };
-    render(visitor, repo, ("Tag protection", content), errors).await
+    render(visitor, scope, ("Tag protection", content), errors).await
 }

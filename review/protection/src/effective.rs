@@ -1,0 +1,43 @@
+//! The rules that apply to one branch.
+
+use std::ops::Deref;
+
+use domain::statuses::Status;
+
+use crate::{BranchRule, RequiredCheck};
+
+/// Every matching rule of the organisation, followed by the repository's first matching rule. Each
+/// must be satisfied on its own, so none can weaken another.
+#[derive(Clone, Debug, Default)]
+pub struct EffectiveRules(pub(crate) Vec<BranchRule>);
+
+impl Deref for EffectiveRules {
+    type Target = [BranchRule];
+
+    fn deref(&self) -> &[BranchRule] {
+        &self.0
+    }
+}
+
+impl EffectiveRules {
+    /// Returns the rule whose settings the merge queue uses, if any requires one.
+    pub fn queue(&self) -> Option<&BranchRule> {
+        self.iter().find(|rule| rule.enable_merge_queue)
+    }
+
+    /// Returns whether any rule requires statuses.
+    pub fn requires_statuses(&self) -> bool {
+        self.iter().any(|rule| rule.enable_status_check)
+    }
+
+    /// Compares the required contexts of all rules with a commit's latest statuses.
+    pub fn required_checks(&self, statuses: &[Status]) -> Vec<RequiredCheck> {
+        let mut checks = Vec::new();
+        for check in self.iter().flat_map(|rule| rule.required_checks(statuses)) {
+            if !checks.contains(&check) {
+                checks.push(check);
+            }
+        }
+        checks
+    }
+}
