@@ -82,6 +82,7 @@ pub(crate) fn features(
     cluster: Arc<dyn ClusterSource>,
 ) -> anyhow::Result<(Modules, Dispatch)> {
     config.registry.validate()?;
+    let admin = AdminModule::new(state).with_warnings(&config.warnings);
     let registry = Registry::new(state, config.registry.clone());
     let http = config.http_client()?;
     let upstreams = Upstreams::new(&registry, http.clone());
@@ -116,7 +117,7 @@ pub(crate) fn features(
         Box::new(LicenseModule::new(state)),
         Box::new(ReleasesModule::new(state)),
         Box::new(WikiModule::new(state)),
-        Box::new(AdminModule::new(state).with_cluster(Arc::clone(&cluster))),
+        Box::new(admin.with_cluster(Arc::clone(&cluster))),
         Box::new(RegistryModule::new(&registry)),
         Box::new(UpstreamModule::new(&upstreams)),
         Box::new(ProtocolModule::new(&packages)),

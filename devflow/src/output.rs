@@ -6,6 +6,9 @@
 use std::fmt::Arguments;
 use std::io::{self, ErrorKind, Write};
 use std::process;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+static IGNORES_ERRORS: AtomicBool = AtomicBool::new(false);
 
 /// The status with which a command ends that nobody listens to any more: what a shell makes of
 /// SIGPIPE.
@@ -26,8 +29,15 @@ macro_rules! announce {
     };
 }
 
+/// Lets the command continue when its output fails, because its work matters more than its report.
+pub(crate) fn ignore_errors() {
+    IGNORES_ERRORS.store(true, Ordering::Relaxed);
+}
+
 pub(crate) fn line(words: Arguments<'_>) {
-    if let Err(error) = write(words) {
+    if let Err(error) = write(words)
+        && !IGNORES_ERRORS.load(Ordering::Relaxed)
+    {
         if error.kind() == ErrorKind::BrokenPipe {
             process::exit(NOBODY_LISTENS);
         }

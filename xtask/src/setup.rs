@@ -11,6 +11,8 @@ use crate::{cargo, rocksdb};
 const PACKAGES: &[(&str, &str)] = &[
     ("git", "/usr/bin/git"),
     ("curl", "/usr/bin/curl"),
+    // The sandbox of `serve --runner`.
+    ("bubblewrap", "/usr/bin/bwrap"),
     // For the tests of SSH.
     ("openssh-client", "/usr/bin/ssh"),
     // For the tests of LFS.
@@ -47,8 +49,6 @@ pub(crate) fn crates() -> Result<(), String> {
 pub(crate) fn for_testing() -> Result<(), String> {
     let mut wanted = PACKAGES.to_vec();
     wanted.push(("shellcheck", "/usr/bin/shellcheck"));
-    // For the tests of the runner's sandbox.
-    wanted.push(("bubblewrap", "/usr/bin/bwrap"));
     wanted.push(("postgresql", "/usr/bin/pg_ctlcluster"));
     // For the tests of released data.
     wanted.extend([("gpgv", "/usr/bin/gpgv"), ("xz-utils", "/usr/bin/xz")]);

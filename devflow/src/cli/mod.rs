@@ -26,7 +26,7 @@ pub(crate) use cluster::{
 };
 pub(crate) use database::{ForgeArguments, MigrateDatabaseArguments};
 pub(crate) use order::OrderCommand;
-pub(crate) use runner::RunnerArguments;
+pub(crate) use runner::{AttachedExecutor, RunnerArguments};
 pub(crate) use secrets::SecretsCommand;
 pub(crate) use slots::SlotsCommand;
 pub(crate) use user::{CredentialArguments, UserCommand};
@@ -137,10 +137,9 @@ pub(crate) struct ServeArguments {
     pub(crate) common: ForgeArguments,
     #[command(flatten)]
     pub(crate) listen: ListenArguments,
-    /// Also start a CI runner, for a trial; it runs jobs on this machine, in a sandbox if
-    /// bubblewrap is installed
-    #[arg(long)]
-    pub(crate) runner: bool,
+    /// Also start a CI runner, for a trial; it runs jobs on this machine, by default in a sandbox
+    #[arg(long, value_enum, value_name = "EXECUTOR", num_args = 0..=1, default_missing_value = "sandbox")]
+    pub(crate) runner: Option<AttachedExecutor>,
 }
 
 #[derive(Debug, Args)]

@@ -92,3 +92,12 @@ pub(crate) struct KubernetesArguments {
     )]
     pub(crate) kubernetes_max_jobs: usize,
 }
+
+/// The executor of the runner of `serve --runner`.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub(crate) enum AttachedExecutor {
+    /// Bubblewrap, which hides the server's key and data
+    Sandbox,
+    /// No isolation: jobs can read and change the server's key and data
+    Host,
+}

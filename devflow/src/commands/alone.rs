@@ -3,13 +3,14 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use objects::Objects;
 use platform_postgres::ForgeStorage;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
-use storage_node_client::tier::{Client, InPlace, Links, NoPeers};
+use storage_node_client::tier::{self, Client, InPlace, Links, NoPeers};
 use storage_node_server::directory::DataDirectory;
 use storage_node_server::node::StorageNode;
 use storage_node_server::start::{
@@ -18,7 +19,12 @@ use storage_node_server::start::{
 
 use super::admin::store::environment;
 use super::database;
+use super::startup::Startup;
 use crate::config::Config;
+
+/// The default `storage.patience` and `storage.deadline` of a single process. It has no other node
+/// to try, so giving up a slow call early would only repeat the work.
+const TIMEOUTS: (Duration, Duration) = (Duration::from_secs(25), Duration::from_secs(30));
 
 /// The stores of a data directory, and the cold one if there is to be one.
 pub(super) fn stores(config: &Config, directory: &DataDirectory) -> anyhow::Result<Stores> {
@@ -57,12 +63,26 @@ impl Alone<ForgeStorage> {
         runtime: Runtime,
         registry: &mut Registry,
     ) -> anyhow::Result<Self> {
+        let startup = Startup::new(&runtime);
+        let started = Self::start_waiting(config, directory, &startup, registry).await;
+        startup.finish();
+        started
+    }
+
+    /// Like [`Self::start`], with a storage that waits for the node until `startup` is finished.
+    pub(super) async fn start_waiting(
+        config: &Config,
+        directory: &DataDirectory,
+        startup: &Startup,
+        registry: &mut Registry,
+    ) -> anyhow::Result<Self> {
+        let runtime = &startup.runtime;
         let Alone {
             node,
             links,
             storage,
         } = Alone::start_tier(config, directory, runtime.clone(), registry).await?;
-        match database::open(config, storage, &runtime).await {
+        match database::open(config, startup.wrap(storage), runtime).await {
             Ok(storage) => Ok(Self {
                 node,
                 links,
@@ -85,7 +105,11 @@ impl Alone<Client> {
         registry: &mut Registry,
     ) -> anyhow::Result<Self> {
         let node_config = config.node.clone().validate()?;
-        let client_config = config.storage.clone().validate()?;
+        let (mut storage, default) = (config.storage.clone(), tier::Config::default());
+        if (storage.patience, storage.deadline) == (default.patience, default.deadline) {
+            (storage.patience, storage.deadline) = TIMEOUTS;
+        }
+        let client_config = storage.validate()?;
         ensure!(
             !config.cluster.is_set(),
             "the configuration has a [cluster] section, but {} has not joined that cluster",

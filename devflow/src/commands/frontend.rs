@@ -12,13 +12,15 @@ use storage_node_client::tier::{Client, Links};
 use storage_node_server::directory::DataDirectory;
 use tokio_util::sync::CancellationToken;
 
+use super::admin::restore::require_finished;
 use super::admin::secrets::encrypt_standalone;
 use super::cluster::{routed, warn_if_unresolved};
 use super::cluster_source::LinkedCluster;
 use super::gauges;
 use super::identity::follow_nodes;
 use super::sockets::Sockets;
-use super::{block_on, database, formation, runner};
+use super::startup::Startup;
+use super::{attached_runner, block_on, database, formation, runner};
 use crate::cli::FrontendArguments;
 use crate::config::{AdminConfig, Config};
 use crate::telemetry;
@@ -52,8 +54,15 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
     let directory = DataDirectory::open(&config.data)?;
     let sockets = Sockets::bind(&config).await?;
     let storage = Arc::new(Client::new(links.clone(), runtime.clone(), client_config));
-    let storage = database::open(&config, storage, &runtime).await?;
-    storage.share().await;
+    let startup = Startup::new(&runtime);
+    let open = Box::pin(async {
+        let storage = database::open(&config, startup.wrap(storage), &runtime).await?;
+        storage.share().await;
+        anyhow::Ok(storage)
+    });
+    let Some(storage) = shutdown.run_until_cancelled(open).await.transpose()? else {
+        return Ok(());
+    };
     config.frontend.cache_directory = directory.below("cache")?;
     let (data, clock) = (config.data.clone(), runtime.clock.clone());
     let known: Arc<dyn Storage> = storage.clone();
@@ -70,7 +79,7 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
         shutdown,
         storage.clone(),
         links,
-        runtime.clone(),
+        startup,
         registry,
         sockets,
     );
@@ -105,10 +114,20 @@ pub(super) async fn serve(
     shutdown: CancellationToken,
     storage: Arc<dyn Storage>,
     links: Arc<dyn Links>,
-    runtime: Runtime,
+    startup: Startup,
     mut registry: Registry,
     sockets: Sockets,
 ) -> anyhow::Result<()> {
+    let runtime = startup.runtime.clone();
+    // The storage tier already waits, but PostgreSQL does not.
+    let storage = match config.database.read_url()? {
+        Some(_) => startup.wrap(storage),
+        None => storage,
+    };
+    let check = Box::pin(require_finished(&config.data, storage.clone(), &runtime));
+    let Some(()) = shutdown.run_until_cancelled(check).await.transpose()? else {
+        return Ok(());
+    };
     config.frontend.mail = config.read_mail()?;
     config.frontend.keyring = config.secrets.open(&config.data)?;
     let checked = config.frontend.clone().validate()?;
@@ -121,16 +140,23 @@ pub(super) async fn serve(
     let (features, dispatch) = crate::modules::features(&state, &config, cluster)?;
     let frontend =
         Frontend::with_metrics_access(state, features, registry, sockets.metrics_access());
-    frontend.migrate().await?;
-    frontend.state().runtime.tasks.spawn("gauges", gauges);
-    encrypt_standalone(frontend.forge(), &config).await?;
-    make_administrator(&frontend, &config.admin).await?;
+    let prepare = Box::pin(async {
+        frontend.migrate().await?;
+        frontend.state().runtime.tasks.spawn("gauges", gauges);
+        encrypt_standalone(frontend.forge(), &config).await?;
+        make_administrator(&frontend, &config.admin).await?;
+        anyhow::Ok(())
+    });
+    let Some(()) = shutdown.run_until_cancelled(prepare).await.transpose()? else {
+        return Ok(());
+    };
     let listeners = sockets.open(&frontend).await?;
-    let mut runner = runner::start_attached(&config, &listeners, &dispatch).await?;
+    let mut runner = attached_runner::start(&config, &listeners, &dispatch).await?;
+    startup.finish();
     let stop = async {
         shutdown.cancelled().await;
         if let Some(runner) = &mut runner {
-            runner::stop_attached(runner).await;
+            attached_runner::stop(runner).await;
         }
         dispatch.close();
     };

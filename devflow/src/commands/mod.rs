@@ -2,6 +2,7 @@
 
 pub(crate) mod admin;
 mod alone;
+mod attached_runner;
 pub(crate) mod bench;
 pub(crate) mod cluster;
 mod cluster_source;
@@ -30,6 +31,7 @@ mod scrub;
 pub(crate) mod serve;
 mod slots;
 mod sockets;
+mod startup;
 mod status;
 pub(crate) mod storage_node;
 mod verdict;

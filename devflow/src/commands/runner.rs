@@ -1,28 +1,18 @@
-//! `devflow runner`, and the runner that `devflow serve --runner` starts.
+//! `devflow runner`.
 
 use std::io::Read;
-use std::net::Ipv4Addr;
-use std::path::Path;
-use std::process::Stdio;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
-use ci_dispatch::Dispatch;
-use ci_dispatch::runners::RunnerScope;
+use anyhow::Context;
 use ci_executors::kubernetes;
 use ci_runner::daemon::{self, Runner};
-use frontend::Listeners;
 use rustix::fs::Mode;
-use tokio::process::{Child, Command};
 use tokio_util::sync::CancellationToken;
 
 use super::{block_on, stop_signal};
 use crate::cli::RunnerArguments;
 use crate::config::{Config, config_file, environment};
 use crate::telemetry;
-
-/// The labels of the runner of `serve --runner`, after the first, unless `runner.labels` is set.
-const TRIAL_LABELS: &str = "ubuntu-24.04,ubuntu-22.04";
 
 /// How often the autoscaler reads the queue.
 const AUTOSCALER_INTERVAL: Duration = Duration::from_secs(2);
@@ -55,11 +45,12 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
         let secrets = [
             config_file(&arguments.common),
             Some(config.secrets.file(&config.data)),
-            config.cluster.join_secret_file,
+            config.http.tls.key,
         ];
         let hidden = secrets
             .iter()
             .flatten()
+            .chain(&config.secret_files)
             .filter_map(|path| path.canonicalize().ok());
         let connect = Runner::connect(
             config.runner,
@@ -121,72 +112,4 @@ fn autoscaler(
         max_jobs: flags.kubernetes_max_jobs,
         poll_interval: AUTOSCALER_INTERVAL,
     })
-}
-
-/// With `serve --runner`, starts a runner as a child process, which ends when its standard input does.
-pub(super) async fn start_attached(
-    config: &Config,
-    listeners: &Listeners,
-    dispatch: &Dispatch,
-) -> anyhow::Result<Option<Child>> {
-    let Some(common) = &config.attached_runner else {
-        return Ok(None);
-    };
-    let token = dispatch
-        .runners
-        .registration_token(RunnerScope::Instance, None)
-        .await?;
-    let mut command = Command::new(std::env::current_exe()?);
-    command
-        .args(["runner", "--attached", "--data"])
-        .arg(&config.data);
-    command.args(
-        common
-            .config
-            .iter()
-            .flat_map(|file| [Path::new("--config"), file]),
-    );
-    if config.runner.url.is_empty() {
-        ensure!(
-            listeners.certificate.is_none(),
-            "with HTTPS, --runner needs the setting runner.url"
-        );
-        let mut address = listeners.http.local_addr()?;
-        if address.ip().is_unspecified() {
-            address.set_ip(Ipv4Addr::LOCALHOST.into());
-        }
-        command.args(["--url", &format!("http://{address}")]);
-    }
-    if config.runner.labels.is_empty() {
-        let probe = Command::new("bwrap")
-            .args(["--unshare-pid", "--ro-bind", "/", "/", "true"])
-            .output()
-            .await;
-        let executor = if probe.is_ok_and(|output| output.status.success()) {
-            "sandbox"
-        } else {
-            tracing::warn!(
-                "bubblewrap does not work here, so CI jobs can read and change all of the forge's data"
-            );
-            "host"
-        };
-        command.args([
-            "--labels",
-            &format!("ubuntu-latest:{executor},{TRIAL_LABELS}"),
-        ]);
-    }
-    command
-        .env("DEVFLOW_RUNNER__TOKEN", token)
-        .env("DEVFLOW_RUNNER__SHUTDOWN_TIMEOUT", "0s");
-    command
-        .stdin(Stdio::piped())
-        .spawn()
-        .map(Some)
-        .context("start the runner")
-}
-
-/// Gives that runner a moment to cancel its jobs and to report on them.
-pub(super) async fn stop_attached(runner: &mut Child) {
-    // Waiting closes its standard input.
-    drop(tokio::time::timeout(Duration::from_secs(5), runner.wait()).await);
 }

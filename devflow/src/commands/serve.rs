@@ -8,7 +8,8 @@ use super::admin::socket;
 use super::alone::Alone;
 use super::gauges::watch_node;
 use super::sockets::Sockets;
-use super::{block_on, database, frontend, runner};
+use super::startup::Startup;
+use super::{attached_runner, block_on, database, frontend, runner};
 use crate::cli::ServeArguments;
 use crate::config::Config;
 use crate::telemetry;
@@ -20,9 +21,13 @@ pub(crate) fn run(arguments: &ServeArguments) -> anyhow::Result<()> {
         !config.cluster.is_set(),
         "the configuration has a [cluster] section: use `devflow storage-node` or `devflow frontend`"
     );
-    config.attached_runner = arguments.runner.then(|| arguments.common.common.clone());
     telemetry::start(&config, "serve")?;
-    block_on(serve(config))
+    block_on(async {
+        if let Some(executor) = arguments.runner {
+            attached_runner::configure(&mut config, &arguments.common.common, executor).await?;
+        }
+        Box::pin(serve(config)).await
+    })
 }
 
 async fn serve(mut config: Config) -> anyhow::Result<()> {
@@ -30,7 +35,8 @@ async fn serve(mut config: Config) -> anyhow::Result<()> {
     let sockets = Sockets::bind(&config).await?;
     let runtime = Runtime::real();
     let mut registry = Registry::default();
-    let alone = Alone::start(&config, &directory, runtime.clone(), &mut registry).await?;
+    let startup = Startup::new(&runtime);
+    let alone = Alone::start_waiting(&config, &directory, &startup, &mut registry).await?;
     watch_node(&alone.node, &config, &runtime, &mut registry);
     let orders = socket::listen(directory.path())?;
     let tier = socket::Tier {
@@ -48,7 +54,7 @@ async fn serve(mut config: Config) -> anyhow::Result<()> {
             runner::shutdown_token(false)?,
             alone.storage.clone(),
             alone.links.clone(),
-            runtime,
+            startup,
             registry,
             sockets,
         ) => served,

@@ -1,6 +1,6 @@
 //! The sources of settings: a file, or environment variables.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, ensure};
 use figment::providers::{Format, Toml};
@@ -153,6 +153,23 @@ fn normalize(table: &mut Dict, path: &mut Vec<String>) -> Result<(), String> {
         path.pop();
     }
     Ok(())
+}
+
+/// Returns the paths in all settings that end in `_file`, except for certificates.
+pub(super) fn secret_files(key: &str, value: &Value) -> Vec<PathBuf> {
+    let is_secret = key.ends_with("_file") && !["ca_file", "certificate_file"].contains(&key);
+    match value {
+        Value::String(_, path) if is_secret => vec![path.into()],
+        Value::Dict(_, table) => table
+            .iter()
+            .flat_map(|(key, value)| secret_files(key, value))
+            .collect(),
+        Value::Array(_, items) => items
+            .iter()
+            .flat_map(|item| secret_files(key, item))
+            .collect(),
+        _ => Vec::new(),
+    }
 }
 
 impl Provider for Layer {

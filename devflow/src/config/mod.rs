@@ -99,6 +99,12 @@ pub(crate) struct Config {
     /// With `serve --runner`, the options that the runner shares with the server.
     #[serde(skip)]
     pub(crate) attached_runner: Option<Common>,
+    /// Dangers of this configuration, for the administration overview.
+    #[serde(skip)]
+    pub(crate) warnings: Vec<String>,
+    /// The files of all settings that name a secret. Sandboxes do not see them.
+    #[serde(skip)]
+    pub(crate) secret_files: Vec<PathBuf>,
     /// Variables that are not settings, but seem to be meant as such.
     #[serde(skip)]
     pub(crate) ignored_variables: Vec<String>,
@@ -187,6 +193,8 @@ impl Default for Config {
             runner: ci_runner::daemon::Config::default(),
             storage: storage_node_client::tier::Config::default(),
             attached_runner: None,
+            warnings: Vec::new(),
+            secret_files: Vec::new(),
             ignored_variables: Vec::new(),
         }
     }
@@ -294,6 +302,7 @@ impl Config {
         // The lossy extraction reads numbers and booleans (`yes`, `on`, `1`) from text.
         Ok(Self {
             ignored_variables,
+            secret_files: layer::secret_files("", &figment.extract()?),
             ..figment.extract_lossy()?
         })
     }

@@ -18,6 +18,7 @@ mod scan;
 mod secrets;
 mod security;
 mod serve;
+mod startup;
 mod support;
 mod templates;
 mod tracing;

@@ -29,6 +29,7 @@ use crate::{api, audit, pages, quotas, reference, storage};
 pub struct AdminModule {
     state: Arc<AppState>,
     cluster: Cluster,
+    warnings: pages::Warnings,
     git_quota: Arc<GitQuota>,
 }
 
@@ -38,8 +39,16 @@ impl AdminModule {
         Self {
             state: Arc::clone(state),
             cluster: Cluster::default(),
+            warnings: pages::Warnings::default(),
             git_quota: Arc::new(GitQuota::new(state.forge.quotas.clone())),
         }
+    }
+
+    /// Sets the warnings about the server's configuration that the overview shows.
+    #[must_use]
+    pub fn with_warnings(mut self, warnings: &[String]) -> Self {
+        self.warnings = pages::Warnings(warnings.into());
+        self
     }
 
     /// Sets the source of the cluster's state.
@@ -68,6 +77,7 @@ impl Module for AdminModule {
             .merge(quotas::page::routes())
             .merge(storage::page::routes())
             .merge(reference::routes())
+            .layer(Extension(self.warnings.clone()))
             .layer(Extension(self.cluster.clone()))
     }
 

@@ -84,6 +84,9 @@ pub use order::GroupError;
 pub use progress::{Progress, Silent};
 pub use prune::{Keep, PruneError, Pruned, Pruning, prune};
 pub use rate::Rate;
-pub use restore::{RestoreError, Restored, all_repositories, restore};
+pub use restore::{
+    RestoreError, Restored, UnfinishedRestore, all_repositories, has_unfinished_restore, restore,
+    restore_content,
+};
 pub use take::{TakeError, Taken, take};
 pub use verify::{Verified, verify};

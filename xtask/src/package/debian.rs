@@ -62,8 +62,8 @@ pub(super) fn build(
          Architecture: {architecture}\n\
          Maintainer: DevFlow Code <{maintainer}>\n\
          Installed-Size: {size}\n\
-         Depends: {libraries}, init-system-helpers, passwd\n\
-         Recommends: ca-certificates, tzdata\n\
+         Depends: {libraries}, bubblewrap, init-system-helpers, passwd\n\
+         Recommends: ca-certificates, git, tzdata\n\
          Section: vcs\n\
          Priority: optional\n\
          Description: self-hosted forge with its own replicated storage\n \

@@ -50,6 +50,7 @@ fn the_packages_hold_a_binary_that_serves_with_the_sample_configuration() {
     }
     let control = shell(&out, "cat deb/DEBIAN/control deb/DEBIAN/conffiles");
     assert!(control.contains("Depends: libc6 (>= "), "{control}");
+    assert!(control.contains(", bubblewrap, "), "{control}");
     assert!(control.ends_with("/etc/devflow/devflow.toml\n"));
     shell(
         &out,

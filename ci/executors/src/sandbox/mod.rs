@@ -216,6 +216,10 @@ fn run_bubblewrap(
             "mount -o remount,bind,ro /dev &&",
             "--remount-ro /proc",
         ),
+        // Bubblewrap refuses to run with capabilities, such as a service's for ports below 1024.
+        false if has_ambient_capabilities() => {
+            ("setpriv --inh-caps=-all --ambient-caps=-all sh -c", "", "")
+        }
         false => ("sh -c", "", ""),
     };
     let path = toolchains::variable(env, "PATH").unwrap_or_default();
@@ -237,6 +241,12 @@ fn run_bubblewrap(
         .process_group(0);
     command.stdin(stream()?).stdout(stream()?).stderr(stream()?);
     command.status().map(drop)
+}
+
+fn has_ambient_capabilities() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("CapAmb:"));
+    mask.is_some_and(|mask| mask.trim().bytes().any(|digit| digit != b'0'))
 }
 
 fn quote(word: &str) -> String {

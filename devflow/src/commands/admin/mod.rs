@@ -8,7 +8,7 @@ mod migrate_database;
 mod prune;
 mod recover;
 mod recovery;
-mod restore;
+pub(super) mod restore;
 pub(super) mod secrets;
 pub(super) mod socket;
 pub(super) mod store;

@@ -1,8 +1,9 @@
 //! `devflow admin restore SOURCE`.
 
+use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::bail;
+use anyhow::{Context, bail, ensure};
 use backup::Destination;
 use domain::{Forge, PasswordCost, migrations};
 use prometheus_client::registry::Registry;
@@ -23,8 +24,26 @@ use crate::commands::status::newest_map;
 use crate::commands::{database, formation};
 use crate::config::Config;
 
+/// A file that marks a new data directory from the start of a restore, before its storage can be marked.
+const MARKER: &str = "restoring";
+
+/// Fails if a restore into this forge is running or was interrupted.
+pub(crate) async fn require_finished(
+    data: &Path,
+    storage: Arc<dyn Storage>,
+    runtime: &Runtime,
+) -> anyhow::Result<()> {
+    ensure!(
+        !data.join(MARKER).exists()
+            && !backup::has_unfinished_restore(storage, runtime.clone()).await?,
+        "a restore into this forge is unfinished: wait for `devflow admin restore`, or run it again with the same backup to resume it"
+    );
+    Ok(())
+}
+
 /// Brings a backup back.
 pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> {
+    crate::output::ignore_errors();
     let config = Config::load_forge(&arguments.common, None)?;
     let source = open(&arguments.store).await?;
     let runtime = Runtime::real();
@@ -46,6 +65,11 @@ pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> 
         return bring_back(arguments, &config, &source, storage, links, runtime).await;
     }
     let directory = DataDirectory::open(&config.data)?;
+    if !config.data.join("state").exists() {
+        // A wrong source must not leave the directory marked.
+        backup::generation(&source, arguments.backup).await?;
+        std::fs::write(config.data.join(MARKER), "").context("mark the restore as unfinished")?;
+    }
     let mut registry = Registry::default();
     let alone = Alone::start(&config, &directory, runtime.clone(), &mut registry).await?;
     let (storage, links) = (alone.storage.clone(), Arc::clone(&alone.links));
@@ -67,7 +91,7 @@ async fn bring_back(
     start_above(&*links, generation, &runtime).await?;
     let policies = backup::policies(source, arguments.backup).await?;
     keep_policies(&*links, policies, arguments.policies, &runtime).await?;
-    let restored = backup::restore(
+    let unfinished = backup::restore_content(
         storage.clone(),
         runtime.clone(),
         source,
@@ -79,6 +103,15 @@ async fn bring_back(
     .await?;
     let forge = Forge::new(storage.clone(), runtime.clone(), PasswordCost::default());
     forge.migrate().await?;
+    super::secrets::restore_keys(&forge, source, config).await?;
+    let marker = config.data.join(MARKER);
+    if marker.exists() {
+        // Once the storage is unmarked, the restore cannot be repeated to remove this file.
+        std::fs::remove_file(marker)
+            .and_then(|()| std::fs::File::open(&config.data)?.sync_all())
+            .context("mark the restore as finished")?;
+    }
+    let restored = unfinished.finish().await?;
     let removed = remove_unnamed(&forge, storage, runtime).await?;
     // Deletions need the modules' purge steps, so they are left to the frontends.
     let reconciled = forge.repositories.reconcile_creations().await?;
@@ -87,7 +120,6 @@ async fn bring_back(
         restored.id,
         totals(&restored.totals)
     );
-    super::secrets::restore_keys(&forge, source, config).await?;
     if removed > 0 {
         println!("{removed} repositories that were being made during the backup are not");
     }
@@ -104,7 +136,7 @@ async fn start_above(
     runtime: &Runtime,
 ) -> anyhow::Result<()> {
     let map = newest_map(links).await?;
-    anyhow::ensure!(
+    ensure!(
         map.machine_version >= BACKUP_VERSION,
         "a restore takes machine version {BACKUP_VERSION}, the cluster is at {}: it rises by itself when all nodes are there, or upgrade them",
         map.machine_version

@@ -1,6 +1,7 @@
 //! Workflows that are pushed with git and run by `devflow runner`.
 
 mod converted;
+mod isolation;
 mod platform;
 mod projects;
 mod runners;

@@ -15,6 +15,7 @@ use axum::Router;
 use axum::routing::{get, post};
 use frontend_core::AppState;
 use frontend_ui::visitor::Visitor;
+pub(crate) use overview::Warnings;
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()

@@ -1,8 +1,10 @@
+use std::sync::Arc;
+
 use axum::Extension;
 use axum::response::Response;
 use domain::audit::{AuditLog, Filter, Scope};
 use domain::quotas::QuotaKind;
-use frontend_ui::components::{Button, Heading, Stat, Tone};
+use frontend_ui::components::{Alert, Button, Heading, Stat, Tone};
 use frontend_ui::error::PageError;
 use frontend_ui::format::{byte_size, number, plural};
 use frontend_ui::icons;
@@ -19,10 +21,15 @@ use crate::storage::history::History;
 
 const RECENT_EVENTS: usize = 6;
 
+/// Warnings about the server's configuration.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Warnings(pub(crate) Arc<[String]>);
+
 pub(super) async fn show(
     _: AdminUser,
     visitor: Visitor,
     Extension(cluster): Extension<Cluster>,
+    Extension(warnings): Extension<Warnings>,
 ) -> Result<Response, PageError> {
     let db = &visitor.state().forge.db;
     let counts = sql!(
@@ -56,6 +63,7 @@ pub(super) async fn show(
     };
     let content = html! {
         (Heading::page("Overview"))
+        @for warning in warnings.0.iter() { (Alert::warning(warning.as_str())) }
         div.grid {
             (Stat::new("Users", number(users)).icon(icons::LuUsers).href("/-/admin/users"))
             (Stat::new("Organisations", number(organizations)).icon(icons::LuBuilding2).href("/-/admin/orgs"))

@@ -1,15 +1,53 @@
+use std::sync::Arc;
+
 use chunking::{BlobId, Profile};
+use runtime::Runtime;
 use storage_node_api::backup::SlotSpan;
 use storage_node_api::blob::{Chunks, StoredBlob};
 use storage_node_api::content::Certificate;
+use storage_node_api::map::BACKUP_VERSION;
 use storage_node_api::order::Command;
-use storage_node_api::{BlobOwner, DedupDomain};
+use storage_node_api::{BlobOwner, DedupDomain, OwnerId, Storage};
 
 use super::{MARKED, RestoreError, Restoring};
 use crate::listing::is_full;
+use crate::order::{GroupError, Tier};
 
 /// The domain of the mark.
 const DOMAIN: DedupDomain = DedupDomain(0);
+
+/// The owner of a second mark, which is the same for all backups so that a server can look for it.
+const UNFINISHED: OwnerId = OwnerId(*b"restore underway");
+
+/// Returns whether a restore into this storage is running or was interrupted.
+pub async fn has_unfinished_restore(
+    storage: Arc<dyn Storage>,
+    runtime: Runtime,
+) -> Result<bool, GroupError> {
+    let tier = Tier { storage, runtime };
+    Ok(tier.map().await?.machine_version >= BACKUP_VERSION && has_mark(&tier, UNFINISHED).await?)
+}
+
+async fn has_mark(tier: &Tier, owner: OwnerId) -> Result<bool, GroupError> {
+    let slots = SlotSpan {
+        first: MARKED,
+        last: MARKED,
+    };
+    let mut after = None;
+    loop {
+        let page = tier.owners(slots, after).await?;
+        if page
+            .iter()
+            .any(|it| it.owner == owner && it.blob == BlobId::of(b""))
+        {
+            return Ok(true);
+        }
+        after = page.last().copied();
+        if !is_full(page.len()) {
+            return Ok(false);
+        }
+    }
+}
 
 impl Restoring<'_> {
     /// Makes sure that the cluster is empty, or that it has nothing but what an
@@ -19,12 +57,17 @@ impl Restoring<'_> {
     /// The mark is an owner of the empty blob: it is the first write and the
     /// last to go.
     pub(super) async fn claim(&self) -> Result<(), RestoreError> {
-        if self.is_marked().await? {
+        if has_mark(&self.tier, self.owner).await? {
             self.progress
                 .say("going on with a restore that was interrupted");
-            return Ok(());
+        } else {
+            self.check_empty().await?;
+            self.mark(self.owner).await?;
         }
-        self.check_empty().await?;
+        self.mark(UNFINISHED).await
+    }
+
+    async fn mark(&self, owner: OwnerId) -> Result<(), RestoreError> {
         let blob = StoredBlob {
             id: BlobId::of(b""),
             length: 0,
@@ -35,39 +78,23 @@ impl Restoring<'_> {
         let mark = Command::PutBlob {
             slot: MARKED,
             blob,
-            owner: BlobOwner::Named(self.owner),
+            owner: BlobOwner::Named(owner),
             domain: DOMAIN,
         };
         Ok(self.tier.commit(MARKED, mark).await?)
     }
 
-    /// Removes the mark.
+    /// Removes the marks.
     pub(super) async fn unmark(&self) -> Result<(), RestoreError> {
-        let command = Command::RemoveOwner {
-            slot: MARKED,
-            blob: BlobId::of(b""),
-            owner: BlobOwner::Named(self.owner),
-        };
-        Ok(self.tier.commit(MARKED, command).await?)
-    }
-
-    async fn is_marked(&self) -> Result<bool, RestoreError> {
-        let slots = SlotSpan {
-            first: MARKED,
-            last: MARKED,
-        };
-        let mut after = None;
-        loop {
-            let page = self.tier.owners(slots, after).await?;
-            let mut found = page.iter();
-            if found.any(|one| self.is_ours(one) && one.blob == BlobId::of(b"")) {
-                return Ok(true);
-            }
-            after = page.last().copied();
-            if !is_full(page.len()) {
-                return Ok(false);
-            }
+        for owner in [UNFINISHED, self.owner] {
+            let command = Command::RemoveOwner {
+                slot: MARKED,
+                blob: BlobId::of(b""),
+                owner: BlobOwner::Named(owner),
+            };
+            self.tier.commit(MARKED, command).await?;
         }
+        Ok(())
     }
 
     async fn check_empty(&self) -> Result<(), RestoreError> {

@@ -24,6 +24,8 @@ use crate::progress::Progress;
 use crate::rate::Rate;
 use crate::records::Records;
 
+pub use empty::has_unfinished_restore;
+
 /// A backup that was brought back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Restored {
@@ -139,6 +141,43 @@ pub async fn restore(
     migrations: &[Migration],
     progress: &dyn Progress,
 ) -> Result<Restored, RestoreError> {
+    let content = restore_content(storage, runtime, source, rate, id, migrations, progress);
+    content.await?.finish().await
+}
+
+/// A restore whose content is complete. Until it is finished it can be repeated, and
+/// [`has_unfinished_restore`] reports it.
+#[must_use]
+pub struct UnfinishedRestore<'a> {
+    restoring: Restoring<'a>,
+    restored: Restored,
+}
+
+impl std::fmt::Debug for UnfinishedRestore<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.restored.fmt(f)
+    }
+}
+
+impl UnfinishedRestore<'_> {
+    /// Removes the marks of the restore.
+    pub async fn finish(self) -> Result<Restored, RestoreError> {
+        self.restoring.progress.say("letting go");
+        self.restoring.let_go().await?;
+        Ok(self.restored)
+    }
+}
+
+/// Like [`restore`], for a caller that has steps of its own before the cluster may be used.
+pub async fn restore_content<'a>(
+    storage: Arc<dyn Storage>,
+    runtime: Runtime,
+    source: &Destination,
+    rate: Arc<Rate>,
+    id: Option<BackupId>,
+    migrations: &[Migration],
+    progress: &'a dyn Progress,
+) -> Result<UnfinishedRestore<'a>, RestoreError> {
     let tier = Tier { storage, runtime };
     let map = tier.map().await?;
     if map.machine_version < BACKUP_VERSION {
@@ -170,9 +209,11 @@ pub async fn restore(
     progress.say("writing the facts");
     restoring.facts(id, &migrations, &mut records).await?;
     records.confirm()?;
-    progress.say("letting go");
-    restoring.let_go().await?;
-    Ok(Restored { id, totals })
+    let restored = Restored { id, totals };
+    Ok(UnfinishedRestore {
+        restoring,
+        restored,
+    })
 }
 
 /// A restore on its way.

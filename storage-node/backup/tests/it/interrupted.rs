@@ -98,7 +98,11 @@ async fn what_another_restore_began_is_left_alone() {
     }
     let error = other.restore(&place, None).await.unwrap_err();
     assert!(matches!(error, RestoreError::NotEmpty(_)), "{error}");
+    let is_unfinished =
+        || backup::has_unfinished_restore(Arc::clone(&other.storage), other.runtime.clone());
+    assert_eq!(is_unfinished().await, Ok(true));
     other.restore(&place, Some(first.id)).await.unwrap();
+    assert_eq!(is_unfinished().await, Ok(false));
 }
 
 #[tokio::test]
