@@ -5,6 +5,7 @@
 //! Callers who may see the resource must not get 404 either, so a route without a check cannot pass
 //! by not finding the made-up id of one of its parts.
 
+mod account_policies;
 mod backup;
 mod fixture;
 mod operation;
