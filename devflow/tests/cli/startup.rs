@@ -69,7 +69,7 @@ async fn a_first_start_waits_for_the_storage_and_can_be_stopped_meanwhile() {
     sandbox.run(&format!(
         "cluster init --data @/node --listen {listen} --bulk {bulk}"
     ));
-    let mut node = sandbox.start("storage-node --data @/node --http 127.0.0.1:0", &[], 3);
+    let mut node = sandbox.start("storage-node --data @/node", &[], 2);
     sandbox.run("cluster invite frontend --data @/node --out @/invitation");
     sandbox.run("cluster join --data @/front --invitation @/invitation");
     node.stop().unwrap();

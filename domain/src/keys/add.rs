@@ -108,10 +108,10 @@ impl Keys {
             }));
         }
         let release = self.release_from_deleted(&key).await?;
-        statements.splice(TITLE_GUARD + 1..TITLE_GUARD + 1, release);
-        match self.db.execute_raw(statements).await {
+        let offset = release.len();
+        match self.db.execute_raw([release, statements].concat()).await {
             Ok(_) => Ok(key),
-            Err(ExecuteError::Guard { statement, .. }) if statement == TITLE_GUARD => {
+            Err(ExecuteError::Guard { statement, .. }) if statement == offset + TITLE_GUARD => {
                 Err(AddKeyError::TitleTaken(key.title))
             }
             Err(ExecuteError::Guard {

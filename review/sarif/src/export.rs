@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::Extension;
 use axum::response::{IntoResponse, Response};
+use domain::permissions::{Reason, privileged_user};
 use domain::{Slice, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Read, Repo};
@@ -92,6 +93,7 @@ pub(crate) async fn report(
     Extension(module): Extension<SarifModule>,
 ) -> Result<Response, ApiError> {
     require_writer(&viewer, &repo)?;
+    privileged_user(&viewer).ok_or_else(|| ApiError::forbidden(Reason::PublicOnly))?;
     let filter = Filter {
         is_present: Some(true),
         is_security: Some(true),

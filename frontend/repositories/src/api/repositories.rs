@@ -146,6 +146,7 @@ pub(super) async fn edit(
     Body(body): Body<EditRepoOption>,
 ) -> Result<Json<Repository>, ApiError> {
     let mut edit = body.to_edit(&repo)?;
+    authorize_visibility(&viewer, edit.visibility.unwrap_or(repo.visibility))?;
     edit.viewer = Some(&viewer);
     let repo = state.forge.repositories.edit(&repo, edit).await?;
     Ok(Json(describe(&state, &repo, &viewer, &base).await?))
