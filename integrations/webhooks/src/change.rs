@@ -259,7 +259,7 @@ impl WebhooksModule {
 
     /// Copies a template's hooks to a new repository. Their URLs and secrets are confidential, so
     /// the caller must check that the user administers the template. A hook whose secrets cannot be
-    /// decrypted is copied without them, and inactive.
+    /// decrypted is copied without them, and inactive. The copy of a paused hook is inactive too.
     #[boxed::future]
     pub async fn copy_from_template(
         &self,
@@ -279,7 +279,7 @@ impl WebhooksModule {
             let mut copy = Hook {
                 id: HookId(self.db.new_id()),
                 holder_id: repository.key.0,
-                is_active: original.is_active && secrets.is_some(),
+                is_active: original.is_active && secrets.is_some() && original.pause.is_none(),
                 has_secret: false,
                 has_authorization: false,
                 created: self.db.now(),
