@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 pub mod api;
+pub mod automations;
 mod browser;
 mod database;
 pub mod forge;

@@ -3,6 +3,7 @@ use std::time::Duration;
 use ci_engine::{EnvironmentId, EnvironmentRules, Error, Json, NewRun, Scope, VariableKind};
 use ci_testkit::Harness;
 use domain::Viewer;
+use domain::permissions::AccessLevel;
 use platform_db::{Batch, sql};
 
 use crate::{start, states, workflow};
@@ -54,6 +55,11 @@ async fn an_environment_guards_its_secrets_by_branch_review_and_timer() {
     let [alice, bob] = [&h.alice, &h.bob].map(|user| Viewer::with_password(user.clone()));
     let own = h.engine.review_deployment(&alice, &run, id, true, "").await;
     assert!(matches!(own, Err(Error::Forbidden(_))));
+    let outsider = h.engine.review_deployment(&bob, &run, id, true, "").await;
+    assert!(matches!(outsider, Err(Error::Forbidden(_))));
+    let repositories = &h.forge.forge.repositories;
+    let added = repositories.put_collaborator(&h.repository, &h.bob, AccessLevel::Read);
+    added.await.unwrap();
     h.engine
         .review_deployment(&bob, &run, id, true, "Go")
         .await

@@ -247,3 +247,22 @@ async fn only_people_approve_runs_and_deployments() {
     let query = sql!("SELECT count(*) FROM audit_events WHERE action = 'ci.run.approve'");
     assert_eq!(db.fetch_one::<u64>(query).await.unwrap(), 1);
 }
+
+#[tokio::test]
+async fn a_deployment_without_a_remaining_reviewer_is_blocked_and_says_why() {
+    let site = Site::start().await;
+    site.protect_production(site.bob.id).await;
+    let run = site.run(DEPLOYMENT).await;
+    let variables = [
+        ("pending", format!("{}/pending_deployments", run.id)),
+        ("repo", site.repository.full_name()),
+    ];
+    let lines = r#"
+        alice PATCH /repos/$repo {"private":false} => 200
+        bob GET $A/runs/$pending => 200 [{"current_user_can_approve":false,"reviewers":[]}]
+        bob POST $A/runs/$pending {"environment_ids":[5],"state":"approved"} => 403 may not review
+        jobs
+        alice GET $A/runs/$pending => 200 Deployments are blocked
+    "#;
+    play(site, &variables, lines).await;
+}

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
+mod automations;
 mod handover;
 mod harness;
 mod pages;

@@ -224,3 +224,28 @@ async fn a_deploy_key_is_let_into_its_repository_alone() {
     });
     assert_eq!(actors.collect::<Vec<_>>(), [alice.id.0.unsigned_abs()]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paused_deploy_key_is_told_why() {
+    use domain::automations::Kind;
+    use domain::permissions::AccessLevel;
+    use platform_testkit::automations::{set_level, take_over};
+
+    let forge = site::start().await;
+    create(&forge, &forge.user("alice").await, "project", true).await;
+    let found = forge.forge.repositories.find("alice", "project").await;
+    let key = KeyFile::new(&forge, "server").await;
+    let key = key
+        .of_repository(&forge, &found.unwrap().unwrap(), true)
+        .await
+        .git(&forge);
+    forge.user("bob").await;
+    set_level(&forge, "alice/project", "bob", AccessLevel::Admin).await;
+    take_over(&forge, Kind::DeployKey, "bob").await;
+    let project = url(&forge, "alice/project.git");
+    let list = ["-c", &key, "ls-remote", &project];
+    git(here(&forge), &list).await;
+    set_level(&forge, "alice/project", "bob", AccessLevel::None).await;
+    let said = fails(here(&forge), &list).await;
+    assert!(said.contains("the deploy key is paused because"), "{said}");
+}

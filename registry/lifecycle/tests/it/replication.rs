@@ -4,7 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use domain::accounts::AccountEdit;
+use domain::automations::Kind;
 use platform_testkit::api::call;
+use platform_testkit::automations::{assert_recovered, take_over};
 use registry_core::{Config, VersionState};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -394,5 +397,35 @@ async fn the_token_stays_secret_and_can_be_corrected() {
         .api(&format!("PUT {path}"), rule["settings"].clone(), 200)
         .await;
     source.publish("npm/ui", "2.0.0").await;
+    assert_copied(&source, &target).await;
+}
+
+#[tokio::test]
+async fn a_rule_pauses_with_its_user_and_catches_up_when_taken_over() {
+    let (source, target) = (Site::start().await, Site::start().await);
+    let (forge, kind) = (&source.forge, Kind::PackageReplication);
+    let path = replicate(&source, &target, json!({})).await;
+    assert_recovered(forge, kind, "alice").await;
+    let set_admin = async |user: domain::User, is_admin| {
+        let edit = AccountEdit {
+            is_admin: Some(is_admin),
+            ..AccountEdit::default()
+        };
+        forge.forge.accounts.edit(&user, edit).await.unwrap()
+    };
+    set_admin(forge.user("staying").await, true).await;
+    let leaving = set_admin(forge.user("leaving").await, true).await;
+    take_over(forge, kind, "leaving").await;
+    set_admin(leaving, false).await;
+
+    source.publish("npm/ui", "1.0.0").await;
+    forge.run_jobs().await;
+    assert_ne!(target.contents().await, source.contents().await);
+    let rule = source.api(&format!("GET {path}"), Value::Null, 200).await;
+    assert_eq!(rule["paused_reason"], "access_lost");
+    source
+        .api(&format!("POST {path}/run"), Value::Null, 409)
+        .await;
+    take_over(forge, kind, "alice").await;
     assert_copied(&source, &target).await;
 }

@@ -1,0 +1,40 @@
+//! Runners whose responsible user leaves.
+
+use ci_dispatch::runners::RunnerScope;
+use domain::Viewer;
+use domain::audit::Actor;
+use domain::automations::Kind;
+use domain::permissions::AccessLevel;
+use platform_testkit::automations::{all, drop_records, set_level, take_over};
+
+use crate::{Fixture, workflow};
+
+#[tokio::test]
+async fn a_runner_and_its_token_pause_with_the_user_who_asked_for_the_token() {
+    let f = Fixture::start(|_| {}).await;
+    let (forge, name) = (&f.h.forge, f.h.repository.full_name());
+    let scope = RunnerScope::Repository(f.h.repository.key);
+    set_level(forge, &name, "bob", AccessLevel::Admin).await;
+    let bob = Actor::new(&Viewer::with_password(f.h.bob.clone()), None);
+    let token = bob.scope(f.token(scope, None)).await;
+    let client = f.register(&token, "arm", false).await.unwrap();
+
+    set_level(forge, &name, "bob", AccessLevel::None).await;
+    f.h.run(&workflow("arm", 1)).await;
+    assert!(client.poll().await.is_none());
+    assert!(f.register(&token, "arm", false).await.is_err());
+    assert_ne!(f.token(scope, None).await, token);
+    take_over(forge, Kind::Runner, "alice").await;
+    assert!(client.poll().await.is_some());
+
+    f.runner("site").await;
+    drop_records(forge).await;
+    forge.forge.automations.start_reconciling().await.unwrap();
+    for kind in [Kind::Runner, Kind::RunnerToken] {
+        let found = all(forge, kind).await.into_iter();
+        assert_eq!(
+            Vec::from_iter(found.map(|it| (it.responsible, it.pause))),
+            [(None, None)]
+        );
+    }
+}
