@@ -69,10 +69,9 @@ const PERSONAL: [&str; 6] = [
     "DELETE FROM lfs_locks WHERE owner_id = $1",
 ];
 
-/// The rows that lead to the account by an address, a link or a former name.
-const REFERENCES: [&str; 4] = [
+/// The rows that lead to the account by an address or a link.
+const REFERENCES: [&str; 3] = [
     "DELETE FROM user_emails WHERE user_id = $1",
-    "DELETE FROM user_redirects WHERE user_id = $1",
     "DELETE FROM account_links WHERE user_id = $1",
     "DELETE FROM invitations WHERE inviter_id = $1 OR organization_id = $1",
 ];
@@ -130,8 +129,8 @@ impl Accounts {
         kinds
     }
 
-    /// Deletes an account for good and frees its name and address. Unless `purge` is set, fails
-    /// while the account owns anything, and its restorable repositories pass to the caller.
+    /// Deletes an account for good and frees its address and its unreserved names. Unless `purge` is
+    /// set, fails while the account owns anything, and its restorable repositories pass to the caller.
     #[boxed::future]
     pub async fn delete(&self, user: &User, purge: bool) -> Result<(), DeleteUserError> {
         // No valid name or address begins with a slash and lacks an at sign.
@@ -171,6 +170,7 @@ impl Accounts {
             let event = Event::new("service_account.delete", &user.name);
             batch.push(event.owner(organization).statement(&self.db));
         }
+        batch.extend(self.retire_names(user).await?);
         batch.extend(REFERENCES.map(|text| sql!(text, user.id)));
         // Without an avatar, the blob tables may not exist yet.
         if user.avatar.is_some() {

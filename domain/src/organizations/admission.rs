@@ -93,7 +93,11 @@ impl Organizations {
     }
 }
 
-fn set_unconfirmed(organization: AccountId, account: AccountId, is_unconfirmed: bool) -> Statement {
+pub(super) fn set_unconfirmed(
+    organization: AccountId,
+    account: AccountId,
+    is_unconfirmed: bool,
+) -> Statement {
     let update = "UPDATE organization_members SET is_unconfirmed_owner = $3 \
          WHERE organization_id = $1 AND account_id = $2";
     sql!(update, organization, account, is_unconfirmed)

@@ -4,6 +4,8 @@ use platform_db::{Columns, DbError, Guard, SqlBuilder, Statement, sql, text_enum
 
 use crate::accounts::{Owner, USER_COLUMNS, read_user};
 use crate::audit::Event;
+use crate::organizations::admission::set_unconfirmed;
+use crate::organizations::invitations::forget_invitation;
 use crate::organizations::organization::page_of_accounts;
 use crate::organizations::{Change, OrganizationError, Organizations};
 use crate::permissions::table::{self, COLLABORATION, TeamRows};
@@ -48,6 +50,12 @@ pub struct Member {
 
 const FROM: &str =
     "FROM organization_members m JOIN users u ON u.id = m.account_id WHERE m.organization_id = $1";
+
+/// The organisations whose only owner is the user `$1`, who has agreed to that role.
+const OWNED_ALONE: &str = "SELECT m.organization_id FROM organization_members m \
+     WHERE m.account_id = $1 AND m.role = 'owner' AND m.is_unconfirmed_owner = 0 \
+     AND NOT EXISTS (SELECT 1 FROM organization_members o \
+     WHERE o.organization_id = m.organization_id AND o.role = 'owner' AND o.account_id <> $1)";
 
 fn read_member(row: &mut Columns) -> Result<Member, DbError> {
     Ok(Member {
@@ -138,29 +146,8 @@ impl Organizations {
         user: &User,
         role: Role,
     ) -> Result<(), OrganizationError> {
-        let (id, account) = (organization.id, user.id);
-        let mut change = Change::in_organization(id);
-        user.check_grantable_in(id)?;
-        if user.service_of.is_some() && role != Role::Member {
-            return Err(OrganizationError::Refused(
-                "a service account can only have the member role",
-            ));
-        }
-        change.require(is_user(account), OrganizationError::NotFound("user"));
-        change.forbid(
-            social::is_blocked(id, account),
-            OrganizationError::Refused(social::BLOCKED),
-        );
-        let update = "UPDATE organization_members SET role = $3 \
-             WHERE organization_id = $1 AND account_id = $2";
-        change.batch.push(sql!(update, id, account, role));
-        change.batch.extend(add_member(id, account, role));
-        if role == Role::Billing {
-            change.batch.extend(end_collaborations(id, account));
-        }
-        change.require(has_owner(id), OrganizationError::LastOwner);
-        let event = member_event("member.set_role", organization, user);
-        let event = event.detail("role", role.as_str());
+        let mut change = Change::in_organization(organization.id);
+        let event = change.set_role(organization, user, role)?;
         change.commit(&self.db, event).await
     }
 
@@ -178,13 +165,13 @@ impl Organizations {
                 "a service account cannot leave its organisation: delete it in the settings",
             ));
         }
+        change.end_ownership(id, account);
         let delete =
             "DELETE FROM organization_members WHERE organization_id = $1 AND account_id = $2";
         change.require(
             sql!(delete, id, account),
             OrganizationError::NotFound("member"),
         );
-        change.require(has_owner(id), OrganizationError::LastOwner);
         change.batch.extend(end_collaborations(id, account));
         change.batch.extend(apply_role(id, account));
         // An unused invitation would let the user join again.
@@ -192,6 +179,7 @@ impl Organizations {
              (SELECT email_key FROM users WHERE id = $2 \
              UNION SELECT email_key FROM user_emails WHERE user_id = $2)";
         change.batch.push(sql!(revoke, id, account));
+        change.batch.extend(forget_invitation(id, account));
         let event = member_event("member.remove", organization, user);
         change.commit(&self.db, event).await
     }
@@ -219,6 +207,52 @@ impl Organizations {
     }
 }
 
+impl Change {
+    /// Adds the statements of [`Organizations::set_role`], and returns their audit event.
+    pub(super) fn set_role(
+        &mut self,
+        organization: &Owner,
+        user: &User,
+        role: Role,
+    ) -> Result<Event, OrganizationError> {
+        let (id, account) = (organization.id, user.id);
+        user.check_grantable_in(id)?;
+        if user.service_of.is_some() && role != Role::Member {
+            return Err(OrganizationError::Refused(
+                "a service account can only have the member role",
+            ));
+        }
+        self.require(is_user(account), OrganizationError::NotFound("user"));
+        self.forbid(
+            social::is_blocked(id, account),
+            OrganizationError::Refused(social::BLOCKED),
+        );
+        if role != Role::Owner {
+            self.end_ownership(id, account);
+        }
+        let update = "UPDATE organization_members SET role = $3 \
+             WHERE organization_id = $1 AND account_id = $2";
+        self.batch.push(sql!(update, id, account, role));
+        self.batch.extend(add_member(id, account, role));
+        if role == Role::Billing {
+            self.batch.extend(end_collaborations(id, account));
+        }
+        let event = member_event("member.set_role", organization, user);
+        Ok(event.detail("role", role.as_str()))
+    }
+
+    /// Refuses if the organisation needs this user as its owner. Call it before the role changes.
+    pub(super) fn end_ownership(&mut self, organization: AccountId, account: AccountId) {
+        let is_last = format!("{OWNED_ALONE} AND m.organization_id = $2");
+        self.forbid(
+            sql!(is_last, account, organization),
+            OrganizationError::LastOwner,
+        );
+        self.batch
+            .push(set_unconfirmed(organization, account, false));
+    }
+}
+
 fn member_event(action: &'static str, organization: &Owner, user: &User) -> Event {
     let event = Event::new(action, &user.name).owner(organization.id);
     event.detail("organization", &organization.name)
@@ -228,12 +262,6 @@ fn member_event(action: &'static str, organization: &Owner, user: &User) -> Even
 pub(crate) fn is_user(account: AccountId) -> Statement {
     let query = "SELECT id FROM users WHERE id = $1 AND is_organization = 0 AND is_deleted = 0";
     sql!(query, account)
-}
-
-pub(super) fn has_owner(organization: AccountId) -> Statement {
-    let query = "SELECT account_id FROM organization_members \
-         WHERE organization_id = $1 AND role = 'owner' LIMIT 1";
-    sql!(query, organization)
 }
 
 /// Returns the statements that add a user to an organisation, if that exists. A user who has a role
@@ -284,11 +312,7 @@ fn end_collaborations(organization: AccountId, account: AccountId) -> [Statement
 
 /// Returns a guard that a user is not the only owner of any organisation.
 pub(crate) fn owns_none_alone(account: AccountId) -> Statement {
-    let query = "SELECT m.organization_id FROM organization_members m WHERE m.account_id = $1 \
-         AND m.role = 'owner' AND NOT EXISTS (SELECT 1 FROM organization_members o \
-         WHERE o.organization_id = m.organization_id AND o.role = 'owner' AND o.account_id <> $1) \
-         LIMIT 1";
-    sql!(query, account).guarded(Guard::Rows(0))
+    sql!(format!("{OWNED_ALONE} LIMIT 1"), account).guarded(Guard::Rows(0))
 }
 
 /// Returns the statements that remove a deleted user or organisation from the tables of this module.
@@ -299,6 +323,8 @@ pub(crate) fn forget_account(account: AccountId) -> impl Iterator<Item = Stateme
         "DELETE FROM collaborators WHERE account_id = $1",
         "DELETE FROM team_members WHERE account_id = $1",
         "DELETE FROM organization_members WHERE account_id = $1",
+        "DELETE FROM member_invitation_teams WHERE account_id = $1 OR organization_id = $1",
+        "DELETE FROM member_invitations WHERE account_id = $1 OR organization_id = $1 OR inviter_id = $1",
         "DELETE FROM repository_transfers WHERE recipient_id = $1",
         "DELETE FROM repository_redirects WHERE owner_id = $1",
         "DELETE FROM access WHERE repository_id = 0 AND owner_id = $1",

@@ -133,6 +133,7 @@ impl Organizations {
             OrganizationError::Refused(refusal),
         );
         self.accounts.refresh_reservation(name).await?;
+        self.accounts.refresh_reservation(name).await?;
         change.claim_name(id, name, OrganizationError::Name)?;
         let key = name.to_ascii_lowercase();
         // `email_key` is no address, so no password reset or identity provider finds the account.

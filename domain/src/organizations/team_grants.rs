@@ -4,7 +4,8 @@ use platform_db::{Statement, sql};
 
 use crate::accounts::Owner;
 use crate::audit::Event;
-use crate::organizations::members::{apply_role, has_owner, insert_member};
+use crate::organizations::invitations::withdraw_team;
+use crate::organizations::members::{apply_role, insert_member};
 use crate::organizations::team_tree::team_event;
 use crate::organizations::{Change, OrganizationError, Organizations, Role, Team, is_user};
 use crate::permissions::table::{TeamRows, sync_teams};
@@ -65,11 +66,12 @@ impl Organizations {
         change.require_team(id, team.id);
         let leave = "DELETE FROM team_members WHERE team_id = $1 AND account_id = $2";
         change.batch.push(sql!(leave, team.id, account));
+        change.batch.push(withdraw_team(team, account));
         if team.is_owners {
+            change.end_ownership(id, account);
             let demote = "UPDATE organization_members SET role = 'member' \
                  WHERE organization_id = $1 AND account_id = $2 AND role = 'owner'";
             change.batch.push(sql!(demote, id, account));
-            change.require(has_owner(id), OrganizationError::LastOwner);
         }
         change.batch.extend(apply_role(id, account));
         let event = team_event("team.remove_member", organization, &team.settings.name);
