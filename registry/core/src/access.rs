@@ -2,14 +2,14 @@
 
 use std::marker::PhantomData;
 
-use domain::accounts::Owner;
+use domain::accounts::{NAMED_OWNER, Owner};
 use domain::permissions::{AccessLevel, Grant};
 use domain::{Access, AccountId, Action, RepositoryKey, Viewer};
 use frontend_core::permission::{Permission, Write};
 use platform_db::{SqlBuilder, sql};
 
 use crate::package::select_packages;
-use crate::permission::{Protection, authorize, is_in_scope};
+use crate::permission::{Protection, authorize};
 use crate::{Package, PackageKey, Registry, RegistryError, Visibility};
 
 /// A package name on which the viewer has permission `P`. The package need not exist.
@@ -124,13 +124,36 @@ impl Registry {
             value,
         }: Guarded<T>,
     ) -> Result<T, RegistryError> {
-        protection.is_in_scope = is_in_scope(viewer, &key);
+        protection.is_in_scope = self.is_in_scope(viewer, &key, protection.owner).await?;
         // Only access through a role, a team or a collaboration needs another query.
         if authorize(viewer, action, &protection) != Access::Granted {
             self.load_grant(viewer, &mut protection).await?;
         }
         RegistryError::require(authorize(viewer, action, &protection))?;
         Ok(value)
+    }
+
+    /// Whether the viewer's token, if it has `package-only:` scopes, is for this package. A scope may
+    /// have any present or former name of the owner.
+    async fn is_in_scope(
+        &self,
+        viewer: &Viewer,
+        key: &PackageKey,
+        owner: AccountId,
+    ) -> Result<bool, RegistryError> {
+        let Some(account) = viewer.signed_in() else {
+            return Ok(true);
+        };
+        let covers = |owner: &str| {
+            account
+                .scopes
+                .cover_package(&key.package_type, owner, &key.name)
+        };
+        if covers(&key.owner) {
+            return Ok(true);
+        }
+        let names = self.state.forge.accounts.all_names(owner).await?;
+        Ok(names.iter().any(|name| covers(name)))
     }
 
     async fn load_grant(
@@ -186,8 +209,10 @@ impl Registry {
     ) -> Result<Authorized<P>, RegistryError> {
         let query = SqlBuilder::new(select_packages())
             .push(sql!(
-                "WHERE p.owner_id = (SELECT id FROM users WHERE name_key = $1) \
-                 AND p.type = $2 AND p.name_key = $3 AND p.tombstone = 0",
+                format!(
+                    "WHERE p.owner_id = {NAMED_OWNER} \
+                     AND p.type = $2 AND p.name_key = $3 AND p.tombstone = 0"
+                ),
                 key.owner_key(),
                 key.type_key(),
                 key.name_key(),
@@ -197,13 +222,13 @@ impl Registry {
         // need not see the owner.
         let organizations = &self.state.forge.organizations;
         let (namespace, package): (_, Option<Package>) = tokio::try_join!(
-            organizations.namespace_even_hidden(viewer, &key.owner),
+            organizations.follow_namespace_even_hidden(viewer, &key.owner),
             self.db.fetch_optional(query)
         )?;
         let namespace = namespace.ok_or(RegistryError::PackageNotFound)?;
         let mut protection =
             Protection::unlinked(namespace.owner.id, Visibility::Private, namespace.grant);
-        protection.is_in_scope = is_in_scope(viewer, &key);
+        protection.is_in_scope = self.is_in_scope(viewer, &key, protection.owner).await?;
         protection.is_new = package.is_none();
         if let Some(package) = &package {
             protection.visibility = package.visibility;
@@ -245,7 +270,7 @@ impl Registry {
             .state
             .forge
             .organizations
-            .namespace(viewer, name)
+            .follow_namespace(viewer, name)
             .await?;
         let namespace = namespace.ok_or(RegistryError::PackageNotFound)?;
         let decide = |action| {

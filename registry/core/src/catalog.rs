@@ -1,6 +1,6 @@
 //! Finding the packages of a type by name, or all of them, with their revisions.
 
-use domain::accounts::USER_IS_LISTED;
+use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
 use domain::permissions::authorize_browsing;
 use domain::tokens::Category;
 use domain::{AccountId, RepositoryKey, Viewer};
@@ -90,7 +90,7 @@ impl Owners {
         let mut condition = SqlBuilder::new(sql!(format!("{column} IN (SELECT u.id FROM users u")));
         match self {
             Self::Named(name) => condition.push(sql!(
-                "WHERE u.name_key = $1",
+                format!("WHERE u.id = {NAMED_OWNER}"),
                 search_text(name).to_ascii_lowercase()
             )),
             Self::Ids(ids) => condition.push_in("WHERE u.id", ids),
@@ -175,6 +175,17 @@ impl Registry {
     pub async fn owner_name(&self, id: AccountId) -> Result<Option<String>, RegistryError> {
         let query = format!("SELECT u.name FROM users u WHERE u.id = $1 AND {USER_IS_LISTED}");
         Ok(self.db.fetch_optional(sql!(query, id)).await?)
+    }
+
+    /// Returns whether `name` is a present or former name of one of the owners.
+    #[boxed::future]
+    pub async fn includes_owner(&self, owners: &Owners, name: &str) -> Result<bool, RegistryError> {
+        let named =
+            format!("SELECT u.id FROM users u WHERE u.id = {NAMED_OWNER} AND {USER_IS_LISTED} AND");
+        let query = SqlBuilder::new(sql!(named, search_text(name).to_ascii_lowercase()))
+            .push(owners.condition("u.id"))
+            .build();
+        Ok(self.db.fetch_optional::<AccountId>(query).await?.is_some())
     }
 
     /// Summarises the packages that the viewer sees.

@@ -3,7 +3,7 @@
 //! Blobs are found by digest only within one package name, so knowing a digest grants nothing.
 
 use chunking::{BlobId, Hashes};
-use domain::accounts::USER_IS_LISTED;
+use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
 use domain::{Action, RepositoryKey};
 use frontend_core::permission::Write;
 use platform_blobs::{Blob, Reference, StagedBlob, WriteOptions};
@@ -113,7 +113,7 @@ fn select_blobs(key: &PackageKey) -> SqlBuilder {
               ORDER BY f.version_id LIMIT 1) AS used_by \
              FROM registry_blobs b LEFT JOIN registry_packages p ON p.owner_id = b.owner_id \
              AND p.type = b.type AND p.name_key = b.name_key AND p.tombstone = 0 {JOIN_REPOSITORY} \
-             WHERE b.owner_id = (SELECT u.id FROM users u WHERE u.name_key = $1 AND {USER_IS_LISTED}) \
+             WHERE b.owner_id = (SELECT u.id FROM users u WHERE u.id = {NAMED_OWNER} AND {USER_IS_LISTED}) \
              AND b.type = $2"
         ),
         key.owner_key(),

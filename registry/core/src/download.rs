@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use chunking::BlobId;
 use domain::RepositoryKey;
-use domain::accounts::USER_IS_LISTED;
+use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
 use platform_blobs::Blob;
 use platform_db::{Batch, Failure, Statement, sql};
 use runtime::Timestamp;
@@ -93,7 +93,7 @@ impl Registry {
              JOIN registry_versions v ON v.package_id = p.id \
              JOIN registry_versions t ON t.id = v.target_id \
              JOIN registry_files f ON f.version_id = t.id JOIN registry_blobs b ON b.id = f.blob_id \
-             WHERE u.name_key = $1 AND {USER_IS_LISTED} AND p.type = $2 AND p.name_key = $3 \
+             WHERE u.id = {NAMED_OWNER} AND {USER_IS_LISTED} AND p.type = $2 AND p.name_key = $3 \
              AND p.tombstone = 0 AND v.version = $4 AND v.deletion IS NULL AND f.name = $5"
         );
         let query = sql!(

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use axum::{Extension, Router};
-use domain::accounts::OwnedData;
+use domain::accounts::{OwnedData, Published};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
@@ -22,6 +22,9 @@ pub struct RegistryModule(Arc<Registry>);
 impl RegistryModule {
     /// Creates the module.
     pub fn new(registry: &Arc<Registry>) -> Self {
+        let has_packages = "EXISTS (SELECT 1 FROM registry_packages p WHERE p.owner_id = u.id)";
+        let accounts = &registry.state.forge.accounts;
+        accounts.add_publisher_condition(Published::Packages, has_packages);
         Self(Arc::clone(registry))
     }
 }

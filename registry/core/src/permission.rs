@@ -1,5 +1,6 @@
 //! The one function that decides who may do what with a package, and its SQL counterpart.
 
+use domain::accounts::NAMED_OWNER;
 use domain::permissions::{
     AccessLevel, Grant, Reason, Rights, granted_owners, granted_repositories, privileged_user,
 };
@@ -7,8 +8,8 @@ use domain::tokens::{Category, Level};
 use domain::{Access, AccountId, Action, RepositoryKey, Unit, User, Viewer};
 use platform_db::{SqlBuilder, Statement, sql};
 
+use crate::Visibility;
 use crate::package::{GRANTING_REPOSITORY, VISIBILITY};
-use crate::{PackageKey, Visibility};
 
 /// The properties of a package on which access to it depends.
 #[derive(Clone, Copy, Debug)]
@@ -114,15 +115,6 @@ fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
     }
 }
 
-/// Whether the viewer's token, if it has `package-only:` scopes, is for this package.
-pub(crate) fn is_in_scope(viewer: &Viewer, key: &PackageKey) -> bool {
-    let account = viewer.signed_in();
-    account.is_none_or(|it| {
-        it.scopes
-            .cover_package(&key.package_type, &key.owner, &key.name)
-    })
-}
-
 /// Returns the condition that the viewer sees the package `p`, whose owner is `o`.
 pub fn visible_packages(viewer: &Viewer) -> Statement {
     let scopes = viewer.signed_in().map(|account| account.scopes.packages());
@@ -133,7 +125,7 @@ pub fn visible_packages(viewer: &Viewer) -> Statement {
     for scope in scopes {
         condition.push(sql!("OR p.type = $1", scope.package_type));
         if let Some(owner) = &scope.owner {
-            condition.push(sql!("AND o.name_key = $1", owner));
+            condition.push(sql!(format!("AND o.id = {NAMED_OWNER}"), owner));
         }
         if let Some(name) = &scope.name {
             condition.push(match name.strip_suffix('*') {

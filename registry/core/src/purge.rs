@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use domain::accounts::OwnedData;
+use domain::accounts::{OwnedData, Published};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
@@ -76,6 +76,8 @@ impl Registry {
                     id
                 ));
             }
+            let owner = sql!("SELECT owner_id FROM registry_packages WHERE id = $1", id);
+            batch.push(Published::Packages.record(owner));
             batch.push(sql!("DELETE FROM registry_packages WHERE id = $1", id));
         } else {
             batch.extend(remove_versions(&versions));

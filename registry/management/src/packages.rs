@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
+use domain::accounts::NAMED_OWNER;
 use domain::accounts::USER_IS_LISTED;
 use domain::permissions::authorize_browsing;
 use domain::tokens::Category;
@@ -193,7 +194,7 @@ impl Packages {
         }
         if !filter.namespace.is_empty() {
             let owner = search_text(&filter.namespace).to_ascii_lowercase();
-            query.push(sql!("AND u.name_key = $1", owner));
+            query.push(sql!(format!("AND u.id = {NAMED_OWNER}"), owner));
         }
         query.push(match order {
             Order::BestMatch => best_match_first(&filter.q),

@@ -85,7 +85,7 @@ impl Context {
             None => {
                 let organizations = &registry.state.forge.organizations;
                 let found = organizations
-                    .namespace_even_hidden(&self.viewer, name)
+                    .follow_namespace_even_hidden(&self.viewer, name)
                     .await?;
                 let sees_packages = async |viewer: &Viewer| {
                     let state =

@@ -6,6 +6,7 @@ use std::io::{Read, Seek};
 
 use axum::response::Response;
 use bytes::Bytes;
+use domain::accounts::Published;
 use domain::permissions::authorize_unit;
 use domain::quotas::QuotaKind;
 use domain::{Access, Action, Repository, Unit, Viewer};
@@ -69,17 +70,13 @@ impl Context {
     /// Whether an account is one of those whose packages the address serves.
     #[boxed::future]
     pub async fn serves_owner(&self, name: &str) -> Result<bool> {
-        let ids = match &self.source.owners {
-            Owners::Named(owner) => return Ok(owner.eq_ignore_ascii_case(name)),
-            Owners::Ids(ids) => ids,
-        };
-        for id in ids {
-            let owner = self.registry().owner_name(*id).await?;
-            if owner.is_some_and(|owner| owner.eq_ignore_ascii_case(name)) {
-                return Ok(true);
-            }
+        if matches!(&self.source.owners, Owners::Named(owner) if owner.eq_ignore_ascii_case(name)) {
+            return Ok(true);
         }
-        Ok(false)
+        Ok(self
+            .registry()
+            .includes_owner(&self.source.owners, name)
+            .await?)
     }
 
     /// Whether an owner has a package of this or a similar name, even a hidden or deleted one.
@@ -144,6 +141,12 @@ impl Context {
         if tags.len() > MAX_TAGS {
             let message = format!("the repository has more than {MAX_TAGS} such tags");
             return Err(Error::invalid(message));
+        }
+        if !tags.is_empty() {
+            let accounts = &state.forge.accounts;
+            accounts
+                .record_publisher(owner, Published::Packages)
+                .await?;
         }
         Ok((!tags.is_empty()).then_some(Tags {
             repository,

@@ -409,7 +409,7 @@ impl Read {
         let forge = &self.upstreams.registry.state.forge;
         let found = forge
             .organizations
-            .namespace_even_hidden(&Viewer::Anonymous, &self.remote.owner);
+            .follow_namespace_even_hidden(&Viewer::Anonymous, &self.remote.owner);
         let owner = found.await?.ok_or(UpstreamError::NotFound)?.owner;
         match is_stored {
             true => {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use domain::accounts::OwnedData;
+use domain::accounts::{OwnedData, Published};
 use domain::secrets::Secrets;
 use frontend_core::Module;
 use platform_db::{Schema, sql};
@@ -34,6 +34,9 @@ pub struct UpstreamModule(Arc<Upstreams>);
 impl UpstreamModule {
     /// Creates the module.
     pub fn new(upstreams: &Arc<Upstreams>) -> Self {
+        let has_registries = "EXISTS (SELECT 1 FROM registry_registries g WHERE g.owner_id = u.id)";
+        let accounts = &upstreams.registry.state.forge.accounts;
+        accounts.add_publisher_condition(Published::Packages, has_registries);
         Self(Arc::clone(upstreams))
     }
 }

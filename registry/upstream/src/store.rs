@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use domain::Viewer;
-use domain::accounts::USER_IS_LISTED;
+use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
 use domain::audit::Event;
 use domain::secrets::Secrets;
 use frontend_core::permission::Administer;
@@ -61,7 +61,11 @@ impl Upstreams {
         name: &str,
     ) -> Result<Option<NamedRegistry>, UpstreamError> {
         let [owner, name] = [owner, name].map(|text| search_text(text).to_ascii_lowercase());
-        let query = select(sql!("u.name_key = $1 AND g.name = $2", owner, name));
+        let query = select(sql!(
+            format!("u.id = {NAMED_OWNER} AND g.name = $2"),
+            owner,
+            name
+        ));
         Ok(self.registry.db.fetch_optional(query.build()).await?)
     }
 

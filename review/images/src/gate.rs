@@ -1,6 +1,7 @@
 //! An owner's policy, and the refusal of pulls that break it.
 
 use async_trait::async_trait;
+use domain::accounts::NAMED_OWNER;
 use domain::audit::Event;
 use frontend_core::permission::{Administer, Read};
 use frontend_core::request::BaseUrl;
@@ -47,7 +48,7 @@ impl ImagePolicy {
 
 impl ImageScanner {
     pub(crate) async fn policy(&self, owner: &str) -> Result<ImagePolicy, DbError> {
-        let query = "SELECT p.policy FROM users u JOIN image_policies p ON p.owner_id = u.id WHERE u.name_key = $1";
+        let query = format!("SELECT policy FROM image_policies WHERE owner_id = {NAMED_OWNER}");
         let row: Option<String> = self
             .db
             .fetch_optional(sql!(query, owner.to_ascii_lowercase()))

@@ -21,7 +21,8 @@ pub(super) struct RenameUserOption {
 
 /// Renames a user.
 ///
-/// The former name redirects until another account takes it.
+/// The former name keeps working until another account takes it. It stays reserved if the account has
+/// packages or actions.
 #[utoipa::path(
     post,
     path = "/admin/users/{name}/rename",
@@ -52,7 +53,8 @@ pub(super) struct RenameOrgOption {
 
 /// Renames an organization.
 ///
-/// The former name redirects until another account takes it.
+/// The former name keeps working until another account takes it. It stays reserved if the account has
+/// packages or actions.
 #[utoipa::path(
     post,
     path = "/orgs/{org}/rename",

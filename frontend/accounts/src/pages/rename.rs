@@ -58,8 +58,8 @@ async fn rename(visitor: &Visitor, account: &Owner, name: &str) -> Result<(), Er
 }
 
 pub(super) fn section(visitor: &Visitor, action: &str, name: &str, errors: &Errors) -> Markup {
-    let hint = "Links and git remotes with the old name keep working until someone else takes it. \
-                The names of container images change at once.";
+    let hint = "Links, git remotes, packages and actions keep working under the old name. \
+                It stays reserved if it has packages or actions; otherwise anyone can take it.";
     let form = Form::post(visitor, action)
         .errors(errors)
         .field(name_field("Name in URLs", name).hint(hint))

@@ -280,6 +280,7 @@ async fn a_user_with_packages_is_deleted_only_by_a_purge() {
         204,
     )
     .await;
+    assert!(h.forge.forge.accounts.free_name("alice").await.unwrap());
     h.forge.user("alice").await;
     h.call("GET generic/public/1", 404).await;
     h.pass(2 * DAY).await;

@@ -217,7 +217,9 @@ impl Registries {
                     format!("{name:.64} is not an account whose private packages you may read");
                 invalid("owners", rule)
             };
-            let found = organizations.namespace(viewer, &search_text(name)).await?;
+            let found = organizations
+                .follow_namespace(viewer, &search_text(name))
+                .await?;
             let owner = found.ok_or_else(refused)?.owner;
             let key = PackageKey {
                 owner: owner.name,

@@ -264,7 +264,7 @@ impl Pull<'_> {
             return Ok(found);
         };
         let organizations = &self.context.state.forge.organizations;
-        let namespace = organizations.namespace_even_hidden(&Viewer::Anonymous, owner);
+        let namespace = organizations.follow_namespace_even_hidden(&Viewer::Anonymous, owner);
         Ok(match namespace.await?.map(|it| it.owner.id) {
             Some(id) if settings.owners.contains(&id) => {
                 self.find(&Owners::Ids(vec![id]), rest).await?

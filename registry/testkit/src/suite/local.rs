@@ -232,6 +232,35 @@ pub async fn publishing_needs_the_right_token<F: Fixture>(formats: Formats) {
     assert!(offered_to::<F>(&base, "other", get).await.is_empty());
 }
 
+pub async fn addresses_and_tokens_follow_a_rename<F: Fixture>(formats: Formats) {
+    let (h, former) = (Harness::start(formats).await, base(F::TYPE));
+    let (download, content) = publish::<F>(&h, WORD, "1.0.0", "before").await;
+    let accounts = &h.forge.forge.accounts;
+    accounts.rename(&(&h.alice).into(), "alicia").await.unwrap();
+    assert_eq!(expect(200, h.get(&download).await).body, content);
+    publish::<F>(&h, WORD, "2.0.0", "after").await;
+
+    let present = former.replace("/alice/", "/alicia/");
+    let both = ["1.0.0", "2.0.0"];
+    for (owner, expected) in [
+        ("alice", &both[..]),
+        ("alicia", &both[..]),
+        ("bob", &both[..0]),
+    ] {
+        let only = format!("package-only:{}/{owner}", F::TYPE);
+        let token = h.forge.token(&h.alice, &["read:package", &only]).await;
+        let get = async |path: &str| h.forge.send(Request::get(path).token(&token)).await;
+        for base in [&former, &present] {
+            assert_eq!(
+                offered_to::<F>(base, WORD, get).await,
+                expected,
+                "{only} at {base}"
+            );
+        }
+    }
+    assert!(accounts.reserved_name("alice").await.unwrap().is_some());
+}
+
 pub async fn private_packages_are_hidden_and_public_files_are_cacheable<F: Fixture>(
     formats: Formats,
 ) {

@@ -78,6 +78,7 @@ macro_rules! shared_suite {
             a_version_is_published_once
             a_wrong_hash_or_a_similar_name_stores_nothing
             publishing_needs_the_right_token
+            addresses_and_tokens_follow_a_rename
             private_packages_are_hidden_and_public_files_are_cacheable
             a_frontend_that_dies_while_publishing_leaves_all_or_nothing
         );

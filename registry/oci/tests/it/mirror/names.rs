@@ -180,3 +180,21 @@ async fn containerds_namespace_chooses_the_upstream() {
         assert_eq!(digest, expected.map(Image::digest), "{name} {host}");
     }
 }
+
+#[tokio::test]
+async fn images_and_registries_follow_their_owners_rename() {
+    let (h, hub, local, upstream) = start(&["team/app"]).await;
+    h.create_remote("hub", &hub.url, None).await;
+    h.alice.push("alice/app", "v1", &local).await;
+    h.forge.account("root", true).await;
+    let new = json!({"new_username": "alicia"});
+    api::send(&h.forge, "root", "POST /admin/users/alice/rename", new, 204).await;
+    h.alice.push("alice/app", "v2", &local).await;
+    for owner in ["alice", "alicia"] {
+        let (own, mirrored) = (format!("{owner}/app"), format!("{owner}/hub/team/app"));
+        h.alice.assert_pulls(&own, "v1", &local).await;
+        h.alice.assert_pulls(&own, "v2", &local).await;
+        h.alice.assert_pulls(&mirrored, "v1", &upstream).await;
+        h.anonymous.manifest("GET", &own, "v1").await.ok(401);
+    }
+}
