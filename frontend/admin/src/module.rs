@@ -10,7 +10,8 @@ use domain::quotas::QUOTA_ROWS;
 use frontend_core::cluster::ClusterSource;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons::{
-    LuBookMarked, LuBuilding2, LuGauge, LuHardDrive, LuListChecks, LuScrollText, LuServer, LuUsers,
+    LuBookMarked, LuBuilding2, LuGauge, LuHardDrive, LuListChecks, LuLock, LuScrollText, LuServer,
+    LuUsers,
 };
 use git_store::PushCheck;
 use platform_db::Schema;
@@ -107,6 +108,7 @@ impl Module for AdminModule {
             (10, "Overview", "/-/admin", LuGauge),
             (20, "Users", "/-/admin/users", LuUsers),
             (30, "Organisations", "/-/admin/orgs", LuBuilding2),
+            (35, "Reserved names", "/-/admin/reserved-names", LuLock),
             (40, "Repositories", "/-/admin/repos", LuBookMarked),
             (70, "Audit log", "/-/admin/audit", LuScrollText),
             (75, "Jobs", "/-/admin/jobs", LuListChecks),

@@ -1,7 +1,9 @@
-//! Gitea's routes for cron jobs, badges and the server's settings.
+//! The routes for cron jobs, badges, reserved names and the server's settings.
 
 mod badges;
 mod cron;
+mod membership_policy;
+mod reserved_names;
 mod settings;
 
 use std::sync::Arc;
@@ -20,6 +22,9 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
     OpenApiRouter::new()
         .routes(routes!(cron::list))
         .routes(routes!(cron::run))
+        .routes(routes!(membership_policy::get, membership_policy::set))
+        .routes(routes!(reserved_names::list))
+        .routes(routes!(reserved_names::free))
         .routes(routes!(badges::list, badges::add, badges::remove))
         .routes(routes!(settings::repository))
         .routes(routes!(settings::ui))

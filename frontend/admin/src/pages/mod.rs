@@ -6,6 +6,7 @@ mod new_user;
 mod organizations;
 mod overview;
 pub(crate) mod repositories;
+mod reserved_names;
 mod user;
 mod users;
 
@@ -37,6 +38,11 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
         .route("/-/admin/users/{name}/delete", post(user::delete))
         .route("/-/admin/orgs", get(organizations::list))
+        .route(organizations::POLICY, post(organizations::set_policy))
+        .route(
+            reserved_names::PATH,
+            get(reserved_names::list).post(reserved_names::free),
+        )
         .route("/-/admin/repos", get(repositories::list))
         .route("/-/admin/jobs", get(jobs::show))
         .route("/-/admin/jobs/run", post(jobs::run))
