@@ -28,6 +28,7 @@ func TestOrganization(t *testing.T) {
 			Name: "backend", Permission: gitea.AccessModeWrite, Units: []gitea.RepoUnitType{gitea.RepoUnitCode},
 		}))
 		do(owner.AddTeamMember(team.ID, "org-member"))
+		acceptInvitation(t, "org-member")
 		do(owner.AddTeamRepository(team.ID, "acme", "secret"))
 		equal(t, *must(member.GetRepo("acme", "secret")).Permissions, gitea.Permission{Pull: true, Push: true})
 		equal(t, names(must(owner.ListTeamMembers(team.ID, gitea.ListTeamMembersOptions{}))), []string{"org-member"})

@@ -3,6 +3,7 @@
 //! Links are created here, so neither the job's payload nor its error holds one. They begin with the
 //! configured public URL.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use domain::accounts::{AccountMail, Invitation, LinkSecret};
@@ -51,6 +52,8 @@ pub(crate) fn register(state: &AppState, registry: &mut Registry) {
         let sender = Sender {
             accounts: state.forge.accounts.clone(),
             tokens: state.forge.tokens.clone(),
+            organizations: state.forge.organizations.clone(),
+            limits: Arc::new(RateLimits::new()),
             mailer: mailer.clone(),
             runtime: state.runtime.clone(),
             url: url.clone(),
@@ -61,6 +64,7 @@ pub(crate) fn register(state: &AppState, registry: &mut Registry) {
             |tokens, ScanExpiry| async move { Ok(tokens.enqueue_expiry_warnings().await?) },
         );
         registry.register(sender.clone(), Sender::warn_of_expiry);
+        registry.register(sender.clone(), Sender::invite_member);
         registry.register(sender, Sender::run);
     }
 }
@@ -69,6 +73,8 @@ pub(crate) fn register(state: &AppState, registry: &mut Registry) {
 struct Sender {
     accounts: Accounts,
     tokens: Tokens,
+    organizations: Organizations,
+    limits: Arc<RateLimits>,
     mailer: Mailer,
     runtime: Runtime,
     url: String,
@@ -88,6 +94,36 @@ impl Sender {
             AccountMail::Welcome { account } => self.welcome(account).await?,
         };
         self.send(mail).await
+    }
+
+    async fn send(&self, mail: Option<Mail>) -> Result<Progress, JobError> {
+        self.send(mail).await
+    }
+
+    /// Mails an invitation to a verified address. The dashboard also shows those over the rate limit.
+    async fn invite_member(self, job: InvitationMail) -> Result<Progress, JobError> {
+        let filter = InvitationFilter::default().with_id(job.id);
+        let Some(it) = self.organizations.invitation(filter).await? else {
+            return Ok(Progress::Done);
+        };
+        let user = self
+            .accounts
+            .by_id(it.account_id, ReadPoint::Linearizable)
+            .await?;
+        let now = self.runtime.clock.monotonic();
+        let user = user
+            .filter(|user| user.is_email_verified && self.limits.allows_mail_to(now, &user.email));
+        let subject = format!("{} invited you to join {}", it.inviter, it.organization);
+        let text = format!(
+            "{subject} with the {} role. To accept or decline, sign in as {} and open:\n\n\
+             {}/user/settings/organization\n\nThe invitation expires at {}.",
+            it.role.as_str(),
+            it.invitee,
+            self.url,
+            rfc3339(it.expires).replace('T', " ").replace('Z', " UTC"),
+        );
+        self.send(user.map(|user| self.mail(user.email, &subject, &text)))
+            .await
     }
 
     async fn send(&self, mail: Option<Mail>) -> Result<Progress, JobError> {

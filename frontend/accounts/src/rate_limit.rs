@@ -60,8 +60,17 @@ impl RateLimits {
         }
     }
 
+    /// Counts a mail from a job at a monotonic time, and returns whether it may be sent.
+    pub(crate) fn allows_mail_to(&self, now: Duration, email: &str) -> bool {
+        let counter = Counter::Recipient(email.to_lowercase());
+        self.count_at(now, counter, MAILS_PER_RECIPIENT).is_ok()
+    }
+
     fn count(&self, state: &AppState, counter: Counter, limit: u32) -> Result<(), ApiError> {
-        let now = state.runtime.clock.monotonic();
+        self.count_at(state.runtime.clock.monotonic(), counter, limit)
+    }
+
+    fn count_at(&self, now: Duration, counter: Counter, limit: u32) -> Result<(), ApiError> {
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let current = counts.get(&counter).copied();
         let current = current.filter(|(since, _)| now.saturating_sub(*since) < RATE_WINDOW);

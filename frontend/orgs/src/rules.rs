@@ -2,7 +2,7 @@
 
 use domain::accounts::Owner;
 use domain::limits::TEAMS_PER_ORGANIZATION;
-use domain::organizations::{Team, TeamFilter};
+use domain::organizations::{Admission, Team, TeamFilter};
 use domain::permissions::{AccessLevel, Rights, may_see_account};
 use domain::{DbError, Repository, Slice, User, Viewer};
 use frontend_core::AppState;
@@ -83,4 +83,24 @@ pub(crate) async fn all_teams(
         offset: 0,
     };
     Ok(state.forge.organizations.teams(&filter, slice).await?.items)
+}
+
+/// Returns a request by `caller` to add a user, without a role or teams.
+pub(crate) async fn admission<'a>(
+    state: &AppState,
+    organization: &'a Owner,
+    user: &'a User,
+    caller: &'a User,
+) -> Admission<'a> {
+    // While a cluster upgrade delays the blob tables, the job tables are missing too.
+    let send_mail =
+        state.config.mailer.is_some() && !matches!(state.forge.blobs.is_ready().await, Ok(false));
+    Admission {
+        organization,
+        user,
+        caller,
+        role: None,
+        teams: &[],
+        send_mail,
+    }
 }

@@ -1,12 +1,13 @@
 //! `GET /`: the dashboard, or a welcome for visitors who are signed out.
 
 use axum::response::Response;
-use domain::organizations::OrganizationFilter;
+use domain::organizations::{InvitationFilter, OrganizationFilter};
 use domain::repositories::{Filter, Sort};
 use domain::social::Feed;
 use domain::{Repository, Slice, User};
 use frontend_ui::components::{
-    Avatar, Button, EmptyState, Heading, code_block, icon, repository_icon, two_factor_notice,
+    Alert, Avatar, Button, EmptyState, Heading, code_block, icon, repository_icon,
+    two_factor_notice,
 };
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
@@ -47,6 +48,22 @@ async fn withheld_access(visitor: &Visitor, user: &User) -> Result<Markup, PageE
     let names = two_factor.required_by(user).await?;
     let is_withheld = !names.is_empty() && !two_factor.is_enabled(user.id).await?;
     Ok(html! { @if is_withheld { (two_factor_notice(&names.join(", "))) } })
+}
+
+/// Renders a notice of the user's newest pending invitation to an organisation.
+async fn invitation_notice(visitor: &Visitor, user: &User) -> Result<Markup, PageError> {
+    let organizations = &visitor.state().forge.organizations;
+    let newest = organizations
+        .invitation(InvitationFilter::of_invitee(user.id))
+        .await?;
+    Ok(html! {
+        @if let Some(it) = newest {
+            (Alert::info(html! {
+                (it.inviter) " invited you to join " (it.organization) ". "
+                a href="/user/settings/organization" { "View your invitations" }
+            }))
+        }
+    })
 }
 
 fn recently_updated<'a>() -> Filter<'a> {

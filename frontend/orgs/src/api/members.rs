@@ -5,7 +5,7 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use domain::Page;
 use domain::accounts::UserName;
-use domain::organizations::{self, Role};
+use domain::organizations::{self, Admission, InvitationFilter, Role};
 use domain::permissions::{AccessLevel, Audience, Reason, Rights, may_see_account};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
@@ -17,7 +17,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::api::extract::{Api, MemberPath, UserPath, parse_choice};
-use crate::rules::find_candidate;
+use crate::api::invitations::{OrganizationInvitation, respond_with_invitation};
+use crate::rules::{admission, find_candidate};
 
 /// A user, with fields about the membership that Gitea does not have.
 #[derive(Debug, Serialize, ToSchema)]
@@ -140,7 +141,7 @@ pub(super) async fn check(
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Removes a member.
+/// Removes a member, or cancels their invitation.
 ///
 /// Owners remove anyone, and members themselves. The user also stops being a collaborator of the
 /// organization's repositories.
@@ -158,6 +159,13 @@ pub(super) async fn remove(
     Path(path): Path<MemberPath>,
 ) -> Result<StatusCode, ApiError> {
     api.require_self_or(&path.username, &org, Some(Audience::Owners))?;
+    let invited = InvitationFilter::between(org.owner.id, api.any_user(&path.username).await?.id);
+    if let Some(invitation) = api.organizations().invitation(invited).await? {
+        api.organizations()
+            .cancel_invitation(org.owner.id, invitation.id)
+            .await?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
     let member = api.member(&org, &path.username).await?;
     api.organizations()
         .remove_member(&org.owner, &member.user)
@@ -188,7 +196,7 @@ pub(super) async fn membership(
     )))
 }
 
-/// Adds a member or changes the role.
+/// Adds or invites a member, or changes the role.
 ///
 /// Gitea has no such route.
 #[utoipa::path(
@@ -198,14 +206,17 @@ pub(super) async fn membership(
     operation_id = "orgSetMembership",
     params(MemberPath),
     request_body = SetMembershipOption,
-    responses((status = 200, body = OrganizationMember)),
+    responses(
+        (status = 200, body = OrganizationMember),
+        (status = 202, body = OrganizationInvitation, description = "The user was invited"),
+    ),
 )]
 pub(super) async fn set_role(
     api: Api,
     org: Org<Owners>,
     Path(path): Path<MemberPath>,
     Body(body): Body<SetMembershipOption>,
-) -> Result<Json<OrganizationMember>, ApiError> {
+) -> Result<Response, ApiError> {
     let role = parse_choice(
         "role",
         body.role.as_deref(),
@@ -214,15 +225,15 @@ pub(super) async fn set_role(
     )?;
     let user = find_candidate(&api.state, &api.viewer, &org.owner, &path.username).await?;
     let user = user.ok_or_else(ApiError::not_found)?;
-    let present = api.organizations().member(org.owner.id, user.id).await?;
-    if role.is_some() || present.is_none() {
-        api.organizations()
-            .set_role(&org.owner, &user, role.unwrap_or_default())
-            .await?;
+    let request = Admission {
+        role,
+        ..admission(&api.state, &org.owner, &user, api.privileged_user()?).await
+    };
+    if let Some(invitation) = api.organizations().admit(request).await? {
+        return Ok(respond_with_invitation(StatusCode::ACCEPTED, invitation));
     }
-    Ok(Json(
-        api.member_model(&api.member(&org, &user.name).await?, true),
-    ))
+    let member = api.member(&org, &user.name).await?;
+    Ok(Json(api.member_model(&member, true)).into_response())
 }
 
 /// Lists an organization's public members.

@@ -3,6 +3,7 @@
 mod collaborators;
 mod extract;
 mod handover;
+mod invitations;
 mod members;
 mod model;
 mod organizations;
@@ -31,6 +32,11 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(organizations::list_of_user))
         .routes(routes!(organizations::list_all))
         .routes(routes!(organizations::create_for_user))
+        .routes(routes!(invitations::list, invitations::create))
+        .routes(routes!(invitations::cancel))
+        .routes(routes!(invitations::list_own))
+        .routes(routes!(invitations::accept))
+        .routes(routes!(invitations::decline))
         .routes(routes!(members::list))
         .routes(routes!(members::check, members::remove))
         .routes(routes!(members::membership, members::set_role))

@@ -2,7 +2,8 @@
 
 use axum::Json;
 use axum::extract::Path;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
+use domain::organizations::Admission;
 use domain::repositories::Filter;
 use frontend_core::api::ApiError;
 use frontend_core::api::paging::{PageQuery, Paging};
@@ -13,7 +14,8 @@ use http::StatusCode;
 use serde::Deserialize;
 
 use crate::api::extract::{Api, MemberPath, TeamAccess, TeamPath};
-use crate::rules::find_candidate;
+use crate::api::invitations::{OrganizationInvitation, respond_with_invitation};
+use crate::rules::{admission, find_candidate};
 
 #[derive(Deserialize)]
 pub(super) struct RepositoryPath {
@@ -68,25 +70,35 @@ pub(super) async fn member(
 }
 
 /// Adds a user to a team, and if necessary to its organization.
+///
+/// If the site requires invitations, a user who is not yet a member is invited instead.
 #[utoipa::path(
     put,
     path = "/teams/{id}/members/{username}",
     tag = "organization",
     operation_id = "orgAddTeamMember",
     params(TeamPath, MemberPath),
-    responses((status = 204), (status = 422, description = "The user has the billing role")),
+    responses(
+        (status = 204),
+        (status = 202, body = OrganizationInvitation, description = "The user was invited"),
+        (status = 422, description = "The user has the billing role, or there is a block"),
+    ),
 )]
 pub(super) async fn add_member(
     api: Api,
     TeamAccess { org, team }: TeamAccess<Owners>,
     Path(path): Path<MemberPath>,
-) -> Result<StatusCode, ApiError> {
+) -> Result<Response, ApiError> {
     let user = find_candidate(&api.state, &api.viewer, &org.owner, &path.username).await?;
     let user = user.ok_or_else(ApiError::not_found)?;
-    api.organizations()
-        .add_team_member(&org.owner, &team, &user)
-        .await?;
-    Ok(StatusCode::NO_CONTENT)
+    let request = Admission {
+        teams: &[team],
+        ..admission(&api.state, &org.owner, &user, api.privileged_user()?).await
+    };
+    Ok(match api.organizations().admit(request).await? {
+        Some(invitation) => respond_with_invitation(StatusCode::ACCEPTED, invitation),
+        None => StatusCode::NO_CONTENT.into_response(),
+    })
 }
 
 /// Removes a user from a team.

@@ -2,7 +2,7 @@
 
 use axum::response::{IntoResponse, Response};
 use domain::automations::Place;
-use domain::organizations::{Member, Role};
+use domain::organizations::{Admission, Member, Role};
 use domain::permissions::Audience;
 use domain::{Namespace, User};
 use frontend_core::permission::{Anyone, Org, Owners};
@@ -22,7 +22,8 @@ use crate::pages::components::{
     NameForm, actions, add_form, form_errors, level_form, remove_button, report, unknown_user,
     user_field, with_status,
 };
-use crate::rules::find_candidate;
+use crate::pages::invitations;
+use crate::rules::{admission, find_candidate};
 
 const ROLES: [(&str, &str); 3] = [
     ("member", "Member"),
@@ -64,11 +65,18 @@ async fn page(
         let root = format!("/org/{}", org.owner.name);
         dependents = Dependents::load(visitor, Place::Owner(org.owner.id), &root, &users).await?;
     }
+    let organizations = &visitor.state().forge.organizations;
+    let label = match visitor.user() {
+        Some(user) if organizations.needs_invitation(user).await? => "Invite member",
+        _ => "Add member",
+    };
+    let invitations = invitations::sent(visitor, org).await?;
     let content = html! {
         @if org.includes(viewer, Audience::Owners) {
             @let role = Field::select("level", "Role", ROLES).value(&form.level);
-            (add_form(Form::post(visitor, path(org)).errors(errors).field(user_field(form)).field(role), "Add member"))
+            (add_form(Form::post(visitor, path(org)).errors(errors).field(user_field(form)).field(role), label))
         }
+        (invitations)
         div.card {
             @if members.items.is_empty() {
                 (EmptyState::new(icons::LuUser, "No public members", "Members can make their membership public on this page."))
@@ -136,10 +144,10 @@ pub(super) fn visibility_button(visitor: &Visitor, org: &str, member: &Member) -
         )
 }
 
-/// `POST /org/{org}/members`: adds a member or changes the role.
+/// `POST /org/{org}/members`: adds or invites a member, or changes the role.
 pub(super) async fn set_role(
     visitor: Visitor,
-    _: CurrentUser,
+    CurrentUser(caller): CurrentUser,
     org: Org<Owners>,
     CsrfForm(form): CsrfForm<NameForm>,
 ) -> Result<Response, PageError> {
@@ -148,18 +156,22 @@ pub(super) async fn set_role(
     let errors = match (user, Role::parse(&form.level)) {
         (None, _) => unknown_user(),
         (_, None) => Errors::of("level", "choose a role"),
-        (Some(user), Some(role)) => match state
-            .forge
-            .organizations
-            .set_role(&org.owner, &user, role)
-            .await
-        {
-            Ok(()) => {
-                let message = format!("{} now has the {} role.", user.name, role.as_str());
-                return Ok(redirect(path(&org)).success(message).into_response());
+        (Some(user), Some(role)) => {
+            let request = Admission {
+                role: Some(role),
+                ..admission(state, &org.owner, &user, &caller).await
+            };
+            match state.forge.organizations.admit(request).await {
+                Ok(invitation) => {
+                    let message = match invitation {
+                        Some(_) => invitations::invited_message(&user),
+                        None => format!("{} now has the {} role.", user.name, role.as_str()),
+                    };
+                    return Ok(redirect(path(&org)).success(message).into_response());
+                }
+                Err(error) => form_errors(&error, ""),
             }
-            Err(error) => form_errors(&error, ""),
-        },
+        }
     };
     page(&visitor, &org, &form, &errors).await
 }

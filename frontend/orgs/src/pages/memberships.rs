@@ -13,6 +13,7 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::html;
 
 use crate::pages::components::{actions, report};
+use crate::pages::invitations;
 use crate::pages::members::visibility_button;
 
 pub(super) const PATH: &str = "/user/settings/organization";
@@ -50,9 +51,11 @@ pub(super) async fn show(
         };
         rows.push(account_row(&organization.owner, actions(controls)));
     }
+    let invitations = invitations::received(&visitor, &user).await?;
     let title = "Organisations";
     let content = html! {
         (Heading::page(title).action(Button::link("New organisation", "/org/create").icon(icons::LuPlus).primary()))
+        (invitations)
         div.card {
             @if rows.is_empty() {
                 (EmptyState::new(icons::LuBuilding2, "You are in no organisation", "Create one to share repositories with teams, or ask an owner to add you."))

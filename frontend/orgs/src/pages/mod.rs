@@ -3,6 +3,7 @@
 mod collaborators;
 mod components;
 mod handover;
+mod invitations;
 mod members;
 mod memberships;
 mod organization;
@@ -26,6 +27,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     let team = |path: &str| format!("/org/{{org}}/teams/{{team}}{path}");
     let settings = |path: &str| format!("/{{owner}}/{{repo}}/settings/{path}");
     Router::new()
+        .merge(invitations::routes())
         .route(
             "/org/create",
             get(organization::new).post(organization::create),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use domain::organizations::Team;
+use domain::organizations::{Admission, Team};
 use domain::permissions::Audience;
 use domain::repositories::Filter;
 use domain::{Namespace, Organizations, Repository, Slice};
@@ -28,7 +28,8 @@ use crate::pages::components::{
     NameForm, actions, add_form, form_errors, level_badge, remove_button, report, team_path,
     unknown_user, user_field, with_status,
 };
-use crate::rules::find_candidate;
+use crate::pages::invitations;
+use crate::rules::{admission, find_candidate};
 
 /// The most repository names that the form for adding one suggests.
 const SUGGESTIONS: u32 = 200;
@@ -169,23 +170,29 @@ async fn members_page(
 /// `POST /org/{org}/teams/{team}`.
 pub(super) async fn add_member(
     visitor: Visitor,
-    _: CurrentUser,
+    CurrentUser(caller): CurrentUser,
     named: NamedTeam<Owners>,
     CsrfForm(form): CsrfForm<NameForm>,
 ) -> Result<Response, PageError> {
     let (owner, team) = (&named.org.owner, &named.team);
     let errors = match find_candidate(visitor.state(), &visitor.viewer, owner, &form.name).await? {
         None => unknown_user(),
-        Some(user) => match organizations(&visitor)
-            .add_team_member(owner, team, &user)
-            .await
-        {
-            Ok(()) => {
-                let message = format!("{} was added to the team.", user.name);
-                return Ok(redirect(named.path("")).success(message).into_response());
+        Some(user) => {
+            let request = Admission {
+                teams: std::slice::from_ref(team),
+                ..admission(visitor.state(), owner, &user, &caller).await
+            };
+            match organizations(&visitor).admit(request).await {
+                Ok(invitation) => {
+                    let message = match invitation {
+                        Some(_) => invitations::invited_message(&user),
+                        None => format!("{} was added to the team.", user.name),
+                    };
+                    return Ok(redirect(named.path("")).success(message).into_response());
+                }
+                Err(error) => form_errors(&error, "name"),
             }
-            Err(error) => form_errors(&error, "name"),
-        },
+        }
     };
     members_page(&visitor, (&named.org, team), &form, &errors).await
 }

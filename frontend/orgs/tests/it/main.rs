@@ -5,6 +5,7 @@
 mod automations;
 mod handover;
 mod harness;
+mod invitations;
 mod pages;
 mod protocols;
 mod rest;
