@@ -3,7 +3,8 @@
 use axum::Extension;
 use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Response};
-use ci_protocol::extension::ACTION_COMMIT_HEADER;
+use ci_protocol::extension::{ACTION_COMMIT_HEADER, ACTION_WARNING_HEADER};
+use domain::accounts::Published;
 use domain::{Repository, RepositoryKey, Viewer};
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::error::error_chain;
@@ -18,6 +19,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::ActionsModule;
 use crate::error::{Error, Result};
+use crate::sources::{Resolution, Usage};
 use crate::usage::Download;
 
 #[derive(Default, Deserialize)]
@@ -51,24 +53,37 @@ pub(crate) async fn download(
         return Err(Error::new(StatusCode::FORBIDDEN, message));
     }
     let provider = engine.state.forge.repositories.find(&owner, &name).await?;
-    let is_local = is_here && (source.server.is_some() || !engine.config.is_upstream_owner(&owner));
     let full_name = format!("{owner}/{name}").to_ascii_lowercase();
-    let (key, (commit, response)) = match provider.filter(|_| is_local) {
-        Some(provider) if engine.may_use(&job.repository, &provider).await? => {
+    let usage = Usage {
+        user: &job.repository,
+        name: &full_name,
+        reference: &source.reference,
+        provider: provider.as_ref(),
+    };
+    let resolution = match source.server {
+        Some(_) if is_here => Resolution::Local,
+        None if !engine.config.is_upstream_owner(&owner) => {
+            Box::pin(upstream.choose_source(usage)).await?
+        }
+        _ => Resolution::Upstream,
+    };
+    let provider = provider
+        .as_ref()
+        .filter(|_| resolution != Resolution::Upstream);
+    let (key, (commit, response)) = match provider {
+        Some(provider) if engine.may_use(&job.repository, provider).await? => {
             let peer = Peer::of(&request.extensions);
-            let served = Box::pin(module.serve_local(&provider, &source.reference, peer)).await?;
+            let served = Box::pin(module.serve_local(provider, &source.reference, peer)).await?;
+            let accounts = &upstream.accounts;
+            accounts
+                .record_publisher(&owner, Published::Actions)
+                .await?;
             module.uses.add(provider.key, 1);
             (provider.key, served)
         }
         None if is_named(&upstream.url) => {
-            let archive = Box::pin(upstream.archive(&full_name, &source.reference)).await?;
-            let response = engine
-                .state
-                .forge
-                .blobs
-                .serve(&archive.blob, &request.method, &request.headers)
-                .await?;
-            (RepositoryKey(0), (archive.commit, response.into_response()))
+            let served = Box::pin(module.serve_upstream(&full_name, &source, &request)).await?;
+            (RepositoryKey(0), served)
         }
         _ => return Err(Error::no_repository()),
     };
@@ -86,10 +101,43 @@ pub(crate) async fn download(
         (header::CONTENT_TYPE.as_str(), Format::TarGz.media_type()),
         (header::CACHE_CONTROL.as_str(), "no-store"),
     ];
-    Ok((headers, response).into_response())
+    let warning = provider.and_then(|it| warning(&full_name, it, resolution));
+    let warning = warning.map(|text| [(ACTION_WARNING_HEADER, text)]);
+    Ok((headers, warning, response).into_response())
+}
+
+/// Returns what a job's log should say about the local repository that `name` has led to.
+fn warning(name: &str, provider: &Repository, resolution: Resolution) -> Option<String> {
+    let present = format!("{}/{}", provider.owner.name, provider.name);
+    if resolution == Resolution::Unchecked {
+        return Some(format!(
+            "{name} comes from {present} on this server, not from the upstream, which may have an \
+             action of the same name. A site administrator can confirm its source."
+        ));
+    }
+    (!present.eq_ignore_ascii_case(name))
+        .then(|| format!("{name} has moved to {present}; update `uses`."))
 }
 
 impl ActionsModule {
+    /// Returns the commit of a reference on the upstream, and its cached archive.
+    async fn serve_upstream(
+        &self,
+        name: &str,
+        source: &Source,
+        request: &Parts,
+    ) -> Result<(String, Response)> {
+        let archive = self.upstream.archive(name, &source.reference).await?;
+        if source.server.is_none() {
+            self.upstream.record_served(name).await?;
+        }
+        let blobs = &self.engine.state.forge.blobs;
+        let response = blobs
+            .serve(&archive.blob, &request.method, &request.headers)
+            .await?;
+        Ok((archive.commit, response.into_response()))
+    }
+
     /// Returns the commit of a reference, and streams its archive while that is built.
     async fn serve_local(
         &self,

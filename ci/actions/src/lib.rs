@@ -6,6 +6,7 @@ mod error;
 mod limits;
 mod marketplace;
 mod oidc;
+mod sources;
 mod upstream;
 mod usage;
 
@@ -16,6 +17,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use ci_engine::Engine;
 use ci_protocol::extension::ACTION_ROUTE;
+use domain::accounts::Published;
 use domain::repositories::PurgeStep;
 use frontend_core::id_token::IdTokenSigner;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
@@ -30,6 +32,13 @@ use crate::marketplace::{PendingUses, index};
 use crate::upstream::Upstream;
 use crate::usage::PendingDownloads;
 pub use crate::usage::{ActionFinding, ActionScan, ActionUsage, UsageScope, list_usage};
+
+/// The condition that the account `u` has, or has transferred, a listed or recently used action.
+const HAS_ACTIONS: &str = "EXISTS (SELECT 1 FROM (SELECT id FROM repositories WHERE owner_id = u.id \
+     UNION ALL SELECT id FROM removed_repositories WHERE owner_id = u.id \
+     UNION ALL SELECT repository_id FROM repository_redirects WHERE owner_id = u.id) AS r \
+     WHERE EXISTS (SELECT 1 FROM ci_marketplace m WHERE m.repository_id = r.id) \
+     OR EXISTS (SELECT 1 FROM ci_action_uses n WHERE n.repository_id = r.id))";
 
 /// The module of actions and ID tokens. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -47,6 +56,8 @@ impl ActionsModule {
     pub fn new(engine: &Engine, http: HttpClient) -> Self {
         let upstream = Upstream::new(engine, http);
         engine.set_upstream(upstream.clone());
+        let accounts = &engine.state.forge.accounts;
+        accounts.add_publisher_condition(Published::Actions, HAS_ACTIONS);
         Self {
             engine: engine.clone(),
             upstream,
@@ -73,16 +84,21 @@ impl Module for ActionsModule {
             migrations: &[
                 ("cache and marketplace", include_str!("schema.sql")),
                 ("usage and scans", include_str!("usage/schema.sql")),
+                ("sources", include_str!("sources/schema.sql")),
             ],
         })
     }
 
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        marketplace::api::routes().layer(Extension(self.clone()))
+        marketplace::api::routes()
+            .merge(sources::api::routes())
+            .layer(Extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        marketplace::pages::routes().layer(Extension(self.clone()))
+        marketplace::pages::routes()
+            .merge(sources::page::routes())
+            .layer(Extension(self.clone()))
     }
 
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
@@ -129,6 +145,13 @@ impl Module for ActionsModule {
                 .icon(icons::LuStore)
                 .order(72),
             entry(NavigationArea::Footer),
+            NavigationEntry::new(
+                NavigationArea::Administration,
+                "Action sources",
+                sources::page::PATH,
+            )
+            .icon(icons::LuStore)
+            .order(61),
         ]
     }
 

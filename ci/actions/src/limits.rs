@@ -10,6 +10,8 @@ pub(crate) const NAME_BYTES: usize = 255;
 pub(crate) const REF_LIFETIME: Duration = Duration::from_secs(10 * 60);
 /// The largest list of an upstream repository's refs.
 pub(crate) const ADVERTISEMENT_BYTES: u64 = 32 << 20;
+/// The time in which the upstream must report whether it has a repository.
+pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The largest archive from the upstream.
 pub(crate) const ARCHIVE_BYTES: u64 = 256 << 20;
 /// The time for its download.

@@ -10,6 +10,7 @@ use ci_workflow::{
     Workflow,
 };
 use domain::Repository;
+use domain::accounts::Published;
 use domain::tokens::JobOrigin;
 use git_id::{ObjectId, RefName};
 use git_store::{View, ViewError};
@@ -23,6 +24,16 @@ use crate::{Engine, Error, Json, Result, RunId};
 /// The source of called workflows that this forge lacks. It must not hold the engine.
 #[async_trait]
 pub trait UpstreamFiles: std::fmt::Debug + Send + Sync {
+    /// Returns whether the workflows of `user` get `name` from the upstream, and not from `provider`,
+    /// the repository of that name here. Fails if the name is ambiguous.
+    async fn is_source(
+        &self,
+        user: &Repository,
+        name: &str,
+        reference: &str,
+        provider: Option<&Repository>,
+    ) -> Result<bool, String>;
+
     /// Returns the commit that `reference` stands for in `owner/name`, and the file at `path` in it.
     async fn read(
         &self,
@@ -303,9 +314,16 @@ impl Engine {
         let hidden = || invalid("the repository does not exist, or is not shared with this one");
         let (owner, name) = full_name.split_once('/').ok_or_else(hidden)?;
         let provider = self.state.forge.repositories.find(owner, name).await?;
-        let is_local =
-            |it: &Repository| it.key == user.key || !self.config.is_upstream_owner(owner);
-        let Some(provider) = provider.filter(is_local) else {
+        let is_upstream = match self.upstream.get() {
+            _ if provider.as_ref().is_some_and(|it| it.key == user.key) => false,
+            _ if self.config.is_upstream_owner(owner) => true,
+            Some(upstream) => upstream
+                .is_source(user, full_name, revision, provider.as_ref())
+                .await
+                .map_err(Error::Invalid)?,
+            None => false,
+        };
+        let Some(provider) = provider.filter(|_| !is_upstream) else {
             let upstream = self.upstream.get().ok_or_else(hidden)?;
             return upstream
                 .read(full_name, revision, path)
@@ -319,6 +337,10 @@ impl Engine {
         let commit = self.resolve_reference(&view, revision).await?;
         let commit = commit.ok_or_else(|| invalid("there is no such tag, branch or commit"))?;
         let content = read_file(&view, commit, path).await?;
+        if content.is_some() && provider.key != user.key {
+            let accounts = &self.state.forge.accounts;
+            accounts.record_publisher(owner, Published::Actions).await?;
+        }
         Ok((
             commit.to_string(),
             content.ok_or_else(|| invalid("the file does not exist"))?,

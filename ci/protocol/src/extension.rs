@@ -16,6 +16,9 @@ pub const ACTION_ROUTE: &str = "/api/actions/archives/{owner}/{repo}";
 /// The header with the commit that the `ref` of an action stands for.
 pub const ACTION_COMMIT_HEADER: &str = "x-action-commit";
 
+/// The header with a warning about an action's source, for the job's log.
+pub const ACTION_WARNING_HEADER: &str = "x-action-warning";
+
 /// The path from which a job requests OIDC ID tokens.
 pub const ID_TOKEN_PATH: &str = "/api/actions/oidc/token?api-version=1";
 

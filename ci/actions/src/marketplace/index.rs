@@ -5,6 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use ci_engine::read_file;
 use ci_workflow::action::Action;
+use domain::accounts::Published;
 use domain::repositories::{ContentError, PurgeStep};
 use domain::{Failure, Repository};
 use frontend_core::AppState;
@@ -128,8 +129,12 @@ impl PurgeStep for Purge {
                     repository.key
                 )
             };
+            let publisher =
+                "SELECT CAST($2 AS BIGINT) FROM ci_marketplace WHERE repository_id = $1";
+            let publisher = sql!(publisher, repository.key, repository.owner.id);
             self.1
                 .execute(vec![
+                    Published::Actions.record(publisher),
                     delete("ci_marketplace"),
                     delete("ci_action_uses"),
                     delete("ci_action_usage"),

@@ -10,7 +10,7 @@ use storage_node_api::DedupDomain;
 
 use super::Upstream;
 use crate::error::{Error, Result};
-use crate::limits::{ADVERTISEMENT_BYTES, ARCHIVE_BYTES, ARCHIVE_TIMEOUT};
+use crate::limits::{ADVERTISEMENT_BYTES, ARCHIVE_BYTES, ARCHIVE_TIMEOUT, PROBE_TIMEOUT};
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
@@ -58,6 +58,20 @@ impl Upstream {
             StatusCode::NOT_FOUND | StatusCode::UNAUTHORIZED => Err(missing()),
             status => Err(failed(format_args!("it responded with {status}"))),
         }
+    }
+
+    /// Returns whether the upstream has a public repository `OWNER/NAME`.
+    pub(crate) async fn has_repository(&self, name: &str) -> Result<bool> {
+        let url = format!("{}/{name}.git/info/refs?service=git-upload-pack", self.url);
+        let limit = |it: &mut HttpRequest| {
+            (it.max_response_bytes, it.timeout) = (ADVERTISEMENT_BYTES, Some(PROBE_TIMEOUT));
+        };
+        let body = match self.get(url, Error::no_repository, limit).await {
+            Err(error) if error.status == StatusCode::NOT_FOUND => return Ok(false),
+            response => response?.bytes().await.map_err(failed)?,
+        };
+        parse_refs(&body).ok_or_else(|| failed("its response is not a list of git refs"))?;
+        Ok(true)
     }
 
     /// Returns the commit of a tag, or else of a branch.

@@ -7,11 +7,13 @@ use async_trait::async_trait;
 use bytes::{Buf, Bytes};
 use ci_engine::UpstreamFiles;
 use ci_workflow::MAX_FILE_BYTES;
+use domain::Repository;
 use platform_blobs::{Blob, BlobReader, Reference};
 use tokio::runtime::Handle;
 
 use super::{BLOB_KIND, Upstream};
 use crate::limits::UNPACKED_BYTES;
+use crate::sources::{Resolution, Usage};
 
 /// A blob for a blocking thread.
 pub(crate) struct BlockingReader {
@@ -72,6 +74,25 @@ impl Upstream {
 
 #[async_trait]
 impl UpstreamFiles for Upstream {
+    async fn is_source(
+        &self,
+        user: &Repository,
+        name: &str,
+        reference: &str,
+        provider: Option<&Repository>,
+    ) -> Result<bool, String> {
+        let name = &name.to_ascii_lowercase();
+        let chosen = self
+            .choose_source(Usage {
+                user,
+                name,
+                reference,
+                provider,
+            })
+            .await;
+        Ok(chosen.map_err(|error| error.message)? == Resolution::Upstream)
+    }
+
     async fn read(
         &self,
         repository: &str,
@@ -79,6 +100,9 @@ impl UpstreamFiles for Upstream {
         path: &str,
     ) -> Result<(String, Vec<u8>), String> {
         let archive = Box::pin(self.archive(repository, reference))
+            .await
+            .map_err(|error| error.message)?;
+        self.record_served(&repository.to_ascii_lowercase())
             .await
             .map_err(|error| error.message)?;
         let (reader, path) = (self.reader(&archive.blob), path.to_owned());

@@ -10,6 +10,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use ci_engine::Engine;
+use domain::Accounts;
 use git_id::{ObjectId, RefName};
 use platform_blobs::{Blob, Blobs, Reference};
 use platform_db::{Batch, Db, ToValue, sql};
@@ -28,7 +29,8 @@ const BLOB_KIND: &str = "ci.action";
 pub(crate) struct Upstream {
     /// Its URL without a trailing slash; empty if there is none.
     pub(crate) url: String,
-    db: Db,
+    pub(crate) db: Db,
+    pub(crate) accounts: Accounts,
     blobs: Blobs,
     http: HttpClient,
     /// A lock for each repository that this frontend is fetching.
@@ -49,6 +51,7 @@ impl Upstream {
                 .trim_end_matches('/')
                 .to_owned(),
             db: engine.db.clone(),
+            accounts: engine.state.forge.accounts.clone(),
             blobs: engine.state.forge.blobs.clone(),
             http,
             flights: Arc::default(),
@@ -57,17 +60,7 @@ impl Upstream {
 
     /// Returns the archive of `owner/name` at a tag, a branch or a commit.
     pub(crate) async fn archive(&self, repository: &str, reference: &str) -> Result<Archive> {
-        let is_name = |name: &str| {
-            let is_plain = name
-                .chars()
-                .all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
-            is_plain && name.len() <= NAME_BYTES && !matches!(name, "" | "." | "..")
-        };
-        if self.url.is_empty()
-            || !repository
-                .split_once('/')
-                .is_some_and(|(owner, name)| is_name(owner) && is_name(name))
-        {
+        if self.url.is_empty() || !is_repository_name(repository) {
             return Err(Error::no_repository());
         }
         if reference.len() > NAME_BYTES || RefName::tag(reference).is_err() {
@@ -184,6 +177,18 @@ impl Upstream {
             blob: staged.blob,
         })
     }
+}
+
+/// Returns whether text has the form `OWNER/NAME` and is safe in a URL.
+pub(crate) fn is_repository_name(text: &str) -> bool {
+    let is_name = |name: &str| {
+        let is_plain = name
+            .chars()
+            .all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
+        is_plain && name.len() <= NAME_BYTES && !matches!(name, "" | "." | "..")
+    };
+    text.split_once('/')
+        .is_some_and(|(owner, name)| is_name(owner) && is_name(name))
 }
 
 /// Removes unused archives, and the least recently used while the cache is too large.

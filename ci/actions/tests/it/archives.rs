@@ -18,7 +18,7 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Returns the commit of an archive and the content of its file `version`.
 #[track_caller]
-fn content(response: &Response) -> (String, String) {
+pub(crate) fn content(response: &Response) -> (String, String) {
     assert_eq!(response.status, 200, "{}", response.text());
     let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(&response.body[..]));
     let mut entries = archive.entries().unwrap().map(Result::unwrap);
@@ -34,12 +34,12 @@ fn content(response: &Response) -> (String, String) {
 }
 
 #[track_caller]
-fn assert_refused(response: &Response, status: u16, cause: &str) {
+pub(crate) fn assert_refused(response: &Response, status: u16, cause: &str) {
     assert_eq!(response.status, status, "{}", response.text());
     assert_contains(&response.text(), cause);
 }
 
-async fn release(h: &Harness, repository: &str, version: &str) -> (String, String) {
+pub(crate) async fn release(h: &Harness, repository: &str, version: &str) -> (String, String) {
     let commit = h.push(repository, "main", &[("version", version)]).await;
     tag(h, repository, "v1").await;
     (commit, version.to_owned())
@@ -47,10 +47,10 @@ async fn release(h: &Harness, repository: &str, version: &str) -> (String, Strin
 
 /// A proxy that records the requests to a forge, and can respond in its place.
 #[derive(Default)]
-struct Proxy {
+pub(crate) struct Proxy {
     paths: Mutex<Vec<String>>,
     /// The status of a page that replaces the responses to paths with this text.
-    fault: Mutex<Option<(&'static str, StatusCode)>>,
+    pub(crate) fault: Mutex<Option<(&'static str, StatusCode)>>,
 }
 
 impl Proxy {
@@ -79,13 +79,13 @@ impl Proxy {
         (proxy, url)
     }
 
-    fn take_count(&self) -> usize {
+    pub(crate) fn take_count(&self) -> usize {
         std::mem::take(&mut *self.paths.lock().unwrap()).len()
     }
 }
 
 /// Starts an upstream with the public repository `bob/tool`, and a forge that uses it.
-async fn start_pair() -> (Harness, Arc<Proxy>, Harness) {
+pub(crate) async fn start_pair() -> (Harness, Arc<Proxy>, Harness) {
     let upstream = start("").await;
     create_repository(&upstream.forge, &upstream.bob, "tool", false).await;
     let (proxy, url) = Proxy::start(upstream.forge.address).await;

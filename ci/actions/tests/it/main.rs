@@ -7,5 +7,6 @@ mod checkout;
 mod marketplace;
 mod oidc;
 mod publish;
+mod sources;
 mod support;
 mod usage;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ci_builtins::Builtin;
 use ci_builtins::confined::Dir;
-use ci_protocol::extension::{ACTION_COMMIT_HEADER, ACTION_ROUTE};
+use ci_protocol::extension::{ACTION_COMMIT_HEADER, ACTION_ROUTE, ACTION_WARNING_HEADER};
 use ci_workflow::action::{Action, Hook, Runs};
 use ci_workflow::{MAX_FILE_BYTES, Node, Step, StepBody, Uses};
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
@@ -188,11 +188,18 @@ pub(super) async fn load(job: &Job, uses: &Uses, log: &Log) -> Result<Arc<Loaded
         None => {
             let mut root = job.new_path("actions");
             root.extend([owner, name, reference].map(|part| file_name(part)));
-            let (archive, commit) = Box::pin(fetch(job, &url)).await.map_err(describe)?;
+            let Fetched {
+                archive,
+                commit,
+                warning,
+            } = Box::pin(fetch(job, &url)).await.map_err(describe)?;
             unpack(&job.directory.confined, archive, &root).map_err(describe)?;
             log.line(&format!(
                 "Downloaded the action {owner}/{name}@{reference} {commit}"
             ));
+            if let Some(warning) = warning {
+                log.warn(&warning);
+            }
             lock(&job.downloads).repositories.insert(url, root.clone());
             root
         }
@@ -244,8 +251,17 @@ fn container_action(image: String) -> Action {
     }
 }
 
-/// Returns an archive in a file without a name, and a note of its commit.
-async fn fetch(job: &Job, url: &str) -> Result<(File, String)> {
+/// A downloaded repository.
+struct Fetched {
+    /// Its archive, in a file without a name.
+    archive: File,
+    /// A note of its commit.
+    commit: String,
+    /// The server's warning about its source.
+    warning: Option<String>,
+}
+
+async fn fetch(job: &Job, url: &str) -> Result<Fetched> {
     let mut pauses = RETRY_PAUSES.into_iter();
     loop {
         let mut is_temporary = false;
@@ -257,7 +273,7 @@ async fn fetch(job: &Job, url: &str) -> Result<(File, String)> {
 }
 
 /// Sets `is_temporary` if it fails in a way that another request may not.
-async fn fetch_once(job: &Job, url: &str, is_temporary: &mut bool) -> Result<(File, String)> {
+async fn fetch_once(job: &Job, url: &str, is_temporary: &mut bool) -> Result<Fetched> {
     let request = job.setup.http.get(url).bearer_auth(&job.runtime_token);
     let response = request.timeout(TIMEOUT).send().await;
     let mut response = response.inspect_err(|error| *is_temporary = !error.is_timeout())?;
@@ -279,6 +295,8 @@ async fn fetch_once(job: &Job, url: &str, is_temporary: &mut bool) -> Result<(Fi
         .get(ACTION_COMMIT_HEADER)
         .and_then(|value| value.to_str().ok());
     let commit = format!("(commit {})", commit.unwrap_or("unknown"));
+    let warning = response.headers().get(ACTION_WARNING_HEADER);
+    let warning = warning.and_then(|it| it.to_str().ok()).map(str::to_owned);
     let mut file = tempfile::tempfile_in(job.directory.path())?;
     while let Some(chunk) = response
         .chunk()
@@ -291,7 +309,11 @@ async fn fetch_once(job: &Job, url: &str, is_temporary: &mut bool) -> Result<(Fi
         file.write_all(&chunk)?;
     }
     file.rewind()?;
-    Ok((file, commit))
+    Ok(Fetched {
+        archive: file,
+        commit,
+        warning,
+    })
 }
 
 fn too_large() -> Error {
