@@ -151,7 +151,7 @@ impl Module for ActionsModule {
                 sources::page::PATH,
             )
             .icon(icons::LuStore)
-            .order(61),
+            .order(55),
         ]
     }
 

@@ -176,7 +176,7 @@ impl Accounts {
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
         // While a cluster upgrade delays the blob tables, the modules have none either.
-        if conditions.is_empty() || !self.blobs.is_ready().await? {
+        if conditions.is_empty() || matches!(self.blobs.is_ready().await, Ok(false)) {
             return Ok(());
         }
         for (kind, condition) in conditions {

@@ -5,8 +5,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use domain::accounts::NAMED_OWNER;
-use domain::accounts::USER_IS_LISTED;
+use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
 use domain::permissions::authorize_browsing;
 use domain::tokens::Category;
 use domain::{Repository, Viewer};

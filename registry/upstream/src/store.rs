@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use domain::Viewer;
-use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
+use domain::accounts::{NAMED_OWNER, Published, USER_IS_LISTED};
 use domain::audit::Event;
 use domain::secrets::Secrets;
 use frontend_core::permission::Administer;
@@ -298,6 +298,10 @@ impl Upstreams {
             )));
         }
         let mut batch = Batch::from(vec![
+            Published::Packages.record(sql!(
+                "SELECT owner_id FROM registry_registries WHERE id = $1",
+                found.id
+            )),
             sql!("DELETE FROM registry_registries WHERE id = $1", found.id),
             delete_password(found.id),
             event("registry.delete", found).statement(&self.registry.db),

@@ -190,9 +190,9 @@ async fn an_invitation_is_mailed_once() {
     let Some(mut sink) = Sink::start("none").await else {
         return;
     };
-    let mailer = platform_outbound::Mailer::new(&sink.config).unwrap();
     let mut script = start_with(TestForge::builder(), |config| {
-        (config.mailer, config.public_url) = (mailer, Some(PUBLIC_URL.to_owned()));
+        config.mail = sink.config.clone();
+        config.public_url = Some(PUBLIC_URL.to_owned());
     })
     .await;
     for name in ["bob", "carol"] {

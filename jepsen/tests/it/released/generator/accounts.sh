@@ -30,7 +30,7 @@ add_organization() {
     api POST /orgs '{"username": "former", "full_name": "Über Acme"}'
     api POST /orgs/former/rename '{"new_name": "acme"}'
     team=$(create /orgs/acme/teams '{"name": "developers", "permission": "write"}')
-    api PUT "/teams/$team/members/reviewer"
+    AS='admin' api PUT "/teams/$team/members/reviewer"
     api POST /orgs/acme/repos '{"name": "first-name", "private": true, "description": "Über app"}'
     api PATCH /repos/acme/first-name '{"name": "app"}'
     api PUT "/teams/$team/repos/acme/app"
