@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use domain::accounts::{AccountMail, Invitation, LinkSecret};
 use domain::limits::{PASSWORD_RESET_LIFE, VERIFICATION_LIFE};
+use domain::organizations::{InvitationFilter, InvitationMail};
 use domain::tokens::ExpiryWarning;
-use domain::{AccountId, Accounts, DbError, Tokens};
+use domain::{AccountId, Accounts, DbError, Organizations, Tokens};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::time::rfc3339;
@@ -24,6 +25,7 @@ use crate::limits::EXPIRY_SCAN_INTERVAL;
 use crate::pages::paths::{
     FORGOT_PASSWORD, INVITATION, RESET_PASSWORD, VERIFY_EMAIL, service_account,
 };
+use crate::rate_limit::RateLimits;
 
 /// Returns whether mail can be enqueued: it is configured, and the job tables exist.
 pub(crate) async fn is_available(state: &AppState) -> Result<bool, ApiError> {
@@ -96,10 +98,6 @@ impl Sender {
         self.send(mail).await
     }
 
-    async fn send(&self, mail: Option<Mail>) -> Result<Progress, JobError> {
-        self.send(mail).await
-    }
-
     /// Mails an invitation to a verified address. The dashboard also shows those over the rate limit.
     async fn invite_member(self, job: InvitationMail) -> Result<Progress, JobError> {
         let filter = InvitationFilter::default().with_id(job.id);
@@ -111,8 +109,11 @@ impl Sender {
             .by_id(it.account_id, ReadPoint::Linearizable)
             .await?;
         let now = self.runtime.clock.monotonic();
-        let user = user
-            .filter(|user| user.is_email_verified && self.limits.allows_mail_to(now, &user.email));
+        let Some(user) = user
+            .filter(|user| user.is_email_verified && self.limits.allows_mail_to(now, &user.email))
+        else {
+            return Ok(Progress::Done);
+        };
         let subject = format!("{} invited you to join {}", it.inviter, it.organization);
         let text = format!(
             "{subject} with the {} role. To accept or decline, sign in as {} and open:\n\n\
@@ -122,8 +123,9 @@ impl Sender {
             self.url,
             rfc3339(it.expires).replace('T', " ").replace('Z', " UTC"),
         );
-        self.send(user.map(|user| self.mail(user.email, &subject, &text)))
-            .await
+        let mail = self.mail(user.email.clone(), &subject, &text);
+        let sent = self.send(Some(mail)).await;
+        sent.inspect_err(|_| self.limits.refund_mail_to(&user.email))
     }
 
     async fn send(&self, mail: Option<Mail>) -> Result<Progress, JobError> {

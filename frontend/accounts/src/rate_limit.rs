@@ -66,6 +66,15 @@ impl RateLimits {
         self.count_at(now, counter, MAILS_PER_RECIPIENT).is_ok()
     }
 
+    /// Takes back the count of a mail that failed, so that its retries do not use up the limit.
+    pub(crate) fn refund_mail_to(&self, email: &str) {
+        let counter = Counter::Recipient(email.to_lowercase());
+        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((since, count)) = counts.get(&counter).copied() {
+            counts.insert(counter, (since, count.saturating_sub(1)));
+        }
+    }
+
     fn count(&self, state: &AppState, counter: Counter, limit: u32) -> Result<(), ApiError> {
         self.count_at(state.runtime.clock.monotonic(), counter, limit)
     }

@@ -25,8 +25,9 @@ pub(super) async fn show(visitor: Visitor) -> Result<Response, PageError> {
     let (title, content) = match visitor.user() {
         Some(user) => {
             let notice = withheld_access(&visitor, user).await?;
+            let invitation = invitation_notice(&visitor, user).await?;
             let dashboard = Box::pin(dashboard(&visitor, user)).await?;
-            ("Dashboard", html! { (notice) (dashboard) })
+            ("Dashboard", html! { (notice) (invitation) (dashboard) })
         }
         None => ("Welcome", welcome(&visitor).await?),
     };
