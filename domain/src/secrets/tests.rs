@@ -104,3 +104,31 @@ async fn a_missing_key_loses_nothing_until_the_loss_is_accepted() {
     assert_eq!(host_key(&old, "x").await, "replacement");
     assert!(old.two_factor.is_enabled(alice.id).await.unwrap());
 }
+
+#[tokio::test]
+async fn the_signing_key_is_shared_survives_a_rotation_and_is_replaced_after_a_loss() {
+    let forge = holding(&forge().await, &[OLD]);
+    forge.secrets.initialize().await.unwrap();
+    let signer = async |key: EncryptionKey| {
+        let key = holding(&forge, &[key]).secrets.signing_key().await.unwrap();
+        key.map(|key| key.fingerprint())
+    };
+    let (first, second) = tokio::join!(signer(OLD), signer(OLD));
+    assert!(first.is_some() && first == second);
+    assert_eq!(signer(NEW).await, None);
+    holding(&forge, &[OLD, NEW])
+        .secrets
+        .rotate(false)
+        .await
+        .unwrap();
+    assert_eq!(signer(NEW).await, first);
+
+    forge.secrets.rotate(true).await.unwrap();
+    let replacement = signer(OLD).await;
+    let keys = forge.secrets.public_signing_keys().await.unwrap();
+    let served = Vec::from_iter(
+        keys.iter()
+            .map(|key| Some(key.primary().fingerprint.clone())),
+    );
+    assert_eq!(served, [replacement, first]);
+}

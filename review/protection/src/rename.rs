@@ -76,7 +76,7 @@ impl Protection {
         change: RuleMove,
     ) -> Result<(), ProtectionError> {
         let editor = Editor {
-            scope: Scope::Repository(Box::new(repository.clone())),
+            scope: Scope::of(repository),
             rules: self.store.own(repository).await?,
             store: self.store.clone(),
         };

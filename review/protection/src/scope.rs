@@ -11,6 +11,10 @@ pub(crate) enum Scope {
 }
 
 impl Scope {
+    pub(crate) fn of(repository: &Repository) -> Self {
+        Self::Repository(Box::new(repository.clone()))
+    }
+
     pub(crate) fn owner(&self) -> &Owner {
         match self {
             Self::Repository(repository) => &repository.owner,

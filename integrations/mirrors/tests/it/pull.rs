@@ -96,7 +96,12 @@ async fn a_mirror_is_read_only_until_it_is_converted() {
     git(&world.work, &push).await;
     world.api(page, json!({}), 204).await;
     assert_eq!(world.get("/repos/alice/copy").await["mirror"], false);
-    assert_eq!(world.count("module_secrets").await, 0);
+    assert_eq!(
+        world
+            .count("module_secrets WHERE kind <> 'commit_signing_key'")
+            .await,
+        0
+    );
     world
         .api(EDIT, json!({ "mirror_interval": "8h" }), 422)
         .await;

@@ -6,14 +6,18 @@ mod after;
 mod auto;
 mod code_owners;
 mod crash;
+mod last_push;
 mod methods;
+mod organizations;
 mod queue;
 mod requirements;
+mod signing;
 
 use std::ops::Deref;
 use std::sync::{Arc, Mutex};
 
 use frontend_core::{AppState, Module};
+use frontend_orgs::OrgsModule;
 use platform_jobs::{JobError, Progress, Registry};
 use platform_testkit::forge::Builder;
 use platform_testkit::pulls::Project;
@@ -83,6 +87,7 @@ impl World {
                 Box::new(merger.reviews.clone()),
                 Box::new(merger.protection.clone()),
                 Box::new(merger),
+                Box::new(OrgsModule::new(state)),
                 Box::new(recorder.clone()),
             ]
         });
@@ -97,6 +102,22 @@ impl World {
     /// Returns a service on the first frontend, with locks of its own.
     fn merger(&self) -> Merger {
         merger(self.forge.frontend().state())
+    }
+
+    /// Commits a new file to an existing branch through REST, and returns the response.
+    async fn add_file(&self, user: &str, branch: &str, path: &str) -> Value {
+        let file = json!({"content": "eA==", "branch": branch});
+        self.send(user, &format!("POST /contents/{path}"), file, 201)
+            .await
+            .json()
+    }
+
+    /// Has bob commit a file of a new branch's name through REST, and propose it. Returns the number.
+    async fn propose_by_rest(&self, branch: &str) -> u64 {
+        let file = json!({"content": "eA==", "new_branch": branch});
+        self.send("bob", &format!("POST /contents/{branch}"), file, 201)
+            .await;
+        self.open("bob", branch).await
     }
 
     /// Has bob propose a branch that adds a file of its name. Returns the number and the head.

@@ -13,6 +13,7 @@ use maud::html;
 
 use super::form::Input;
 use super::{render, url};
+use crate::scope::Scope;
 
 /// The name, option and label of each checkbox other than those of the methods.
 #[rustfmt::skip]
@@ -57,7 +58,7 @@ pub(super) async fn save(
         merge_method: input.get("default").and_then(|it| MergeMethod::parse(it)),
         ..Edit::default()
     };
-    let back = redirect(url(&repo, "pulls"));
+    let back = redirect(url(&Scope::of(&repo), "pulls"));
     match visitor.state().forge.repositories.edit(&repo, edit).await {
         Ok(_) => Ok(back.success("The settings were saved.").into_response()),
         Err(error) => page(&visitor, &repo, &input, &Errors::from_failure("", &error)).await,
@@ -75,14 +76,15 @@ async fn page(
     };
     let choices = methods().map(|(name, _, label)| (name, label));
     let default = Field::select("default", "Default method", choices).values(input.get("default"));
-    let form = Form::post(visitor, url(repo, "pulls")).errors(errors);
+    let scope = &Scope::of(repo);
+    let form = Form::post(visitor, url(scope, "pulls")).errors(errors);
     let form = form.markup(html! { h2.rule-section { "Allowed merge methods" } });
     let form = methods().into_iter().fold(form, checkbox).field(default);
     let form = form.markup(html! { h2.rule-section { "Branches" } });
     let form = SWITCHES.into_iter().fold(form, checkbox).submit("Save");
     let description = html! {
-        "Required reviews and checks are part of " a href=(url(repo, "branches")) { "branch protection" } "."
+        "Required reviews and checks are part of " a href=(url(scope, "branches")) { "branch protection" } "."
     };
     let content = html! { (Heading::page("Pull requests").description(description)) (form) };
-    render(visitor, repo, ("Pull request settings", content), errors).await
+    render(visitor, scope, ("Pull request settings", content), errors).await
 }

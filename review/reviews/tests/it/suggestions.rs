@@ -54,6 +54,10 @@ async fn a_batch_becomes_one_commit_on_the_lines_as_they_are_now() {
     );
     assert_eq!(h.get("/pulls/1").await["head"]["sha"], commit);
     assert_eq!(
+        h.get("/branches/topic").await["commit"]["verification"]["verified"],
+        true
+    );
+    assert_eq!(
         h.get("/pulls/1/comments").await[1]["applied_commit_id"],
         commit
     );
