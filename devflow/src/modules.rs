@@ -20,6 +20,7 @@ use frontend_orgs::OrgsModule;
 use frontend_passkeys::PasskeysModule;
 use frontend_releases::ReleasesModule;
 use frontend_repositories::LicenseModule;
+use frontend_scim::ScimModule;
 use frontend_sso::SsoModule;
 use frontend_wiki::WikiModule;
 use integrations_devflow::{Platform, RolloutsModule};
@@ -109,7 +110,8 @@ pub(crate) fn features(
     let mut modules: Modules = vec![
         Box::new(CodeModule),
         Box::new(HomeModule),
-        Box::new(sso),
+        Box::new(sso.clone()),
+        Box::new(ScimModule::new(state, &sso)),
         Box::new(ActivityModule::new(state)),
         Box::new(OrgsModule::new(state)),
         Box::new(OauthModule::new(state)),

@@ -1,10 +1,16 @@
-//! `./dev clients insights`, `mcp`, `monitoring` and `neo4j`: each installs a program and runs the tests that need it.
+//! `./dev clients insights`, `mcp`, `monitoring`, `neo4j` and `scim`: each installs a program and runs the tests that need it.
 
 use std::process::Command;
 
 use crate::{cargo, setup, tools};
 
 const MCP_SDK: &str = "mcp==2.4.1";
+const SCIM_TESTER: [&str; 4] = [
+    "scim2-tester==0.6.5",
+    "scim2-client==0.14.1",
+    "scim2-models==0.12.4",
+    "httpx2==2.18.4",
+];
 const COPY_DEPENDENCIES: &str =
     "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 
@@ -16,6 +22,7 @@ pub(crate) fn run(arguments: &[String]) -> Option<Result<(), String>> {
         "mcp" => Some(mcp()),
         "monitoring" => Some(monitoring()),
         "neo4j" => Some(neo4j()),
+        "scim" => Some(scim()),
         _ => None,
     }
 }
@@ -38,6 +45,13 @@ fn mcp() -> Result<(), String> {
     let venv = tools::directory("mcp")?;
     tools::python(&venv, &[MCP_SDK])?;
     tools::install(tests_of("integrations-mcp")?.env("MCP_PYTHON", venv.join("bin/python")))
+}
+
+fn scim() -> Result<(), String> {
+    setup::packages(&[tools::VENV])?;
+    let venv = tools::directory("scim")?;
+    tools::python(&venv, &SCIM_TESTER)?;
+    tools::install(tests_of("frontend-scim")?.env("SCIM_PYTHON", venv.join("bin/python")))
 }
 
 fn monitoring() -> Result<(), String> {

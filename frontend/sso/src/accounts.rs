@@ -39,6 +39,12 @@ async fn admit(
         Some(account) => Some(active_user(state, account).await?),
         None => None,
     };
+    let matching = match linked {
+        Some(_) => None,
+        None => matching_account(state, provider, identity).await?,
+    };
+    let account = linked.as_ref().or(matching.as_ref()).map(|user| user.id);
+    let identity = &provider.with_provisioned_groups(identity, account).await?;
     if let Err(reason) = identity.check_admission(&provider.config) {
         if let Some(user) = &linked {
             grants::revoke_all(state, &provider.name, user).await?;
@@ -47,7 +53,7 @@ async fn admit(
     }
     let user = match linked {
         Some(user) => user,
-        None => match first_sign_in(state, provider, identity).await {
+        None => match first_sign_in(state, provider, identity, matching).await {
             Ok(user) => user,
             // A concurrent sign-in of the same user may have won.
             Err(error) => match linked_account(state, provider, identity).await? {
@@ -87,22 +93,39 @@ pub(crate) async fn active_user(state: &AppState, account: AccountId) -> Result<
     user.await?.ok_or_else(disabled)
 }
 
-/// Links an identity to the account that has verified the same address, or creates one.
+/// Returns the account that was provisioned for an identity, or that has verified the same address.
+async fn matching_account(
+    state: &AppState,
+    provider: &Provider,
+    identity: &Identity,
+) -> Result<Option<User>, SsoError> {
+    let config = &provider.config;
+    let verified = identity
+        .verified_email(config)
+        .filter(|_| config.links_by_email());
+    let user = match (provider.provisioned_account(identity).await?, verified) {
+        (Some(account), _) => Some(active_user(state, account).await?),
+        (None, Some(email)) => state.forge.accounts.by_verified_email(email).await?,
+        (None, None) => None,
+    };
+    match user {
+        Some(user) if !was_unlinked(state, provider, identity, &user).await? => Ok(Some(user)),
+        _ => Ok(None),
+    }
+}
+
+/// Links an identity to its matching account, or creates one.
 async fn first_sign_in(
     state: &AppState,
     provider: &Provider,
     identity: &Identity,
+    matching: Option<User>,
 ) -> Result<User, SsoError> {
-    let config = &provider.config;
-    let verified = identity.verified_email(config);
-    if let Some(email) = verified.filter(|_| config.links_by_email())
-        && let Some(user) = state.forge.accounts.by_verified_email(email).await?
-        && !was_unlinked(state, provider, identity, &user).await?
-    {
+    if let Some(user) = matching {
         link(state, provider, identity, &user).await?;
         return Ok(user);
     }
-    if !config.creates_accounts() {
+    if !provider.config.creates_accounts() {
         return Err(SsoError::Refused(format!(
             "no account is linked to this identity. {}",
             link_advice(provider)
@@ -142,8 +165,7 @@ async fn create(
     }
     let stem = name_stem(&identity.display_name());
     let full_name = printable(&identity.full_name, FULL_NAME);
-    let numbered = (2..=NAME_SUFFIXES).map(|number| format!("{stem}-{number}"));
-    for name in std::iter::once(stem.clone()).chain(numbered) {
+    for name in account_names(&stem) {
         let new = NewUser {
             name: &name,
             email: &identity.email,
@@ -165,6 +187,13 @@ async fn create(
     }
     let reason = format!("no user name like {stem} is free; ask an administrator");
     Err(SsoError::Refused(reason))
+}
+
+/// Returns the names to try, in order, for the account of a login or an address.
+pub fn account_names(login: &str) -> Vec<String> {
+    let stem = name_stem(login);
+    let numbered = (2..=NAME_SUFFIXES).map(|number| format!("{stem}-{number}"));
+    std::iter::once(stem.clone()).chain(numbered).collect()
 }
 
 /// Turns a login or an address into a valid user name that has room for a number.

@@ -56,6 +56,11 @@ impl Identity {
         self.groups.iter().any(|own| key(own) == group)
     }
 
+    pub(crate) fn has_required_group(&self, config: &ProviderConfig) -> bool {
+        let groups = &config.required_groups;
+        groups.is_empty() || groups.iter().any(|group| self.is_in(group))
+    }
+
     /// Checks the provider's `allowed_domains` and `required_groups`, and returns the reason if they fail.
     pub(crate) fn check_admission(&self, config: &ProviderConfig) -> Result<(), String> {
         let address = self
@@ -65,12 +70,12 @@ impl Identity {
         let is_own = |allowed: &String| {
             domain.is_some_and(|it| it.eq_ignore_ascii_case(allowed.trim_start_matches('@')))
         };
-        let (domains, groups) = (&config.allowed_domains, &config.required_groups);
+        let domains = &config.allowed_domains;
         if !domains.is_empty() && !domains.iter().any(is_own) {
             let domains = domains.join(", ");
             return Err(format!("only verified addresses at {domains} may sign in"));
         }
-        if !groups.is_empty() && !groups.iter().any(|group| self.is_in(group)) {
+        if !self.has_required_group(config) {
             return Err("you are in none of the groups that may sign in".to_owned());
         }
         Ok(())

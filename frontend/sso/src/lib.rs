@@ -14,6 +14,7 @@ mod limits;
 mod pages;
 mod protocols;
 mod provider;
+mod provisioning;
 mod schema;
 
 use std::sync::Arc;
@@ -25,10 +26,12 @@ use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
 use platform_outbound::HttpClient;
 
+pub use crate::accounts::account_names;
 pub use crate::config::{Config, ProviderConfig, ProviderType};
 use crate::directory::Directories;
 use crate::limits::SYNC_INTERVAL;
 use crate::provider::Provider;
+pub use crate::provisioning::Provisioning;
 
 /// The single sign-on module. Cheap to clone.
 #[derive(Clone, Debug)]

@@ -1,5 +1,7 @@
 //! A configured identity provider.
 
+use std::sync::{Arc, OnceLock};
+
 use frontend_core::AppState;
 use platform_outbound::HttpClient;
 
@@ -8,6 +10,7 @@ use crate::protocols::http::ProviderHttp;
 use crate::protocols::ldap::Ldap;
 use crate::protocols::oauth::OAuth;
 use crate::protocols::saml::Saml;
+use crate::provisioning::Provisioning;
 
 #[derive(Debug)]
 pub(crate) struct Provider {
@@ -16,6 +19,7 @@ pub(crate) struct Provider {
     pub(crate) label: String,
     pub(crate) config: ProviderConfig,
     pub(crate) protocol: Protocol,
+    pub(crate) provisioning: OnceLock<Arc<dyn Provisioning>>,
 }
 
 #[derive(Debug)]
@@ -60,6 +64,7 @@ impl Provider {
             label: config.label.clone().unwrap_or_else(|| label.to_owned()),
             config,
             protocol,
+            provisioning: OnceLock::new(),
         })
     }
 

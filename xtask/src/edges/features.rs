@@ -95,6 +95,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("frontend-passkeys", &["frontend-accounts"]),
     ("frontend-releases", &[]),
     ("frontend-repositories", &[]),
+    ("frontend-scim", &["frontend-sso"]),
     ("frontend-sso", &["frontend-accounts"]),
     ("frontend-wiki", &[]),
     ("integrations-mcp", &[]),

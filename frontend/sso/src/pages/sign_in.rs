@@ -136,6 +136,9 @@ async fn link(
     let user = visitor.user().filter(|user| user.id.0 == account);
     let user = user.ok_or_else(not_started)?;
     identity.validate()?;
+    let identity = &provider
+        .with_provisioned_groups(identity, Some(user.id))
+        .await?;
     identity
         .check_admission(&provider.config)
         .map_err(SsoError::Refused)?;

@@ -1,0 +1,72 @@
+//! The provisioned users and groups that single sign-on looks up.
+
+use async_trait::async_trait;
+use domain::AccountId;
+use frontend_sso::Provisioning;
+use platform_db::{Db, DbError, sql};
+
+#[derive(Debug)]
+pub(crate) struct Provisioned(pub(crate) Db);
+
+#[async_trait]
+impl Provisioning for Provisioned {
+    async fn account_of(
+        &self,
+        provider: &str,
+        subject: &str,
+        login: Option<&str>,
+    ) -> Result<Option<AccountId>, DbError> {
+        let select = "SELECT a.account_id, r.name FROM scim_resources r \
+             JOIN scim_accounts a ON a.resource_id = r.id WHERE r.provider = $1 AND r.kind = 'User'";
+        let by_id = sql!(
+            format!("{select} AND r.external_id = $2 LIMIT 2"),
+            provider,
+            subject
+        );
+        if let [(account, _)] = self.0.fetch_all::<(AccountId, String)>(by_id).await?[..] {
+            return Ok(Some(account));
+        }
+        for name in [subject, login.unwrap_or(subject)] {
+            let key = name.to_lowercase().replace('\0', "");
+            let by_name = sql!(format!("{select} AND r.name_key = $2"), provider, key);
+            // In lower case, other scripts can turn into the letters of someone else's name.
+            if let Some((account, stored)) = self
+                .0
+                .fetch_optional::<(AccountId, String)>(by_name)
+                .await?
+                && stored.eq_ignore_ascii_case(name)
+            {
+                return Ok(Some(account));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn groups_of(
+        &self,
+        provider: &str,
+        account: AccountId,
+    ) -> Result<Option<Vec<String>>, DbError> {
+        // Without a token nothing keeps the groups up to date, so they no longer count.
+        let select = "SELECT g.name, g.external_id FROM scim_accounts a \
+             LEFT JOIN scim_members m ON m.resource_id = a.resource_id AND a.is_active = 1 \
+             LEFT JOIN scim_resources g ON g.id = m.group_id \
+             WHERE a.account_id = $1 AND a.provider = $2 AND a.has_groups = 1 \
+             AND (a.is_pending = 1 OR EXISTS (SELECT id FROM scim_tokens WHERE provider = $2))";
+        let rows: Vec<(Option<String>, Option<String>)> =
+            self.0.fetch_all(sql!(select, account, provider)).await?;
+        if rows.is_empty() {
+            return Ok(None);
+        }
+        // Whoever may name a group must not pass it off as one that the settings name by its id.
+        let names = rows
+            .into_iter()
+            .flat_map(|(name, id)| [name.filter(|name| !is_uuid(name)), id]);
+        Ok(Some(names.flatten().collect()))
+    }
+}
+
+fn is_uuid(text: &str) -> bool {
+    let text = text.trim();
+    text.len() == 36 && text.chars().all(|c| c.is_ascii_hexdigit() || c == '-')
+}
