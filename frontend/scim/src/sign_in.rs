@@ -5,41 +5,37 @@ use domain::AccountId;
 use frontend_sso::Provisioning;
 use platform_db::{Db, DbError, sql};
 
+const USERS: &str = "SELECT a.account_id, r.name FROM scim_resources r \
+     JOIN scim_accounts a ON a.resource_id = r.id WHERE r.provider = $1 AND r.kind = 'User'";
+
 #[derive(Debug)]
 pub(crate) struct Provisioned(pub(crate) Db);
 
 #[async_trait]
 impl Provisioning for Provisioned {
-    async fn account_of(
+    async fn account_by_id(&self, provider: &str, id: &str) -> Result<Option<AccountId>, DbError> {
+        let select = sql!(
+            format!("{USERS} AND r.external_id = $2 LIMIT 2"),
+            provider,
+            id
+        );
+        let found: Vec<(AccountId, String)> = self.0.fetch_all(select).await?;
+        Ok((found.len() == 1).then(|| found[0].0))
+    }
+
+    async fn account_by_name(
         &self,
         provider: &str,
-        subject: &str,
-        login: Option<&str>,
+        name: &str,
     ) -> Result<Option<AccountId>, DbError> {
-        let select = "SELECT a.account_id, r.name FROM scim_resources r \
-             JOIN scim_accounts a ON a.resource_id = r.id WHERE r.provider = $1 AND r.kind = 'User'";
-        let by_id = sql!(
-            format!("{select} AND r.external_id = $2 LIMIT 2"),
-            provider,
-            subject
-        );
-        if let [(account, _)] = self.0.fetch_all::<(AccountId, String)>(by_id).await?[..] {
-            return Ok(Some(account));
-        }
-        for name in [subject, login.unwrap_or(subject)] {
-            let key = name.to_lowercase().replace('\0', "");
-            let by_name = sql!(format!("{select} AND r.name_key = $2"), provider, key);
-            // In lower case, other scripts can turn into the letters of someone else's name.
-            if let Some((account, stored)) = self
-                .0
-                .fetch_optional::<(AccountId, String)>(by_name)
-                .await?
-                && stored.eq_ignore_ascii_case(name)
-            {
-                return Ok(Some(account));
-            }
-        }
-        Ok(None)
+        let key = name.to_lowercase().replace('\0', "");
+        let select = sql!(format!("{USERS} AND r.name_key = $2"), provider, key);
+        let found: Option<(AccountId, String)> = self.0.fetch_optional(select).await?;
+        // In lower case, other scripts can turn into the letters of someone else's name.
+        Ok(
+            found
+                .and_then(|(account, stored)| stored.eq_ignore_ascii_case(name).then_some(account)),
+        )
     }
 
     async fn groups_of(

@@ -103,7 +103,8 @@ async fn matching_account(
     let verified = identity
         .verified_email(config)
         .filter(|_| config.links_by_email());
-    let user = match (provider.provisioned_account(identity).await?, verified) {
+    let provisioned = provider.provisioned_account(&state.forge.accounts, identity);
+    let user = match (provisioned.await?, verified) {
         (Some(account), _) => Some(active_user(state, account).await?),
         (None, Some(email)) => state.forge.accounts.by_verified_email(email).await?,
         (None, None) => None,

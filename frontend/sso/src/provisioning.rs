@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use domain::{AccountId, User};
+use domain::{AccountId, Accounts, User};
 use platform_db::DbError;
 
 use crate::identity::Identity;
@@ -14,12 +14,14 @@ use crate::{SsoModule, grants};
 /// The users and groups that providers have provisioned.
 #[async_trait]
 pub trait Provisioning: Debug + Send + Sync {
-    /// Returns the account that was provisioned for an identity. `login` is given if it can be trusted.
-    async fn account_of(
+    /// Returns the account of the only user with this id at the provider.
+    async fn account_by_id(&self, provider: &str, id: &str) -> Result<Option<AccountId>, DbError>;
+
+    /// Returns the account of the user with this name at the provider.
+    async fn account_by_name(
         &self,
         provider: &str,
-        subject: &str,
-        login: Option<&str>,
+        name: &str,
     ) -> Result<Option<AccountId>, DbError>;
 
     /// Returns an account's groups, if they replace those that a sign-in reports.
@@ -78,19 +80,28 @@ impl SsoModule {
 impl Provider {
     pub(crate) async fn provisioned_account(
         &self,
+        accounts: &Accounts,
         identity: &Identity,
     ) -> Result<Option<AccountId>, DbError> {
-        let Some(provisioning) = self.provisioning.get() else {
+        let Some(users) = self.provisioning.get() else {
             return Ok(None);
         };
-        // Like an address, a login can pass on to someone else.
-        let login = self
-            .config
-            .links_by_email()
-            .then_some(identity.login.as_str());
-        provisioning
-            .account_of(&self.name, &identity.subject, login)
-            .await
+        let by_subject = match users.account_by_id(&self.name, &identity.subject).await? {
+            None => users.account_by_name(&self.name, &identity.subject).await?,
+            found => found,
+        };
+        if by_subject.is_some() || !self.config.links_by_email() {
+            return Ok(by_subject);
+        }
+        let Some(account) = users.account_by_name(&self.name, &identity.login).await? else {
+            return Ok(None);
+        };
+        // Some providers let users choose their login, so it counts only together with the address.
+        let emails = accounts.emails(account).await?;
+        Ok(emails
+            .iter()
+            .any(|it| it.is_verified && it.email.eq_ignore_ascii_case(&identity.email))
+            .then_some(account))
     }
 
     /// Returns the identity with the account's provisioned groups, if it has any.

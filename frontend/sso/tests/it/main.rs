@@ -7,14 +7,15 @@ mod issuer;
 mod ldap;
 mod oauth;
 mod saml;
+mod scim;
 mod settings;
 
 use std::time::Duration;
 
 use domain::organizations::{NewOrganization, TeamSettings};
 use domain::{User, Viewer};
-use frontend_core::Module;
 use frontend_core::config::Config;
+use frontend_scim::ScimModule;
 use frontend_sso::{ProviderConfig, SsoModule};
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::{Browser, Response, TestForge, manual_clock};
@@ -60,8 +61,8 @@ impl World {
         let builder = TestForge::builder().runtime(runtime).modules(move |state| {
             let config = [("corp".to_owned(), provider.clone())].into();
             let module = SsoModule::new(state, config, &http_client("127.0.0.1/32"));
-            let module: Box<dyn Module> = Box::new(module.unwrap());
-            vec![module]
+            let sso = module.unwrap();
+            vec![Box::new(ScimModule::new(state, &sso)), Box::new(sso)]
         });
         let forge = builder.start_with(|config| {
             config.public_url = Some(PUBLIC_URL.to_owned());

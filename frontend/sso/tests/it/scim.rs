@@ -1,0 +1,116 @@
+//! Signing in to accounts that the provider manages through SCIM.
+
+use platform_testkit::{Request, api};
+use serde_json::{Value, json};
+
+use crate::issuer::{Issuer, person};
+use crate::{World, assert_refused};
+
+/// Sends a SCIM request that must succeed, and returns the resource's id.
+async fn scim(world: &World, line: &str, body: Value) -> String {
+    let provider = json!({ "provider": "corp" });
+    let token = api::send(
+        &world.forge,
+        "root",
+        "POST /admin/scim/tokens",
+        provider,
+        201,
+    )
+    .await
+    .json();
+    let (method, path) = line.split_once(' ').unwrap();
+    let request = Request::new(method, &format!("/api/scim/v2{path}")).json(&body);
+    let response = world
+        .forge
+        .send(request.token(token["token"].as_str().unwrap()))
+        .await;
+    assert!(response.status < 300, "{}", response.text());
+    response.json()["id"].as_str().unwrap().to_owned()
+}
+
+#[tokio::test]
+async fn a_user_has_one_account_whether_provisioning_or_the_sign_in_comes_first() {
+    for signs_in_first in [false, true] {
+        let (issuer, world) =
+            Issuer::with_forge(json!({ "create_accounts": signs_in_first })).await;
+        let by_login = json!({ "userName": "B", "emails": [{ "value": "b@example.org" }] });
+        for (name, mut user, subject) in [
+            (
+                "a",
+                json!({ "userName": "a@corp.example", "externalId": "1" }),
+                "1",
+            ),
+            ("b", by_login, "2"),
+            (
+                "c",
+                json!({ "userName": "c@corp.example" }),
+                "C@corp.example",
+            ),
+        ] {
+            let claims = person(name, json!({ "sub": subject, "email_verified": false }));
+            if signs_in_first {
+                issuer.sign_in(&world, claims.clone()).await.unwrap();
+            }
+            let id = scim(&world, "POST /Users", user.clone()).await;
+            assert_eq!(
+                issuer
+                    .sign_in(&world, claims.clone())
+                    .await
+                    .unwrap()
+                    .to_lowercase(),
+                name
+            );
+            user["active"] = false.into();
+            scim(&world, &format!("PUT /Users/{id}"), user).await;
+            assert_refused(issuer.sign_in(&world, claims).await, "disabled");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_login_alone_does_not_open_a_provisioned_account() {
+    let (issuer, world) = Issuer::with_forge(json!({ "create_accounts": false })).await;
+    scim(
+        &world,
+        "POST /Users",
+        json!({ "userName": "kim@example.org" }),
+    )
+    .await;
+    let namesake = person("eve", json!({ "preferred_username": "kim@example.org" }));
+    assert_refused(
+        issuer.sign_in(&world, namesake).await,
+        "no account is linked",
+    );
+}
+
+#[tokio::test]
+async fn provisioned_groups_replace_those_of_a_sign_in() {
+    let teams = json!({ "dev": ["acme/developers"], "qa": ["acme/testers"] });
+    let (issuer, world) =
+        Issuer::with_forge(json!({ "teams": teams, "required_groups": ["dev", "qa"] })).await;
+    let sign_in = || issuer.sign_in(&world, person("kim", json!({ "groups": ["qa"] })));
+    sign_in().await.unwrap();
+    let kim = scim(
+        &world,
+        "POST /Users",
+        json!({ "userName": "kim@example.org" }),
+    )
+    .await;
+    assert_eq!(world.rights("kim").await, ["acme", "testers"]);
+    let group = scim(
+        &world,
+        "POST /Groups",
+        json!({ "displayName": "dev", "members": [{ "value": kim }] }),
+    )
+    .await;
+    sign_in().await.unwrap();
+    assert_eq!(world.rights("kim").await, ["acme", "developers"]);
+    scim(
+        &world,
+        &format!("PUT /Groups/{group}"),
+        json!({ "displayName": "dev" }),
+    )
+    .await;
+    assert!(world.rights("kim").await.is_empty());
+    assert_refused(sign_in().await, "none of the groups");
+}
