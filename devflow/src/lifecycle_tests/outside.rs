@@ -84,6 +84,8 @@ async fn receive_mail(outside: Arc<Outside>, stream: TcpStream) -> std::io::Resu
         } else if line == "DATA" {
             writer.write_all(b"354 go ahead\r\n").await?;
             while let Some(text) = lines.next_line().await?.filter(|it| it != ".") {
+                // This undoes as much of quoted-printable as links need.
+                let text = format!("{text}\n").replace("=\n", "").replace("=3D", "=");
                 outside.record(&recipient, &text);
             }
         }

@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ci_protocol::runner::{FetchTaskResponse, RegisterRequest, RunnerResponse};
 use ci_protocol::{SERVICE_PATH, TOKEN_HEADER, UUID_HEADER};
+use frontend_core::time::rfc3339;
 use platform_testkit::{Browser, PASSWORD, Request, git};
 use prost::Message;
 use serde_json::{Value, json};
@@ -33,9 +34,28 @@ fn words<const N: usize>(text: &str) -> [&str; N] {
     [(); N].map(|()| words.next().unwrap_or_default())
 }
 
+/// Returns the value at a JSON pointer, or else the word that follows `place` in the text.
+fn capture(text: &str, place: &str) -> String {
+    if place.starts_with('/') {
+        let json: Value = serde_json::from_str(text).unwrap_or_default();
+        let value = json.pointer(place).unwrap_or(&Value::Null).to_string();
+        return value.trim_matches('"').to_owned();
+    }
+    let (_, rest) = text.split_once(place).unwrap_or_default();
+    rest.split_whitespace()
+        .next()
+        .unwrap_or_default()
+        .to_owned()
+}
+
 impl Interpreter {
     pub(super) fn new(site: Site) -> Self {
+        let now = site.forge.frontend().state().runtime.clock.now();
         let variables = [
+            (
+                "tomorrow",
+                rfc3339(now.plus(Duration::from_secs(24 * 3600))),
+            ),
             ("forge", format!("http://{}", site.forge.address)),
             ("outside", site.outside.url.clone()),
             ("password", PASSWORD.to_owned()),
@@ -82,10 +102,8 @@ impl Interpreter {
         let (command, expected) = expanded.split_once(" => ").unwrap_or((&expanded, "2xx"));
         let (expected, captures) = expected.split_once(" as ").unwrap_or((expected, ""));
         let (status, text) = self.execute(command).await;
-        for (name, pointer) in captures.split(' ').filter_map(|it| it.split_once('=')) {
-            let json: Value = serde_json::from_str(&text).unwrap_or_default();
-            let value = json.pointer(pointer).unwrap_or(&Value::Null).to_string();
-            self.set(name, value.trim_matches('"'));
+        for (name, place) in captures.split(' ').filter_map(|it| it.split_once('=')) {
+            self.set(name, &capture(&text, place));
         }
         let description = format!(
             "`{line:.120}` gave {status} {:.300}",
