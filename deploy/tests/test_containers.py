@@ -37,6 +37,15 @@ class Containers(unittest.TestCase):
             self.assertEqual(run("podman", "wait", "single"), "0")
             run("podman", "rm", "single")
 
+    def test_image_has_a_sandbox_for_the_runner(self):
+        build_image()
+        for options, works in [([], False), (["--security-opt=unmask=ALL"], True)]:
+            run("podman", "run", "--detach", "--name=runner", "--network=none", *options, IMAGE, "serve", "--runner")
+            wait_for("the runner", lambda: "is waiting for jobs" in run("podman", "logs", "runner"))
+            log = run("sh", "-c", "podman logs runner 2>&1")
+            run("podman", "rm", "--force", "--volumes", "runner")
+            self.assertEqual("CI jobs will fail" not in log, works, log)
+
     def test_compose_forms_a_cluster_and_keeps_its_data(self):
         require("docker-compose")
         build_image()

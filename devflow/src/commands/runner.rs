@@ -46,6 +46,7 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
             config_file(&arguments.common),
             Some(config.secrets.file(&config.data)),
             config.http.tls.key,
+            Some(config.node.cold.url.trim_start_matches("file://").into()),
         ];
         let hidden = secrets
             .iter()

@@ -114,10 +114,9 @@ impl Keys {
             Err(ExecuteError::Guard { statement, .. }) if statement == offset + TITLE_GUARD => {
                 Err(AddKeyError::TitleTaken(key.title))
             }
-            Err(ExecuteError::Guard {
-                statement: PERSON_GUARD,
-                ..
-            }) => Err(AddKeyError::ServiceAccount),
+            Err(ExecuteError::Guard { statement, .. }) if statement == offset + PERSON_GUARD => {
+                Err(AddKeyError::ServiceAccount)
+            }
             Err(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 Err(AddKeyError::InUse)
             }
