@@ -37,7 +37,8 @@ const PARTICIPATION: [(&str, &str); 14] = [
 ];
 
 /// The parts of the paths of settings that readers may not see either.
-const SETTINGS: [&str; 11] = [
+const SETTINGS: [&str; 12] = [
+    "/automations",
     "/devflow/status",
     "/devflow/tasks",
     "/pull_mirror",
