@@ -265,3 +265,14 @@ async fn built_in_actions_need_no_download_unless_they_lack_an_input() {
     );
     assert_eq!(run.downloads, ["actions/cache@v2"]);
 }
+
+#[tokio::test]
+async fn the_servers_warning_about_an_action_is_logged() {
+    let action = composite("- {run: 'true', shell: sh}");
+    let job = Job::new("", "steps:\n- uses: alice/tool@moved");
+    let run = job
+        .action("alice/tool@moved", &[("action.yml", &action)])
+        .run()
+        .await;
+    run.expect(Success, &["##[warning]it has moved"]);
+}

@@ -7,7 +7,9 @@ use std::time::Duration;
 use axum::extract::{Path, Query};
 use axum::http::{HeaderMap, StatusCode};
 use ci_executors::{Kind, Settings};
-use ci_protocol::extension::{ACTION_COMMIT_HEADER, ACTION_ROUTE, Annotation, DETAILS_KEY};
+use ci_protocol::extension::{
+    ACTION_COMMIT_HEADER, ACTION_ROUTE, ACTION_WARNING_HEADER, Annotation, DETAILS_KEY,
+};
 use ci_protocol::runner::{self, Struct, Task, TaskResult};
 use ci_runner::job::{self, Event, Outcome, Setup};
 use serde_json::{Value, json};
@@ -231,8 +233,10 @@ async fn serve(archives: BTreeMap<String, Vec<u8>>, downloads: Arc<Mutex<Vec<Str
         if query["ref"] == "busy" && downloads.lock().unwrap().len() == 1 {
             return Err((StatusCode::SERVICE_UNAVAILABLE, "try again".to_owned()));
         }
+        let warning =
+            (query["ref"] == "moved").then_some([(ACTION_WARNING_HEADER, "it has moved")]);
         match archives.get(&name) {
-            Some(archive) => Ok(([(ACTION_COMMIT_HEADER, "c0ffee")], archive.clone())),
+            Some(archive) => Ok(([(ACTION_COMMIT_HEADER, "c0ffee")], warning, archive.clone())),
             None => Err((StatusCode::NOT_FOUND, format!("no such action: {name}"))),
         }
     };
