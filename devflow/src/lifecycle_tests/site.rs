@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use figment::Figment;
+use figment::providers::{Format, Toml};
 use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource};
 use platform_db::sql;
 use platform_outbound::{Encryption, MailConfig};
@@ -13,7 +15,6 @@ use platform_testkit::{TestForge, manual_clock};
 use runtime::{Clock, ManualClock};
 
 use super::outside::Outside;
-use super::table::read;
 use crate::config::Config;
 
 #[derive(Debug)]
@@ -36,8 +37,10 @@ impl Site {
     /// Starts a forge whose only account is the administrator `root`.
     pub(super) async fn start(builder: Builder) -> Self {
         let ((runtime, clock), outside) = (manual_clock(), Outside::start().await);
-        let builder = builder.runtime(runtime).modules(|state| {
-            let config: Config = read("devflow.toml");
+        let settings = std::fs::read_to_string("tests/lifecycle/devflow.toml").unwrap();
+        let settings = Toml::string(&settings.replace("$outside", &outside.url));
+        let config: Config = Figment::from(settings).extract().unwrap();
+        let builder = builder.runtime(runtime).modules(move |state| {
             crate::modules::features(state, &config, Arc::new(NoCluster))
                 .unwrap()
                 .0
