@@ -119,15 +119,27 @@ impl Engine {
         environment: &Environment,
     ) -> Result<bool, DbError> {
         let rules = &environment.rules;
-        let Some(user) = viewer.user().map(|user| user.id) else {
+        let person = viewer.user().filter(|user| user.service_of.is_none());
+        let Some(user) = person.map(|user| user.id) else {
             return Ok(false);
         };
-        if rules.prevent_self_review
-            && [run.actor_id, run.triggering_actor_id].contains(&Some(user))
-        {
-            return Ok(false);
-        }
         let forge = &self.state.forge;
+        if rules.prevent_self_review {
+            for actor in [run.actor_id, run.triggering_actor_id]
+                .into_iter()
+                .flatten()
+            {
+                if actor == user
+                    || forge
+                        .organizations
+                        .token_issuers(actor)
+                        .await?
+                        .contains(&user)
+                {
+                    return Ok(false);
+                }
+            }
+        }
         let Some(repository) = forge.repositories.by_key(run.repository_id).await? else {
             return Ok(false);
         };
