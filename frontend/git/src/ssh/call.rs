@@ -94,7 +94,8 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
         }
     };
     let actor = Actor::new(&caller.viewer, Some(address));
-    match actor.scope(running).instrument(span.clone()).await {
+    let running = actor.scope(Box::pin(running));
+    match running.instrument(span.clone()).await {
         Ok(Ok(())) => Status::Success,
         // The service has already reported the error to the client.
         Ok(Err(ServeError::Refused(_) | ServeError::Receive(_))) => Status::Refused,
