@@ -153,14 +153,8 @@ impl Merger {
             Reviewer::User(account) => Some(*account),
             Reviewer::Team(_) => None,
         });
-        let accounts = Vec::from_iter(
-            summary
-                .verdicts
-                .iter()
-                .map(|it| it.reviewer)
-                .chain(requested)
-                .chain([pull.issue.author_id]),
-        );
+        let reviewers = summary.verdicts.iter().map(|it| it.reviewer);
+        let accounts = Vec::from_iter(reviewers.chain(requested));
         let mut tally = Tally {
             notes: Vec::new(),
             rule,

@@ -16,7 +16,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
-use crate::limits::RULES;
 use crate::pattern::Pattern;
 use crate::people::{ListChange, Names};
 use crate::rule::{DEFAULT_BRANCH, Rules, Settings, TagRule};
