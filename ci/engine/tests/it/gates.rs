@@ -5,6 +5,7 @@ use ci_testkit::Harness;
 use domain::Viewer;
 use domain::permissions::AccessLevel;
 use platform_db::{Batch, sql};
+use platform_testkit::automations::set_level;
 
 use crate::{start, states, workflow};
 
@@ -57,9 +58,7 @@ async fn an_environment_guards_its_secrets_by_branch_review_and_timer() {
     assert!(matches!(own, Err(Error::Forbidden(_))));
     let outsider = h.engine.review_deployment(&bob, &run, id, true, "").await;
     assert!(matches!(outsider, Err(Error::Forbidden(_))));
-    let repositories = &h.forge.forge.repositories;
-    let added = repositories.put_collaborator(&h.repository, &h.bob, AccessLevel::Read);
-    added.await.unwrap();
+    set_level(&h.forge, "alice/app", "bob", AccessLevel::Read).await;
     h.engine
         .review_deployment(&bob, &run, id, true, "Go")
         .await

@@ -12,7 +12,7 @@ use frontend_core::api::{ApiError, Query};
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -106,7 +106,7 @@ impl AutomationModel {
     }
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct ListQuery {
     /// Only those that depend on this user, and so pause when the user is removed or disabled.
@@ -171,7 +171,7 @@ async fn take_over(
     Ok(Json(AutomationModel::new(&context, &base, taken)))
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct TakeOverQuery {
     /// The user who is responsible for them now.
