@@ -3,7 +3,7 @@
 use domain::permissions::{authorize_administration, authorize_namespace};
 use domain::repositories::Filter;
 use domain::tokens::Level;
-use domain::{Page, Repository, Slice, User, Viewer};
+use domain::{DbError, Page, Repository, Slice, User, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use serde::Serialize;
@@ -34,28 +34,18 @@ pub(crate) struct HandoverFailure {
     pub(crate) message: String,
 }
 
-/// Finds a user, who may be disabled.
-pub(crate) async fn find_user(state: &AppState, name: &str) -> Result<User, ApiError> {
-    let found = state.forge.accounts.by_name_even_disabled(name).await?;
-    found.ok_or_else(ApiError::not_found)
-}
-
 /// Lists a user's repositories by name.
 pub(crate) async fn repositories_of(
     state: &AppState,
     viewer: &Viewer,
     user: &User,
     slice: Slice,
-) -> Result<Page<Repository>, ApiError> {
+) -> Result<Page<Repository>, DbError> {
     let filter = Filter {
         owner: Some(user.id),
         ..Filter::default()
     };
-    Ok(state
-        .forge
-        .repositories
-        .list(viewer, &filter, slice)
-        .await?)
+    state.forge.repositories.list(viewer, &filter, slice).await
 }
 
 /// Transfers a user's repositories one by one. One that is refused does not stop the others.

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 use crate::api::extract::{Api, UserPath};
-use crate::handover::{HandoverReport, find_user, transfer_all};
+use crate::handover::{HandoverReport, transfer_all};
 
 /// Options for transferring a user's repositories.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -36,7 +36,8 @@ pub(super) async fn transfer(
     Path(path): Path<UserPath>,
     Body(body): Body<HandoverOption>,
 ) -> Result<Json<HandoverReport>, ApiError> {
-    let user = find_user(&api.state, &path.name).await?;
+    let found = api.state.forge.accounts.by_name_even_disabled(&path.name);
+    let user = found.await?.ok_or_else(ApiError::not_found)?;
     let report = transfer_all(&api.state, &api.viewer, &user, &body.new_owner).await?;
     Ok(Json(report))
 }

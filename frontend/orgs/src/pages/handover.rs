@@ -19,9 +19,7 @@ use frontend_ui::visitor::{AdminUser, Visitor};
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use crate::handover::{
-    HandoverReport, REPOSITORIES_PER_REQUEST, find_user, repositories_of, transfer_all,
-};
+use crate::handover::{HandoverReport, REPOSITORIES_PER_REQUEST, repositories_of, transfer_all};
 use crate::pages::components::with_status;
 
 #[derive(Debug, Default, Deserialize)]
@@ -39,12 +37,17 @@ fn path(user: &User) -> String {
     format!("/-/admin/users/{}/transfer", user.name)
 }
 
+async fn find_user(visitor: &Visitor, name: &str) -> Result<User, PageError> {
+    let found = visitor.state().forge.accounts.by_name_even_disabled(name);
+    found.await?.ok_or_else(PageError::not_found)
+}
+
 async fn show(
     _: AdminUser,
     visitor: Visitor,
     Path(name): Path<String>,
 ) -> Result<Response, PageError> {
-    let user = find_user(visitor.state(), &name).await?;
+    let user = find_user(&visitor, &name).await?;
     page(
         &visitor,
         &user,
@@ -61,7 +64,7 @@ async fn transfer(
     Path(name): Path<String>,
     CsrfForm(form): CsrfForm<HandoverForm>,
 ) -> Result<Response, PageError> {
-    let user = find_user(visitor.state(), &name).await?;
+    let user = find_user(&visitor, &name).await?;
     if let Err(error) = check_confirmation(&user.name, &form.confirm) {
         let errors = Errors::from_page_error("confirm", error);
         return page(&visitor, &user, &form, &errors, None).await;
