@@ -7,6 +7,7 @@ mod concurrency;
 mod failures;
 mod gates;
 mod scheduling;
+mod service_accounts;
 mod tokens;
 
 use ci_engine::{Conclusion, Progress, Run};

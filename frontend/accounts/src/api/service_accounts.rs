@@ -16,7 +16,7 @@ use frontend_core::permission::{Org, Owners};
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -94,7 +94,7 @@ struct RotateServiceTokenOption {
     expires_at: Option<String>,
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Path)]
 struct TokenPath {
     /// The id of the token.
