@@ -15,7 +15,7 @@ use frontend_core::permission::{Org, Owners};
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 use crate::api::extract::{Api, parse_choice};
 use crate::rules::{admission, all_teams, find_candidate};
@@ -67,7 +67,7 @@ pub(super) struct CreateInvitationOption {
     team_ids: Option<Vec<i64>>,
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Path)]
 pub(super) struct InvitationPath {
     /// The id of the invitation.
