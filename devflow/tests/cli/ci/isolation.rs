@@ -13,6 +13,7 @@ use crate::support::http_address;
 const PROGRAM: &str = env!("CARGO_BIN_EXE_devflow");
 const HOST_WARNING: &str = "without a sandbox";
 
+#[expect(clippy::print_stdout, reason = "reports a skipped test")]
 fn has_sandbox() -> bool {
     let output = Command::new("/usr/bin/bwrap")
         .args(["--unshare-user", "--bind", "/", "/", "true"])

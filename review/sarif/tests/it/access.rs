@@ -37,7 +37,7 @@ async fn only_writers_and_reporting_jobs_have_access() {
         .forge
         .token(&operator, &["all", "public-only"])
         .await;
-    let export = request("", "GET /repos/alice/project/security/report.sarif");
+    let export = api::request("", "GET /repos/alice/project/security/report.sarif");
     assert_eq!(harness.forge.send(export.token(&public)).await.status, 403);
     let (forge, repository) = (&harness.forge.forge, harness.repository().await);
     let rights = Rights::of_unit(domain::Unit::Code, AccessLevel::Read);

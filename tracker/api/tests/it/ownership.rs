@@ -1,10 +1,15 @@
 //! Nothing is lost when a repository's owner changes or is deleted.
 
+use std::time::Duration;
+
 use platform_testkit::script::Script;
 use platform_testkit::{Browser, PASSWORD};
-use tracker_core::limits::{RELABELED_ISSUES, SWEEP_INTERVAL};
+use tracker_core::limits::RELABELED_ISSUES;
 
 use crate::{start, start_with_clock};
+
+/// A time in which the periodic clean-ups run.
+const TWO_DAYS: Duration = Duration::from_secs(48 * 3600);
 
 const SETUP: &str = r#"
     alice POST /orgs {"username":"first"} => 201
@@ -63,7 +68,7 @@ async fn a_job_relabels_older_issues_even_after_the_organization_is_deleted() {
         - GET /repos/second/app/issues/1/labels => 200 /name=bug
     "#;
     script.run(lines).await;
-    clock.advance(2 * SWEEP_INTERVAL);
+    clock.advance(TWO_DAYS);
     script.run("jobs").await;
     assert_eq!(count(&script, "labels").await, 1);
 }
@@ -81,7 +86,7 @@ async fn restorable_repositories_pass_to_the_user_who_deletes_their_organization
         jobs
     "#;
     script.run(lines).await;
-    clock.advance(2 * SWEEP_INTERVAL);
+    clock.advance(TWO_DAYS);
     let lines = r#"
         jobs
         alice GET /user/deleted/repos => 200 /full_name=alice/app
