@@ -101,8 +101,8 @@ async fn required_contexts_are_patterns() {
         commit.unwrap().parse().unwrap(),
     );
     let latest = statuses.latest(repository.key, &commit).await.unwrap();
-    let rule = protection.branch_rules(&repository, "main").await.unwrap();
-    let checks = rule.unwrap().required_checks(&latest);
+    let rules = protection.branch_rules(&repository, "main").await.unwrap();
+    let checks = rules.required_checks(&latest);
     let states: Vec<_> = checks.iter().map(|check| check.state).collect();
     assert_eq!(states, [Some(Failure), Some(Success), None]);
 }
