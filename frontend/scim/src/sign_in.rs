@@ -43,14 +43,18 @@ impl Provisioning for Provisioned {
         provider: &str,
         account: AccountId,
     ) -> Result<Option<Vec<String>>, DbError> {
-        // Without a token nothing keeps the groups up to date, so they no longer count.
+        // Without a usable token nothing keeps the groups up to date, so they no longer count.
         let select = "SELECT g.name, g.external_id FROM scim_accounts a \
              LEFT JOIN scim_members m ON m.resource_id = a.resource_id AND a.is_active = 1 \
              LEFT JOIN scim_resources g ON g.id = m.group_id \
              WHERE a.account_id = $1 AND a.provider = $2 AND a.has_groups = 1 \
-             AND (a.is_pending = 1 OR EXISTS (SELECT id FROM scim_tokens WHERE provider = $2))";
-        let rows: Vec<(Option<String>, Option<String>)> =
-            self.0.fetch_all(sql!(select, account, provider)).await?;
+             AND (a.is_pending = 1 OR EXISTS (SELECT t.id FROM scim_tokens t \
+             JOIN users u ON u.id = t.creator_id AND u.is_admin = 1 AND u.is_active = 1 \
+             WHERE t.provider = $2 AND (t.expires IS NULL OR t.expires > $3)))";
+        let rows: Vec<(Option<String>, Option<String>)> = self
+            .0
+            .fetch_all(sql!(select, account, provider, self.0.now()))
+            .await?;
         if rows.is_empty() {
             return Ok(None);
         }

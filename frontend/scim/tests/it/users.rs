@@ -17,14 +17,12 @@ const MODULE_CREDENTIALS: [&str; 3] = [
      VALUES (1, $1, 'n', 'k', '{}', 0)",
 ];
 
-#[tokio::test]
-async fn every_form_of_removal_ends_all_credentials_for_good_and_keeps_the_content() {
-    let site = Site::start().await;
-    let forge = &site.forge;
+/// Returns a user's name, and the method, body and status of a request that removes the user.
+fn removals() -> [(&'static str, &'static str, Value, u16); 4] {
     let patch = |operation| json!({ "Operations": [operation] });
     let faulty =
         json!({ "userName": "c", "active": false, "emails": [{ "value": "root@example.org" }] });
-    for (name, method, body, status) in [
+    [
         (
             "a",
             "PATCH",
@@ -39,7 +37,14 @@ async fn every_form_of_removal_ends_all_credentials_for_good_and_keeps_the_conte
         ),
         ("c", "PUT", faulty, 200),
         ("d", "DELETE", Value::Null, 204),
-    ] {
+    ]
+}
+
+#[tokio::test]
+async fn every_form_of_removal_ends_all_credentials_for_good_and_keeps_the_content() {
+    let site = Site::start().await;
+    let forge = &site.forge;
+    for (name, method, body, status) in removals() {
         let account = forge.user(name).await;
         let (token, browser) = (
             forge.token(&account, &["all"]).await,
@@ -81,13 +86,7 @@ async fn every_form_of_removal_ends_all_credentials_for_good_and_keeps_the_conte
         site.call(&format!("{method} {user}"), body, status).await;
         assert!(!site.account(name).await.is_active);
         assert_eq!(statuses().await, [401, 401, 303]);
-        for table in [
-            "tokens",
-            "keys",
-            "oauth_grants",
-            "oauth_authorizations",
-            "passkeys",
-        ] {
+        for table in "tokens keys oauth_grants oauth_authorizations passkeys".split(' ') {
             assert_eq!(site.count(table).await, 0, "{table}");
         }
         let mut returning = person(name);

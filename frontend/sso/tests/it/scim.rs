@@ -113,4 +113,10 @@ async fn provisioned_groups_replace_those_of_a_sign_in() {
     .await;
     assert!(world.rights("kim").await.is_empty());
     assert_refused(sign_in().await, "none of the groups");
+    // Once no token works, the sign-in's groups count again.
+    world.forge.account("next", true).await;
+    let demote = json!({ "admin": false });
+    api::send(&world.forge, "next", "PATCH /admin/users/root", demote, 200).await;
+    sign_in().await.unwrap();
+    assert_eq!(world.rights("kim").await, ["acme", "testers"]);
 }
