@@ -47,7 +47,11 @@ pub async fn all(forge: &TestForge, kind: Kind) -> Vec<Automation> {
 /// Lets a user take over the automations of a kind.
 #[boxed::future]
 pub async fn take_over(forge: &TestForge, kind: Kind, name: &str) {
-    let (automations, user) = (&forge.forge.automations, user(forge, name).await);
+    // Only the frontend's forge knows the modules' sources.
+    let (automations, user) = (
+        &forge.frontend().forge().automations,
+        user(forge, name).await,
+    );
     for automation in all(forge, kind).await {
         automations.take_over(&automation, user.id).await.unwrap();
     }
@@ -82,6 +86,12 @@ pub async fn assert_recovered(forge: &TestForge, kind: Kind, name: &str) {
         [Some(name)]
     );
     drop_records(forge).await;
-    let _ = forge.forge.automations.reconcile().await.unwrap();
+    let _ = forge
+        .frontend()
+        .forge()
+        .automations
+        .reconcile()
+        .await
+        .unwrap();
     assert_eq!(summary().await, recorded);
 }

@@ -29,7 +29,13 @@ async fn a_runner_and_its_token_pause_with_the_user_who_asked_for_the_token() {
 
     f.runner("site").await;
     drop_records(forge).await;
-    forge.forge.automations.start_reconciling().await.unwrap();
+    forge
+        .frontend()
+        .forge()
+        .automations
+        .start_reconciling()
+        .await
+        .unwrap();
     for kind in [Kind::Runner, Kind::RunnerToken] {
         let found = all(forge, kind).await.into_iter();
         assert_eq!(
