@@ -55,13 +55,14 @@ async fn only_site_administrators_see_the_address_of_an_anonymous_clone() {
 
 #[tokio::test]
 async fn git_events_expire_by_default_and_others_only_by_a_setting() {
-    for (days, kept) in [(0, 3), (90, 0)] {
+    for (days, kept) in [(0, 1), (90, 0)] {
         let (runtime, clock) = manual_clock();
         let forge = start_with(builder().runtime(runtime), |it| {
             it.audit.retention_days = days
         })
         .await;
         let audit = &forge.frontend().forge().audit;
+        audit.record(Event::new("user.edit", "alice"));
         for (targets, age) in [(1..1500, 2), (0..1, 89)] {
             targets.for_each(|target| audit.record(Event::new("git.clone", target)));
             audit.flush().await;
@@ -70,7 +71,7 @@ async fn git_events_expire_by_default_and_others_only_by_a_setting() {
         }
         let clones = get(&forge, "root", "/admin/audit?action=git").await;
         assert_eq!(column(&clones, "target"), ["0"]);
-        let users = get(&forge, "root", "/admin/audit?action=user.create").await;
+        let users = get(&forge, "root", "/admin/audit?action=user.edit").await;
         assert_eq!(column(&users, "target").len(), kept);
     }
 }
