@@ -147,7 +147,7 @@ async fn an_action_follows_a_rename_and_its_name_passes_to_nobody() {
     let action = "name: Tool\ndescription: A tool\nruns: {using: node20, main: index.js}\n";
     h.push("bob/tool", "main", &[("action.yml", action)]).await;
     h.forge.run_jobs().await;
-    let accounts = &h.forge.forge.accounts;
+    let accounts = &h.engine.state.forge.accounts;
     accounts.rename(&(&h.bob).into(), "robert").await.unwrap();
     let taken = accounts.rename(&(&h.alice).into(), "bob").await;
     assert_contains(&taken.unwrap_err().to_string(), "is reserved");

@@ -235,7 +235,7 @@ pub async fn publishing_needs_the_right_token<F: Fixture>(formats: Formats) {
 pub async fn addresses_and_tokens_follow_a_rename<F: Fixture>(formats: Formats) {
     let (h, former) = (Harness::start(formats).await, base(F::TYPE));
     let (download, content) = publish::<F>(&h, WORD, "1.0.0", "before").await;
-    let accounts = &h.forge.forge.accounts;
+    let accounts = &h.server.registry.state.forge.accounts;
     accounts.rename(&(&h.alice).into(), "alicia").await.unwrap();
     assert_eq!(expect(200, h.get(&download).await).body, content);
     publish::<F>(&h, WORD, "2.0.0", "after").await;
