@@ -154,7 +154,7 @@ impl Merger {
             Reviewer::Team(_) => None,
         });
         let reviewers = summary.verdicts.iter().map(|it| it.reviewer);
-        let accounts = Vec::from_iter(reviewers.chain(requested));
+        let accounts = Vec::from_iter(reviewers.chain(requested).chain([pull.issue.author_id]));
         let mut tally = Tally {
             notes: Vec::new(),
             rule,

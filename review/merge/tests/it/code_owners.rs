@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use domain::accounts::NewUser;
 use domain::permissions::AccessLevel;
+use platform_testkit::PASSWORD;
 use serde_json::json;
 
 use crate::World;
@@ -21,7 +23,19 @@ async fn start(owners: &str) -> World {
 }
 
 async fn add_writer(world: &World, name: &str) {
-    let (user, repository) = (world.forge.user(name).await, world.repository().await);
+    // The frontend's services are on the manual clock, which also dates its commits.
+    let accounts = &world.forge.frontend().state().forge.accounts;
+    let email = &format!("{name}@example.org");
+    let new = NewUser {
+        name,
+        email,
+        password: PASSWORD,
+        ..NewUser::default()
+    };
+    let (user, repository) = (
+        accounts.create(new).await.unwrap(),
+        world.repository().await,
+    );
     let repositories = &world.forge.forge.repositories;
     repositories
         .put_collaborator(&repository, &user, AccessLevel::Write)
@@ -30,7 +44,7 @@ async fn add_writer(world: &World, name: &str) {
 }
 
 async fn rename(world: &World, old: &str, new: &str) {
-    let accounts = &world.forge.forge.accounts;
+    let accounts = &world.forge.frontend().state().forge.accounts;
     let user = accounts.by_name(old).await.unwrap().unwrap();
     accounts.rename(&(&user).into(), new).await.unwrap();
 }
