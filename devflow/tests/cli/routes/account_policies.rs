@@ -15,8 +15,10 @@ use crate::support::{Sandbox, http_address};
 
 const SERVE: &str = "serve --data @/data --http localhost:0 --ssh localhost:0";
 
-/// The routes of a member's own memberships, which stay open.
-const OWN_MEMBERSHIP: [&str; 3] = [
+/// The routes of a member's own memberships and past actions, which stay open.
+const PERSONAL: [&str; 5] = [
+    "/user/audit",
+    "/user/audit/export",
     "/user/teams",
     "/orgs/{org}/members/{username}",
     "/orgs/{org}/public_members/{username}",
@@ -52,7 +54,7 @@ async fn no_route_serves_an_owner_who_lacks_a_required_second_factor() {
         let (method, path) = (operation.method, operation.path);
         let url = operation.url(|name| fixture.parameter(path, name));
         let is_inside = url.contains(SECRET) || path.starts_with("/teams/");
-        if OWN_MEMBERSHIP.contains(&path) || (operation.is_change() && !is_inside) {
+        if PERSONAL.contains(&path) || (operation.is_change() && !is_inside) {
             continue;
         }
         let response = fixture.send(operation.request(&url), &token).await;

@@ -29,7 +29,7 @@ async fn owners_are_warned_once_and_can_rotate_an_expired_token() {
     .await;
     let mut tokens = Vec::new();
     for (name, days) in [("first", 30), ("second", 40)] {
-        let expires = rfc3339(forge.forge.db.now().plus(DAY * days));
+        let expires = rfc3339(forge.frontend().forge().db.now().plus(DAY * days));
         let body = json!({ "name": name, "scopes": ["read:user"], "expires_at": expires });
         tokens.push(
             send(
