@@ -5,6 +5,7 @@ use std::process::Command;
 
 use jepsen::harness::{Process, free_address};
 use platform_testkit::Request;
+use storage_node_server::directory::DataDirectory;
 
 use crate::secrets::host_key;
 use crate::support::{Sandbox, wait_for};
@@ -21,6 +22,7 @@ fn an_unfinished_restore_is_not_served_and_resumes_with_a_closed_output() {
     sandbox.run("admin backup @/backups --data @/data --passphrase-file @/phrase");
 
     // The last step fails: the key file cannot be written.
+    drop(DataDirectory::open(&root.join("restored")).unwrap());
     let key_file = root.join("restored/secrets.key");
     fs::create_dir_all(&key_file).unwrap();
     let restore = "admin restore @/backups --data @/restored --passphrase-file @/phrase";
