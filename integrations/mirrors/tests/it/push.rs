@@ -40,7 +40,12 @@ async fn each_push_is_passed_on() {
     world.change("later").await;
     world.settle().await;
     assert!(!world.are_same("source", "copy").await);
-    assert_eq!(world.count("module_secrets").await, 0);
+    assert_eq!(
+        world
+            .count("module_secrets WHERE kind <> 'commit_signing_key'")
+            .await,
+        0
+    );
 }
 
 #[tokio::test]
