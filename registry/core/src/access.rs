@@ -230,6 +230,13 @@ impl Registry {
             Protection::unlinked(namespace.owner.id, Visibility::Private, namespace.grant);
         protection.is_in_scope = self.is_in_scope(viewer, &key, protection.owner).await?;
         protection.is_new = package.is_none();
+        if protection.is_new
+            && let Some(job) = viewer.user().and_then(|user| user.job)
+        {
+            // The repository may have been transferred or deleted since the job started.
+            let repository = self.state.forge.repositories.by_key(job.repository).await?;
+            protection.is_new = repository.is_some_and(|it| it.owner.id == job.owner);
+        }
         if let Some(package) = &package {
             protection.visibility = package.visibility;
             protection.repository = package.granting_repository;
