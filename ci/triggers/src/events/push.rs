@@ -10,6 +10,7 @@ use git_id::ObjectId;
 use git_services::Services;
 use git_store::View;
 use integrations_webhooks::payload::{EventType, ref_events};
+use platform_db::Statement;
 use platform_jobs::{RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};
 use serde_json::{Value, json};
 use storage_node_api::RepositoryId;
@@ -20,6 +21,7 @@ use crate::automation::person;
 use crate::diff::{Diff, Start};
 use crate::error::Result;
 use crate::limits::{BRANCHES_PER_PUSH, RUNS_PER_PUSH, TAGS_PER_PUSH};
+use crate::schedule::Schedule;
 use crate::source::{Query, Source, skips_ci};
 
 /// The branches of merge queues, which have the event `merge_group` instead.
@@ -116,13 +118,41 @@ pub(super) async fn on_push(triggers: Triggers, mut event: RefsPushed) -> JobRes
             && !index.schedules.is_empty()
         {
             let update = Automations::attribute(Kind::Schedule, repository.key, event.time, pusher);
-            triggers.db.execute(update).await?;
+            let mut statements = vec![update];
+            statements.extend(Box::pin(push.claim_schedules(&index.schedules, pusher)).await?);
+            triggers.db.execute(statements).await?;
         }
     }
     DONE
 }
 
 impl Push<'_> {
+    /// Returns the statements that make the pusher responsible for the indexed schedules that this
+    /// push added. The index follows the branch's tip, so another user's push may have found them first.
+    async fn claim_schedules(
+        &self,
+        indexed: &[Schedule],
+        pusher: AccountId,
+    ) -> Result<Vec<Statement>> {
+        let head = self.view.refs().head_target().map(|head| head.as_str());
+        let mut updates = self.event.updates.iter();
+        let Some(update) = updates.find(|it| Some(it.name.as_str()) == head) else {
+            return Ok(Vec::new());
+        };
+        let (mut before, mut added) = (Vec::new(), Vec::new());
+        for (commit, schedules) in [(&update.old, &mut before), (&update.new, &mut added)] {
+            if let Some(commit) = parse(commit.as_ref())
+                && let Some(source) = Source::read(&self.view, &update.name, commit).await?
+            {
+                *schedules = Schedule::all(&source.files, indexed, pusher, self.event.time);
+            }
+        }
+        added.retain(|it| indexed.contains(it) && !before.contains(it));
+        Ok(self
+            .triggers
+            .record_schedules(self.repository, &[], &added, Some(pusher)))
+    }
+
     /// Returns the updates that have events.
     fn updates(&self) -> Vec<&RefUpdate> {
         let mut updates = Vec::new();
