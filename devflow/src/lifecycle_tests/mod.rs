@@ -84,7 +84,7 @@ impl Scenario<'_> {
     }
 }
 
-/// Sets up every grant on a new site, shows that it works, and then goes through the events.
+/// Sets up every grant on a new site, and goes through the events.
 async fn run_scenario(table: &Table, builder: Builder, events: &[String]) -> Vec<String> {
     let mut scenario = Scenario {
         table,
@@ -95,7 +95,6 @@ async fn run_scenario(table: &Table, builder: Builder, events: &[String]) -> Vec
     scenario
         .require_all("setting up", |grant| &grant.setup)
         .await;
-    scenario.round("control", &Event::default()).await;
     for name in events {
         scenario.round(name, &table.events[name]).await;
     }

@@ -42,10 +42,9 @@ fn capture(text: &str, place: &str) -> String {
         return value.trim_matches('"').to_owned();
     }
     let (_, rest) = text.split_once(place).unwrap_or_default();
-    rest.split_whitespace()
-        .next()
-        .unwrap_or_default()
-        .to_owned()
+    rest.chars()
+        .take_while(|it| it.is_alphanumeric() || "-_.".contains(*it))
+        .collect()
 }
 
 impl Interpreter {
@@ -125,11 +124,6 @@ impl Interpreter {
     async fn execute(&mut self, command: &str) -> Reply {
         match words(command) {
             ["set", name, value] => self.set(name, value),
-            ["wait", seconds, _] => {
-                self.site
-                    .advance(Duration::from_secs(seconds.parse().unwrap()))
-                    .await;
-            }
             ["settle", ..] => self.site.settle().await,
             ["received", address, _] => {
                 let received = self.site.outside.take(address);

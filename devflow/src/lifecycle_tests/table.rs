@@ -26,7 +26,7 @@ pub(super) struct Table {
 }
 
 /// A column of the table.
-#[derive(Default, Deserialize)]
+#[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Event {
     pub(super) script: String,
@@ -79,6 +79,12 @@ impl Table {
                 grant.name
             );
             for event in &grant.ends_with {
+                let is_control = table.scenarios.iter().any(|it| it.first() == Some(event));
+                assert!(
+                    !is_control,
+                    "{}: {event} is a control, and must end nothing",
+                    grant.name
+                );
                 assert!(tried.contains(event), "{}: no event {event}", grant.name);
             }
         }
