@@ -102,6 +102,8 @@ async fn lines_and_files_that_cannot_be_used_block_and_say_why() {
         ("a @bob @nobody\n", "@nobody exists"),
         ("a dave\n", "write each owner as @user"),
         ("\0\0\0\u{1}\u{2}\0\0", "save it as plain text"),
+        ("@dave\n", "invalid pattern: start the line"),
+        ("\\a @dave\n", "invalid pattern: separate directories"),
         (&large, "at most 3 MiB"),
         (&pointer, "not in LFS"),
     ] {
@@ -109,7 +111,7 @@ async fn lines_and_files_that_cannot_be_used_block_and_say_why() {
         world.refused(1, reason).await;
     }
     world
-        .commit("main", &[("CODEOWNERS", "* @nobody\na\n")])
+        .commit("main", &[("CODEOWNERS", "* @nobody\na\nb\\c @dave\n")])
         .await;
     world.merge("bob", 1, json!({"do": "merge"}), 200).await;
 }

@@ -146,6 +146,7 @@ impl Pulls {
         else {
             return Ok(Vec::new());
         };
+        let mut owned = match_invalid_patterns(head, analysis.clone(), &file).await?;
         let (location, mut rules) = (file.location, file.rules);
         rules.extend(file.errors.iter().filter_map(Rule::recover));
         rules.extend(file.unreadable.is_some().then(Rule::for_all_files));
@@ -153,7 +154,7 @@ impl Pulls {
         let matched = head.run(move |services| match_changes(services, &analysis, rules));
         let (rules, paths): (Vec<_>, Vec<_>) = matched.await?.into_iter().unzip();
         let owners = self.resolve(repository, base, &location, &rules).await?;
-        let (path, mut owned) = (&location.path, Vec::new());
+        let path = &location.path;
         let unreadable = file
             .unreadable
             .map(|remedy| format!("{path} cannot be read: {remedy}."));
@@ -220,6 +221,34 @@ impl Pulls {
         file.errors.truncate(CODEOWNERS_ERRORS);
         Ok(Some((file.location.path, file.errors)))
     }
+}
+
+/// Returns the changed files that lines with invalid patterns may mean. Their other owners remain.
+async fn match_invalid_patterns(
+    head: &View,
+    analysis: Analysis,
+    file: &File,
+) -> Result<Vec<OwnedFiles>> {
+    let rules = Vec::from_iter(file.errors.iter().filter_map(Rule::for_invalid_pattern));
+    let mut owned = Vec::new();
+    if rules.is_empty() {
+        return Ok(owned);
+    }
+    let matched = head.run(move |services| match_changes(services, &analysis, rules));
+    for (rule, paths) in matched.await? {
+        let (line, path) = (rule.line, &file.location.path);
+        let error = file.errors.iter().find(|error| error.line == line);
+        let remedy = error.map_or("correct it", |error| error.suggestion.as_str());
+        let files = OwnedFiles {
+            line,
+            problem: Some(format!(
+                "Line {line} of {path} has an invalid pattern: {remedy}."
+            )),
+            ..OwnedFiles::default()
+        };
+        owned.extend(files.with_paths(&file.location, paths));
+    }
+    Ok(owned)
 }
 
 /// Returns the rules that decide about changed files, each with its files.

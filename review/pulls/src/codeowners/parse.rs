@@ -3,6 +3,7 @@
 use crate::limits::CODEOWNERS_PATTERN_BYTES;
 
 const INVALID_OWNER: &str = "Invalid owner";
+const INVALID_PATTERN: &str = "Invalid pattern";
 
 /// A problem in one line of a CODEOWNERS file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,6 +52,25 @@ impl Rule {
         })
     }
 
+    /// Returns a rule without owners for the files that a line with an invalid pattern may mean. A
+    /// negation and a line without owners claim none.
+    pub(super) fn for_invalid_pattern(error: &LineError) -> Option<Self> {
+        let (_, text) = words(&error.source).into_iter().next()?;
+        let may_have_owners =
+            error.source.contains('@') || error.source.len() >= CODEOWNERS_PATTERN_BYTES;
+        if error.kind != INVALID_PATTERN || text.starts_with('!') || !may_have_owners {
+            return None;
+        }
+        let mut rule = Self::for_all_files();
+        rule.line = error.line;
+        if text.contains('\\')
+            && let Ok(pattern) = Pattern::parse(&text.replace('\\', "/"))
+        {
+            rule.pattern = pattern;
+        }
+        Some(rule)
+    }
+
     /// Returns a rule that matches every file and has no owner.
     pub(super) fn for_all_files() -> Self {
         Self {
@@ -76,7 +96,7 @@ pub(super) fn parse(text: &str) -> (Vec<Rule>, Vec<LineError>) {
         let source: String = text.chars().take(CODEOWNERS_PATTERN_BYTES).collect();
         let invalid = owners.iter().find(|(_, owner)| !is_owner(owner));
         let (column, kind, suggestion) = match (Pattern::parse(&pattern), invalid) {
-            (Err(suggestion), _) => (column, "Invalid pattern", suggestion),
+            (Err(suggestion), _) => (column, INVALID_PATTERN, suggestion),
             (_, Some((column, _))) => {
                 let forms = "write each owner as @user, @organization/team or an email address, \
                              with spaces between them";
