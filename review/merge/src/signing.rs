@@ -27,7 +27,7 @@ pub(crate) enum Signing {
 
 impl Merger {
     /// Decides what is signed. A squash or rebase is not if it would make an unverified commit in the
-    /// name of a third account appear as verified.
+    /// name of a third person appear as verified.
     pub(crate) async fn signing(
         &self,
         viewer: &Viewer,
@@ -43,26 +43,35 @@ impl Merger {
         };
         let head = pull.head();
         let read = view.run(move |services| {
-            let mut commits = Vec::new();
+            let (mut commits, mut authors) = (Vec::new(), Vec::<String>::new());
             for id in services.compare(&base, &head)?.ahead.iter().rev() {
-                if services
+                if let Some(commit) = services
                     .objects
                     .commit(id)?
-                    .is_some_and(|it| it.parents.len() < 2)
+                    .filter(|it| it.parents.len() < 2)
                 {
+                    authors.push(String::from_utf8_lossy(&commit.author.email).to_lowercase());
                     commits.push(*id);
                 }
                 if commits.len() == kept_authors {
                     break;
                 }
             }
-            CommitSignatures::read(services.objects, &commits)
+            CommitSignatures::read(services.objects, &commits).map(|it| (it, authors))
         });
         let known = Vec::from_iter(viewer.account().into_iter().chain([pull.issue.author_id]));
-        let is_claimed = read
-            .await?
-            .claims_other_author(self.state(), viewer, &known)
-            .await?;
+        let (signatures, authors) = read.await?;
+        let state = self.state();
+        let emails: Vec<&str> = authors.iter().map(String::as_str).collect();
+        let visible = state.forge.accounts.by_emails(viewer, emails).await?;
+        let is_claimed = if authors.iter().all(|email| visible.contains_key(email)) {
+            signatures
+                .claims_other_author(state, viewer, &known)
+                .await?
+        } else {
+            // The address may be that of a hidden account, or of one that is created later.
+            signatures.first_unverified(state, viewer).await?.is_some()
+        };
         Ok(if is_claimed {
             Signing::Own
         } else {

@@ -118,13 +118,14 @@ async fn an_initial_commit_is_signed_under_both_hashes() {
 #[tokio::test]
 async fn a_claimed_identity_is_not_signed() {
     let world = World::start().await;
-    let [alice, bob] =
-        ["alice", "bob"].map(|name| json!({"name": name, "email": format!("{name}@example.org")}));
+    let [alice, bob, stranger] = ["alice", "bob", "stranger"]
+        .map(|name| json!({"name": name, "email": format!("{name}@example.org")}));
     let name_only = json!({"name": "alice"});
     for (branch, author, committer) in [
         ("a", &alice, &bob),
         ("b", &bob, &alice),
         ("c", &name_only, &bob),
+        ("d", &stranger, &bob),
         ("own", &bob, &bob),
     ] {
         let file = json!({"content": "eA==", "new_branch": branch, "author": author, "committer": committer});
@@ -140,7 +141,7 @@ async fn a_claimed_identity_is_not_signed() {
     }
 
     // A squash does not vouch for the account that an unverified commit names.
-    for (branch, is_signed) in [("a", false), ("b", true)] {
+    for (branch, is_signed) in [("a", false), ("b", true), ("d", false)] {
         let number = world.open("bob", branch).await;
         world
             .merge("bob", number, json!({"do": "squash"}), 200)
