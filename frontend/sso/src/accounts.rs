@@ -104,7 +104,11 @@ async fn matching_account(
         .verified_email(config)
         .filter(|_| config.links_by_email());
     let provisioned = provider.provisioned_account(&state.forge.accounts, identity);
-    let user = match (provisioned.await?, verified) {
+    let provisioned = match provisioned.await? {
+        Some(account) if has_other_issuer(state, provider, identity, account).await? => None,
+        found => found,
+    };
+    let user = match (provisioned, verified) {
         (Some(account), _) => Some(active_user(state, account).await?),
         (None, Some(email)) => state.forge.accounts.by_verified_email(email).await?,
         (None, None) => None,
@@ -113,6 +117,21 @@ async fn matching_account(
         Some(user) if !was_unlinked(state, provider, identity, &user).await? => Ok(Some(user)),
         _ => Ok(None),
     }
+}
+
+/// Returns whether an account was linked while the provider was another server. The ids and logins that
+/// were provisioned then may be those of other people now.
+async fn has_other_issuer(
+    state: &AppState,
+    provider: &Provider,
+    identity: &Identity,
+    account: AccountId,
+) -> Result<bool, DbError> {
+    let query = "SELECT account_id FROM sso_identities \
+         WHERE account_id = $1 AND provider = $2 AND issuer <> $3 LIMIT 1";
+    let query = sql!(query, account, provider.name, identity.issuer);
+    let found: Option<AccountId> = state.forge.db.fetch_optional(query).await?;
+    Ok(found.is_some())
 }
 
 /// Links an identity to its matching account, or creates one.

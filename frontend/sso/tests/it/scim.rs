@@ -84,6 +84,21 @@ async fn a_login_alone_does_not_open_a_provisioned_account() {
 }
 
 #[tokio::test]
+async fn the_same_id_at_another_issuer_does_not_open_a_linked_account() {
+    let (issuer, world) = Issuer::with_forge(json!({ "create_accounts": false })).await;
+    let user = json!({ "userName": "kim@example.org", "externalId": "1" });
+    scim(&world, "POST /Users", user).await;
+    let kim = person("kim", json!({ "sub": "1" }));
+    issuer.sign_in(&world, kim).await.unwrap();
+    let former = platform_db::sql!("UPDATE sso_identities SET issuer = 'former'");
+    world.forge.forge.db.execute(vec![former]).await.unwrap();
+    let eve = person("eve", json!({ "sub": "1" }));
+    assert_refused(issuer.sign_in(&world, eve).await, "no account is linked");
+    let kim = person("kim", json!({ "sub": "2" }));
+    assert_eq!(issuer.sign_in(&world, kim).await.unwrap(), "kim");
+}
+
+#[tokio::test]
 async fn provisioned_groups_replace_those_of_a_sign_in() {
     let teams = json!({ "dev": ["acme/developers"], "qa": ["acme/testers"] });
     let (issuer, world) =
