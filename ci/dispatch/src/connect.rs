@@ -69,7 +69,7 @@ impl ConnectError {
         pause.map_or(Ok(()), |pause| {
             Err(Self::new(
                 Code::Unauthenticated,
-                pause.refusal("registration token"),
+                format!("the registration token is paused because {pause}; get a new one in the runner settings"),
             ))
         })
     }

@@ -4,7 +4,7 @@ use platform_db::{DbError, Page, Slice, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
-use crate::automations::pause::{TABLES, reason};
+use crate::automations::pause::{RESPONSIBLE, reason, tables};
 use crate::automations::{Automations, Kind, Pause, Place};
 use crate::{AccountId, RepositoryKey};
 
@@ -62,7 +62,8 @@ pub struct Tally {
 /// Returns the `FROM` and `WHERE` of the automations in a place and below it, without those of deleted
 /// repositories.
 fn within(place: Place) -> Statement {
-    let from = format!("FROM {TABLES} WHERE (au.repository_id = 0 OR au_repo.state = 'active')");
+    let tables = tables(RESPONSIBLE);
+    let from = format!("FROM {tables} WHERE (au.repository_id = 0 OR au_repo.state = 'active')");
     match place {
         Place::Site => sql!(from),
         Place::Repository(key) => sql!(format!("{from} AND au.repository_id = $1"), key),

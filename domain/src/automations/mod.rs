@@ -18,7 +18,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 pub use kind::{Kind, Place};
 pub use list::{Automation, Filter, Tally};
-pub use pause::{Pause, pause_of};
+pub use pause::{Pause, pause_for, pause_of};
 use platform_db::Db;
 pub(crate) use reconcile::ReconcileAutomations;
 pub use reconcile::{Origin, Source, SourceRow};

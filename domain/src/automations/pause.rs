@@ -50,15 +50,22 @@ impl Pause {
     }
 }
 
-/// An automation `au` with its repository, its present owner and its responsible user.
-pub(super) const TABLES: &str = "automations au \
-     LEFT JOIN repositories au_repo ON au_repo.id = au.repository_id \
-     LEFT JOIN removed_repositories au_removed ON au_removed.id = au.repository_id \
-     LEFT JOIN users au_owner \
-     ON au_owner.id = COALESCE(au_repo.owner_id, au_removed.owner_id, au.owner_id) \
-     LEFT JOIN users au_user ON au_user.id = au.responsible_id";
+/// The column of the user on whom an automation depends.
+pub(super) const RESPONSIBLE: &str = "au.responsible_id";
 
-/// Returns the expression over [`TABLES`] that is a [`Pause`] or NULL.
+/// Returns the join of an automation `au` with its repository, its present owner and a user.
+pub(super) fn tables(user: &str) -> String {
+    format!(
+        "automations au \
+         LEFT JOIN repositories au_repo ON au_repo.id = au.repository_id \
+         LEFT JOIN removed_repositories au_removed ON au_removed.id = au.repository_id \
+         LEFT JOIN users au_owner \
+         ON au_owner.id = COALESCE(au_repo.owner_id, au_removed.owner_id, au.owner_id) \
+         LEFT JOIN users au_user ON au_user.id = {user}"
+    )
+}
+
+/// Returns the expression over [`tables`] that is a [`Pause`] or NULL.
 ///
 /// Collaborators and site administrators keep their rights in a transfer, but they do not speak for
 /// the new owner. What sends content therefore continues only for that owner's own people.
@@ -83,14 +90,27 @@ pub(super) fn reason() -> String {
 /// Returns an SQL expression that is the [`Pause`] of an automation, or NULL while it may work. `id`
 /// is a parameter or a qualified column, such as `h.id`.
 pub fn pause_of(id: &str) -> String {
-    format!("(SELECT {} FROM {TABLES} WHERE au.id = {id})", reason())
+    pause_for(id, RESPONSIBLE)
+}
+
+/// Like [`pause_of`], for another user on whom the automation depends, such as one who knows its secret.
+pub fn pause_for(id: &str, user: &str) -> String {
+    format!(
+        "(SELECT {} FROM {} WHERE au.id = {id})",
+        reason(),
+        tables(user)
+    )
 }
 
 impl Automations {
     /// Returns those of a page of automations that are paused.
     #[boxed::future]
     pub async fn pauses(&self, ids: &[i64]) -> Result<BTreeMap<i64, Pause>, DbError> {
-        let select = format!("SELECT au.id, {} AS pause FROM {TABLES}", reason());
+        let select = format!(
+            "SELECT au.id, {} AS pause FROM {}",
+            reason(),
+            tables(RESPONSIBLE)
+        );
         let query = SqlBuilder::new(sql!(select))
             .push_in("WHERE au.id", ids)
             .build();

@@ -20,10 +20,16 @@ const RUNNERS_PER_STEP: u64 = 1000;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "ci_runners",
-    migrations: &[(
-        "runners, groups and registration tokens",
-        include_str!("schema.sql"),
-    )],
+    migrations: &[
+        (
+            "runners, groups and registration tokens",
+            include_str!("schema.sql"),
+        ),
+        (
+            "viewers of registration tokens",
+            include_str!("token_viewers.sql"),
+        ),
+    ],
 };
 
 /// Runners never prevent the deletion of their owner. The statements also serve for a repository.
@@ -32,6 +38,7 @@ pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
     delete_foreign: Some(|account| vec![delete_secrets(account.0)]),
     delete: &[
+        "DELETE FROM ci_runner_token_viewers WHERE holder_id = $1",
         "DELETE FROM ci_runner_tokens WHERE holder_id = $1",
         "DELETE FROM ci_runners WHERE holder_id = $1",
         "DELETE FROM ci_runner_groups WHERE holder_id = $1",

@@ -2,7 +2,7 @@
 
 use ci_engine::{Error, Json, Result};
 use domain::audit::Actor;
-use domain::automations::{Automations, Kind, Pause, pause_of};
+use domain::automations::{Automations, Kind, Pause, pause_for, pause_of};
 use domain::secrets::Secrets;
 use domain::{AccountId, RepositoryKey};
 use platform_db::{Batch, DbError, Statement, sql};
@@ -39,12 +39,30 @@ fn group_key(group: Option<GroupId>) -> i64 {
     group.map_or(0, |id| id.0)
 }
 
-pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Statement; 3] {
-    let [ids, delete] = [format!("SELECT id {TOKEN}"), format!("DELETE {TOKEN}")]
-        .map(|text| sql!(text, scope.holder(), group_key(group)));
+/// Returns the SQL expression for the [`Pause`] of a token `t`, which depends on all who have seen it.
+fn token_pause() -> String {
+    format!(
+        "COALESCE({}, (SELECT max({}) FROM ci_runner_token_viewers v \
+         WHERE v.holder_id = t.holder_id AND v.token_hash = t.token_hash))",
+        pause_of("t.id"),
+        pause_for("t.id", "v.account_id")
+    )
+}
+
+pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Statement; 4] {
+    let viewers = format!(
+        "DELETE FROM ci_runner_token_viewers WHERE holder_id = $1 AND token_hash IN (SELECT token_hash {TOKEN})"
+    );
+    let [ids, viewers, delete] = [
+        format!("SELECT id {TOKEN}"),
+        viewers,
+        format!("DELETE {TOKEN}"),
+    ]
+    .map(|text| sql!(text, scope.holder(), group_key(group)));
     [
         Automations::forget_selected(ids.clone()),
         Secrets::delete_selected(SECRET_KIND, ids),
+        viewers,
         delete,
     ]
 }
@@ -72,7 +90,7 @@ impl Runners {
         group: Option<GroupId>,
     ) -> Result<String> {
         loop {
-            let id = self.db.fetch_optional(sql!(
+            let id = self.db.fetch_optional::<i64>(sql!(
                 format!("SELECT id {TOKEN}"),
                 scope.holder(),
                 group_key(group)
@@ -84,12 +102,22 @@ impl Runners {
                     result => return result,
                 }
             };
-            if self.automations.pause(id).await?.is_some() {
+            let pause = token_pause();
+            let paused = format!(
+                "SELECT t.id FROM ci_runner_tokens t WHERE t.id = $1 AND {pause} IS NOT NULL"
+            );
+            if self
+                .db
+                .fetch_optional::<i64>(sql!(paused, id))
+                .await?
+                .is_some()
+            {
                 return self
                     .reset_registration_token(scope, group, Batch::new())
                     .await;
             }
-            if let Some(record) = self.record_token(scope, id) {
+            let record = self.record_token(scope, id);
+            if !record.is_empty() {
                 self.db.execute(record).await?;
             }
             let reset = || {
@@ -111,13 +139,17 @@ impl Runners {
         self.create_token(scope, group, batch).await
     }
 
-    fn record_token(&self, scope: RunnerScope, id: i64) -> Option<Statement> {
-        self.record(
-            scope,
-            (Kind::RunnerToken, id),
-            TOKEN_NAME,
-            Actor::current().account,
-        )
+    /// Returns the statements which record that the caller has seen a token and is responsible for it.
+    fn record_token(&self, scope: RunnerScope, id: i64) -> Vec<Statement> {
+        let caller = Actor::current().account;
+        let Some(record) = self.record(scope, (Kind::RunnerToken, id), TOKEN_NAME, caller) else {
+            return Vec::new();
+        };
+        let insert = "INSERT INTO ci_runner_token_viewers (holder_id, token_hash, account_id) \
+            SELECT holder_id, token_hash, $2 FROM ci_runner_tokens WHERE id = $1 ON CONFLICT DO NOTHING";
+        let mut statements = vec![record];
+        statements.extend(caller.map(|caller| sql!(insert, id, caller)));
+        statements
     }
 
     async fn create_token(
@@ -150,7 +182,7 @@ impl Runners {
         &self,
         token: &str,
     ) -> Result<Option<RegistrationToken>, DbError> {
-        let pause = pause_of("t.id");
+        let pause = token_pause();
         let query = format!(
             "SELECT t.id, t.kind, t.holder_id, {pause} AS pause, \
             (SELECT x.responsible_id FROM automations x WHERE x.id = t.id) AS responsible_id, \

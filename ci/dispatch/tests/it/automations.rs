@@ -10,6 +10,27 @@ use platform_testkit::automations::{all, drop_records, set_level, take_over};
 use crate::{Fixture, workflow};
 
 #[tokio::test]
+async fn a_token_ends_with_anyone_who_has_seen_it() {
+    let f = Fixture::start(|_| {}).await;
+    let (forge, name) = (&f.h.forge, f.h.repository.full_name());
+    let scope = RunnerScope::Repository(f.h.repository.key);
+    let view = |user: &domain::User| {
+        Actor::new(&Viewer::with_password(user.clone()), None).scope(f.token(scope, None))
+    };
+    set_level(forge, &name, "bob", AccessLevel::Admin).await;
+    let token = view(&f.h.bob).await;
+    assert_eq!(view(&f.h.alice).await, token);
+    assert!(f.register(&token, "arm", false).await.is_ok());
+
+    set_level(forge, &name, "bob", AccessLevel::None).await;
+    take_over(forge, Kind::RunnerToken, "alice").await;
+    assert!(f.register(&token, "arm", false).await.is_err());
+    let replacement = view(&f.h.alice).await;
+    assert!(f.register(&replacement, "arm", false).await.is_ok());
+    assert!(f.register(&token, "arm", false).await.is_err());
+}
+
+#[tokio::test]
 async fn a_runner_and_its_token_pause_with_the_user_who_asked_for_the_token() {
     let f = Fixture::start(|_| {}).await;
     let (forge, name) = (&f.h.forge, f.h.repository.full_name());
