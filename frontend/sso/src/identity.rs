@@ -16,6 +16,9 @@ pub(crate) struct Identity {
     pub(crate) full_name: String,
     pub(crate) email: String,
     pub(crate) is_email_verified: bool,
+    /// Whether the provider states that it has not verified the address. Entra ID states nothing.
+    #[serde(default)]
+    pub(crate) is_email_disclaimed: bool,
     /// The user's domain, if the provider states it apart from the address.
     pub(crate) domain: Option<String>,
     pub(crate) groups: Vec<String>,

@@ -90,7 +90,7 @@ impl Provider {
             None => users.account_by_name(&self.name, &identity.subject).await?,
             found => found,
         };
-        if by_subject.is_some() || !self.config.links_by_email() {
+        if by_subject.is_some() || identity.is_email_disclaimed || !self.config.links_by_email() {
             return Ok(by_subject);
         }
         let Some(account) = users.account_by_name(&self.name, &identity.login).await? else {

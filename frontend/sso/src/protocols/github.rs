@@ -71,6 +71,7 @@ pub(super) async fn identity(oauth: &OAuth, token: &str) -> Result<Identity, Sso
         login: account.login,
         full_name: account.name.unwrap_or_default(),
         is_email_verified: email.as_ref().is_some_and(|email| email.verified),
+        is_email_disclaimed: email.as_ref().is_some_and(|email| !email.verified),
         email: email.map(|email| email.email).unwrap_or_default(),
         domain: None,
         groups,

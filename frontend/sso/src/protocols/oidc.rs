@@ -90,6 +90,8 @@ pub(super) async fn identity(
         full_name: text(config.name_attribute.as_deref().unwrap_or("name")).to_owned(),
         email: text(email).to_owned(),
         is_email_verified: sources.iter().any(confirms),
+        is_email_disclaimed: find("email_verified")
+            .is_some_and(|flag| *flag == false || *flag == "false"),
         // A private Google account can keep a company's address after its user has left.
         domain: (config.kind == ProviderType::Google).then(|| text("hd").to_owned()),
         groups: groups.into_iter().map(str::to_owned).collect(),

@@ -47,7 +47,7 @@ async fn a_user_has_one_account_whether_provisioning_or_the_sign_in_comes_first(
                 "C@corp.example",
             ),
         ] {
-            let claims = person(name, json!({ "sub": subject, "email_verified": false }));
+            let claims = person(name, json!({ "sub": subject, "email_verified": null }));
             if signs_in_first {
                 issuer.sign_in(&world, claims.clone()).await.unwrap();
             }
@@ -77,10 +77,10 @@ async fn a_login_alone_does_not_open_a_provisioned_account() {
     )
     .await;
     let namesake = person("eve", json!({ "preferred_username": "kim@example.org" }));
-    assert_refused(
-        issuer.sign_in(&world, namesake).await,
-        "no account is linked",
-    );
+    let unverified = json!({ "preferred_username": "kim@example.org", "email_verified": false });
+    for claims in [namesake, person("kim", unverified)] {
+        assert_refused(issuer.sign_in(&world, claims).await, "no account is linked");
+    }
 }
 
 #[tokio::test]
