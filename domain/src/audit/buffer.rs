@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use platform_db::{Db, Statement};
+use platform_db::{Db, Statement, Value};
 use runtime::Timestamp;
 use tokio::sync::Notify;
 
@@ -17,8 +17,8 @@ const FLUSH_DELAY: Duration = Duration::from_secs(5);
 /// flood of clones cannot displace a force-push.
 const EVENTS_PER_ACTION: usize = 10_000;
 
-/// The events in one SQL batch.
-const BATCH_EVENTS: usize = 200;
+/// The size of one SQL batch. A cluster below machine version 14 accepts 64 KiB.
+const BATCH_BYTES: usize = 56 << 10;
 
 /// A bounded buffer of audit events. Clones share it.
 ///
@@ -101,7 +101,7 @@ impl AuditBuffer {
     /// Returns whether all statements have committed.
     async fn write(&self, statements: &mut Vec<Statement>) -> bool {
         while !statements.is_empty() {
-            let start = statements.len().saturating_sub(BATCH_EVENTS);
+            let start = last_batch_start(statements);
             if let Err(error) = self.0.db.execute(statements[start..].to_vec()).await {
                 let collected: usize = self.collected().values().map(|it| it.events.len()).sum();
                 let events = statements.len() + collected;
@@ -144,11 +144,25 @@ impl AuditBuffer {
     }
 }
 
+/// Returns the index from which the statements fit into a batch, which takes at least one.
+fn last_batch_start(statements: &[Statement]) -> usize {
+    let size = |value: &Value| match value {
+        Value::Text(text) => text.len() + 10,
+        _ => 10,
+    };
+    let mut bytes = 0;
+    let fitting = statements.iter().rev().take_while(|statement| {
+        bytes += statement.sql.len() + statement.params.iter().map(size).sum::<usize>();
+        bytes <= BATCH_BYTES
+    });
+    statements.len().saturating_sub(fitting.count().max(1))
+}
+
 #[cfg(test)]
 mod tests {
     use platform_db::sql;
 
-    use super::EVENTS_PER_ACTION;
+    use super::{BATCH_BYTES, EVENTS_PER_ACTION, last_batch_start};
     use crate::Forge;
     use crate::audit::Event;
     use crate::testing::forge;
@@ -159,6 +173,14 @@ mod tests {
              WHERE {condition} ORDER BY action"
         );
         forge.db.fetch_all(sql!(query)).await.unwrap()
+    }
+
+    #[test]
+    fn a_batch_is_limited_by_its_size_and_never_empty() {
+        let statements = |bytes: usize| vec![sql!("SELECT $1", "x".repeat(bytes)); 5];
+        assert_eq!(last_batch_start(&statements(1)), 0);
+        assert_eq!(last_batch_start(&statements(BATCH_BYTES / 3)), 3);
+        assert_eq!(last_batch_start(&statements(BATCH_BYTES)), 4);
     }
 
     #[tokio::test]
