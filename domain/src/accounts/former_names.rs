@@ -134,7 +134,12 @@ impl Accounts {
         );
         let event = Event::new("reserved_name.free", &reserved.name)
             .detail("account", reserved.account.unwrap_or_default());
-        let batch = vec![delete.guarded(Guard::Rows(1)), event.statement(&self.db)];
+        let history = crate::name_history::keep_redirect(&reserved.name);
+        let batch = vec![
+            history,
+            delete.guarded(Guard::Rows(1)),
+            event.statement(&self.db),
+        ];
         match self.db.execute(batch).await {
             Err(error) if error.failed_guard().is_some() => Ok(false),
             result => result.map(|_| true),
