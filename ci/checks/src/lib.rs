@@ -1,0 +1,1 @@
+//! Check runs and suites, with their summaries and annotations.

@@ -1,0 +1,1 @@
+//! GitHub's REST routes of users, organisations, teams and webhooks.

@@ -1,0 +1,1 @@
+//! GitHub's REST routes of Actions, checks, deployments and code scanning.

@@ -1,0 +1,1 @@
+//! The conventions of GitHub's APIs: routing, errors, paging, media types and node ids.

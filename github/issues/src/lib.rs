@@ -1,0 +1,1 @@
+//! GitHub's REST routes of issues, pull requests and reviews.

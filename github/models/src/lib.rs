@@ -1,0 +1,1 @@
+//! GitHub's JSON models of issues, pull requests, commits, releases and checks.

@@ -1,0 +1,1 @@
+//! GitHub's REST routes of repositories, their git data, branches and releases.

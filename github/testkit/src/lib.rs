@@ -1,0 +1,1 @@
+//! A forge and a client for the tests of GitHub's APIs.
