@@ -2,7 +2,7 @@
 
 use crate::accounts::{Owner, Visibility};
 use crate::keys::DeployKey;
-use crate::permissions::{AccessLevel, Grant, Rights, SignedIn, Unit, Viewer};
+use crate::permissions::{AccessLevel, Grant, JobPermission, Rights, SignedIn, Unit, Viewer};
 use crate::repositories::RepositoryVisibility;
 use crate::tokens::{Category, Level};
 use crate::{Repository, User};
@@ -94,6 +94,14 @@ pub enum Reason {
         /// The required category.
         category: Category,
     },
+    /// A CI job lacks a permission in its own repository. It may not see the resource.
+    #[error("{advice}", advice = permission.advice(*level))]
+    JobPermission {
+        /// The required permission.
+        permission: JobPermission,
+        /// The required level.
+        level: Level,
+    },
 }
 
 /// Decides whether a viewer may perform an action on a repository's code, or on a
@@ -119,6 +127,9 @@ pub fn authorize_unit(
     };
     let grant = repository.grant;
     let access = decide(viewer, action, unit, repository, grant);
+    let access = unit.map_or(access, |unit| {
+        super::job::explain(access, viewer, action, unit, repository)
+    });
     access.explain_withheld(grant, |grant| {
         decide(viewer, action, unit, repository, grant)
     })

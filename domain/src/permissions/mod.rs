@@ -11,6 +11,7 @@ mod authorize;
 mod conditions;
 mod flow;
 mod grant;
+mod job;
 mod listed;
 #[cfg(test)]
 mod model_tests;
@@ -31,6 +32,7 @@ pub use conditions::{
 };
 pub use flow::{Consent, Flow, Widening};
 pub use grant::{ACCESS_IN_EFFECT, Grant, Subject};
+pub use job::{JobPermission, authorize_with_job_permission};
 pub use listed::Admitted;
 pub use namespace::{Audience, Namespace, authorize_namespace, authorize_organization};
 pub use rights::{AccessLevel, Rights};

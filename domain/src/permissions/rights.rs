@@ -41,7 +41,7 @@ impl AccessLevel {
 
 /// A set of rights on a repository and in its organisation. Rights from several sources add up.
 ///
-/// The bits are stored: 0 to 15 read a [`Unit`], 16 to 31 write one, and the rest are named below.
+/// The bits are stored: 0 to 14 read a [`Unit`], 16 to 30 write one, and the rest are named below.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(transparent)]
 pub struct Rights(pub(crate) i64);
@@ -67,6 +67,15 @@ impl Rights {
     pub const READ_PACKAGES: Self = Self(1 << 37);
     /// Publish and delete every package of the organisation.
     pub const WRITE_PACKAGES: Self = Self(1 << 38);
+    /// Read what belongs to no unit. Reading any unit includes it, so only jobs have it by itself.
+    pub(super) const READ_METADATA: Self = Self(1 << 15);
+    // The permissions of jobs that match no unit.
+    pub(super) const READ_CHECKS: Self = Self(1 << 39);
+    pub(super) const WRITE_CHECKS: Self = Self(1 << 40);
+    pub(super) const READ_DEPLOYMENTS: Self = Self(1 << 41);
+    pub(super) const WRITE_DEPLOYMENTS: Self = Self(1 << 42);
+    pub(super) const READ_STATUSES: Self = Self(1 << 43);
+    pub(super) const READ_FINDINGS: Self = Self(1 << 44);
     /// Every right, including those of later releases.
     pub const ALL: Self = Self((1 << 53) - 1);
 

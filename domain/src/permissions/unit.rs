@@ -5,7 +5,7 @@ use platform_db::{ToValue, Value, text_enum};
 use crate::tokens::Category;
 
 text_enum! {
-    /// A part of a repository. The order is stored: add new ones at the end, up to 16.
+    /// A part of a repository. The order is stored: add new ones at the end, up to 15.
     pub enum Unit {
         /// Files, commits, branches, tags and LFS objects.
         Code = "code",

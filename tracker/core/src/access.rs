@@ -2,7 +2,7 @@
 
 use domain::accounts::Visibility;
 use domain::permissions::{
-    ACCESS_IN_EFFECT, AccessLevel, Reason, Rights, authorize_unit, listed_owners,
+    ACCESS_IN_EFFECT, AccessLevel, JobPermission, Reason, Rights, authorize_unit, listed_owners,
     readable_repositories,
 };
 use domain::repositories::RepositoryVisibility;
@@ -101,12 +101,18 @@ pub(crate) fn authorize_account(
     {
         return Err(TrackerError::Forbidden(Reason::Scope { level, category }));
     }
+    let permission = JobPermission::of_unit(kind.unit());
+    let lacks_permission = TrackerError::Forbidden(Reason::JobPermission { permission, level });
+    if let Err(TrackerError::Forbidden(Reason::JobPermission { .. })) = is_readable {
+        return Err(lacks_permission);
+    }
     is_readable?;
     let user = viewer.user().ok_or(TrackerError::SignIn)?;
     // People take part wherever they can read, but a job only where it may write.
     match user.job {
+        Some(job) if job.repository != repository.key => Err(NOT_PERMITTED),
         Some(job) if job.level_on(repository.key, kind.unit()) < AccessLevel::Write => {
-            Err(NOT_PERMITTED)
+            Err(lacks_permission)
         }
         _ => Ok(user.id),
     }
