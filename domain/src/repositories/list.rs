@@ -10,7 +10,7 @@ use crate::permissions::{
 };
 use crate::repositories::repository::select_rows;
 use crate::repositories::topics::normalize_topic;
-use crate::repositories::{Repositories, Repository};
+use crate::repositories::{Criterion, Repositories, Repository};
 use crate::search::contains;
 use crate::{AccountId, Page, RepositoryKey, Slice, TeamId, Viewer};
 
@@ -54,6 +54,8 @@ pub struct Filter<'a> {
     pub excluded_owner: Option<AccountId>,
     /// Only those that this account has starred, if the viewer may see the account.
     pub starred_by: Option<AccountId>,
+    /// Only those that meet all of these.
+    pub criteria: &'a [Criterion],
     /// The sort key.
     pub sort: Sort,
     /// Whether to reverse the order.
@@ -76,6 +78,12 @@ pub enum Sort {
     Stars,
     /// The id.
     Id,
+    /// The owner's name, then the repository's.
+    FullName,
+    /// The number of watchers.
+    Watchers,
+    /// The time at which [`Filter::starred_by`] starred it.
+    Starred,
 }
 
 impl Sort {
@@ -86,7 +94,9 @@ impl Sort {
             Self::Updated => "r.updated",
             Self::Pushed => "coalesce(r.pushed, r.updated)",
             Self::Stars => "r.star_count",
-            Self::Id => "r.id",
+            Self::Id | Self::Starred => "r.id",
+            Self::FullName => "u.name_key || '/' || r.name_key",
+            Self::Watchers => "r.watcher_count",
         }
     }
 }
@@ -122,9 +132,16 @@ impl Repositories {
         slice: Slice,
     ) -> Result<Vec<Repository>, DbError> {
         let direction = if filter.descending { "DESC" } else { "ASC" };
-        let order = format!("ORDER BY {} {direction}, r.id", filter.sort.column());
+        let key = match (filter.sort, filter.starred_by) {
+            (Sort::Starred, Some(account)) => sql!(
+                "ORDER BY (SELECT created FROM stars WHERE account_id = $1 AND repository_id = r.id)",
+                account
+            ),
+            (sort, _) => sql!(format!("ORDER BY {}", sort.column())),
+        };
         let query = select(select_rows(viewer.into()), viewer, filter)
-            .push(sql!(order))
+            .push(key)
+            .push(sql!(format!("{direction}, r.id")))
             .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
             .build();
         self.fetch(viewer, query).await
@@ -236,6 +253,9 @@ fn select(mut query: SqlBuilder, viewer: &Viewer, filter: &Filter<'_>) -> SqlBui
     }
     if let Some(text) = filter.text.filter(|text| !text.is_empty()) {
         push_search(&mut query, text, filter.in_description);
+    }
+    for criterion in filter.criteria {
+        query.push(sql!("AND")).push(criterion.condition());
     }
     query
 }

@@ -1,5 +1,7 @@
 //! Stars and watches.
 
+use std::collections::HashMap;
+
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 
@@ -135,6 +137,27 @@ impl Social {
         Ok(marks
             .filter_map(|(mark, time)| Some((mark, Timestamp(time?))))
             .collect())
+    }
+
+    /// Returns when any of these accounts marked any of these repositories.
+    #[boxed::future]
+    pub async fn mark_times(
+        &self,
+        mark: Mark,
+        accounts: &[AccountId],
+        repositories: &[RepositoryKey],
+    ) -> Result<HashMap<(AccountId, RepositoryKey), Timestamp>, DbError> {
+        let select = format!(
+            "SELECT account_id, repository_id, created FROM {}",
+            mark.table()
+        );
+        let query = SqlBuilder::new(sql!(select))
+            .push_in("WHERE account_id", accounts)
+            .push_in("AND repository_id", repositories)
+            .build();
+        let rows: Vec<(AccountId, RepositoryKey, u64)> = self.db.fetch_all(query).await?;
+        let entry = |(account, repository, time)| ((account, repository), Timestamp(time));
+        Ok(rows.into_iter().map(entry).collect())
     }
 
     /// Lists the users who have marked a repository.

@@ -21,9 +21,21 @@ pub struct ArchiveRequest {
     revision: Revision,
     format: Format,
     paths: Vec<Vec<u8>>,
+    /// The top directory; by default the repository's name.
+    directory: Option<String>,
 }
 
 impl ArchiveRequest {
+    /// Requests all files of a revision, below a top directory of this name.
+    pub fn in_directory(revision: Revision, format: Format, directory: String) -> Self {
+        Self {
+            revision,
+            format,
+            paths: Vec::new(),
+            directory: Some(directory),
+        }
+    }
+
     /// Resolves `REVISION.EXTENSION`.
     #[boxed::future]
     pub async fn resolve(
@@ -37,6 +49,7 @@ impl ArchiveRequest {
             revision: Revision::resolve(view, name, Expected::Tree).await?,
             format,
             paths,
+            directory: None,
         })
     }
 
@@ -64,7 +77,8 @@ pub async fn stream_archive(
     let permit = state.fetches.enter(Tenant::of(viewer, peer), cost).await?;
     let objects = view.objects().await?;
     let mut options = ArchiveOptions::new(request.format);
-    options.prefix = format!("{}/", repo.name).into_bytes();
+    let directory = request.directory.as_ref().unwrap_or(&repo.name);
+    options.prefix = format!("{directory}/").into_bytes();
     options.level = ARCHIVE_LEVEL;
     let disposition = format!("attachment; filename=\"{}\"", request.file_name(repo));
     options.paths = request.paths;

@@ -39,14 +39,16 @@ pub use blame::{BlameError, BlamedLines, blame};
 pub use cache::Cache;
 pub use change::{
     ApplyError, ChangeError, EditError, FileAction, FileEdit, Integrated, Integration, MergeStyle,
-    PathText, Picked, apply_patch, cherry_pick, edit_files, integrate, revert,
+    PathText, Picked, apply_patch, cherry_pick, edit_files, integrate, revert, set_entries,
 };
 pub use diff::{
     Algorithm, Change, DiffOptions, FileChange, FileDiff, Hunk, HunkLine, LineKind, LineOptions,
-    PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, word_changes, write_patch,
+    PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, word_changes, write_hunk,
+    write_patch,
 };
 pub use history::{
     Comparison, LastChange, LogOptions, LogPage, compare, count, last_changes, log, merge_bases,
+    walk_log,
 };
 pub use languages::{LanguageSize, languages};
 pub use merge::{

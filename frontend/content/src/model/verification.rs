@@ -78,6 +78,22 @@ impl Verification {
         self.verified.then_some(self.reason.as_str())
     }
 
+    /// Returns the signature and the text that it covers; `None` if there is none or it is oversized.
+    pub fn signed_text(&self) -> Option<(&str, &str)> {
+        (!self.signature.is_empty()).then_some((self.signature.as_str(), self.payload.as_str()))
+    }
+
+    /// Returns `valid`, `unsigned`, `malformed_signature`, `invalid` or `unknown_key`.
+    pub fn state(&self) -> &'static str {
+        match self.reason.as_str() {
+            _ if self.verified => "valid",
+            NOT_SIGNED => "unsigned",
+            MALFORMED => "malformed_signature",
+            MISMATCH => "invalid",
+            _ => "unknown_key",
+        }
+    }
+
     /// Returns why a signature is not verified; `None` if it is, or if there is none.
     pub fn problem(&self) -> Option<&'static str> {
         match self.reason.as_str() {

@@ -122,6 +122,31 @@ pub fn edit_files(
     Ok(editor.write()?)
 }
 
+/// Sets the entries at some paths to existing objects, replacing whatever is there, and returns the new tree.
+/// `None` removes an entry. The caller has checked that the objects exist and fit their modes.
+///
+/// # Errors
+///
+/// See [`EditError`].
+pub fn set_entries(
+    draft: &Draft,
+    tree: &ObjectId,
+    entries: &[(Vec<u8>, Option<Version>)],
+) -> Result<ObjectId, EditError> {
+    let mut editor = TreeEditor::new(draft, tree)?;
+    for (path, version) in entries {
+        check_path(path)?;
+        if version.is_none() && editor.get(path)?.is_none() {
+            return Err(missing(path));
+        }
+        editor.remove(path)?;
+        if let Some(version) = version {
+            editor.put(path, *version)??;
+        }
+    }
+    Ok(editor.write()?)
+}
+
 fn apply(draft: &Draft, editor: &mut TreeEditor<'_>, edit: FileEdit) -> Result<(), EditError> {
     let FileEdit {
         path,

@@ -129,7 +129,12 @@ fn write_modes(change: &FileChange, out: &mut dyn Write) -> io::Result<()> {
     }
 }
 
-fn write_hunk(hunk: &Hunk, out: &mut dyn Write) -> io::Result<()> {
+/// Writes one hunk with its `@@` line.
+///
+/// # Errors
+///
+/// The output could not be written.
+pub fn write_hunk(hunk: &Hunk, out: &mut dyn Write) -> io::Result<()> {
     write!(out, "@@ -{} +{} @@", span(&hunk.before), span(&hunk.after))?;
     if !hunk.section.is_empty() {
         put(out, &[b" ", &hunk.section])?;

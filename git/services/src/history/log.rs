@@ -47,7 +47,7 @@ pub fn log(
 ) -> Result<LogPage, ReadError> {
     let mut page = LogPage::default();
     let mut passed = 0;
-    walk(objects, tip, options, cancel, &mut |commit| {
+    walk_log(objects, tip, options, cancel, &mut |commit| {
         if passed < options.skip {
             passed += 1;
         } else if page.commits.len() < options.limit {
@@ -72,20 +72,24 @@ pub fn count(
     cancel: &AtomicBool,
 ) -> Result<usize, ReadError> {
     let mut count = 0;
-    walk(objects, tip, options, cancel, &mut |_| {
+    walk_log(objects, tip, options, cancel, &mut |_| {
         count += 1;
         true
     })?;
     Ok(count)
 }
 
-/// Tells of commits until it is told that it is enough.
-fn walk(
+/// Visits the commits of [`log`], without its `skip` and `limit`, until `visit` returns false.
+///
+/// # Errors
+///
+/// As for [`log`].
+pub fn walk_log(
     objects: &Objects,
     tip: &ObjectId,
     options: &LogOptions,
     cancel: &AtomicBool,
-    tell: &mut dyn FnMut(ObjectId) -> bool,
+    visit: &mut dyn FnMut(ObjectId) -> bool,
 ) -> Result<(), ReadError> {
     let mut history = History::new(objects);
     let mut seen = super::compare::reached(&mut history, &options.not, cancel)?;
@@ -104,7 +108,7 @@ fn walk(
         let same = path.same_parent(&mut history, &commit, &links)?;
         let in_time = options.since.is_none_or(|since| links.time >= since)
             && options.until.is_none_or(|until| links.time <= until);
-        if matches!(same, Same::None) && in_time && !tell(commit) {
+        if matches!(same, Same::None) && in_time && !visit(commit) {
             return Ok(());
         }
         match same {

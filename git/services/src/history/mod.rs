@@ -11,5 +11,5 @@ pub use bases::merge_bases;
 pub(crate) use bases::merge_bases_of;
 pub use compare::{Comparison, compare};
 pub use last::{LastChange, last_changes};
-pub use log::{LogOptions, LogPage, count, log};
+pub use log::{LogOptions, LogPage, count, log, walk_log};
 pub(crate) use queue::ByTime;
