@@ -10,8 +10,8 @@ const CHROMIUM = process.env.E2E_CHROMIUM ?? '/usr/bin/chromium';
 export const NEEDS_BROWSER = { skip: !fs.existsSync(CHROMIUM) && 'Chromium is not installed' };
 
 /** Starts a browser that stops with the test `t`, and opens `count` profiles. */
-export async function launch(t, baseURL, count) {
-  const browser = await chromium.launch({ executablePath: CHROMIUM });
+export async function launch(t, baseURL, count, args = []) {
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args });
   t.after(() => browser.close());
   const errors = [];
   const people = await Promise.all(Array.from({ length: count }, () => open(browser, baseURL, errors)));

@@ -8,22 +8,22 @@ import os from 'node:os';
 import path from 'node:path';
 
 /** Starts a server that stops with the test `t`. `password` is the one that the first start prints. */
-export async function serve(t, variables = {}, { http = '127.0.0.1:0', config = '' } = {}) {
+export async function serve(t, variables = {}, { http = '127.0.0.1:0', config = '', flags = [] } = {}) {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'devflow-e2e-'));
-  const options = ['--data', path.join(directory, 'data'), '--http', http, '--ssh', '127.0.0.1:0'];
+  const options = ['--data', path.join(directory, 'data'), '--http', http, '--ssh', '127.0.0.1:0', ...flags];
   if (config) options.push('--config', config);
   const child = spawn(process.env.E2E_DEVFLOW, ['serve', ...options], { env: { ...process.env, ...variables } });
   const exited = once(child, 'exit');
   t.after(async () => {
     child.kill('SIGKILL');
     await exited;
-    fs.rmSync(directory, { recursive: true });
+    fs.rmSync(directory, { recursive: true, maxRetries: 5 });
   });
   let output = '';
   const [url, password] = await new Promise((resolve, reject) => {
     const read = (chunk) => {
       output += chunk;
-      const found = [/listening on (http:\S+)\n/, /with the password (\S+)\n/].map((pattern) => output.match(pattern)?.[1]);
+      const found = [/listening on (https?:\S+)\n/, /with the password (\S+)\n/].map((pattern) => output.match(pattern)?.[1]);
       if (found.every(Boolean)) resolve(found);
     };
     child.stdout.on('data', read);

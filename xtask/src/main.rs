@@ -17,6 +17,7 @@ mod features;
 mod files;
 mod futures;
 mod fuzz;
+mod github_clients;
 mod harnesses;
 mod integration_clients;
 mod licences;
@@ -80,7 +81,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "clients",
-        "real git against one node, and against three nodes and two frontends (`oci`, `ci`, `deploy`, `import`, `insights`, `mcp`, `monitoring`, `neo4j`, `scim`, `packages` or a type: their clients; `model FILE`: llama.cpp; `mirrors`: Gitea and OpenSSH; `sso`: Keycloak and slapd; `web`: browser and REST)",
+        "real git against one node, and against three nodes and two frontends (`oci`, `ci`, `deploy`, `gh`, `import`, `insights`, `mcp`, `monitoring`, `neo4j`, `scim`, `packages` or a type: their clients; `bots DIRECTORY`: popular actions; `model FILE`: llama.cpp; `mirrors`: Gitea and OpenSSH; `sso`: Keycloak and slapd; `web`: browser and REST)",
         programs::clients,
     ),
     (

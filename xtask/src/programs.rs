@@ -33,6 +33,9 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if arguments == ["sso"] {
         return sso_clients();
     }
+    if let Some(result) = crate::github_clients::run(arguments) {
+        return result;
+    }
     if let Some(result) = crate::integration_clients::run(arguments) {
         return result;
     }
@@ -181,7 +184,12 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         Some((first, rest)) if ["review", "scale", "mixed"].contains(&first.as_str()) => {
             benches(first, rest)
         }
-        Some((first, rest)) if first == "web" || first == "import" => {
+        Some((first, rest)) if first == "web" => {
+            let gh = crate::github_clients::install()?.join("bin/gh");
+            let gh = [format!("--gh={}", gh.display())];
+            benches(first, &[&tools::gitea()?, &gh[..], rest].concat())
+        }
+        Some((first, rest)) if first == "import" => {
             benches(first, &[&tools::gitea()?, rest].concat())
         }
         _ => benches("git", arguments),

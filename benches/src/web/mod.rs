@@ -2,6 +2,7 @@
 
 mod boards;
 pub(crate) mod client;
+mod gh;
 mod issues;
 pub(crate) mod latency;
 mod pulls;
@@ -31,6 +32,12 @@ pub(crate) struct Options {
     /// The Gitea binary, which `rates` and `pulls` need.
     #[arg(long, value_name = "PATH")]
     gitea: Option<PathBuf>,
+    /// The `gh` binary, which `gh` needs.
+    #[arg(long, value_name = "PATH")]
+    gh: Option<PathBuf>,
+    /// The pull requests that `gh` lists.
+    #[arg(long, default_value_t = 10_000)]
+    pulls: usize,
     /// The users of the large instance. Each owns ten repositories.
     #[arg(long, default_value_t = 10_000)]
     users: usize,
@@ -57,6 +64,8 @@ enum Figure {
     Issues,
     /// The views of a board with many cards.
     Boards,
+    /// The server's CPU time for `gh pr list` and `gh pr view`.
+    Gh,
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
@@ -68,5 +77,6 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         Figure::Pulls => pulls::measure(options),
         Figure::Issues => issues::measure(options),
         Figure::Boards => boards::measure(options),
+        Figure::Gh => gh::measure(options),
     })
 }

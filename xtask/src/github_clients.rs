@@ -1,0 +1,68 @@
+//! `./dev clients gh` and `./dev clients bots DIRECTORY`: the real clients of GitHub's APIs.
+//!
+//! They run in a network namespace with only loopback, so that nothing can reach github.com.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::{build, setup, tools};
+
+const CONDA: &[&str] = &["gh=2.102.0", "nodejs=24.16.0"];
+const RELEASE_PLEASE: &str = "release-please@17.11.2";
+const DEBIAN: &[(&str, &str)] = &[
+    ("bubblewrap", "/usr/bin/bwrap"),
+    ("chromium", "/usr/bin/chromium"),
+    ("iproute2", "/usr/bin/ip"),
+];
+
+/// Runs the command that the arguments name, or returns `None` if it is not one of these.
+pub(crate) fn run(arguments: &[String]) -> Option<Result<(), String>> {
+    let (name, rest) = arguments.split_first()?;
+    Some(match (name.as_str(), rest) {
+        ("gh", []) => test_command("gh").and_then(|mut test| tools::install(&mut test)),
+        ("bots", [directory]) => bots(directory),
+        ("bots", _) => {
+            Err("name the directory that has the actions' clones as OWNER/NAME".to_owned())
+        }
+        _ => return None,
+    })
+}
+
+/// Installs `gh` and Node.js, and returns their prefix.
+pub(crate) fn install() -> Result<PathBuf, String> {
+    let prefix = tools::directory("github")?;
+    tools::conda(&prefix, CONDA)?;
+    Ok(prefix)
+}
+
+fn bots(directory: &str) -> Result<(), String> {
+    let actions =
+        std::fs::canonicalize(directory).map_err(|error| format!("open {directory}: {error}"))?;
+    let mut test = test_command("bots")?;
+    let mut npm = Command::new("npm");
+    npm.args([
+        "install",
+        "--silent",
+        "--global",
+        "--ignore-scripts",
+        RELEASE_PLEASE,
+    ]);
+    tools::install(npm.arg("--prefix").arg(install()?))?;
+    tools::install(test.env("E2E_ACTIONS", actions))
+}
+
+/// Builds the server, and returns the command that runs a test of `e2e/github/`.
+fn test_command(name: &str) -> Result<Command, String> {
+    setup::for_testing()?;
+    setup::packages(DEBIAN)?;
+    setup::shell("npm ci --silent")?;
+    let script =
+        r#"ip link set lo up && PATH="$0/bin:$PATH" exec node --test --test-reporter=spec "$1""#;
+    let mut command = Command::new("unshare");
+    command
+        .args(["--map-root-user", "--net", "sh", "-c", script])
+        .arg(install()?)
+        .arg(format!("e2e/github/{name}.test.js"))
+        .env("E2E_DEVFLOW", build::quick(&[])?);
+    Ok(command)
+}
