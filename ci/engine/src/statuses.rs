@@ -1,7 +1,7 @@
 //! Reports jobs as commit statuses and in metrics.
 
 use domain::Repository;
-use domain::statuses::{NewStatus, SetStatusError, StatusState};
+use domain::statuses::{NewStatus, SetStatusError, StatusSource, StatusState};
 use platform_db::{DbError, sql};
 use platform_jobs::Progress;
 use prometheus_client::metrics::counter::Counter;
@@ -205,11 +205,12 @@ impl Engine {
             ),
             creator: None,
         };
+        let source = job.map_or(StatusSource::Plain, |job| StatusSource::Job(&job.name));
         match self
             .state
             .forge
             .statuses
-            .set(repository.key, &commit, status)
+            .set_for(repository.key, &commit, status, source)
             .await
         {
             Err(SetStatusError::Db(error)) => return Err(error),

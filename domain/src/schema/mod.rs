@@ -42,6 +42,7 @@ const STEPS: &[(&str, &str)] = &[
     ),
     ("name_history", include_str!("name_history.sql")),
     ("creation", include_str!("creation.sql")),
+    ("status_sources", include_str!("status_sources.sql")),
 ];
 
 /// All migrations, in order.

@@ -1,6 +1,9 @@
 //! Commit statuses: what CI systems and other tools report about a commit.
 //!
 //! A commit keeps every status that was set on it. Of those with one context, the latest counts.
+//! CI jobs and check runs are mirrored as statuses, so that rules need to read nothing else. A check
+//! run replaces only the status of another check run.
+//!
 //! Nothing here checks permissions or that the commit exists.
 
 mod read;
@@ -13,7 +16,7 @@ use storage_node_api::Timestamp;
 
 use crate::{AccountId, RepositoryKey};
 pub use read::HistoryFilter;
-pub use set::{NewStatus, SetStatusError};
+pub use set::{NewStatus, SetStatusError, StatusSource};
 
 /// The commit statuses of all repositories. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -107,6 +110,38 @@ pub struct Status {
     pub creator_id: Option<AccountId>,
     /// When it was set.
     pub created: Timestamp,
+    /// The check run that it mirrors.
+    pub check_run_id: Option<i64>,
+    job_name: Option<String>,
+}
+
+/// The part of `target_url` that, without a creator, identifies the statuses of CI in all releases.
+const RUN_PATH: &str = "/actions/runs/";
+
+impl Status {
+    /// Returns whether it mirrors a check run, a CI job or a CI run.
+    pub fn is_check(&self) -> bool {
+        self.check_run_id.is_some() || self.run_path().is_some()
+    }
+
+    /// Returns the id of the CI run, if it mirrors that run or one of its jobs.
+    pub fn workflow_run_id(&self) -> Option<i64> {
+        self.run_path()?.split('/').next()?.parse().ok()
+    }
+
+    /// Returns the name of the CI job that it mirrors, without the workflow and the event.
+    pub fn job_name(&self) -> Option<&str> {
+        self.job_name.as_deref().or_else(|| {
+            // Earlier releases stored only the context, `workflow / job (event)`.
+            self.run_path().filter(|path| path.contains("/jobs/"))?;
+            Some(self.context.split_once(" / ")?.1.rsplit_once(" (")?.0)
+        })
+    }
+
+    fn run_path(&self) -> Option<&str> {
+        let (_, path) = self.target_url.rsplit_once(RUN_PATH)?;
+        self.creator_id.is_none().then_some(path)
+    }
 }
 
 /// The event that a status was set. [`Statuses::get`] loads the rest of it.

@@ -2,13 +2,14 @@ use std::collections::{BTreeSet, HashMap};
 
 use git_id::ObjectId;
 use platform_db::{DbError, Page, Slice, SqlBuilder, Statement, sql};
+use storage_node_api::limits::MAX_ROWS;
 
 use crate::RepositoryKey;
-use crate::limits::{RECENT_STATUSES, STATUS_COMMITS_PER_QUERY};
-use crate::statuses::{Status, StatusId, StatusState, Statuses};
+use crate::limits::{RECENT_STATUSES, STATUS_COMMITS_PER_QUERY, STATUS_CONTEXTS_PER_COMMIT};
+use crate::statuses::{RUN_PATH, Status, StatusId, StatusState, Statuses};
 
-pub(super) const COLUMNS: &str =
-    "id, commit_id, number, context, state, description, target_url, creator_id, created";
+pub(super) const COLUMNS: &str = "id, commit_id, number, context, state, description, target_url, creator_id, created, \
+     check_run_id, job_name";
 
 /// Selects and orders a commit's statuses. The default is all, newest first.
 #[derive(Clone, Copy, Debug, Default)]
@@ -17,6 +18,8 @@ pub struct HistoryFilter {
     pub state: Option<StatusState>,
     /// Whether the oldest comes first.
     pub is_ascending: bool,
+    /// Whether to leave out those that [mirror checks](Status::is_check).
+    pub excludes_checks: bool,
 }
 
 fn select(condition: Statement) -> SqlBuilder {
@@ -51,6 +54,12 @@ impl Statuses {
         if let Some(state) = filter.state {
             query.push(sql!("AND state = $1", state));
         }
+        if filter.excludes_checks {
+            query.push(sql!(
+                "AND check_run_id IS NULL AND (creator_id IS NOT NULL OR target_url NOT LIKE $1)",
+                format!("%{RUN_PATH}%")
+            ));
+        }
         let direction = if filter.is_ascending { "ASC" } else { "DESC" };
         query.push(sql!(format!("ORDER BY number {direction}")));
         self.db.fetch_page(query.build(), slice).await
@@ -64,8 +73,28 @@ impl Statuses {
         commit: &ObjectId,
     ) -> Result<Vec<Status>, DbError> {
         let mut query = of_commit(repository, commit);
-        query.push(sql!("AND is_latest = 1 ORDER BY context"));
+        query.push(sql!(
+            "AND is_latest = 1 ORDER BY context, coalesce(check_run_id, 0)"
+        ));
         self.db.fetch_all(query.build()).await
+    }
+
+    /// Returns the [latest](Self::latest) statuses of several commits.
+    #[boxed::future]
+    pub async fn latest_of_all(
+        &self,
+        repository: RepositoryKey,
+        commits: &[ObjectId],
+    ) -> Result<Vec<Status>, DbError> {
+        let mut all = Vec::new();
+        for commits in commits.chunks(MAX_ROWS / STATUS_CONTEXTS_PER_COMMIT as usize) {
+            let query = select(sql!("WHERE repository_id = $1", repository))
+                .push_in("AND commit_id", commits.iter().map(ObjectId::to_string))
+                .push(sql!("AND is_latest = 1 ORDER BY commit_id, context"))
+                .build();
+            all.extend(self.db.fetch_all::<Status>(query).await?);
+        }
+        Ok(all)
     }
 
     /// Returns the [combined](StatusState::combine) state of each commit that has statuses.

@@ -1,5 +1,5 @@
 use git_id::ObjectId;
-use platform_db::{Batch, DbError, Failure, Guard, sql};
+use platform_db::{Batch, DbError, Failure, Guard, Statement, sql};
 use platform_jobs::Event;
 
 use crate::limits::{
@@ -23,6 +23,17 @@ pub struct NewStatus<'a> {
     pub target_url: &'a str,
     /// The account that sets it.
     pub creator: Option<AccountId>,
+}
+
+/// What a status stands for.
+#[derive(Clone, Copy, Debug)]
+pub enum StatusSource<'a> {
+    /// Only itself.
+    Plain,
+    /// The CI jobs with this name.
+    Job(&'a str),
+    /// The check run with this id.
+    CheckRun(i64),
 }
 
 /// The reason why a status was not set.
@@ -83,23 +94,73 @@ impl Statuses {
         commit: &ObjectId,
         new: NewStatus<'_>,
     ) -> Result<Status, SetStatusError> {
+        self.set_for(repository, commit, new, StatusSource::Plain)
+            .await
+    }
+
+    /// Like [`set`](Self::set), for a status that may mirror something else.
+    #[boxed::future]
+    pub async fn set_for(
+        &self,
+        repository: RepositoryKey,
+        commit: &ObjectId,
+        new: NewStatus<'_>,
+        source: StatusSource<'_>,
+    ) -> Result<Status, SetStatusError> {
+        let mut batch = Batch::new();
+        let read = self.add_to_batch(&mut batch, repository, &commit.to_string(), new, source)?;
+        match self.db.execute(batch).await {
+            Ok(results) => Ok(results.one(read)?),
+            Err(error) if error.failed_guard() == Some(read) => Err(SetStatusError::TooMany),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Returns the statement after which a check run's status no longer counts.
+    pub fn retire_check_run(repository: RepositoryKey, commit: &str, id: i64) -> Statement {
+        sql!(
+            "UPDATE commit_statuses SET is_latest = 0 \
+             WHERE repository_id = $1 AND commit_id = $2 AND is_latest = 1 AND check_run_id = $3",
+            repository,
+            commit,
+            id
+        )
+    }
+
+    /// Adds the statements that set a status. Returns the index of the one that selects it, whose
+    /// guard fails if the commit has [too many](SetStatusError::TooMany).
+    pub fn add_to_batch(
+        &self,
+        batch: &mut Batch,
+        repository: RepositoryKey,
+        commit: &str,
+        new: NewStatus<'_>,
+        source: StatusSource<'_>,
+    ) -> Result<usize, SetStatusError> {
         const OF_COMMIT: &str = "FROM commit_statuses WHERE repository_id = $1 AND commit_id = $2";
         new.check()?;
         let context = Some(new.context.trim()).filter(|context| !context.is_empty());
         let context = context.unwrap_or("default");
-        let (id, commit) = (StatusId(self.db.new_id()), commit.to_string());
-        let mut batch = Batch::new();
+        let (id, commit) = (StatusId(self.db.new_id()), commit.to_owned());
+        let (check_run, job_name) = match source {
+            StatusSource::Plain => (None, None),
+            StatusSource::Job(name) => (None, Some(name)),
+            StatusSource::CheckRun(id) => (Some(id), None),
+        };
         batch.push(sql!(
             "UPDATE commit_statuses SET is_latest = 0 \
-             WHERE repository_id = $1 AND commit_id = $2 AND is_latest = 1 AND context = $3",
+             WHERE repository_id = $1 AND commit_id = $2 AND is_latest = 1 AND context = $3 \
+             AND CASE WHEN check_run_id IS NULL THEN 0 ELSE 1 END = CAST($4 AS BIGINT)",
             repository,
             commit,
-            context
+            context,
+            check_run.is_some()
         ));
         let insert = format!(
             "INSERT INTO commit_statuses (repository_id, commit_id, id, number, is_latest, \
-             context, state, description, target_url, creator_id, created) VALUES ($1, $2, $3, \
-             (SELECT coalesce(max(number), 0) + 1 {OF_COMMIT}), 1, $4, $5, $6, $7, $8, $9)"
+             context, state, description, target_url, creator_id, created, check_run_id, job_name) \
+             VALUES ($1, $2, $3, (SELECT coalesce(max(number), 0) + 1 {OF_COMMIT}), 1, \
+             $4, $5, $6, $7, $8, $9, $10, $11)"
         );
         batch.push(sql!(
             insert,
@@ -111,7 +172,9 @@ impl Statuses {
             new.description,
             new.target_url.trim(),
             new.creator,
-            self.db.now()
+            self.db.now(),
+            check_run,
+            job_name
         ));
         let within_limits = format!(
             "SELECT {COLUMNS} FROM commit_statuses WHERE id = $3 AND number <= $4 \
@@ -126,11 +189,7 @@ impl Statuses {
             status: id,
             state: new.state,
         };
-        event.publish(&self.db, &mut batch)?;
-        match self.db.execute(batch).await {
-            Ok(results) => Ok(results.one(read)?),
-            Err(error) if error.failed_guard() == Some(read) => Err(SetStatusError::TooMany),
-            Err(error) => Err(error.into()),
-        }
+        event.publish(&self.db, batch)?;
+        Ok(read)
     }
 }

@@ -27,22 +27,41 @@ impl BranchSettings {
     /// Compares the rule with a commit's latest statuses. The result is empty if none is required.
     pub fn required_checks(&self, statuses: &[Status]) -> Vec<RequiredCheck> {
         let check = |text: &str| {
-            // A context such as `test [linux]` is also taken literally.
-            let pattern = Pattern::context(text).ok();
-            let matches = |status: &&Status| {
-                status.context == text || pattern.iter().any(|it| it.matches(&status.context))
-            };
-            let found: Vec<_> = statuses.iter().filter(matches).collect();
+            let matches = self.check_matcher(text);
+            let found = statuses
+                .iter()
+                .filter(|it| matches(&it.context, it.job_name()));
+            let found: Vec<_> = found.collect();
             RequiredCheck {
                 pattern: text.to_owned(),
                 contexts: found.iter().map(|it| it.context.clone()).collect(),
                 state: StatusState::combine(found.iter().map(|it| it.state)),
             }
         };
+        self.check_patterns().into_iter().map(check).collect()
+    }
+
+    pub(crate) fn requires_check(&self, context: &str, job_name: Option<&str>) -> bool {
+        let mut patterns = self.check_patterns().into_iter();
+        patterns.any(|text| self.check_matcher(text)(context, job_name))
+    }
+
+    fn check_patterns(&self) -> Vec<&str> {
         match self.status_check_contexts.as_slice() {
             _ if !self.enable_status_check => Vec::new(),
-            [] => vec![check("*")],
-            patterns => patterns.iter().map(|text| check(text)).collect(),
+            [] => vec!["*"],
+            patterns => patterns.iter().map(String::as_str).collect(),
+        }
+    }
+
+    /// Returns a test of a status's context and job name against one required check.
+    fn check_matcher(&self, text: &str) -> impl Fn(&str, Option<&str>) -> bool {
+        let pattern = Pattern::context(text).ok();
+        move |context: &str, job_name: Option<&str>| {
+            // A context such as `test [linux]` is also taken literally.
+            context == text
+                || pattern.iter().any(|it| it.matches(context))
+                || (self.status_check_job_names && job_name == Some(text))
         }
     }
 }

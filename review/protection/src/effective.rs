@@ -30,6 +30,12 @@ impl EffectiveRules {
         self.iter().any(|rule| rule.enable_status_check)
     }
 
+    /// Returns whether any rule requires the check with this context and, for a CI job, this name.
+    pub fn requires_check(&self, context: &str, job_name: Option<&str>) -> bool {
+        self.iter()
+            .any(|rule| rule.requires_check(context, job_name))
+    }
+
     /// Compares the required contexts of all rules with a commit's latest statuses.
     pub fn required_checks(&self, statuses: &[Status]) -> Vec<RequiredCheck> {
         let mut checks = Vec::new();

@@ -119,6 +119,8 @@ settings! {
         enable_status_check: bool = false,
         /// Patterns of the required contexts. Without any, all reported statuses must pass.
         status_check_contexts: Vec<String> = Vec::new(),
+        /// Whether a required context also stands for the CI jobs with exactly that name.
+        status_check_job_names: bool = false,
         /// The number of approvals that a merge needs.
         required_approvals: u32 = 0,
         /// Whether only the reviews of the listed users and teams count.

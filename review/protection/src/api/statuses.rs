@@ -229,6 +229,7 @@ pub(super) async fn list(
     let filter = HistoryFilter {
         state: state.map(parse_state).transpose()?,
         is_ascending,
+        excludes_checks: false,
     };
     let statuses = &target.state.forge.statuses;
     let page = statuses.history(target.repo.key, &target.commit, filter, paging.slice());

@@ -53,6 +53,7 @@ const FORM: &[Item] = &[
     Switch("block_on_critical_findings", "Block merging on critical security findings", "The scans must finish, and each critical finding must be fixed or dismissed.", &[]),
     Switch("enable_status_check", "Require status checks to pass", "", &[
         Lines("status_check_contexts", "Required checks", "One name or pattern per line, such as ci/*. Without any, all reported checks must pass."),
+        Switch("status_check_job_names", "Match CI jobs by their name alone", "Then test also stands for CI / test (push). Switch it off if only an outside service may report these checks.", &[]),
     ]),
     Switch("block_on_outdated_branch", "Require the branch to be up to date", "", &[]),
     Switch("enable_merge_whitelist", "Restrict who may merge", "", &[
@@ -153,7 +154,8 @@ pub(super) async fn show(
     editor: Editor,
     Path(path): Path<RulePath>,
 ) -> Result<Response, PageError> {
-    let blank = editor.blank(&editor.rules.branches);
+    let mut blank = editor.blank(&editor.rules.branches);
+    blank.settings.status_check_job_names = true;
     let rule = path.find(&editor.rules.branches)?.unwrap_or(&blank);
     let names = editor
         .store
