@@ -19,7 +19,8 @@ use crate::{
 };
 
 const SELECT: &str = "SELECT p.id, p.issue_id, i.number AS issue_number, i.is_pull, p.author_id, p.body, \
-     p.content_version, p.created, p.updated FROM issue_posts p JOIN issues i ON i.id = p.issue_id \
+     p.content_version, p.minimized_reason, p.created, p.updated \
+     FROM issue_posts p JOIN issues i ON i.id = p.issue_id \
      WHERE p.is_comment + 0 = 1 AND p.id";
 
 fn validate(body: &str, has_files: bool) -> Result<()> {
@@ -55,6 +56,7 @@ impl Tracker {
             author_id: actor,
             body: body.to_owned(),
             content_version: 0,
+            minimized_reason: None,
             created: event.time,
             updated: event.time,
         };

@@ -33,6 +33,7 @@ mod labels;
 pub mod limits;
 mod links;
 mod milestones;
+mod minimize;
 pub mod models;
 mod posts;
 pub mod query;
@@ -75,6 +76,7 @@ pub use input::{
 };
 pub use issues::{PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
 pub use labels::{LABEL_SETS, LabelSet, label_set};
+pub use minimize::MinimizedReason;
 pub use record::{Recorded, clear_review_request};
 pub use search::reindex;
 pub use subscriptions::Subscription;
@@ -90,7 +92,10 @@ pub use types::{
 /// issue for a body. A relation has a row in each direction.
 const SCHEMA: Schema = Schema {
     module: "tracker",
-    migrations: &[("issues", include_str!("schema.sql"))],
+    migrations: &[
+        ("issues", include_str!("schema.sql")),
+        ("minimized comments", minimize::MIGRATION),
+    ],
 };
 
 /// The use cases of issues. Cheap to clone.

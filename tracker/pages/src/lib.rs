@@ -59,6 +59,7 @@ impl Module for IssuePagesModule {
                 get(posts::history).post(posts::delete_version),
             )
             .route(&of_post("delete"), post(posts::delete))
+            .route(&of_post("minimize"), post(posts::minimize))
             .route(&of_post("react"), post(posts::react))
             .merge(labels::routes("/{owner}/{repo}/labels"))
             .merge(labels::routes("/org/{org}/settings/labels"))

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 pub use planning::{Label, LabelEdit, LabelOwner, Milestone, MilestoneEdit};
 
-use crate::Change;
+use crate::{Change, MinimizedReason};
 
 id_type! {
     /// The id of an issue or a pull request.
@@ -286,6 +286,9 @@ pub struct Comment {
     pub body: String,
     /// The number of its edits.
     pub content_version: u64,
+    /// Set while it is shown collapsed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub minimized_reason: Option<MinimizedReason>,
     /// When it was written.
     pub created: Timestamp,
     /// When it was last edited.

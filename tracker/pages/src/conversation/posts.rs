@@ -11,8 +11,8 @@ use frontend_ui::visitor::CurrentUser;
 use maud::html;
 use serde::Deserialize;
 use tracker_core::{
-    AttachmentId, CloseReason, Comment, EntryId, IssueEdit, Post, State, TrackerError,
-    authorize_participant,
+    AttachmentId, CloseReason, Comment, EntryId, IssueEdit, MinimizedReason, Post, State,
+    TrackerError, authorize_participant,
 };
 use tracker_ui::{
     Conversation, Editor, Result, files_field, page_error, post_action, post_anchor, refusal,
@@ -39,6 +39,7 @@ pub(crate) struct Input {
     detach: Vec<AttachmentId>,
     add: Option<String>,
     remove: String,
+    hidden_as: Option<MinimizedReason>,
 }
 
 /// Finds the comment that a path names, or `None` for the description.
@@ -234,6 +235,23 @@ pub(crate) async fn delete(
     Ok(redirect(page.path())
         .success("The comment was deleted.")
         .into_response())
+}
+
+/// `POST …/posts/{post}/minimize`: without a reason, restores the comment.
+pub(crate) async fn minimize(
+    _: CurrentUser,
+    page: Conversation,
+    Path(path): Path<PostPath>,
+    CsrfForm(input): CsrfForm<Input>,
+) -> Result {
+    let (tracker, viewer, repo, issue) = page.parts();
+    let comment = find_comment(&page, &path)
+        .await?
+        .ok_or_else(PageError::not_found)?;
+    tracker
+        .minimize_comment(viewer, repo, issue, &comment, input.hidden_as)
+        .await?;
+    Ok(back_to(&page, Post::comment(issue, &comment)).into_response())
 }
 
 /// `POST …/posts/{post}/react`

@@ -2,13 +2,13 @@
 
 use domain::accounts::Owner;
 use frontend_ui::components::{Avatar, Button, Link, Menu, Tone, badge, icon, relative_time};
-use frontend_ui::form::Confirm;
+use frontend_ui::form::{Confirm, Field};
 use frontend_ui::format::byte_size;
 use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 use runtime::Timestamp;
-use tracker_core::{Attachment, CommentDetails, Post, REACTIONS, ReactionCount};
+use tracker_core::{Attachment, CommentDetails, MinimizedReason, Post, REACTIONS, ReactionCount};
 
 use super::Conversation;
 use crate::parts::user_link;
@@ -107,6 +107,12 @@ impl Conversation {
                 }
             }
         };
+        let body = match post.comment.and_then(|it| it.minimized_reason) {
+            Some(reason) => html! {
+                details { summary.faint { "This comment was hidden as " (reason.as_str()) "." } (body) }
+            },
+            None => body,
+        };
         let (menu, footer) = (self.post_menu(post), self.reactions(post, reactions));
         CommentCard {
             anchor: post_anchor(post),
@@ -132,6 +138,7 @@ impl Conversation {
         if post.comment.is_none() {
             return Some(menu);
         }
+        let menu = menu.item(self.minimize_item(post));
         let delete = Confirm::new(
             &self.context.visitor,
             self.action_path(&post_action(post, "delete")),
@@ -145,6 +152,25 @@ impl Conversation {
                     .trigger(trigger),
             ),
         )
+    }
+
+    fn minimize_item(&self, post: Post<'_>) -> Markup {
+        let action = post_action(post, "minimize");
+        if post.comment.is_some_and(|it| it.minimized_reason.is_some()) {
+            return self
+                .form(&action)
+                .inline(Button::submit("Unhide").icon(icons::LuEye));
+        }
+        let reasons = MinimizedReason::ALL.map(|it| (it.as_str(), it.as_str()));
+        let hide = Confirm::new(
+            &self.context.visitor,
+            self.action_path(&action),
+            "Hide comment",
+        )
+        .message("Readers see the reason, and can still expand the comment.")
+        .field(Field::select("hidden_as", "Reason", reasons))
+        .trigger(Button::plain("Hide").icon(icons::LuEyeOff));
+        html! { (hide) }
     }
 
     fn reactions(&self, post: Post<'_>, counts: &[ReactionCount]) -> Markup {
