@@ -192,7 +192,8 @@ async function releasePlease(repository) {
 
 test('bots do their job', { concurrency: 2 }, async (t) => {
   const directory = process.env.E2E_ACTIONS;
-  const site = await startSite(t, { upstream: await serveActions(t, directory) });
+  // create-pull-request assumes HTTPS.
+  const site = await startSite(t, { secure: true, upstream: await serveActions(t, directory) });
   const tests = Object.entries(SCENARIOS).map(([uses, scenario]) => {
     const [owner, name] = uses.split(/[/@]/);
     const skip = !fs.existsSync(path.join(directory, owner, name)) && `${directory} has no clone of ${owner}/${name}`;

@@ -37,9 +37,12 @@ function certificate(t) {
     DEVFLOW_HTTP__TLS__KEY: path.join(directory, 'key.pem'),
     DEVFLOW_RUNNER__URL: 'https://127.0.0.1',
     DEVFLOW_RUNNER__CA_FILE: authority,
-    DEVFLOW_RUNNER__PASS_ENV: 'GIT_SSL_CAINFO',
+    DEVFLOW_RUNNER__PASS_ENV: 'GIT_SSL_CAINFO,NODE_EXTRA_CA_CERTS',
     GIT_SSL_CAINFO: authority,
+    NODE_EXTRA_CA_CERTS: authority,
     SSL_CERT_FILE: authority,
+    // Jobs on the host must not change the developer's git configuration.
+    HOME: directory,
   };
 }
 
