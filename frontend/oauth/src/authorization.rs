@@ -8,14 +8,14 @@ use platform_jobs::{Job, JobError, Progress};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::client::Client;
+use crate::client::{Client, GITHUB_CLI};
 use crate::limits::{
-    ACCESS_TOKEN_LIFE, AUTHORIZATIONS_PER_CLIENT, CODE_LIFE, REFRESH_RACE, REFRESH_TOKEN_LIFE,
-    SWEEP_ROWS,
+    AUTHORIZATIONS_PER_CLIENT, CODE_LIFE, REFRESH_RACE, REFRESH_TOKEN_LIFE, SWEEP_ROWS,
 };
+use crate::parameters::Parameters;
 use crate::request::AuthorizationRequest;
 use crate::scope::Scope;
-use crate::{OauthModule, secret};
+use crate::{OauthModule, device, secret};
 
 const REFRESH_PREFIX: &str = "dfo_";
 
@@ -44,6 +44,17 @@ pub(crate) struct Authorization {
 pub(crate) struct RefreshToken<'a> {
     key: &'a str,
     whole: &'a str,
+}
+
+/// A long-lived access token, as its user sees it.
+#[derive(Debug, Deserialize)]
+pub(crate) struct LongLivedToken {
+    pub(crate) id: TokenId,
+    pub(crate) client_id: String,
+    pub(crate) last_eight: String,
+    pub(crate) created: Timestamp,
+    pub(crate) last_used: Option<Timestamp>,
+    pub(crate) expires: Timestamp,
 }
 
 /// The tokens of one exchange.
@@ -98,6 +109,21 @@ impl OauthModule {
     ) -> (String, Vec<Statement>) {
         let (client, parameters) = (&request.client, &request.parameters);
         let code = secret::generate(&*self.state.runtime.random);
+        let hash = secret::hash(&code);
+        let batch = self.new_authorization(user, signed_in, client, parameters, scope, &hash);
+        (code, batch)
+    }
+
+    /// Returns the statements that store an authorization whose code has this hash.
+    pub(crate) fn new_authorization(
+        &self,
+        user: &User,
+        signed_in: Timestamp,
+        client: &Client,
+        parameters: &Parameters,
+        scope: &Scope,
+        code_hash: &str,
+    ) -> Vec<Statement> {
         let mut batch = Vec::from_iter(client.exists());
         batch.extend(end(&sql!(
             "id IN (SELECT id FROM oauth_authorizations WHERE user_id = $1 AND client_id = $2 \
@@ -117,11 +143,36 @@ impl OauthModule {
             parameters.get("redirect_uri"),
             parameters.get("code_challenge"),
             parameters.get("nonce"),
-            secret::hash(&code),
+            code_hash,
             signed_in,
             self.db.now().plus(CODE_LIFE),
         ));
-        (code, batch)
+        batch
+    }
+
+    pub(crate) async fn by_device_code(
+        &self,
+        code: &str,
+    ) -> Result<Option<Authorization>, DbError> {
+        self.find(sql!("code_hash = $1", device::code_hash(code)))
+            .await
+    }
+
+    /// Lists a user's long-lived tokens, the newest first.
+    pub(crate) async fn long_lived_tokens(
+        &self,
+        user: &User,
+    ) -> Result<Vec<LongLivedToken>, DbError> {
+        let query = sql!(
+            "SELECT t.id, z.client_id, t.last_eight, t.created, t.last_used, z.expires \
+             FROM oauth_authorizations z JOIN tokens t ON t.id = z.access_id \
+             WHERE z.user_id = $1 AND z.client_id = $2 AND z.expires > $3 ORDER BY z.expires DESC LIMIT $4",
+            user.id,
+            GITHUB_CLI,
+            self.db.now(),
+            AUTHORIZATIONS_PER_CLIENT,
+        );
+        self.db.fetch_all(query).await
     }
 
     pub(crate) async fn by_code(&self, code: &str) -> Result<Option<Authorization>, DbError> {
@@ -162,13 +213,17 @@ impl OauthModule {
     pub(crate) async fn issue(
         &self,
         authorization: &Authorization,
+        client: &Client,
         used: Option<RefreshToken<'_>>,
         scope: &Scope,
     ) -> Result<Option<Issued>, DbError> {
         let (now, random) = (self.db.now(), &*self.state.runtime.random);
         let key = used.map_or_else(|| secret::generate(random), |used| used.key.to_owned());
         let refresh_token = format!("{REFRESH_PREFIX}{key}{}", secret::generate(random));
-        let (access_id, expires) = (TokenId(self.db.new_id()), now.plus(ACCESS_TOKEN_LIFE));
+        let (access_id, expires) = (
+            TokenId(self.db.new_id()),
+            now.plus(client.access_token_life()),
+        );
         let (tokens, access) = (&self.state.forge.tokens, scope.access.clone());
         let (access_token, insert) =
             tokens.create_delegated(access_id, authorization.user_id, access, expires);
@@ -181,7 +236,7 @@ impl OauthModule {
             secret::hash(&refresh_token),
             access_id,
             now,
-            now.plus(REFRESH_TOKEN_LIFE),
+            expires.max(now.plus(REFRESH_TOKEN_LIFE)),
             authorization.id,
             authorization.refresh_hash.as_deref().unwrap_or_default(),
         );
@@ -217,7 +272,7 @@ impl OauthModule {
     }
 }
 
-/// Deletes expired authorizations. Their access tokens expired earlier, and go with expired sessions.
+/// Deletes expired authorizations and device codes. Expired access tokens go with expired sessions.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Sweep;
 
@@ -228,6 +283,11 @@ impl Job for Sweep {
 pub(crate) async fn sweep(db: Db, _: Sweep) -> Result<Progress, JobError> {
     let delete = "DELETE FROM oauth_authorizations WHERE id IN \
                   (SELECT id FROM oauth_authorizations WHERE expires < $1 ORDER BY expires LIMIT $2)";
-    let deleted = db.execute(sql!(delete, db.now(), SWEEP_ROWS)).await?;
-    Ok(Progress::more_if(deleted.changed(0) == SWEEP_ROWS))
+    let delete_codes = "DELETE FROM oauth_device_codes WHERE id IN \
+                        (SELECT id FROM oauth_device_codes WHERE expires < $1 ORDER BY expires LIMIT $2)";
+    let batch = [delete, delete_codes].map(|delete| sql!(delete, db.now(), SWEEP_ROWS));
+    let deleted = db.execute(Vec::from(batch)).await?;
+    Ok(Progress::more_if(
+        deleted.changed(0).max(deleted.changed(1)) == SWEEP_ROWS,
+    ))
 }

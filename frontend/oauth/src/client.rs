@@ -1,12 +1,18 @@
-//! Clients as the protocol sees them: registered applications, and those that Gitea has built in.
+//! Clients as the protocol sees them: registered applications, and the built-in ones.
+
+use std::time::Duration;
 
 use platform_db::{DbError, Guard, Statement, sql};
 use serde::Deserialize;
 
+use crate::limits::{ACCESS_TOKEN_LIFE, LONG_TOKEN_LIFE};
 use crate::{OauthModule, redirect_uri, secret};
 
+/// The id that `gh` sends to every host. It has no redirect URI, and so only the device flow.
+pub(crate) const GITHUB_CLI: &str = "178c6fc778ccc68e1d6a";
+
 /// Public clients whose programs come with these ids.
-const BUILT_IN: [(&str, &str); 3] = [
+const BUILT_IN: [(&str, &str); 4] = [
     (
         "a4792ccc-144e-407e-86c9-5e7d8d9c3269",
         "git-credential-oauth",
@@ -16,6 +22,7 @@ const BUILT_IN: [(&str, &str); 3] = [
         "Git Credential Manager",
     ),
     ("d57cb8c4-630c-4168-8324-ec79935e18d4", "tea"),
+    (GITHUB_CLI, "GitHub CLI"),
 ];
 
 #[derive(Clone, Debug, Deserialize)]
@@ -36,10 +43,25 @@ impl Client {
             id: id.to_owned(),
             name: name.to_owned(),
             owner: None,
-            redirect_uris: "http://127.0.0.1/".to_owned(),
+            redirect_uris: match id {
+                GITHUB_CLI => String::new(),
+                _ => "http://127.0.0.1/".to_owned(),
+            },
             secret_hash: None,
             skips_consent: false,
         })
+    }
+
+    /// Returns whether the client cannot refresh a token.
+    pub(crate) fn has_long_lived_tokens(&self) -> bool {
+        self.id == GITHUB_CLI
+    }
+
+    pub(crate) fn access_token_life(&self) -> Duration {
+        match self.has_long_lived_tokens() {
+            true => LONG_TOKEN_LIFE,
+            false => ACCESS_TOKEN_LIFE,
+        }
     }
 
     pub(crate) fn is_confidential(&self) -> bool {

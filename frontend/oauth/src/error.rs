@@ -5,7 +5,7 @@ use axum::response::{IntoResponse, Response};
 use domain::{DbError, Failure};
 use frontend_core::error::{ToFailure, public_message, set_retry_after};
 use http::{HeaderValue, StatusCode, header};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::limits::APPLICATIONS_PER_ACCOUNT;
 
@@ -39,6 +39,10 @@ impl ProtocolError {
         }
     }
 
+    pub(crate) fn fields(&self) -> Value {
+        json!({"error": self.code, "error_description": self.description})
+    }
+
     pub(crate) fn request(description: impl AsRef<str>) -> Self {
         Self::new("invalid_request", description)
     }
@@ -66,8 +70,7 @@ impl<E: ToFailure> From<E> for ProtocolError {
 
 impl IntoResponse for ProtocolError {
     fn into_response(self) -> Response {
-        let body = json!({"error": self.code, "error_description": self.description});
-        let mut response = (self.status, Json(body)).into_response();
+        let mut response = (self.status, Json(self.fields())).into_response();
         let challenge = match self.code {
             "invalid_client" => Some(r#"Basic realm="OAuth clients""#),
             "invalid_token" => Some(r#"Bearer error="invalid_token""#),

@@ -3,6 +3,7 @@
 //! A *grant* records that a user agreed to a client's scope. Each pass through the authorization
 //! endpoint starts an *authorization*: one row that holds a code at first, and then the current
 //! refresh token. Access tokens are rows of `domain::tokens`, so every protocol accepts them.
+//! The device flow, at GitHub's paths, starts an authorization when the user approves a device code.
 //!
 //! Not here: signing in to the forge with another provider (`frontend-sso`).
 
@@ -11,12 +12,15 @@ mod application;
 mod authorization;
 mod claims;
 mod client;
+mod device;
 mod endpoints;
 mod error;
+mod github_scope;
 mod grant;
 mod limits;
 mod pages;
 mod parameters;
+mod rate_limit;
 mod redirect_uri;
 mod request;
 mod schema;
@@ -34,6 +38,7 @@ use platform_jobs::{Registry, Schedule};
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::SWEEP_INTERVAL;
+use crate::rate_limit::RateLimits;
 
 /// The OAuth provider's module. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -41,6 +46,7 @@ pub struct OauthModule {
     state: Arc<AppState>,
     db: Db,
     signer: IdTokenSigner,
+    rate_limits: Arc<RateLimits>,
 }
 
 impl OauthModule {
@@ -50,6 +56,7 @@ impl OauthModule {
             state: Arc::clone(state),
             db: state.forge.db.clone(),
             signer: IdTokenSigner::new("oauth.signing_key"),
+            rate_limits: Arc::default(),
         }
     }
 }

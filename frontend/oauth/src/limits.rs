@@ -48,3 +48,30 @@ pub(crate) const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The most rows that one batch of that job deletes.
 pub(crate) const SWEEP_ROWS: u64 = 1000;
+
+/// The lifetime of an access token for a client that cannot refresh it.
+pub(crate) const LONG_TOKEN_LIFE: Duration = Duration::from_secs(365 * 24 * 3600);
+
+/// The time within which a user must enter a device's code.
+pub(crate) const DEVICE_CODE_LIFE: Duration = Duration::from_secs(15 * 60);
+
+/// The time that a device is told to wait between polls.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The shortest accepted time between polls, which allows for network jitter.
+pub(crate) const MIN_POLL_GAP: Duration = Duration::from_secs(3);
+
+/// The most device codes that one network may request in a [`DEVICE_CODE_LIFE`].
+pub(crate) const DEVICE_CODES_PER_NETWORK: u32 = 100;
+
+/// The most unexpired device codes of the site.
+pub(crate) const PENDING_DEVICE_CODES: usize = 50_000;
+
+/// The most user codes that an account may submit in a [`DEVICE_CODE_LIFE`]. A sign-in takes two.
+pub(crate) const CODE_ENTRIES_PER_ACCOUNT: u32 = 30;
+
+/// The most user codes that one network may submit in that time.
+pub(crate) const CODE_ENTRIES_PER_NETWORK: u32 = 300;
+
+/// The most counters that a frontend keeps for these limits.
+pub(crate) const RATE_COUNTERS: usize = 50_000;

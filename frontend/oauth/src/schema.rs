@@ -6,7 +6,10 @@ use platform_db::{Schema, sql};
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "oauth",
-    migrations: &[("applications, grants and authorizations", TABLES)],
+    migrations: &[
+        ("applications, grants and authorizations", TABLES),
+        ("device codes", DEVICE_CODES),
+    ],
 };
 
 /// Built-in clients have no application, so `client_id` is no reference. Secrets are stored as
@@ -56,6 +59,23 @@ CREATE INDEX oauth_authorizations_user ON oauth_authorizations (user_id, client_
 CREATE INDEX oauth_authorizations_client ON oauth_authorizations (client_id);
 CREATE INDEX oauth_authorizations_refresh ON oauth_authorizations (refresh_key);
 CREATE INDEX oauth_authorizations_expiry ON oauth_authorizations (expires)
+";
+
+const DEVICE_CODES: &str = "
+CREATE TABLE oauth_device_codes (
+    id BIGINT NOT NULL PRIMARY KEY,
+    client_id TEXT NOT NULL,
+    scope TEXT NOT NULL,
+    code_hash TEXT NOT NULL,
+    user_code_hash TEXT NOT NULL,
+    address TEXT NOT NULL,
+    is_denied BIGINT NOT NULL,
+    created BIGINT NOT NULL,
+    expires BIGINT NOT NULL,
+    CONSTRAINT oauth_device_codes_code UNIQUE (code_hash),
+    CONSTRAINT oauth_device_codes_user_code UNIQUE (user_code_hash)
+);
+CREATE INDEX oauth_device_codes_expiry ON oauth_device_codes (expires)
 ";
 
 /// Applications never prevent the deletion of their owner. The tokens that other users gave them end

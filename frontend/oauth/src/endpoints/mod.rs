@@ -1,6 +1,7 @@
 //! The endpoints that clients call themselves. None of them reads a cookie.
 
 mod caller;
+mod device;
 mod inspect;
 mod token;
 
@@ -23,11 +24,13 @@ use serde_json::{Value, json};
 
 use crate::OauthModule;
 use crate::claims::CLAIMS;
+use crate::device::GRANT_TYPE;
 use crate::error::ProtocolError;
 use crate::pages::AUTHORIZE_PATH;
 use crate::scope::IDENTITY;
 
 const TOKEN_PATH: &str = "/login/oauth/access_token";
+const DEVICE_CODE_PATH: &str = "/login/device/code";
 const USERINFO_PATH: &str = "/login/oauth/userinfo";
 const KEYS_PATH: &str = "/login/oauth/keys";
 const INTROSPECT_PATH: &str = "/login/oauth/introspect";
@@ -38,6 +41,7 @@ pub(crate) fn routes(state: &Arc<AppState>) -> Router<Arc<AppState>> {
         .route("/.well-known/openid-configuration", get(discovery))
         .route("/.well-known/oauth-authorization-server", get(discovery))
         .route(KEYS_PATH, get(keys))
+        .route(DEVICE_CODE_PATH, post(device::request_code))
         .route(TOKEN_PATH, post(token::exchange))
         .route(
             USERINFO_PATH,
@@ -98,13 +102,14 @@ async fn discovery(Extension(base): Extension<BaseUrl>) -> Json<Value> {
         "issuer": base.as_str(),
         "authorization_endpoint": url(AUTHORIZE_PATH),
         "token_endpoint": url(TOKEN_PATH),
+        "device_authorization_endpoint": url(DEVICE_CODE_PATH),
         "userinfo_endpoint": url(USERINFO_PATH),
         "jwks_uri": url(KEYS_PATH),
         "introspection_endpoint": url(INTROSPECT_PATH),
         "revocation_endpoint": url(REVOKE_PATH),
         "response_types_supported": ["code"],
         "response_modes_supported": ["query"],
-        "grant_types_supported": ["authorization_code", "refresh_token"],
+        "grant_types_supported": ["authorization_code", "refresh_token", GRANT_TYPE],
         "subject_types_supported": ["public"],
         "id_token_signing_alg_values_supported": ["RS256"],
         "code_challenge_methods_supported": ["S256"],

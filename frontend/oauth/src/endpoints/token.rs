@@ -1,7 +1,8 @@
 //! The token endpoint.
 
+use axum::Extension;
 use axum::extract::Request;
-use axum::{Extension, Json};
+use axum::response::Response;
 use frontend_core::request::BaseUrl;
 use platform_db::ReadPoint;
 use serde_json::{Value, json};
@@ -9,10 +10,12 @@ use serde_json::{Value, json};
 use crate::OauthModule;
 use crate::authorization::{Authorization, RefreshToken};
 use crate::client::Client;
+use crate::device::GRANT_TYPE;
 use crate::endpoints::caller;
+use crate::endpoints::device::Encoding;
 use crate::error::ProtocolError;
-use crate::limits::ACCESS_TOKEN_LIFE;
 use crate::parameters::Parameters;
+use crate::rate_limit::Attempt;
 use crate::request::check_verifier;
 use crate::scope::Scope;
 
@@ -27,7 +30,8 @@ pub(super) async fn exchange(
     Extension(module): Extension<OauthModule>,
     Extension(base): Extension<BaseUrl>,
     request: Request,
-) -> Result<Json<Value>, ProtocolError> {
+) -> Result<Response, ProtocolError> {
+    let accepted = Encoding::accepted(request.headers());
     let (client, parameters) = caller::read(&module, request).await?;
     let exchange = Exchange {
         module,
@@ -38,12 +42,13 @@ pub(super) async fn exchange(
     let tokens = match exchange.parameters.require("grant_type")? {
         "authorization_code" => exchange.redeem_code().await,
         "refresh_token" => exchange.refresh().await,
+        GRANT_TYPE => return Ok(accepted.respond(exchange.poll_device().await)),
         _ => Err(ProtocolError::new(
             "unsupported_grant_type",
-            "the grant_type must be authorization_code or refresh_token",
+            format!("the grant_type must be authorization_code, refresh_token or {GRANT_TYPE}"),
         )),
     };
-    tokens.map(Json)
+    Ok(Encoding::Json.respond(tokens))
 }
 
 impl Exchange {
@@ -71,6 +76,28 @@ impl Exchange {
         (self.module.revoke(&found, &self.client, "code used twice")).await?;
         let message = "the code was used before, so its tokens are now revoked";
         Err(ProtocolError::grant(message))
+    }
+
+    async fn poll_device(&self) -> Result<Value, ProtocolError> {
+        let (module, code) = (&self.module, self.parameters.require("device_code")?);
+        // In this order, an approval between the two queries is not missed.
+        if let Some(request) = module.device_request(&self.client, code).await? {
+            return Err(if request.is_denied {
+                ProtocolError::new("access_denied", "the user did not agree")
+            } else if request.expires <= module.db.now() {
+                ProtocolError::new("expired_token", "the device code has expired; start again")
+            } else if module.allows(Attempt::Poll(request.id)) {
+                ProtocolError::new("authorization_pending", "the user has not decided yet")
+            } else {
+                ProtocolError::new("slow_down", "wait 5 seconds longer between polls")
+            });
+        }
+        let unknown = "the device code is unknown, used, expired or for another client";
+        let found = module.by_device_code(code).await?;
+        let found = found.filter(|it| it.client_id == self.client.id && !it.is_code_used());
+        let found = found.ok_or_else(|| ProtocolError::grant(unknown))?;
+        let tokens = self.issue(&found, None, &found.scope).await?;
+        tokens.ok_or_else(|| ProtocolError::grant(unknown))
     }
 
     async fn refresh(&self) -> Result<Value, ProtocolError> {
@@ -121,7 +148,7 @@ impl Exchange {
         let user = user.ok_or_else(|| ProtocolError::grant(unusable))?;
         let mut response = json!({
             "token_type": "bearer",
-            "expires_in": ACCESS_TOKEN_LIFE.as_secs(),
+            "expires_in": self.client.access_token_life().as_secs(),
             "scope": scope.to_string(),
         });
         // It is signed first, so that a failure does not use up the code or the refresh token.
@@ -129,11 +156,16 @@ impl Exchange {
             let id_token = Box::pin(module.id_token(&user, authorization, scope, &self.base));
             response["id_token"] = json!(id_token.await?);
         }
-        let Some(issued) = module.issue(authorization, used, scope).await? else {
+        let Some(issued) = module
+            .issue(authorization, &self.client, used, scope)
+            .await?
+        else {
             return Ok(None);
         };
         response["access_token"] = json!(issued.access_token.reveal());
-        response["refresh_token"] = json!(issued.refresh_token);
+        if !self.client.has_long_lived_tokens() {
+            response["refresh_token"] = json!(issued.refresh_token);
+        }
         Ok(Some(response))
     }
 }

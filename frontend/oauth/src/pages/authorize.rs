@@ -124,6 +124,19 @@ fn sign_in(request: &AuthorizationRequest) -> Redirect {
     redirect(format!("/login?redirect_to={}", encode_query(&target)))
 }
 
+/// Returns when the visitor's session began.
+pub(super) async fn session_start(
+    module: &OauthModule,
+    visitor: &Visitor,
+) -> Result<Timestamp, PageError> {
+    let ended = || PageError::new(StatusCode::FORBIDDEN, "Your session has ended.");
+    let Some(Means::Session(id)) = visitor.viewer.means() else {
+        return Err(ended());
+    };
+    let query = sql!("SELECT created FROM tokens WHERE id = $1", id);
+    module.db.fetch_optional(query).await?.ok_or_else(ended)
+}
+
 impl Flow {
     async fn start(&self) -> Result<Response, PageError> {
         let (visitor, request) = (&self.visitor, &self.request);
@@ -141,7 +154,7 @@ impl Flow {
                 false => sign_in(request).into_response(),
             });
         };
-        let signed_in = self.signed_in().await?;
+        let signed_in = session_start(&self.module, &self.visitor).await?;
         if request.needs_new_sign_in(signed_in, visitor.now()) {
             return Ok(match is_silent {
                 true => needs("login_required"),
@@ -171,7 +184,10 @@ impl Flow {
     }
 
     async fn agree(&self, user: &User, scope: &Scope) -> Result<Response, PageError> {
-        let (module, signed_in) = (&self.module, self.signed_in().await?);
+        let (module, signed_in) = (
+            &self.module,
+            session_start(&self.module, &self.visitor).await?,
+        );
         let (code, mut batch) = module.new_code(user, signed_in, &self.request, scope);
         batch.extend(module.new_grant(user, &self.request.client, scope));
         match module.db.execute(batch).await {
@@ -185,20 +201,6 @@ impl Flow {
             }
             Err(error) => Err(error.into()),
         }
-    }
-
-    /// Returns when the visitor's session began.
-    async fn signed_in(&self) -> Result<Timestamp, PageError> {
-        let ended = || PageError::new(StatusCode::FORBIDDEN, "Your session has ended.");
-        let Some(Means::Session(id)) = self.visitor.viewer.means() else {
-            return Err(ended());
-        };
-        let query = sql!("SELECT created FROM tokens WHERE id = $1", id);
-        self.module
-            .db
-            .fetch_optional(query)
-            .await?
-            .ok_or_else(ended)
     }
 
     /// Sends the browser to the client.

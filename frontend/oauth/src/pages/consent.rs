@@ -11,6 +11,7 @@ use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 use url::Url;
 
+use crate::client::Client;
 use crate::error::ProtocolError;
 use crate::pages::{GRANT_PATH, SETTINGS_PATH, SIGN_IN_AGAIN_PATH};
 use crate::redirect_uri::destination;
@@ -52,10 +53,23 @@ pub(super) fn question(
     request: &AuthorizationRequest,
     scope: &Scope,
 ) -> Response {
-    let client = &request.client;
+    let form = Form::post(visitor, GRANT_PATH).hidden("request", request.parameters.to_query());
+    let recipient =
+        html! { "Your answer goes to " strong { (destination(&request.redirect_uri)) } "." };
+    page(visitor, user, &request.client, scope, &recipient, form)
+}
+
+/// Renders a consent page, whose buttons submit `form` with `granted`.
+pub(super) fn page(
+    visitor: &Visitor,
+    user: &User,
+    client: &Client,
+    scope: &Scope,
+    recipient: &Markup,
+    form: Form,
+) -> Response {
     let title = format!("Authorise {}", client.name);
-    let form = Form::post(visitor, GRANT_PATH)
-        .hidden("request", request.parameters.to_query())
+    let form = form
         .button(
             Button::submit("Authorise")
                 .primary()
@@ -79,8 +93,7 @@ pub(super) fn question(
                 (Alert::warning("This includes everything private that you have access to."))
             }
             p.faint.small.wrap {
-                "Your answer goes to " strong { (destination(&request.redirect_uri)) }
-                ". You can revoke the access in " a href=(SETTINGS_PATH) { "your settings" } "."
+                (recipient) " You can revoke the access in " a href=(SETTINGS_PATH) { "your settings" } "."
             }
             (form)
         }

@@ -3,6 +3,7 @@
 mod application;
 mod authorize;
 mod consent;
+mod device;
 mod overview;
 
 use std::sync::Arc;
@@ -13,11 +14,13 @@ use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 
 pub(crate) const AUTHORIZE_PATH: &str = "/login/oauth/authorize";
+pub(crate) const DEVICE_PATH: &str = "/login/device";
 const GRANT_PATH: &str = "/login/oauth/grant";
 const SIGN_IN_AGAIN_PATH: &str = "/login/oauth/sign_in_again";
 const SETTINGS_PATH: &str = "/user/settings/oauth";
 const NEW_PATH: &str = "/user/settings/oauth/new";
 const REVOKE_PATH: &str = "/user/settings/oauth/revoke";
+const REVOKE_TOKEN_PATH: &str = "/user/settings/oauth/revoke_token";
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     let one = |suffix| format!("{SETTINGS_PATH}/{{id}}{suffix}");
@@ -28,8 +31,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
         .route(GRANT_PATH, post(authorize::decide))
         .route(SIGN_IN_AGAIN_PATH, post(authorize::sign_in_again))
+        .route(DEVICE_PATH, get(device::show).post(device::submit))
         .route(SETTINGS_PATH, get(overview::show))
         .route(REVOKE_PATH, post(overview::revoke))
+        .route(REVOKE_TOKEN_PATH, post(overview::revoke_token))
         .route(
             NEW_PATH,
             get(application::show_new).post(application::create),

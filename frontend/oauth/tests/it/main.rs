@@ -5,6 +5,7 @@
 mod access;
 mod applications;
 mod authorize;
+mod device;
 mod openid;
 mod tokens;
 
