@@ -27,7 +27,7 @@ text_enum! {
     }
 }
 
-/// What an automation belongs to.
+/// The owner of an automation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
     /// The site.

@@ -36,7 +36,7 @@ pub struct Source {
     pub exists: &'static str,
     /// Returns the name and the origin of a row.
     pub describe: fn(&SourceRow) -> (String, Origin),
-    /// What the module does when one is taken over.
+    /// The step that the module runs when one is taken over.
     pub on_take_over: Option<TakeOverStep>,
 }
 

@@ -13,7 +13,7 @@ pub struct NewAutomation<'a> {
     pub id: i64,
     /// Its kind.
     pub kind: Kind,
-    /// What it belongs to.
+    /// Its owner.
     pub place: Place,
     /// Its destination or title, without secrets.
     pub name: &'a str,

@@ -67,7 +67,7 @@ impl ServiceAccount {
 pub struct ServiceAccountEdit<'a> {
     /// Its display name.
     pub full_name: Option<&'a str>,
-    /// What it is for.
+    /// Its purpose.
     pub description: Option<&'a str>,
     /// False makes the server refuse its tokens.
     pub is_active: Option<bool>,

@@ -24,7 +24,7 @@ const IS_SHARED: &str = "(ou.is_organization = 1 OR ou.visibility <> 'public' OR
 /// Which settings are to change; `None` leaves one as it is.
 #[derive(Clone, Debug, Default)]
 pub struct Edit<'a> {
-    /// Who edits it. Only an owner may take a repository out of a rule of its organisation.
+    /// The editing user. Only an owner may take a repository out of a rule of its organisation.
     pub viewer: Option<&'a Viewer>,
     /// Its name.
     pub name: Option<&'a str>,

@@ -58,7 +58,7 @@ impl Provisioning for Provisioned {
         if rows.is_empty() {
             return Ok(None);
         }
-        // Whoever may name a group must not pass it off as one that the settings name by its id.
+        // A user who may name a group must not pass it off as one that the settings name by its id.
         let names = rows
             .into_iter()
             .flat_map(|(name, id)| [name.filter(|name| !is_uuid(name)), id]);

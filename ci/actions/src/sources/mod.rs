@@ -20,7 +20,7 @@ pub(crate) use self::resolve::{Resolution, Usage};
 use crate::upstream::is_repository_name;
 
 text_enum! {
-    /// What is known about a name.
+    /// The known source of a name.
     pub(crate) enum SourceState {
         /// Jobs got it from the upstream.
         Upstream = "upstream",

@@ -118,14 +118,14 @@ async fn an_initial_commit_is_signed_under_both_hashes() {
 #[tokio::test]
 async fn a_claimed_identity_is_not_signed() {
     let world = World::start().await;
-    let [alice, bob, stranger] = ["alice", "bob", "stranger"]
+    let [alice, bob, outsider] = ["alice", "bob", "outsider"]
         .map(|name| json!({"name": name, "email": format!("{name}@example.org")}));
     let name_only = json!({"name": "alice"});
     for (branch, author, committer) in [
         ("a", &alice, &bob),
         ("b", &bob, &alice),
         ("c", &name_only, &bob),
-        ("d", &stranger, &bob),
+        ("d", &outsider, &bob),
         ("own", &bob, &bob),
     ] {
         let file = json!({"content": "eA==", "new_branch": branch, "author": author, "committer": committer});

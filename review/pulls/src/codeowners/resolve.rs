@@ -1,7 +1,7 @@
 //! Resolving the owners that CODEOWNERS names.
 //!
 //! A name means the account or team that had it when its line was committed. It therefore follows a
-//! rename, and whoever takes a name later inherits no line.
+//! rename, and an account that takes a name later inherits no line.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
