@@ -25,6 +25,8 @@ text_enum! {
         Duplicate = "duplicate",
         /// It is about something else.
         OffTopic = "off-topic",
+        /// It adds nothing.
+        LowQuality = "low-quality",
         /// It is spam.
         Spam = "spam",
         /// It is abusive.
@@ -34,11 +36,12 @@ text_enum! {
 
 impl MinimizedReason {
     /// All reasons.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Outdated,
         Self::Resolved,
         Self::Duplicate,
         Self::OffTopic,
+        Self::LowQuality,
         Self::Spam,
         Self::Abuse,
     ];
