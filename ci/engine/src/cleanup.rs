@@ -103,6 +103,7 @@ impl PurgeStep for PurgeRuns {
             let deletes = [
                 format!("ci_variables WHERE {held}"),
                 "ci_environments WHERE repository_id = $1".to_owned(),
+                "ci_job_apis WHERE repository_id = $1".to_owned(),
                 "ci_policies WHERE holder_id = $1".to_owned(),
                 "ci_workflows WHERE repository_id = $1".to_owned(),
             ];

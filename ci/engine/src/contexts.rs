@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ci_protocol::extension::set_server_urls;
 use ci_workflow::{Contexts, Permissions, Value, Workflow};
 use domain::Repository;
 
 use crate::definition::Definition;
-use crate::{Conclusion, Engine, Job, NewRun, Run};
+use crate::{Conclusion, Engine, Job, JobApi, NewRun, Run};
 
 /// Returns the parts of `github` that are known only when a run starts.
 pub(crate) fn fixed_github(new: &NewRun, actor: &str) -> Value {
@@ -83,7 +84,8 @@ impl Engine {
             values,
             ..Contexts::default()
         };
-        with_server(&contexts, self.state.base_url().as_str(), repository, run)
+        let base = self.state.base_url();
+        with_server(&contexts, base.as_str(), definition.api, repository, run)
     }
 }
 
@@ -91,17 +93,18 @@ impl Engine {
 pub(crate) fn with_server(
     contexts: &Contexts,
     url: &str,
+    api: JobApi,
     repository: &Repository,
     run: &Run,
 ) -> Contexts {
     let (name, owner) = (repository.full_name(), &repository.owner.name);
     let mut github = contexts.values.get("github").clone();
-    github.set("server_url", url);
-    github.set("api_url", format!("{url}/api/v1"));
+    set_server_urls(&mut github, url, api == JobApi::Github);
     github.set("repositoryUrl", format!("{url}/{name}.git"));
     let host = url.split('/').nth(2).unwrap_or_default();
     let devflow = Value::object([
         ("server_url", url.to_owned()),
+        ("api_url", format!("{url}/api/v1")),
         ("run_url", format!("{url}/{name}/{}", run.page_path())),
         ("packages_url", format!("{url}/api/packages/{owner}")),
         ("container_registry", host.to_owned()),

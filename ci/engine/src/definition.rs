@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::concurrency::Group;
 use crate::limits::DEFINITION_BYTES;
-use crate::{Engine, Error, Json, Result, RunId};
+use crate::{Engine, Error, JobApi, Json, Result, RunId};
 
 /// The source of called workflows that this forge lacks. It must not hold the engine.
 #[async_trait]
@@ -51,6 +51,7 @@ pub(crate) struct Definition {
     pub(crate) files: Vec<File>,
     /// The parts of the `github` context that are not in the run's row.
     pub(crate) github: Value,
+    pub(crate) api: JobApi,
     pub(crate) inputs: Value,
     pub(crate) group: Option<Group>,
     /// The origin of the run that caused this one.

@@ -11,8 +11,8 @@ use crate::definition::{Definition, Fault, File};
 use crate::limits::{INPUT_BYTES, PAYLOAD_BYTES, message, one_line};
 use crate::run::derive_id;
 use crate::{
-    Conclusion, Engine, Error, Json, Result, Run, RunChanged, RunId, Scope, Status, WorkflowId,
-    contexts,
+    Conclusion, Engine, Error, JobApi, Json, Result, Run, RunChanged, RunId, Scope, Status,
+    WorkflowId, contexts,
 };
 
 /// A workflow that an event starts. Fields without a comment are as in [`Run`].
@@ -29,6 +29,8 @@ pub struct NewRun {
     pub event: String,
     /// `github.event`, of at most [`PAYLOAD_BYTES`] as JSON.
     pub payload: Value,
+    /// The API in whose shape the payload is. Every attempt of the run gets it.
+    pub api: JobApi,
     /// The `inputs` context.
     pub inputs: Value,
     /// The title, unless the workflow has a `run-name`.
@@ -118,6 +120,7 @@ impl Engine {
         let mut definition = Definition {
             files: vec![file],
             github: contexts::fixed_github(&new, &self.account_name(new.actor_id).await?),
+            api: new.api,
             inputs: new.inputs,
             group: None,
             cause,
@@ -188,6 +191,7 @@ impl Engine {
             run.started
         );
         let mut batch = Batch::from(vec![workflow.guarded(Guard::Rows(1)), insert_run(run)]);
+        batch.push(definition.api.save_if_unset(run.repository_id));
         if run.conclusion.is_none() {
             let insert =
                 "INSERT INTO ci_definitions (run_id, created, definition) VALUES ($1, $2, $3)";

@@ -8,9 +8,9 @@ use ci_protocol::runner::{Kind, ListValue, Struct, Task, TaskNeed, TaskResult};
 use ci_workflow::{
     Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, Value, Workflow,
 };
-use domain::permissions::{AccessLevel, Rights};
-use domain::tokens::{JobGrant, Tokens};
-use domain::{Repository, Unit};
+use domain::Repository;
+use domain::permissions::JobPermission;
+use domain::tokens::{JobGrant, Level, Tokens};
 use platform_db::Statement;
 
 use crate::contexts::{Graph, with_server};
@@ -19,7 +19,7 @@ use crate::job_limit::is_below_limit;
 use crate::limits::{STOP_TIMEOUT, one_line};
 use crate::origin::origin;
 use crate::runtime_token::Claims;
-use crate::{Assignee, Engine, Error, Job, Json, Policy, Result, Run, Scope, Status, Step};
+use crate::{Assignee, Engine, Error, Job, JobApi, Json, Policy, Result, Run, Scope, Status, Step};
 
 /// A task, and what the batch that assigns it must store.
 pub(crate) struct Prepared {
@@ -89,8 +89,9 @@ impl Engine {
         let sources = self.task_sources(job).await?;
         let (run, repository, policy) = (&sources.run, &sources.repository, &sources.policy);
         let base = self.run_contexts(repository, run, &sources.definition, &sources.vars);
+        let api = sources.definition.api;
         let graph = Graph {
-            base: &with_server(&base, runner.server_url, repository, run),
+            base: &with_server(&base, runner.server_url, api, repository, run),
             workflows: &sources.workflows,
             jobs: &sources.jobs,
         };
@@ -102,7 +103,7 @@ impl Engine {
         let (tokens, expires) = (&self.state.forge.tokens, self.db.now().plus(lifetime));
         let origin = origin(repository, run, &sources.definition);
         let (secret, [account, token]) =
-            tokens.create_for_job(job.id.0, grant(repository, &permissions), expires);
+            tokens.create_for_job(job.id.0, grant(repository, &permissions, api), expires);
         let scopes: &[Scope] = if run.is_fork { &[] } else { &sources.scopes };
         let mut secrets = sources.outside_secrets.clone();
         let stored = self.job_secrets(&graph, job, scopes, secret.reveal());
@@ -110,10 +111,13 @@ impl Engine {
         let has_id_token = permissions.level("id-token") == PermissionLevel::Write;
         let claims = Claims::new(run, job, runner.id, expires, has_id_token, file);
 
+        let (mut payload, steps) = payload(&graph, job, run).ok_or(Error::NotFound("job"))?;
         let names = ["devflow", "inputs", "matrix", "strategy", "needs"];
         let details = TaskDetails {
             contexts: Value::object(names.map(|name| (name, contexts.values.get(name).clone()))),
             has_id_token,
+            has_github_api: api == JobApi::Github,
+            fallback_env: api.add_fallback_env(&mut payload, runner.server_url),
         };
         let retention_days = policy.retention_days.unwrap_or_default();
         let mut github = contexts.values.get("github").clone();
@@ -129,7 +133,6 @@ impl Engine {
         ] {
             github.set(name, value);
         }
-        let (payload, steps) = payload(&graph, job, run).ok_or(Error::NotFound("job"))?;
         let task = Task {
             id: job.id.0,
             workflow_payload: Json(payload).text().into_bytes(),
@@ -211,28 +214,17 @@ fn permissions(graph: &Graph<'_>, job: &Job, run: &Run, default: &Permissions) -
     permissions
 }
 
-fn grant(repository: &Repository, permissions: &Permissions) -> JobGrant {
-    let units = [
-        ("contents", Unit::Code),
-        ("contents", Unit::Releases),
-        ("contents", Unit::Wiki),
-        ("issues", Unit::Issues),
-        ("pull-requests", Unit::Pulls),
-        ("packages", Unit::Packages),
-        ("actions", Unit::Actions),
-        ("repository-projects", Unit::Projects),
-    ];
-    let rights = units.map(|(scope, unit)| match permissions.level(scope) {
-        PermissionLevel::None => Rights::NONE,
-        PermissionLevel::Read => Rights::of_unit(unit, AccessLevel::Read),
-        PermissionLevel::Write => Rights::of_unit(unit, AccessLevel::Write),
-    });
-    JobGrant {
-        repository: repository.key,
-        owner: repository.owner.id,
-        rights: rights.into_iter().collect(),
-        may_set_statuses: permissions.level("statuses") == PermissionLevel::Write,
-        may_upload_findings: permissions.level("security-events") == PermissionLevel::Write,
+fn grant(repository: &Repository, permissions: &Permissions, api: JobApi) -> JobGrant {
+    let held = |permission: JobPermission| match permissions.level(permission.name()) {
+        PermissionLevel::None => None,
+        PermissionLevel::Read => Some((permission, Level::Read)),
+        PermissionLevel::Write => Some((permission, Level::Write)),
+    };
+    let held = Vec::from_iter(JobPermission::ALL.into_iter().filter_map(held));
+    let grant = JobGrant::new(repository, &held);
+    match api {
+        JobApi::Gitea => grant.without_metadata(),
+        JobApi::Github => grant,
     }
 }
 

@@ -39,6 +39,21 @@ pub struct TaskDetails {
     pub contexts: Value,
     /// Whether the job may request ID tokens.
     pub has_id_token: bool,
+    /// Whether the job gets GitHub's APIs rather than Gitea's.
+    pub has_github_api: bool,
+    /// The variables that the server added to the workflow's `env`, for runners that do not set them.
+    pub fallback_env: Vec<String>,
+}
+
+/// Sets the addresses of a server and its APIs in a `github` context.
+pub fn set_server_urls(github: &mut Value, url: &str, has_github_api: bool) {
+    github.set("server_url", url);
+    if has_github_api {
+        github.set("api_url", format!("{url}/api/v3"));
+        github.set("graphql_url", format!("{url}/api/graphql"));
+    } else {
+        github.set("api_url", format!("{url}/api/v1"));
+    }
 }
 
 /// Results of a task besides its state and its log. A runner sends them before the task's result.

@@ -177,6 +177,7 @@ impl StepRun<'_> {
         scope.set("github", "action_repository", repository);
         scope.set("github", "action_ref", reference);
         let inputs = self.complete_inputs(uses, &loaded.action, inputs, &scope.contexts)?;
+        self.check_token_in_inputs(uses, &inputs);
         scope.contexts = scope.contexts.with("inputs", Value::object(inputs.clone()));
         let mut env = contexts::variables(&scope.contexts);
         for (name, value) in &inputs {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ci_executors::Container;
-use ci_protocol::extension::{DETAILS_KEY, ID_TOKEN_PATH, TaskDetails};
+use ci_protocol::extension::{DETAILS_KEY, ID_TOKEN_PATH, TaskDetails, set_server_urls};
 use ci_protocol::runner::{self, Kind, Struct, Task};
 use ci_workflow::{Contexts, Value};
 
@@ -90,8 +90,7 @@ pub(super) fn build(
     details: &TaskDetails,
     (directory, workspace): (&Path, &Path),
 ) -> Value {
-    github.set("server_url", setup.server_url.as_str());
-    github.set("api_url", format!("{}/api/v1", setup.server_url));
+    set_server_urls(&mut github, &setup.server_url, details.has_github_api);
     github.set("workspace", path(workspace));
     github.set("event_path", path(&directory.join("runner/event.json")));
     let arch = match std::env::consts::ARCH {
@@ -128,6 +127,7 @@ pub(super) fn default_env(server: &str, runtime_token: &str, details: &TaskDetai
     let pipeline = format!("{server}/api/actions_pipeline/");
     let mut env = vec![
         ("CI", "true".to_owned()),
+        ("DEVFLOW_API_URL", format!("{server}/api/v1")),
         ("ACTIONS_RUNTIME_TOKEN", runtime_token.into()),
         ("ACTIONS_RESULTS_URL", format!("{server}/")),
         ("ACTIONS_RUNTIME_URL", pipeline.clone()),

@@ -15,10 +15,11 @@ use super::action::{self, PostStep};
 use super::contexts::{self, TaskContext};
 use super::directory::JobDirectory;
 use super::download::{self, Downloads};
+use super::gh::GhSetup;
 use super::log::Log;
 use super::matchers::Matchers;
 use super::step::{Scope, Setting};
-use super::{Error, Outcome, Result, Setup, Strings, hash, sequence};
+use super::{Error, Outcome, Result, Setup, Strings, hash, sequence, token_warning};
 
 /// The time that steps with `always()` or `cancelled()` have after a cancellation.
 const CANCEL_GRACE: Duration = Duration::from_secs(300);
@@ -52,6 +53,8 @@ pub(super) struct Job {
     pub(super) token: String,
     pub(super) runtime_token: String,
     pub(super) default_env: Strings,
+    /// Absent unless the job gets GitHub's APIs.
+    pub(super) gh: Option<GhSetup>,
     /// The executor's `PATH`.
     pub(super) path: Option<String>,
     /// The `node` of that `PATH`, once it has been found.
@@ -246,6 +249,10 @@ async fn start(
     }
     let (directory, workspace) = JobDirectory::create(&setup.directory, &github)?;
     let token = github.get("token").to_text();
+    let gh = details
+        .has_github_api
+        .then(|| GhSetup::start(&setup, &directory, &github));
+    let gh = gh.transpose()?;
     let paths = (directory.path(), workspace.as_path());
     scope.contexts.values = contexts::build(task, &setup, github, &details, paths);
     scope.contexts.hash_files = Some(hash::function(
@@ -255,7 +262,7 @@ async fn start(
     if scope.contexts.values.get("runner").get("debug").is_truthy() {
         log.enable_debug();
     }
-    let defaults = apply_env(workflow, definition, scope)?;
+    let defaults = apply_env(workflow, definition, &details.fallback_env, scope)?;
     let spec = specify(&setup.name, definition, &directory, scope)?;
     let image = spec.container.as_ref().map(|it| it.image.clone());
     let (kind, stop) = (&setup.executor, cancel.clone());
@@ -282,6 +289,7 @@ async fn start(
         token,
         runtime_token,
         default_env,
+        gh,
         defaults,
         cancel: cancel.clone(),
         node: OnceLock::new(),
@@ -296,13 +304,19 @@ async fn start(
 }
 
 /// Adds the `env` of the workflow and the job to the scope, and returns their `defaults.run`.
-fn apply_env(workflow: &Workflow, job: &StepsJob, scope: &mut Scope) -> Result<Value> {
+fn apply_env(
+    workflow: &Workflow,
+    job: &StepsJob,
+    fallbacks: &[String],
+    scope: &mut Scope,
+) -> Result<Value> {
     let mut defaults = Value::Null;
-    for (env, run) in [
-        (&workflow.env, &workflow.defaults),
-        (&job.env, &job.defaults),
+    for (env, run, ignored) in [
+        (&workflow.env, &workflow.defaults, fallbacks),
+        (&job.env, &job.defaults, &[][..]),
     ] {
         scope.exports.env.extend(env.strings(&scope.contexts)?);
+        scope.exports.env.retain(|name, _| !ignored.contains(name));
         scope.refresh(false);
         for (name, value) in run.evaluate(&scope.contexts)?.get("run").entries() {
             defaults.set(name, value.clone());
@@ -322,6 +336,7 @@ fn specify(
         let container = contexts::container(value)?;
         if let Some((_, password)) = &container.credentials {
             scope.log.mask(password);
+            token_warning::check_image(scope, &container.image, password);
         }
         Some(container)
     };

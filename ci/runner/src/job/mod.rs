@@ -6,6 +6,8 @@ mod commands;
 mod contexts;
 mod directory;
 mod download;
+mod gh;
+mod gh_relay;
 mod hash;
 mod lifecycle;
 mod log;
@@ -15,6 +17,7 @@ mod process;
 mod script;
 mod sequence;
 mod step;
+mod token_warning;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -78,6 +78,9 @@ impl StepRun<'_> {
         }
         let mut variables = self.variables(image.is_some());
         variables.extend(env);
+        if let Some(gh) = &self.job.gh {
+            gh.configure(&mut variables);
+        }
         let command = Command {
             program,
             args,

@@ -3,7 +3,7 @@
 use ci_workflow::Node;
 
 use super::step::StepRun;
-use super::{Error, Result, Strings};
+use super::{Error, Result};
 
 /// The default shell in an image, which may lack bash.
 const IMAGE_SHELL: &str = r#"sh -c 'if command -v bash >/dev/null; then exec bash -e "$0"; else exec sh -e "$0"; fi' {0}"#;
@@ -54,6 +54,7 @@ impl StepRun<'_> {
         log.line(&format!("shell: {template}"));
         self.log_values("env", &self.scope.env());
         log.end_group();
+        self.check_token_in_script(&script);
 
         let words = split_words(template)?;
         let Some((program, args)) = words.split_first() else {
@@ -73,7 +74,11 @@ impl StepRun<'_> {
         job.directory.write(&file, script.as_bytes())?;
         let fill = |word: &String| word.replace("{0}", &file.to_string_lossy());
         let command = (fill(program), args.iter().map(fill).collect());
-        self.run_process(None, command, Strings::new(), &directory)
+        let env = job
+            .gh
+            .as_ref()
+            .map(|gh| gh.script_env(self, &script, &directory));
+        self.run_process(None, command, env.unwrap_or_default(), &directory)
             .await
     }
 }

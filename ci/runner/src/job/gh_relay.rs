@@ -1,0 +1,155 @@
+//! Forwards the requests of `gh` from a Unix socket to the server's APIs.
+//!
+//! The relay adds no credentials and calls no other host, so it gives a job no access of its own.
+
+use std::convert::Infallible;
+use std::fs::Permissions;
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::sync::Arc;
+
+use hyper::body::{Body as _, Incoming};
+use hyper::header::{CONNECTION, CONTENT_TYPE, HOST, HeaderValue, TRANSFER_ENCODING};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use reqwest::{Body, Url};
+use sha2::{Digest, Sha256};
+use tokio::net::UnixListener;
+use tokio::task::JoinSet;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::Setup;
+
+/// The most open connections of one job. Further ones wait.
+const MAX_CONNECTIONS: usize = 64;
+
+/// The paths that are forwarded, below the server's URL.
+const PREFIXES: [&str; 4] = ["/api/v3", "/api/graphql", "/api/uploads", "/api/v1"];
+
+/// The request headers that are forwarded. The server may trust others from the runner's address.
+const HEADERS: &str = "accept authorization content-length content-type if-modified-since \
+    if-none-match range user-agent x-github-api-version";
+
+/// A running relay. Dropping it closes its socket and its connections.
+pub(super) struct Relay {
+    /// The socket's path, or `@` and its abstract name.
+    pub(super) address: String,
+    _task: AbortOnDropHandle<()>,
+}
+
+struct Upstream {
+    http: reqwest::Client,
+    server: Url,
+    /// The URLs by which a request may name the server.
+    addresses: Vec<Url>,
+}
+
+impl Relay {
+    /// Listens at `path`. If that cannot be a socket, as when it is too long, listens at an abstract
+    /// name, which containers cannot reach.
+    pub(super) fn start(setup: &Setup, addresses: Vec<Url>, path: &Path) -> io::Result<Self> {
+        let (listener, address) = match UnixListener::bind(path) {
+            Ok(listener) => {
+                // A container may run as another user.
+                std::fs::set_permissions(path, Permissions::from_mode(0o666))?;
+                (listener, path.display().to_string())
+            }
+            Err(_) => {
+                let name = format!("devflow-gh-{}", hex::encode(Sha256::digest(&setup.name)));
+                (UnixListener::bind(format!("\0{name}"))?, format!("@{name}"))
+            }
+        };
+        let upstream = Arc::new(Upstream {
+            http: setup.http.clone(),
+            server: Url::parse(&setup.server_url).map_err(io::Error::other)?,
+            addresses,
+        });
+        Ok(Self {
+            address,
+            _task: AbortOnDropHandle::new(tokio::spawn(serve(listener, upstream))),
+        })
+    }
+}
+
+async fn serve(listener: UnixListener, upstream: Arc<Upstream>) {
+    let mut connections = JoinSet::new();
+    loop {
+        if connections.len() == MAX_CONNECTIONS {
+            connections.join_next().await;
+        }
+        let stream = match listener.accept().await {
+            Ok((stream, _)) => TokioIo::new(stream),
+            Err(error) => {
+                tracing::warn!(%error, "the relay for gh cannot accept connections");
+                return;
+            }
+        };
+        let upstream = Arc::clone(&upstream);
+        let service = service_fn(move |request| forward(Arc::clone(&upstream), request));
+        connections.spawn(http1::Builder::new().serve_connection(stream, service));
+    }
+}
+
+impl Upstream {
+    /// Returns the URL for a request, if that is meant for one of the server's APIs.
+    fn target(&self, request: &Request<Incoming>) -> Option<Url> {
+        let host = request.headers().get(HOST)?.to_str().ok()?;
+        // Parsing resolves `..`, so the path cannot leave its prefix afterwards.
+        let asked =
+            Url::parse(&format!("http://{host}{}", request.uri().path_and_query()?)).ok()?;
+        let named = self.addresses.iter().filter(|it| it.host() == asked.host());
+        let path = named
+            .flat_map(|address| [address.path().trim_end_matches('/'), ""])
+            .filter_map(|sub_path| asked.path().strip_prefix(sub_path))
+            .find(|path| PREFIXES.iter().any(|prefix| path.starts_with(prefix)))?;
+        let mut target = self.server.clone();
+        target.set_path(&[self.server.path().trim_end_matches('/'), path].concat());
+        target.set_query(asked.query());
+        Some(target)
+    }
+}
+
+async fn forward(
+    upstream: Arc<Upstream>,
+    request: Request<Incoming>,
+) -> Result<Response<Body>, Infallible> {
+    let Some(url) = upstream.target(&request) else {
+        let message = "in this step, gh reaches only this forge's API; for another host, set GH_HOST in the step's `env`";
+        return Ok(refusal(StatusCode::MISDIRECTED_REQUEST, message));
+    };
+    let (parts, body) = request.into_parts();
+    let mut outgoing = upstream.http.request(parts.method, url);
+    for (name, value) in &parts.headers {
+        if HEADERS.split(' ').any(|allowed| allowed == name.as_str()) {
+            outgoing = outgoing.header(name, value);
+        }
+    }
+    if !body.is_end_stream() {
+        outgoing = outgoing.body(Body::wrap(body));
+    }
+    Ok(match outgoing.send().await {
+        Ok(response) => {
+            let mut response = Response::<Body>::from(response);
+            response.headers_mut().remove(CONNECTION);
+            response.headers_mut().remove(TRANSFER_ENCODING);
+            response
+        }
+        Err(error) => refusal(
+            StatusCode::BAD_GATEWAY,
+            &format!("the runner cannot reach the server: {error}"),
+        ),
+    })
+}
+
+fn refusal(status: StatusCode, message: &str) -> Response<Body> {
+    let body = serde_json::json!({ "message": message }).to_string();
+    let mut response = Response::new(Body::from(body));
+    *response.status_mut() = status;
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    response
+}
