@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use ci_engine::{JobId, RunChanged, RunDeleted, Status};
+use ci_engine::{JobId, RunChanged, RunDeleted, RunId, Status};
 use domain::Repository;
 use domain::repositories::PurgeStep;
 use platform_blobs::Blobs;
@@ -75,6 +75,18 @@ async fn settle(logs: Logs, event: RunChanged) -> Result<Progress, JobError> {
         };
     }
     Ok(Progress::more_if(has_more))
+}
+
+impl Logs {
+    /// Removes the output of a run's completed jobs, as if it had expired.
+    #[boxed::future]
+    pub async fn expire_run(&self, run: RunId) -> Result<(), DbError> {
+        let stored = "run_id = $1 AND state <> 'expired' \
+            AND job_id IN (SELECT id FROM ci_jobs WHERE run_id = $1 AND status = 'completed')";
+        let remover = Remover::new(self);
+        while remover.remove(sql!(stored, run), MARK_EXPIRED).await? == Progress::More {}
+        Ok(())
+    }
 }
 
 /// Removes the output of jobs.

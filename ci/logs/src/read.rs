@@ -1,5 +1,6 @@
 //! Reads logs.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -123,9 +124,22 @@ impl Logs {
 
     /// Returns the whole log as text, with the time before each line.
     pub fn download(&self, job: &Job) -> BoxStream<'static, Result<Bytes, LogError>> {
-        let job = job.id;
-        let pieces = stream::try_unfold((self.clone(), 0), move |(logs, from)| async move {
-            let rows = logs.excerpt(job, false, from, usize::MAX).await?.rows;
+        self.download_rows(job.id, 0..u64::MAX)
+    }
+
+    /// Like [`download`](Self::download), for a range of rows.
+    pub fn download_rows(
+        &self,
+        job: JobId,
+        rows: Range<u64>,
+    ) -> BoxStream<'static, Result<Bytes, LogError>> {
+        let Range { start, end } = rows;
+        let pieces = stream::try_unfold((self.clone(), start), move |(logs, from)| async move {
+            if from >= end {
+                return Ok(None);
+            }
+            let limit = usize::try_from(end - from).unwrap_or(usize::MAX);
+            let rows = logs.excerpt(job, false, from, limit).await?.rows;
             let text = String::from_iter(rows.iter().map(|row| {
                 let time = jiff::Timestamp::from_millisecond(row.time.millis().cast_signed());
                 format!("{:.3} {}\n", time.unwrap_or_default(), row.text)

@@ -5,17 +5,17 @@ use std::ops::Deref;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use axum::body::Body;
 use axum::extract::FromRequestParts;
-use axum::response::{IntoResponse, Response};
-use ci_engine::{Conclusion, Error, Job, JobId, Result, Run, RunId, Status};
+use axum::response::Response;
+use ci_engine::{Error, Job, JobId, Result, Run, RunId};
+use ci_runs::{Attempt, Control, LogDownloads};
 use domain::{Action, Repository, Unit, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Actions, Read, Repo, Write, path_parameters};
-use frontend_core::request::{BaseUrl, set_file_policies};
+use frontend_core::request::BaseUrl;
+use http::HeaderValue;
 use http::request::Parts;
-use http::{HeaderValue, StatusCode, header};
 
 use crate::RunsModule;
 
@@ -141,83 +141,21 @@ impl Context {
             true => self.parameter("attempt").unwrap_or(0),
             false => run.attempt,
         };
-        self.attempt_of(run, number).await
+        Attempt::load(&self.engine, run, number).await
     }
 
-    /// Returns an attempt of a run. Only the latest has a row, so an earlier one is derived from its jobs.
-    pub(crate) async fn attempt_of(&self, mut run: Run, number: u32) -> Result<Attempt> {
-        let latest = run.attempt;
-        if !(1..=latest).contains(&number) {
-            return Err(Error::NotFound("attempt"));
+    pub(crate) fn control(&self) -> Control<'_> {
+        Control {
+            engine: &self.engine,
+            viewer: &self.viewer,
+            repo: &self.repo,
         }
-        let jobs = self.engine.jobs(run.id, number).await?;
-        if number < latest {
-            let own = jobs.iter().filter(|job| job.attempt == number);
-            let outer = jobs.iter().filter(|job| job.scope.is_empty());
-            let results = outer.filter_map(Job::result);
-            (run.attempt, run.status, run.needs_approval) = (number, Status::Completed, false);
-            run.conclusion = results.max().or(Some(Conclusion::Cancelled));
-            run.started = own.map(|job| job.created).min().unwrap_or(run.created);
-            run.completed = jobs.iter().filter_map(|job| job.completed).max();
-            run.triggering_actor_id = run.actor_id.filter(|_| number == 1);
-            run.message.clear();
-        }
-        Ok(Attempt { run, jobs, latest })
     }
 
     /// Responds with the whole log of the path's job.
     pub(crate) async fn download_log(&self) -> Result<Response, ApiError> {
-        let job = self.job().await?;
-        if job.started.is_none() {
-            return Err(Error::NotFound("log").into());
-        } else if self.logs.read(&job, 0, 1).await?.is_expired {
-            return Err(ApiError::new(StatusCode::GONE, "the log has expired"));
-        }
-        let disposition = format!("attachment; filename=\"job-{}.log\"", job.id);
-        let headers = [
-            (header::CONTENT_TYPE, "text/plain; charset=utf-8"),
-            (header::CONTENT_DISPOSITION, disposition.as_str()),
-        ];
-        let mut response = (headers, Body::from_stream(self.logs.download(&job))).into_response();
-        set_file_policies(response.headers_mut());
-        Ok(response)
-    }
-}
-
-/// An attempt of a run.
-#[derive(Debug)]
-pub(crate) struct Attempt {
-    /// The run as it is or was in this attempt.
-    pub(crate) run: Run,
-    pub(crate) jobs: Vec<Job>,
-    /// The number of the run's latest attempt.
-    pub(crate) latest: u32,
-}
-
-impl Attempt {
-    pub(crate) fn is_latest(&self) -> bool {
-        self.run.attempt == self.latest
-    }
-
-    /// Returns the path of an attempt's page below the repository's.
-    pub(crate) fn page_path(&self, number: u32) -> String {
-        match number == self.latest {
-            true => self.run.page_path(),
-            false => format!("{}/attempts/{number}", self.run.page_path()),
-        }
-    }
-
-    /// Returns the jobs of a scope in the file's order, with called jobs in place of their calls.
-    pub(crate) fn flatten(&self, scope: &str) -> Vec<&Job> {
-        let mut jobs = Vec::new();
-        for job in self.jobs.iter().filter(|job| job.scope == scope) {
-            let called = job.is_call.then(|| self.flatten(&job.inner_scope()));
-            jobs.extend(
-                called
-                    .filter(|called| !called.is_empty())
-                    .unwrap_or_else(|| vec![job]),
-            );
-        }
-        jobs
+        LogDownloads::new(&self.engine, &self.logs)
+            .serve_job(&self.job().await?)
+            .await
     }
 }

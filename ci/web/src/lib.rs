@@ -2,7 +2,6 @@
 
 mod api;
 mod context;
-mod control;
 mod limits;
 mod pages;
 mod query;

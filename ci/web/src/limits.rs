@@ -28,9 +28,3 @@ pub(crate) const GRAPH_BOXES: usize = 200;
 
 /// The combinations of a matrix that the graph shows.
 pub(crate) const GRAPH_COMBINATIONS: usize = 8;
-
-/// The longest comment on a deployment.
-pub(crate) const COMMENT_CHARS: usize = 1000;
-
-/// The most ids in one query.
-pub(crate) const QUERY_IDS: usize = 500;

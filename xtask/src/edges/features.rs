@@ -46,6 +46,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("ci-engine", &["ci-protocol", "ci-workflow"]),
     ("ci-logs", &["ci-engine", "ci-protocol"]),
+    ("ci-runs", &["ci-engine", "ci-logs"]),
     (
         "ci-settings",
         &[
@@ -78,6 +79,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "ci-engine",
             "ci-logs",
             "ci-protocol",
+            "ci-runs",
             "ci-workflow",
         ],
     ),

@@ -2,6 +2,7 @@
 
 use axum::Json;
 use ci_engine::{EnvironmentId, Error, Rerun};
+use ci_runs::{Command, Pending};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::user::User;
@@ -14,12 +15,14 @@ use utoipa::ToSchema;
 use super::model::{ActionWorkflowJob, ActionWorkflowRun};
 use super::{jobs, runs};
 use crate::context::{Context, Writer};
-use crate::control::{Command, Pending};
 
 type Reply<T = Value> = Result<(StatusCode, Json<T>), ApiError>;
 
 async fn perform(context: &Context, command: Command, status: StatusCode) -> Reply {
-    context.perform(&context.run().await?, command).await?;
+    context
+        .control()
+        .perform(&context.run().await?, command)
+        .await?;
     Ok((status, Json(json!({}))))
 }
 
@@ -29,6 +32,7 @@ async fn perform(context: &Context, command: Command, status: StatusCode) -> Rep
     responses((status = 204), (status = 400, description = "The run is not completed")))]
 pub(super) async fn delete(Writer(context): Writer) -> Result<StatusCode, ApiError> {
     match context
+        .control()
         .perform(&context.run().await?, Command::Delete)
         .await
     {
@@ -68,6 +72,7 @@ pub(super) async fn approve(Writer(context): Writer) -> Reply {
     responses((status = 201, body = ActionWorkflowRun), (status = 409, description = "The run cannot be run again")))]
 pub(super) async fn rerun(Writer(context): Writer) -> Reply<ActionWorkflowRun> {
     context
+        .control()
         .perform(&context.run().await?, Command::Rerun(Rerun::All))
         .await?;
     let model = runs::model(&context, context.run().await?).await?;
@@ -98,6 +103,7 @@ pub(super) async fn rerun_job(Writer(context): Writer) -> Reply<ActionWorkflowJo
     let old = context.job().await?;
     let run = context.engine.run(context.repo.key, old.run_id).await?;
     context
+        .control()
         .perform(&run, Command::Rerun(Rerun::Job(old.id)))
         .await?;
     let mut jobs = context
@@ -158,7 +164,7 @@ pub(super) async fn pending_deployments(context: Context) -> Reply<Vec<PendingDe
                 .collect(),
         }
     };
-    let pending = Box::pin(context.pending(&context.run().await?)).await?;
+    let pending = context.control().pending(&context.run().await?).await?;
     Ok((
         StatusCode::OK,
         Json(pending.into_iter().map(model).collect()),
@@ -194,7 +200,7 @@ pub(super) async fn review(
     context: Context,
     body: Result<Body<ReviewDeploymentsOption>, ApiError>,
 ) -> Reply<Vec<Deployment>> {
-    ApiError::require(context.review_access())?;
+    ApiError::require(context.control().review_access())?;
     let (run, Body(body)) = (context.run().await?, body?);
     let is_approved = match body.state.as_str() {
         "approved" => true,
@@ -202,7 +208,10 @@ pub(super) async fn review(
         _ => return Err(ApiError::invalid("state must be approved or rejected")),
     };
     let ids = Vec::from_iter(body.environment_ids.into_iter().map(EnvironmentId));
-    let reviewed = Box::pin(context.review(&run, &ids, is_approved, &body.comment)).await?;
+    let reviewed = context
+        .control()
+        .review(&run, &ids, is_approved, &body.comment)
+        .await?;
     let deployments = reviewed
         .into_iter()
         .flat_map(|it| it.jobs)

@@ -2,18 +2,18 @@
 
 use axum::Json;
 use ci_engine::{Job, select_jobs};
+use ci_runs::{JobSet, Within};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, SiteAdmin};
 use frontend_core::permission::{Members, Org};
 use http::Uri;
-use platform_db::{SqlBuilder, sql};
+use platform_db::sql;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::model::{ActionTask, ActionWorkflowJob};
 use super::{Reply, list_error};
 use crate::context::{Caller, Context};
-use crate::query::{Within, status_condition};
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -45,28 +45,23 @@ struct ActionTaskResponse {
     total_count: u64,
 }
 
-async fn list(caller: &Caller, mut query: SqlBuilder, uri: &Uri, paging: Paging) -> Reply {
+async fn list(caller: &Caller, jobs: JobSet, uri: &Uri, paging: Paging) -> Reply {
     let Query(filter) = Query::<JobFilter>::parse(uri)?;
-    let direction = match (filter.sort.as_deref(), filter.order.as_deref()) {
-        (None | Some("id"), None | Some("asc")) => "ASC",
-        (None | Some("id"), Some("desc")) => "DESC",
+    let is_descending = match (filter.sort.as_deref(), filter.order.as_deref()) {
+        (None | Some("id"), None | Some("asc")) => false,
+        (None | Some("id"), Some("desc")) => true,
         _ => return Err(ApiError::invalid("sort must be id, and order asc or desc")),
     };
-    let order = ["created", "run_id", "scope", "ordinal", "combination", "id"];
-    let order = order
-        .map(|column| format!("{column} {direction}"))
-        .join(", ");
-    // The jobs of a called workflow stand for their call, unless it was skipped or the server ended it.
-    query.push(sql!(
-        "AND (is_call = 0 OR conclusion = 'skipped' OR message <> '')"
-    ));
-    query.push(status_condition(filter.status.as_deref()).map_err(list_error)?);
-    let query = select_jobs(query.push(sql!(format!("ORDER BY {order}"))).build());
     let page = caller
-        .engine
-        .db
-        .fetch_page::<Job>(query, paging.slice())
-        .await?;
+        .lists()
+        .jobs(
+            jobs,
+            filter.status.as_deref(),
+            is_descending,
+            paging.slice(),
+        )
+        .await
+        .map_err(list_error)?;
     let body = ActionWorkflowJobsResponse {
         jobs: caller.job_models(&page.items, Caller::job_model).await?,
         total_count: page.total,
@@ -83,8 +78,8 @@ pub(super) async fn model(caller: &Caller, job: Job) -> Reply<Json<ActionWorkflo
 #[utoipa::path(get, path = "/repos/{owner}/{repo}/actions/jobs", tag = "repository", operation_id = "listWorkflowJobs",
     params(JobFilter, PageQuery), responses((status = 200, body = ActionWorkflowJobsResponse)))]
 pub(super) async fn of_repository(context: Context, uri: Uri, paging: Paging) -> Reply {
-    let query = context.within(Within::Repository(context.repo.key));
-    list(&context, query, &uri, paging).await
+    let jobs = JobSet::Within(Within::Repository(context.repo.key));
+    list(&context, jobs, &uri, paging).await
 }
 
 /// Lists a run's jobs.
@@ -93,12 +88,12 @@ pub(super) async fn of_repository(context: Context, uri: Uri, paging: Paging) ->
     responses((status = 200, body = ActionWorkflowJobsResponse)))]
 pub(super) async fn of_run(context: Context, uri: Uri, paging: Paging) -> Reply {
     let run = context.run().await?;
-    let query = match Query::<AttemptFilter>::parse(&uri)?.0.filter.as_deref() {
-        None | Some("latest") => "WHERE run_id = $1 AND superseded IS NULL",
-        Some("all") => "WHERE run_id = $1",
+    let jobs = match Query::<AttemptFilter>::parse(&uri)?.0.filter.as_deref() {
+        None | Some("latest") => JobSet::Attempt(run.id, run.attempt),
+        Some("all") => JobSet::Run(run.id),
         _ => return Err(ApiError::invalid("filter must be latest or all")),
     };
-    list(&context, SqlBuilder::new(sql!(query, run.id)), &uri, paging).await
+    list(&context, jobs, &uri, paging).await
 }
 
 /// Lists the jobs of an attempt, with those that it kept from earlier attempts.
@@ -108,9 +103,8 @@ pub(super) async fn of_run(context: Context, uri: Uri, paging: Paging) -> Reply 
     responses((status = 200, body = ActionWorkflowJobsResponse)))]
 pub(super) async fn of_attempt(context: Context, uri: Uri, paging: Paging) -> Reply {
     let run = context.attempt().await?.run;
-    let query = "WHERE run_id = $1 AND attempt <= $2 AND (superseded IS NULL OR superseded > $2)";
-    let query = SqlBuilder::new(sql!(query, run.id, run.attempt));
-    list(&context, query, &uri, paging).await
+    let jobs = JobSet::Attempt(run.id, run.attempt);
+    list(&context, jobs, &uri, paging).await
 }
 
 /// Lists the jobs in those repositories of an organisation that a member may read.
@@ -122,23 +116,23 @@ pub(super) async fn of_organization(
     uri: Uri,
     paging: Paging,
 ) -> Reply {
-    let query = caller.within(caller.in_organization(&org)?);
-    list(&caller, query, &uri, paging).await
+    let jobs = JobSet::Within(caller.in_organization(&org)?);
+    list(&caller, jobs, &uri, paging).await
 }
 
 /// Lists the jobs in the signed-in user's own repositories.
 #[utoipa::path(get, path = "/user/actions/jobs", tag = "user", operation_id = "getUserWorkflowJobs",
     params(JobFilter, PageQuery), responses((status = 200, body = ActionWorkflowJobsResponse)))]
 pub(super) async fn of_user(caller: Caller, uri: Uri, paging: Paging) -> Reply {
-    let query = caller.within(caller.in_own_repositories()?);
-    list(&caller, query, &uri, paging).await
+    let jobs = JobSet::Within(caller.in_own_repositories()?);
+    list(&caller, jobs, &uri, paging).await
 }
 
 /// Lists the jobs of all repositories.
 #[utoipa::path(get, path = "/admin/actions/jobs", tag = "admin", operation_id = "listAdminWorkflowJobs",
     params(JobFilter, PageQuery), responses((status = 200, body = ActionWorkflowJobsResponse)))]
 pub(super) async fn of_site(_: SiteAdmin, caller: Caller, uri: Uri, paging: Paging) -> Reply {
-    list(&caller, caller.within(Within::Site), &uri, paging).await
+    list(&caller, JobSet::Within(Within::Site), &uri, paging).await
 }
 
 /// Returns a job.

@@ -8,6 +8,7 @@ mod runs;
 use std::sync::Arc;
 
 use axum::response::Response;
+use ci_runs::Within;
 use domain::permissions::authorize_account;
 use domain::tokens::{Category, Level};
 use frontend_core::AppState;
@@ -19,7 +20,6 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::context::Caller;
-use crate::query::Within;
 
 type Reply<T = Response> = Result<T, ApiError>;
 

@@ -1,6 +1,7 @@
 //! The JSON models of runs and jobs.
 
 use ci_engine::{Job, Run, select_runs};
+use ci_runs::{State, actors};
 use domain::{Action, Repository, RepositoryKey, Unit};
 use frontend_core::api::ApiError;
 use frontend_core::api::repository::{self, describe_all};
@@ -11,8 +12,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::context::Caller;
-use crate::query::{actors, file_name};
-use crate::state::State;
+use crate::query::file_name;
 
 /// A run of a workflow.
 #[derive(Debug, Serialize, ToSchema)]

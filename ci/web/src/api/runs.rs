@@ -2,17 +2,34 @@
 
 use axum::Json;
 use ci_engine::{Run, WorkflowId};
+use ci_runs::Within;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, SiteAdmin};
 use frontend_core::permission::{Members, Org};
 use http::Uri;
-use serde::Serialize;
-use utoipa::ToSchema;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 
 use super::model::ActionWorkflowRun;
 use super::{Reply, list_error};
 use crate::context::{Caller, Context};
-use crate::query::{RunFilter, Within};
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct RunFilter {
+    /// The event that started the run, such as `push`.
+    event: Option<String>,
+    /// The branch or tag; for a pull request, its head branch.
+    branch: Option<String>,
+    /// A status or a conclusion. Repeat it for several.
+    status: Option<Vec<String>>,
+    /// The name of the account that caused the event.
+    actor: Option<String>,
+    /// The full id of the commit.
+    head_sha: Option<String>,
+    /// Whether `pull_requests` is left empty.
+    exclude_pull_requests: Option<bool>,
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 struct ActionWorkflowRunsResponse {
@@ -28,7 +45,18 @@ async fn list(
     paging: Paging,
 ) -> Reply {
     let Query(filter) = Query::<RunFilter>::parse(uri)?;
-    let page = caller.runs(within, workflow, &filter, paging.slice()).await;
+    let wanted = ci_runs::RunFilter {
+        event: filter.event,
+        branch: filter.branch,
+        status: filter.status,
+        actor: filter.actor,
+        head_sha: filter.head_sha,
+        ..Default::default()
+    };
+    let page = caller
+        .lists()
+        .runs(within, workflow, &wanted, paging.slice())
+        .await;
     let (page, with_pulls) = (
         page.map_err(list_error)?,
         filter.exclude_pull_requests != Some(true),

@@ -1,6 +1,7 @@
 //! The badge of a workflow.
 
 use ci_engine::{Conclusion, Result, WorkflowId};
+use ci_runs::comparable;
 use frontend_core::request::file_response;
 use frontend_ui::visitor::Visitor;
 use http::HeaderMap;
@@ -9,7 +10,6 @@ use platform_db::{SqlBuilder, sql};
 
 use super::{Reply, fingerprint};
 use crate::context::Context;
-use crate::query::comparable;
 
 /// The longest name on a badge.
 const NAME_CHARS: usize = 60;

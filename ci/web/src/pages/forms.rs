@@ -2,6 +2,7 @@
 
 use axum::response::IntoResponse;
 use ci_engine::{EnvironmentId, Error, JobId, Rerun, Result};
+use ci_runs::Command;
 use domain::Access;
 use frontend_ui::error::PageError;
 use frontend_ui::form::CsrfForm;
@@ -12,7 +13,6 @@ use serde::Deserialize;
 
 use super::Reply;
 use crate::context::{Context, Writer};
-use crate::control::Command;
 
 #[derive(Debug, Deserialize)]
 pub(super) struct ChangeForm {
@@ -55,7 +55,7 @@ pub(super) async fn change(
         ("rerun-failed", _) => rerun(Rerun::Failed),
         _ => return Err(Error::Invalid("the command is unknown".to_owned()).into()),
     };
-    let result = context.perform(&run, command).await;
+    let result = context.control().perform(&run, command).await;
     let path = match command == Command::Delete && result.is_ok() {
         true => format!("actions?workflow={}", run.workflow_id),
         false => run.page_path(),
@@ -69,11 +69,14 @@ pub(super) async fn review(
     context: Context,
     CsrfForm(form): CsrfForm<ReviewForm>,
 ) -> Reply {
-    if let Access::Forbidden(reason) = context.review_access() {
+    if let Access::Forbidden(reason) = context.control().review_access() {
         return Err(PageError::new(StatusCode::FORBIDDEN, reason.to_string()));
     }
     let (run, ids) = (context.run().await?, [EnvironmentId(form.environment)]);
-    let result = Box::pin(context.review(&run, &ids, form.approve, &form.comment)).await;
+    let result = context
+        .control()
+        .review(&run, &ids, form.approve, &form.comment)
+        .await;
     let message = match form.approve {
         true => "The deployment was approved.",
         false => "The deployment was rejected.",

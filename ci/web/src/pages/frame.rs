@@ -3,6 +3,7 @@
 use std::hash::Hash;
 
 use ci_engine::{Conclusion, Job, Run, Status};
+use ci_runs::Attempt;
 use domain::Action;
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Alert, Button, Link, Menu, icon};
@@ -13,8 +14,8 @@ use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 
 use super::{Live, Reply, fingerprint};
-use crate::context::{Attempt, Context};
-use crate::state::State;
+use crate::context::Context;
+use crate::state::{Appearance, State};
 
 /// A page about an attempt of a run.
 pub(super) struct Frame {
@@ -131,7 +132,7 @@ impl Frame {
         html! {
             a.ci-back href=(context.link(&format!("actions?workflow={}", run.workflow_id))) { (icon(icons::LuArrowLeft)) (run.name) }
             div.heading {
-                h1.grow.ci-title { (State::of_run(run)) span { (run.title) " " span.faint { "#" (run.number) } } }
+                h1.grow.ci-title { (State::of_run(run).icon()) span { (run.title) " " span.faint { "#" (run.number) } } }
                 div.row {
                     @if attempt.latest > 1 { (Menu::new(trigger).right().links(attempts)) }
                     @if self.may_change() { (self.buttons()) }
@@ -181,7 +182,7 @@ impl Frame {
             @for job in attempt.flatten("") {
                 a href=(self.job_href(job)) title=(job.name)
                     aria-current=[current.filter(|it| it.id == job.id).map(|_| "page")] {
-                    (State::of_job(job)) span.truncate { (job.name) }
+                    (State::of_job(job).icon()) span.truncate { (job.name) }
                 }
             }
             p { "Details" }

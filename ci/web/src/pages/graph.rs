@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use super::Elapsed;
 use super::frame::Frame;
 use crate::limits::{GRAPH_BOXES, GRAPH_COMBINATIONS};
-use crate::state::State;
+use crate::state::{Appearance, State};
 
 // Lengths in pixels.
 const ROW: u32 = 32;

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use ci_engine::{Conclusion, Job, Status};
 use ci_logs::Excerpt;
+use ci_runs::{Attempt, Section, sections};
 use domain::Action;
 use frontend_ui::components::{Alert, Button, icon, relative_time};
 use frontend_ui::format::number;
@@ -14,11 +15,10 @@ use maud::{Markup, html};
 use super::frame::Frame;
 use super::line::Line;
 use super::log::first_row;
-use super::sections::{Section, sections};
 use super::{Elapsed, Reply};
 use crate::context::Context;
 use crate::limits::{LIVE_LOG_ROWS, PAGE_LOG_ROWS};
-use crate::state::State;
+use crate::state::{Appearance, State};
 
 /// The rows of a log that a page has.
 #[derive(Default)]
@@ -35,7 +35,7 @@ pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
         .query("attempt")
         .and_then(|number| number.parse().ok());
     let number = number.filter(|number| (job.attempt..=last).contains(number));
-    let attempt = context.attempt_of(run, number.unwrap_or(last)).await?;
+    let attempt = Attempt::load(&context.engine, run, number.unwrap_or(last)).await?;
     let (frame, sections) = (
         Frame {
             visitor,
@@ -195,7 +195,7 @@ fn fold(visitor: &Visitor, index: usize, section: &Section<'_>, window: &Window)
         details.ci-step id={ "step-" (index) } open[is_notable(section) || is_requested] {
             summary id={ "step-" (index) "-title" } data-live data-state=(section.state.name())
                 data-start=(section.rows.start) data-end=(section.rows.end) {
-                (section.state) span.truncate { (section.name) } (Elapsed::new(visitor.now(), section.started, section.completed))
+                (section.state.icon()) span.truncate { (section.name) } (Elapsed::new(visitor.now(), section.started, section.completed))
             }
             div.ci-rows {
                 (link(earlier, earlier..shown.start))

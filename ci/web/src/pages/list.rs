@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ci_engine::{Result, Run, WorkflowId, WorkflowRow, select_workflows};
+use ci_runs::{Accounts, RunFilter, Within, actors};
 use domain::{AccountId, Action, Unit};
 use frontend_core::request::encode_path;
 use frontend_ui::components::{
@@ -22,8 +23,8 @@ use super::frame::ref_link;
 use super::{Elapsed, Live, Reply, account_link, fingerprint};
 use crate::context::Context;
 use crate::limits::{MENU_RUNS, MENU_WORKFLOWS};
-use crate::query::{Accounts, RunFilter, Within, actors, file_name};
-use crate::state::State;
+use crate::query::file_name;
+use crate::state::{Appearance, State};
 
 const STATUSES: [&str; 8] = [
     "success",
@@ -68,7 +69,9 @@ pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
     };
     let (repo, pager) = (&context.repo, Pager::new(&visitor));
     let id = workflow.as_ref().map(|workflow| workflow.id);
-    let runs = context.runs(Within::Repository(repo.key), id, &filter, pager.slice());
+    let runs = context
+        .lists()
+        .runs(Within::Repository(repo.key), id, &filter, pager.slice());
     let runs = runs.await?;
     let state = |run: &Run| (run.id, run.attempt, State::of_run(run));
     let live = Live {
@@ -242,7 +245,7 @@ async fn filter_menus(visitor: &Visitor, context: &Context) -> Result<Markup> {
 fn row(visitor: &Visitor, context: &Context, run: &Run, accounts: &Accounts) -> Markup {
     html! {
         li {
-            (State::of_run(run))
+            (State::of_run(run).icon())
             div {
                 a.name href=(context.link(&run.page_path())) { (run.title) }
                 @if run.needs_approval { " " (badge(Tone::Warning, "Needs approval")) }

@@ -6,13 +6,13 @@ use axum::Json;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use ci_logs::LogError;
+use ci_runs::sections;
 use frontend_core::api::ApiError;
 use frontend_ui::visitor::Visitor;
 use futures_util::stream;
 use serde::Serialize;
 
 use super::line::Line;
-use super::sections::sections;
 use super::{NO_STORE, Reply, fingerprint};
 use crate::context::Context;
 use crate::limits::{LOG_WAIT, SCRIPT_LOG_ROWS};

@@ -12,7 +12,6 @@ mod line;
 mod list;
 mod log;
 mod run;
-mod sections;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;

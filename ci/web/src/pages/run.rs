@@ -3,6 +3,7 @@
 use ci_artifacts::Artifact;
 use ci_engine::{Job, JobId, Status};
 use ci_protocol::extension::{Annotation, Severity};
+use ci_runs::{Accounts, COMMENT_CHARS, Pending, actors};
 use domain::Action;
 use frontend_markup::markdown::{self, Options, RepositoryLinks};
 use frontend_ui::components::{
@@ -17,10 +18,8 @@ use maud::{Markup, html};
 use super::frame::{Frame, ref_link};
 use super::{Elapsed, Reply, account_link, graph};
 use crate::context::Context;
-use crate::control::Pending;
-use crate::limits::COMMENT_CHARS;
-use crate::query::{Accounts, actors, file_name};
-use crate::state::State;
+use crate::query::file_name;
+use crate::state::{Appearance, State};
 
 /// `GET /{owner}/{repo}/actions/runs/{run}`, and the same followed by `/attempts/{attempt}`
 pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
@@ -42,7 +41,7 @@ pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
     );
     let accounts = context.accounts(ids).await?;
     let pending = match jobs.iter().any(|job| job.status == Status::Waiting) {
-        true => Box::pin(context.pending(run)).await?,
+        true => context.control().pending(run).await?,
         false => Vec::new(),
     };
     let annotations = frame.annotations(None).await?;
@@ -119,7 +118,7 @@ impl Frame {
             Vec::from_iter(users.chain(pending.teams.iter().map(|(_, name)| name.as_str())));
         html! {
             section.card.ci-review {
-                header { (State::Active(Status::Waiting)) h2 { "Deployment to " (environment.name) } }
+                header { (State::Active(Status::Waiting).icon()) h2 { "Deployment to " (environment.name) } }
                 div.inside {
                     p {
                         @for (index, job) in pending.jobs.iter().enumerate() { @if index > 0 { ", " } (self.job_link(job)) }

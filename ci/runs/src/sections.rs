@@ -7,20 +7,24 @@ use runtime::Timestamp;
 
 use crate::state::State;
 
-/// A fold of a job's page.
+/// A step of a job, its set-up or its completion.
 #[derive(Debug, Hash)]
-pub(super) struct Section<'a> {
-    pub(super) name: &'a str,
-    pub(super) state: State,
-    pub(super) started: Option<Timestamp>,
-    pub(super) completed: Option<Timestamp>,
+pub struct Section<'a> {
+    /// Its name.
+    pub name: &'a str,
+    /// Its state.
+    pub state: State,
+    /// When it started.
+    pub started: Option<Timestamp>,
+    /// When it ended.
+    pub completed: Option<Timestamp>,
     /// Its rows. The last section that has any ends at `u64::MAX`.
-    pub(super) rows: Range<u64>,
+    pub rows: Range<u64>,
 }
 
 /// Returns the sections of a job that a runner has taken. Each row is in exactly one of them, whatever
 /// the runner reports.
-pub(super) fn sections(job: &Job) -> Vec<Section<'_>> {
+pub fn sections(job: &Job) -> Vec<Section<'_>> {
     if job.started.is_none() {
         return Vec::new();
     }

@@ -1,44 +1,70 @@
 //! The changes to a run that REST and the pages share.
 
-use ci_engine::{Environment, EnvironmentId, Error, Job, Rerun, Result, Run};
+use ci_engine::{Engine, Environment, EnvironmentId, Error, Job, Rerun, Result, Run, Status};
+use ci_logs::Logs;
 use domain::accounts::Owner;
 use domain::audit::Event;
 use domain::permissions::{Audience, Reason, authorize_account};
 use domain::tokens::Level;
-use domain::{Access, TeamId, Unit};
+use domain::{Access, Repository, TeamId, Unit, Viewer};
 use platform_db::{SqlBuilder, sql};
 
-use crate::context::Context;
-use crate::limits::COMMENT_CHARS;
+use crate::load_accounts;
+
+/// The longest comment on a deployment.
+pub const COMMENT_CHARS: usize = 1000;
+
+/// A viewer who acts on the runs of a repository.
+#[derive(Clone, Copy, Debug)]
+pub struct Control<'a> {
+    /// The engine.
+    pub engine: &'a Engine,
+    /// The viewer.
+    pub viewer: &'a Viewer,
+    /// The repository.
+    pub repo: &'a Repository,
+}
 
 /// A change to a run by a viewer who may write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Command {
+pub enum Command {
+    /// Cancels it. Jobs and steps with `always()` continue.
     Cancel,
+    /// Cancels all its jobs without waiting for their runners.
     ForceCancel,
+    /// Lets a run from a fork start.
     Approve,
+    /// Deletes it.
     Delete,
+    /// Starts another attempt.
     Rerun(Rerun),
 }
 
 /// An environment for which jobs of a run wait.
 #[derive(Debug)]
-pub(crate) struct Pending {
-    pub(crate) environment: Environment,
-    pub(crate) jobs: Vec<Job>,
-    pub(crate) may_review: bool,
-    pub(crate) blocked_reason: Option<&'static str>,
-    pub(crate) users: Vec<Owner>,
+pub struct Pending {
+    /// The environment.
+    pub environment: Environment,
+    /// The waiting jobs.
+    pub jobs: Vec<Job>,
+    /// Whether the viewer may approve them.
+    pub may_review: bool,
+    /// Why nobody can approve, if so.
+    pub blocked_reason: Option<&'static str>,
+    /// The reviewing users.
+    pub users: Vec<Owner>,
     /// The reviewing teams by name. Only the organisation's members see them.
-    pub(crate) teams: Vec<(TeamId, String)>,
+    pub teams: Vec<(TeamId, String)>,
 }
 
-impl Context {
-    fn is_job(&self) -> bool {
+impl Control<'_> {
+    fn is_job(self) -> bool {
         self.viewer.user().is_some_and(|user| user.job.is_some())
     }
 
-    pub(crate) async fn perform(&self, run: &Run, command: Command) -> Result<()> {
+    /// Changes a run.
+    #[boxed::future]
+    pub async fn perform(self, run: &Run, command: Command) -> Result<()> {
         // A fork's run that was cancelled before its approval starts if it is run again.
         let starts_fork =
             command == Command::Approve || (run.is_fork && matches!(command, Command::Rerun(_)));
@@ -48,7 +74,7 @@ impl Context {
             ));
         }
         let (engine, name) = (
-            &self.engine,
+            self.engine,
             self.viewer.user().map_or("", |user| &user.name),
         );
         let action = match command {
@@ -59,37 +85,53 @@ impl Context {
                     .await;
             }
             Command::Rerun(which) => {
-                return Box::pin(engine.rerun(run, which, self.viewer.account())).await;
+                return engine.rerun(run, which, self.viewer.account()).await;
             }
             Command::Approve => engine.approve_run(run).await.map(|()| "ci.run.approve")?,
             Command::Delete => engine.delete_run(run).await.map(|()| "ci.run.delete")?,
         };
-        let event = Event::for_repository(action, &self.repo).detail("run", run.id);
+        let event = Event::for_repository(action, self.repo).detail("run", run.id);
         Ok(event
             .detail("workflow", &run.path)
             .record(&engine.db)
             .await?)
     }
 
+    /// Deletes the logs, annotations and summaries of a completed run, for a viewer who may write.
+    #[boxed::future]
+    pub async fn delete_logs(self, logs: &Logs, run: &Run) -> Result<()> {
+        if run.status != Status::Completed {
+            let problem = "only the logs of a completed run can be deleted";
+            return Err(Error::Forbidden(problem.to_owned()));
+        }
+        // The removal takes several batches, so its event goes first.
+        let event = Event::for_repository("ci.run.delete_logs", self.repo).detail("run", run.id);
+        event.record(&self.engine.db).await?;
+        Ok(logs.expire_run(run.id).await?)
+    }
+
     /// Decides whether the viewer's credentials can review at all. A reviewer needs only read access,
     /// but a token needs the scope for writing.
-    pub(crate) fn review_access(&self) -> Access {
-        match authorize_account(&self.viewer, Level::Write, Unit::Actions.category()) {
+    pub fn review_access(self) -> Access {
+        match authorize_account(self.viewer, Level::Write, Unit::Actions.category()) {
             Access::Granted if self.is_job() => Access::Forbidden(Reason::NotPermitted),
             Access::Granted if self.repo.archived.is_some() => Access::Forbidden(Reason::Archived),
             access => access,
         }
     }
 
-    pub(crate) async fn pending(&self, run: &Run) -> Result<Vec<Pending>> {
-        let (engine, mut pending) = (&self.engine, Vec::new());
+    /// Returns the environments for which jobs of a run wait.
+    #[boxed::future]
+    pub async fn pending(self, run: &Run) -> Result<Vec<Pending>> {
+        let (engine, mut pending) = (self.engine, Vec::new());
         for (environment, jobs) in engine.pending_deployments(run).await? {
             let rules = &environment.rules;
-            let reviewers = engine.reviewers(&self.repo, rules).await?;
-            let accounts = self.accounts(reviewers.users.iter().copied()).await?;
+            let reviewers = engine.reviewers(self.repo, rules).await?;
+            let accounts =
+                load_accounts(&engine.db, Vec::from_iter(reviewers.users.iter().copied())).await?;
             pending.push(Pending {
                 may_review: self.review_access() == Access::Granted
-                    && engine.may_review(&self.viewer, run, &environment).await?,
+                    && engine.may_review(self.viewer, run, &environment).await?,
                 blocked_reason: rules.blocked_reason(&reviewers),
                 users: reviewers
                     .users
@@ -104,11 +146,11 @@ impl Context {
         Ok(pending)
     }
 
-    async fn teams(&self, ids: &[TeamId]) -> Result<Vec<(TeamId, String)>> {
+    async fn teams(self, ids: &[TeamId]) -> Result<Vec<(TeamId, String)>> {
         let (organizations, owner) = (&self.engine.state.forge.organizations, &self.repo.owner);
-        let namespace = organizations.namespace(&self.viewer, &owner.name).await?;
+        let namespace = organizations.namespace(self.viewer, &owner.name).await?;
         if ids.is_empty()
-            || !namespace.is_some_and(|it| it.includes(&self.viewer, Audience::Members))
+            || !namespace.is_some_and(|it| it.includes(self.viewer, Audience::Members))
         {
             return Ok(Vec::new());
         }
@@ -122,8 +164,9 @@ impl Context {
 
     /// Approves or rejects the deployments to these environments, and returns them. If one of them is
     /// refused, none is reviewed.
-    pub(crate) async fn review(
-        &self,
+    #[boxed::future]
+    pub async fn review(
+        self,
         run: &Run,
         ids: &[EnvironmentId],
         is_approved: bool,
@@ -152,13 +195,13 @@ impl Context {
         }
         for Pending { environment, .. } in &pending {
             let review = self.engine.review_deployment(
-                &self.viewer,
+                self.viewer,
                 run,
                 environment.id,
                 is_approved,
                 comment,
             );
-            Box::pin(review).await?;
+            review.await?;
         }
         Ok(pending)
     }
