@@ -8,7 +8,7 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::message;
-use crate::{Engine, Error, Job, Json, Result, Review, Run, Status};
+use crate::{Engine, Error, Job, Json, Result, Review, Run, RunId, Status};
 
 id_type! {
     /// The id of an environment.
@@ -28,6 +28,17 @@ pub struct Environment {
     pub created: Timestamp,
     /// When it was last changed.
     pub updated: Timestamp,
+}
+
+/// A run that has [deployments](Job::is_deployment) advanced, so their jobs may have changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeployingRunAdvanced {
+    /// The run.
+    pub run: RunId,
+}
+
+impl platform_jobs::Event for DeployingRunAdvanced {
+    const NAME: &'static str = "ci.deploying_run_advanced";
 }
 
 /// The conditions under which a job may use an environment.

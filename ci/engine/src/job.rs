@@ -100,6 +100,9 @@ pub(crate) struct Plan {
     pub(crate) fail_fast: bool,
     pub(crate) max_parallel: Option<usize>,
     pub(crate) continue_on_error: bool,
+    /// Whether its environment has `deployment: false`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) skips_deployment: bool,
     pub(crate) timeout_seconds: u64,
     /// How often a runner took it without reporting on it.
     pub(crate) deliveries: u32,
@@ -244,6 +247,11 @@ impl Job {
     /// Returns the path of its page below the repository's.
     pub fn page_path(&self) -> String {
         format!("actions/runs/{}/jobs/{}", self.run_id, self.id)
+    }
+
+    /// Returns whether it counts as a deployment to its environment.
+    pub fn is_deployment(&self) -> bool {
+        !self.environment.is_empty() && !self.plan.skips_deployment
     }
 
     /// Returns whether it has ended.

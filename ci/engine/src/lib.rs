@@ -49,7 +49,7 @@ mod variables;
 pub use assign::Assignee;
 pub use config::Config;
 pub use definition::{UpstreamFiles, read_file};
-pub use environments::{Environment, EnvironmentId, EnvironmentRules};
+pub use environments::{DeployingRunAdvanced, Environment, EnvironmentId, EnvironmentRules};
 pub use error::{Error, Result};
 pub use gate::{DeploymentGate, Verdict};
 pub use job::{Job, JobId, Review, Step};
@@ -64,7 +64,7 @@ pub use rerun::Rerun;
 pub use run::{Conclusion, Run, RunChanged, RunDeleted, RunId, Status, WorkflowId, WorkflowRow};
 pub use runtime_token::RunningJob;
 pub use start::NewRun;
-pub use variables::{SECRET_KIND, Scope, VariableKind};
+pub use variables::{SECRET_KIND, Scope, VariableKind, Visibility};
 
 /// The topic that is notified when a job is queued, or a running one must stop.
 pub const QUEUE_TOPIC: &str = "ci.queue";

@@ -7,5 +7,9 @@ pub(crate) const SCHEMA: Schema = Schema {
     migrations: &[
         ("runs and settings", include_str!("schema.sql")),
         ("the API of jobs", crate::job_api::TABLE),
+        (
+            "visibility of secrets and variables",
+            r#"ALTER TABLE ci_variables ADD COLUMN visibility TEXT NOT NULL DEFAULT '"all"'"#,
+        ),
     ],
 };

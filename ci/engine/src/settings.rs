@@ -5,7 +5,7 @@ use domain::RepositoryKey;
 use domain::secrets::Secrets;
 use platform_db::{Guard, SqlBuilder, Statement, sql};
 
-use crate::{Environment, EnvironmentId, Json, Policy, Review, SECRET_KIND, Scope};
+use crate::{Environment, EnvironmentId, Json, Policy, Review, SECRET_KIND, Scope, Visibility};
 
 /// Creates an environment. The guard fails if its name is taken.
 pub fn insert_environment(repository: RepositoryKey, environment: &Environment) -> Statement {
@@ -62,6 +62,12 @@ pub fn delete_variable(id: i64) -> [Statement; 2] {
         sql!("DELETE FROM ci_variables WHERE id = $1", id).guarded(Guard::Rows(1)),
         Secrets::delete(SECRET_KIND, id),
     ]
+}
+
+/// Changes the visibility of a secret or a variable. The guard fails unless it is `expected`.
+pub fn replace_visibility(id: i64, expected: &Visibility, visibility: &Visibility) -> Statement {
+    let update = "UPDATE ci_variables SET visibility = $3 WHERE id = $1 AND visibility = $2";
+    sql!(update, id, Json(expected), Json(visibility)).guarded(Guard::Rows(1))
 }
 
 /// Deletes the values of all secrets of a holder.

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use domain::{AccountId, RepositoryKey};
+use domain::{AccountId, Repository, RepositoryKey};
 use futures_util::future::try_join_all;
 use platform_db::{Batch, DbError, Guard, sql, text_enum};
+use serde::{Deserialize, Serialize};
 
 use crate::limits::{NAME_CHARS, VALUE_BYTES, VALUES_PER_SCOPE};
 use crate::run::derive_id;
-use crate::{Engine, EnvironmentId, Error, Result};
+use crate::{Engine, EnvironmentId, Error, Json, Result};
 
 /// The `kind` in `module_secrets` of a secret's value. The holder is the id of its row in `ci_variables`.
 pub const SECRET_KIND: &str = "ci.secret";
@@ -45,6 +46,29 @@ text_enum! {
     }
 }
 
+/// The repositories whose jobs get a secret or a variable of their owner.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Visibility {
+    /// All.
+    All,
+    /// Those that are not public.
+    Private,
+    /// These.
+    Selected(Vec<RepositoryKey>),
+}
+
+impl Visibility {
+    /// Returns whether a repository of the owner gets the value.
+    pub fn includes(&self, repository: &Repository) -> bool {
+        match self {
+            Self::All => true,
+            Self::Private => !repository.is_public(),
+            Self::Selected(keys) => keys.contains(&repository.key),
+        }
+    }
+}
+
 fn check(kind: &str, name: &str, value: &str, description: &str) -> Result<()> {
     let is_valid = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
         && name.starts_with(|c: char| !c.is_ascii_digit())
@@ -71,10 +95,25 @@ impl Engine {
     #[boxed::future]
     pub async fn set_variable(
         &self,
+        target: (Scope, VariableKind),
+        name: &str,
+        value: &str,
+        description: &str,
+        batch: Batch,
+    ) -> Result<()> {
+        self.set_variable_with_visibility(target, name, value, description, None, batch)
+            .await
+    }
+
+    /// Like [`set_variable`](Self::set_variable). `None` keeps the visibility, which at first is `All`.
+    #[boxed::future]
+    pub async fn set_variable_with_visibility(
+        &self,
         (scope, kind): (Scope, VariableKind),
         name: &str,
         value: &str,
         description: &str,
+        visibility: Option<&Visibility>,
         mut batch: Batch,
     ) -> Result<()> {
         let (name, holder, noun) = (
@@ -101,6 +140,8 @@ impl Engine {
              ON CONFLICT (id) DO UPDATE SET content = $5, description = $6, updated = $7",
             id, holder, kind, name, content, description, self.db.now()
         ));
+        let update = "UPDATE ci_variables SET visibility = $2 WHERE id = $1";
+        batch.extend(visibility.map(|it| sql!(update, id, Json(it))));
         let within_limit = "SELECT id FROM ci_variables WHERE id = $1 \
             AND (SELECT count(*) FROM ci_variables WHERE holder_id = $2 AND kind = $3) <= $4";
         let within_limit = sql!(within_limit, id, holder, kind, VALUES_PER_SCOPE);
@@ -113,22 +154,29 @@ impl Engine {
         }
     }
 
-    /// Returns the id and the content of each name that the scopes define.
+    /// Returns the id and the content of each name that the scopes define for their repository.
     async fn rows(
         &self,
         scopes: &[Scope],
         kind: VariableKind,
     ) -> Result<BTreeMap<String, (i64, String)>, DbError> {
-        let query = "SELECT name, id, content FROM ci_variables WHERE holder_id = $1 AND kind = $2";
-        let read = |scope: &Scope| {
-            self.db
-                .fetch_all::<(String, i64, String)>(sql!(query, scope.holder(), kind))
-        };
-        let rows = try_join_all(Vec::from_iter(scopes.iter().map(read))).await?;
+        type Row = (String, i64, String, Json<Visibility>);
+        let query = "SELECT name, id, content, visibility FROM ci_variables WHERE holder_id = $1 AND kind = $2";
+        let read = |scope: &Scope| self.db.fetch_all::<Row>(sql!(query, scope.holder(), kind));
+        let mut rows = try_join_all(Vec::from_iter(scopes.iter().map(read)))
+            .await?
+            .concat();
+        for scope in scopes {
+            if let Scope::Repository(key) = scope
+                && rows.iter().any(|row| *row.3 != Visibility::All)
+            {
+                let repository = self.state.forge.repositories.by_key(*key).await?;
+                rows.retain(|row| repository.as_ref().is_some_and(|it| row.3.includes(it)));
+            }
+        }
         Ok(rows
             .into_iter()
-            .flatten()
-            .map(|(name, id, content)| (name, (id, content)))
+            .map(|(name, id, content, _)| (name, (id, content)))
             .collect())
     }
 

@@ -216,6 +216,8 @@ impl Step<'_> {
             let message = format!("runs-on needs a group, or 1 to {LABELS} labels");
             return Err(Error::new(steps.runs_on.position, message));
         }
+        let deployment = steps.environment.get("deployment").text(contexts);
+        job.plan.skips_deployment = deployment.is_ok_and(|text| text == "false");
         job.environment = one_line(&match &steps.environment.kind {
             NodeKind::Mapping(_) => steps.environment.get("name").text(contexts)?,
             _ => match steps.environment.evaluate(contexts)? {

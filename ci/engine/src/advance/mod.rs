@@ -18,8 +18,8 @@ use crate::contexts::Graph;
 use crate::definition::Definition;
 use crate::limits::APPROVAL_TIMEOUT;
 use crate::{
-    Conclusion, Engine, EnvironmentRules, Job, Json, Policy, QUEUE_TOPIC, Result, Run, RunChanged,
-    RunId, Scope, Status, Verdict,
+    Conclusion, DeployingRunAdvanced, Engine, EnvironmentRules, Job, Json, Policy, QUEUE_TOPIC,
+    Result, Run, RunChanged, RunId, Scope, Status, Verdict,
 };
 
 /// The number of statements at which a step is committed. One more transition adds at most 70.
@@ -369,6 +369,9 @@ impl<'a> Step<'a> {
                 &mut self.batch,
                 wake.since(self.now),
             )?;
+        }
+        if self.jobs.iter().any(Job::is_deployment) {
+            DeployingRunAdvanced { run: self.run.id }.publish(&self.engine.db, &mut batch)?;
         }
         batch.append(self.batch);
         Ok(batch.is_empty() || self.engine.try_execute(batch).await?)
