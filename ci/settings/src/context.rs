@@ -1,172 +1,40 @@
 //! The extractor through which routes and pages reach the settings of a scope.
 
-use std::ops::RangeInclusive;
-use std::sync::Arc;
+use std::ops::Deref;
 
 use axum::extract::FromRequestParts;
 use ci_actions::{ActionUsage, UsageScope};
-use ci_dispatch::runners::Runners;
-use ci_engine::{Engine, Environment, Error, Result};
-use domain::audit::Event;
-use domain::permissions::Reason;
-use domain::tokens::{Category, Level};
-use domain::{Forge, Namespace, Repository, Viewer};
-use frontend_core::AppState;
-use frontend_core::api::lookup::{namespace, signed_in};
-use frontend_core::api::{ApiError, SiteAdmin};
-use frontend_core::permission::{Actions, Administer, Org, Owners, Repo, path_parameters};
-use frontend_core::request::BaseUrl;
+use ci_engine::Result;
+use ci_management::ScopeSettings;
+pub(crate) use ci_management::{Scope, ScopeKind, in_range, on_guard};
+use frontend_core::api::ApiError;
 use http::request::Parts;
-use platform_db::{Batch, Page, Slice};
-use serde::Deserialize;
+use platform_db::{Page, Slice};
 
 use crate::Settings;
 
-/// The way in which a route names its scope. Each route has one as an extension.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ScopeKind {
-    Site,
-    /// Any user or organisation, for a site administrator.
-    Account,
-    /// The signed-in user.
-    User,
-    Organization,
-    Repository,
-    Environment,
-}
-
-/// The holder of settings.
-pub(crate) enum Scope {
-    Site,
-    Owner(Box<Namespace>),
-    Repository(Box<Repository>),
-    Environment(Box<Repository>, Box<Environment>),
-}
-
-/// The path parameters besides those of `Repo` and `Org`. Those that a route lacks are empty.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct Parameters {
-    name: String,
-    pub(crate) environment_name: String,
-    #[serde(alias = "secretname")]
-    pub(crate) variablename: String,
-    pub(crate) runner_id: String,
-    pub(crate) runner_group_id: String,
-}
-
 /// A request by someone who administers a scope.
-pub(crate) struct Context {
-    pub(crate) engine: Engine,
-    pub(crate) runners: Runners,
-    pub(crate) kind: ScopeKind,
-    pub(crate) scope: Scope,
-    pub(crate) viewer: Viewer,
-    pub(crate) base: BaseUrl,
-    pub(crate) parameters: Parameters,
-}
+pub(crate) struct Context(ScopeSettings);
 
-impl FromRequestParts<Arc<AppState>> for Context {
+impl<S: Sync> FromRequestParts<S> for Context {
     type Rejection = ApiError;
 
-    async fn from_request_parts(
-        parts: &mut Parts,
-        state: &Arc<AppState>,
-    ) -> Result<Self, ApiError> {
-        let viewer = parts.extensions.get().cloned().unwrap_or(Viewer::Anonymous);
-        let route = parts
-            .extensions
-            .get()
-            .cloned()
-            .zip(parts.extensions.get().copied());
-        let (Settings { engine, runners }, kind) = route.ok_or_else(ApiError::not_found)?;
-        let parameters: Parameters = path_parameters(parts).await?;
-        let scope = match kind {
-            ScopeKind::Site => SiteAdmin::from_request_parts(parts, state)
-                .await
-                .map(|_| Scope::Site)?,
-            ScopeKind::Account => {
-                SiteAdmin::from_request_parts(parts, state).await?;
-                Scope::Owner(Box::new(namespace(state, &viewer, &parameters.name).await?))
-            }
-            ScopeKind::User => {
-                let level = if parts.method.is_safe() {
-                    Level::Read
-                } else {
-                    Level::Write
-                };
-                Scope::Owner(Box::new(signed_in(&viewer, level, Category::User)?.into()))
-            }
-            ScopeKind::Organization => {
-                let org = Org::<Owners>::from_request_parts(parts, state).await?;
-                Scope::Owner(Box::new(org.into_inner()))
-            }
-            ScopeKind::Repository | ScopeKind::Environment => {
-                let repo = Repo::<Administer, Actions>::from_request_parts(parts, state).await?;
-                Scope::Repository(Box::new(repo.into_inner()))
-            }
-        };
-        // Settings are not public, even those of a public repository.
-        if viewer.signed_in().is_some_and(|it| it.scopes.public_only()) {
-            return Err(ApiError::forbidden(Reason::PublicOnly));
-        }
-        if viewer.user().is_some_and(|user| user.job.is_some()) {
-            return Err(ApiError::forbidden(Reason::NotPermitted));
-        }
-        let scope = match scope {
-            Scope::Repository(repository) if kind == ScopeKind::Environment => {
-                let environment = engine
-                    .environment(repository.key, &parameters.environment_name)
-                    .await?;
-                Scope::Environment(
-                    repository,
-                    Box::new(environment.ok_or(Error::NotFound("environment"))?),
-                )
-            }
-            scope => scope,
-        };
-        let base = BaseUrl::from_parts(parts);
-        Ok(Self {
-            engine,
-            runners,
-            kind,
-            scope,
-            viewer,
-            base,
-            parameters,
-        })
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
+        let module = parts.extensions.get().cloned();
+        let Settings { engine } = module.ok_or_else(ApiError::not_found)?;
+        ScopeSettings::authorize(engine, parts).await.map(Self)
+    }
+}
+
+impl Deref for Context {
+    type Target = ScopeSettings;
+
+    fn deref(&self) -> &ScopeSettings {
+        &self.0
     }
 }
 
 impl Context {
-    pub(crate) fn forge(&self) -> &Forge {
-        &self.engine.state.forge
-    }
-
-    /// Returns the scope as the engine names it. The site has no secrets, variables or policy.
-    pub(crate) fn holder(&self) -> Result<ci_engine::Scope> {
-        match &self.scope {
-            Scope::Site => Err(Error::NotFound("setting")),
-            Scope::Owner(it) => Ok(ci_engine::Scope::Owner(it.owner.id)),
-            Scope::Repository(it) => Ok(ci_engine::Scope::Repository(it.key)),
-            Scope::Environment(_, it) => Ok(ci_engine::Scope::Environment(it.id)),
-        }
-    }
-
-    pub(crate) fn repository(&self) -> Result<&Repository> {
-        match &self.scope {
-            Scope::Repository(repository) | Scope::Environment(repository, _) => Ok(repository),
-            _ => Err(Error::NotFound("repository")),
-        }
-    }
-
-    pub(crate) fn environment(&self) -> Result<&Environment> {
-        match &self.scope {
-            Scope::Environment(_, environment) => Ok(environment),
-            _ => Err(Error::NotFound("environment")),
-        }
-    }
-
     /// Lists the actions that the scope's jobs have used.
     pub(crate) async fn action_usage(&self, slice: Slice) -> Result<Page<ActionUsage>> {
         let scope = match &self.scope {
@@ -176,50 +44,4 @@ impl Context {
         };
         Ok(ci_actions::list_usage(&self.engine.db, scope, slice).await?)
     }
-
-    /// Starts the batch of a change with its audit event.
-    pub(crate) fn audit(&self, action: &'static str, details: &[(&'static str, &str)]) -> Batch {
-        let event = match &self.scope {
-            Scope::Site => Event::new(action, "instance"),
-            Scope::Owner(it) => Event::new(action, &it.owner.name).owner(it.owner.id),
-            Scope::Repository(repository) => Event::for_repository(action, repository),
-            Scope::Environment(repository, it) => {
-                Event::for_repository(action, repository).detail("environment", &it.name)
-            }
-        };
-        let event = details
-            .iter()
-            .fold(event, |event, (name, value)| event.detail(name, value));
-        event.statement(&self.engine.db).into()
-    }
-}
-
-/// Replaces the error of a failed guard.
-pub(crate) fn on_guard<T>(
-    result: Result<T, impl Into<Error>>,
-    replacement: impl FnOnce(usize) -> Error,
-) -> Result<T> {
-    result.map_err(|error| match error.into() {
-        Error::Db(error) => error.failed_guard().map_or(Error::Db(error), replacement),
-        error => error,
-    })
-}
-
-/// Converts a number that must be in a range. `noun` starts the error's message.
-pub(crate) fn in_range<T: TryFrom<i64>>(
-    noun: &str,
-    number: Option<i64>,
-    range: RangeInclusive<i64>,
-) -> Result<Option<T>> {
-    let invalid = || {
-        Error::Invalid(format!(
-            "{noun} must be from {} to {}",
-            range.start(),
-            range.end()
-        ))
-    };
-    let convert = |number: i64| T::try_from(number).ok().filter(|_| range.contains(&number));
-    number
-        .map(|number| convert(number).ok_or_else(invalid))
-        .transpose()
 }

@@ -1,23 +1,18 @@
 //! REST routes and pages for the settings of CI: secrets, variables, environments, runners and policy.
 //!
-//! The tables belong to `ci-engine` and `ci-dispatch`. Each handler is mounted once for each kind of
+//! Most use cases are those of `ci-management`. Each handler is mounted once for each kind of
 //! scope, and reaches its data through a `Context`, which checks the permission.
 
 mod api;
 mod context;
-mod environments;
 mod interrupted;
 mod limits;
 mod pages;
 mod policy;
-mod reviewers;
-mod runners;
-mod variables;
 
 use std::sync::Arc;
 
 use axum::{Extension, Router};
-use ci_dispatch::runners::Runners;
 use ci_engine::Engine;
 use frontend_core::{AppState, Module, NavigationEntry};
 use platform_jobs::Registry;
@@ -27,7 +22,6 @@ use utoipa_axum::router::OpenApiRouter;
 #[derive(Clone, Debug)]
 pub struct Settings {
     engine: Engine,
-    runners: Runners,
 }
 
 impl Settings {
@@ -35,7 +29,6 @@ impl Settings {
     pub fn new(engine: &Engine) -> Self {
         Self {
             engine: engine.clone(),
-            runners: Runners::new(engine),
         }
     }
 }
@@ -54,7 +47,7 @@ impl Module for Settings {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.register(self.engine.clone(), environments::wake_runs);
+        ci_management::register_jobs(&self.engine, registry);
         registry.subscribe("ci.interrupted", self.engine.clone(), interrupted::rerun);
     }
 }

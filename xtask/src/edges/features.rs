@@ -46,6 +46,10 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("ci-engine", &["ci-protocol", "ci-workflow"]),
     ("ci-logs", &["ci-engine", "ci-protocol"]),
+    (
+        "ci-management",
+        &["ci-dispatch", "ci-engine", "ci-workflow", "scan-core"],
+    ),
     ("ci-runs", &["ci-engine", "ci-logs"]),
     (
         "ci-settings",
@@ -53,6 +57,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "ci-actions",
             "ci-dispatch",
             "ci-engine",
+            "ci-management",
             "ci-workflow",
             "review-findings-ui",
             "scan-core",

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::response::Response;
 use ci_engine::{Environment, Error, Result};
+use ci_management::{Reviewer, environment_path, environment_segment, severity, wait_minutes};
 use frontend_core::api::json::{Body, parse};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Unsupported};
@@ -15,9 +16,6 @@ use utoipa_axum::routes;
 
 use super::Routes;
 use crate::context::Context;
-use crate::environments::{severity, wait_minutes};
-use crate::pages::{environment_path, environment_segment};
-use crate::reviewers::Reviewer;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -182,16 +180,6 @@ async fn model(context: &Context, environment: Environment) -> Result<Environmen
     })
 }
 
-async fn find(context: &Context) -> Result<Option<Environment>> {
-    Ok(context
-        .engine
-        .environment(
-            context.repository()?.key,
-            &context.parameters.environment_name,
-        )
-        .await?)
-}
-
 /// Lists environments.
 #[utoipa::path(get, path = "/environments", operation_id = "repoListEnvironments",
     params(PageQuery), responses((status = 200, body = EnvironmentList)))]
@@ -211,7 +199,8 @@ async fn list(context: Context, paging: Paging) -> Result<Response, ApiError> {
 #[utoipa::path(get, path = "/environments/{environment_name}", operation_id = "repoGetEnvironment",
     params(("environment_name" = String, Path)), responses((status = 200, body = EnvironmentModel)))]
 async fn get(context: Context) -> Result<Json<EnvironmentModel>, ApiError> {
-    let environment = find(&context)
+    let environment = context
+        .find_environment()
         .await?
         .ok_or(Error::NotFound("environment"))?;
     Ok(Json(model(&context, environment).await?))
@@ -227,8 +216,10 @@ async fn put(
 ) -> Result<Json<EnvironmentModel>, ApiError> {
     // The parser treats null as absent, but here it removes a rule.
     let is_null = |field: &str| json.get(field).is_some_and(Value::is_null);
-    let (body, old): (EnvironmentOption, _) =
-        (parse(json.to_string().as_bytes())?, find(&context).await?);
+    let (body, old): (EnvironmentOption, _) = (
+        parse(json.to_string().as_bytes())?,
+        context.find_environment().await?,
+    );
     let mut rules = old
         .as_ref()
         .map(|old| old.rules.0.clone())
@@ -277,7 +268,8 @@ async fn put(
 #[utoipa::path(delete, path = "/environments/{environment_name}", operation_id = "repoDeleteEnvironment",
     params(("environment_name" = String, Path)), responses((status = 204)))]
 async fn delete(context: Context) -> Result<StatusCode, ApiError> {
-    let environment = find(&context)
+    let environment = context
+        .find_environment()
         .await?
         .ok_or(Error::NotFound("environment"))?;
     context.delete_environment(&environment).await?;

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::response::Response;
 use ci_dispatch::runners::{GroupSettings, RunnerGroup};
+use ci_management::check_repository_count;
 use domain::RepositoryKey;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
@@ -14,7 +15,6 @@ use utoipa_axum::routes;
 
 use super::Routes;
 use crate::context::Context;
-use crate::runners::check_repository_count;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -3,10 +3,9 @@
 use axum::Json;
 use axum::response::Response;
 use ci_dispatch::runners::{DEFAULT_GROUP, Health, Runner, RunnerFilter};
+use ci_management::group_id;
 use domain::automations::Pause;
-use domain::tokens::{Category, Level};
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::time::rfc3339;
@@ -17,7 +16,6 @@ use utoipa_axum::routes;
 
 use super::Routes;
 use crate::context::{Context, ScopeKind};
-use crate::runners::group_id;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -185,22 +183,6 @@ async fn delete(context: Context) -> Result<StatusCode, ApiError> {
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// A runner gets the code and the secrets of its jobs, so a scope that only reads, or that covers only an
-/// account's settings, does not suffice for a registration token.
-fn require_token_scopes(context: &Context) -> Result<(), ApiError> {
-    let category = match context.kind {
-        ScopeKind::Site | ScopeKind::Account => {
-            return signed_in(&context.viewer, Level::Write, Category::Admin).map(drop);
-        }
-        ScopeKind::User => Category::User,
-        ScopeKind::Organization => Category::Organization,
-        ScopeKind::Repository | ScopeKind::Environment => Category::Repository,
-    };
-    signed_in(&context.viewer, Level::Write, category)?;
-    ApiError::refuse_delegated(&context.viewer)?;
-    signed_in(&context.viewer, Level::Read, Category::Repository).map(drop)
-}
-
 /// Gets the registration token, as older versions of Gitea do.
 #[utoipa::path(get, path = "/runners/registration-token", operation_id = "{scope}GetRunnerRegistrationToken",
     params(TokenQuery), responses((status = 200, body = RegistrationToken)))]
@@ -218,7 +200,7 @@ async fn create_token(
     context: Context,
     Query(query): Query<TokenQuery>,
 ) -> Result<Json<RegistrationToken>, ApiError> {
-    require_token_scopes(&context)?;
+    context.require_token_scopes()?;
     let group = query.runner_group_id.and_then(group_id);
     let token = context
         .runners
@@ -234,7 +216,7 @@ async fn reset_token(
     context: Context,
     Query(query): Query<TokenQuery>,
 ) -> Result<Json<RegistrationToken>, ApiError> {
-    require_token_scopes(&context)?;
+    context.require_token_scopes()?;
     let token = context
         .reset_token(query.runner_group_id.unwrap_or(0))
         .await?;

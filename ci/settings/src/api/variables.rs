@@ -4,6 +4,7 @@ use axum::Json;
 use axum::response::Response;
 use ci_engine::VariableKind::{self, Secret};
 use ci_engine::{Error, Result};
+use ci_management::{Input, Variable};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
@@ -15,7 +16,6 @@ use utoipa_axum::routes;
 
 use super::Routes;
 use crate::context::{Context, Scope};
-use crate::variables::{Input, Variable};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -162,6 +162,7 @@ async fn put_secret(
         name: &context.parameters.variablename,
         value: &body.data,
         description: body.description.as_deref(),
+        visibility: None,
     };
     save(
         &context,
@@ -213,6 +214,7 @@ async fn create_variable(
         name: &context.parameters.variablename,
         value: &body.value,
         description: body.description.as_deref(),
+        visibility: None,
     };
     save(&context, VariableKind::Variable, None, input).await
 }
@@ -234,6 +236,7 @@ async fn update_variable(
         name,
         value: &body.value,
         description: body.description.as_deref(),
+        visibility: None,
     };
     save(&context, VariableKind::Variable, Some(old), input).await
 }

@@ -3,6 +3,7 @@
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use ci_engine::{Conclusion, EnvironmentRules, Job, Result, Status, select_runs};
+use ci_management::{Reviewer, severity, wait_minutes};
 use frontend_ui::components::{
     Alert, DangerZone, EmptyState, Heading, Pager, Tone, badge, external_link, relative_time,
 };
@@ -17,8 +18,6 @@ use serde::Deserialize;
 use super::{
     LongForm, PageContext, PageResult, Routes, SETTINGS_PATH, environment_path, lines, number,
 };
-use crate::environments::{severity, wait_minutes};
-use crate::reviewers::Reviewer;
 
 /// Returns the routes below a repository's settings.
 pub(super) fn list_routes() -> Routes {

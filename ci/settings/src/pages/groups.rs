@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use axum::routing::{get, post};
 use ci_dispatch::runners::{GroupSettings, RunnerGroup};
 use ci_engine::{Error, Result};
+use ci_management::check_repository_count;
 use frontend_ui::components::{Button, EmptyState, Heading, Pager};
 use frontend_ui::form::{CsrfForm, Errors, Field};
 use frontend_ui::format::plural;
@@ -14,7 +15,6 @@ use serde::Deserialize;
 
 use super::{LongForm, PageContext, PageResult, Routes, lines};
 use crate::context::Scope;
-use crate::runners::check_repository_count;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

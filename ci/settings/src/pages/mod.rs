@@ -15,6 +15,7 @@ use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
 use ci_engine::Error;
+use ci_management::environment_path;
 use domain::{Repository, Unit};
 use frontend_core::request::encode_path;
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
@@ -97,20 +98,6 @@ pub(crate) fn navigation() -> Vec<NavigationEntry> {
         entry(NavigationArea::UserSettings, USER_PATH),
         entry(NavigationArea::Administration, SITE_PATH),
     ]
-}
-
-/// Encodes an environment's name as one segment of a path.
-pub(crate) fn environment_segment(name: &str) -> String {
-    encode_path(name).replace('/', "%2F")
-}
-
-/// Returns the path of an environment's page.
-pub(crate) fn environment_path(repository: &Repository, name: &str) -> String {
-    format!(
-        "/{}{SETTINGS_PATH}/environments/{}",
-        repository.full_name(),
-        environment_segment(name)
-    )
 }
 
 /// The [`Context`] of a page. A visitor who is not signed in is sent to the sign-in page.

@@ -6,6 +6,7 @@ use axum::routing::{get, post};
 use ci_dispatch::limits::GROUPS_PER_SCOPE;
 use ci_dispatch::runners::{DEFAULT_GROUP, Health, Runner, RunnerFilter, RunnerScope};
 use ci_engine::{Job, Result, select_jobs};
+use ci_management::group_id;
 use domain::{Action, Slice, Unit};
 use frontend_ui::components::{
     Button, DangerZone, EmptyState, Heading, Pager, Tone, badge, code_block, copy_field,
@@ -20,7 +21,6 @@ use serde::Deserialize;
 use super::{PageContext, PageResult, Routes, number};
 use crate::context::Scope;
 use crate::limits::SHOWN_JOBS;
-use crate::runners::group_id;
 
 pub(super) fn routes() -> Routes {
     Routes::new()

@@ -2,7 +2,8 @@
 
 use axum::Extension;
 use axum::routing::{get, post};
-use ci_engine::VariableKind;
+use ci_engine::{VariableKind, Visibility};
+use ci_management::{Input, Variable};
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, relative_time};
 use frontend_ui::form::{CsrfForm, Errors, Field};
 use frontend_ui::icons;
@@ -11,7 +12,6 @@ use serde::Deserialize;
 
 use super::{LongForm, PageContext, PageResult, Routes};
 use crate::context::ScopeKind;
-use crate::variables::{Input, Variable};
 
 /// The characters of a value that the list shows.
 const SHOWN_CHARS: usize = 120;
@@ -67,7 +67,7 @@ async fn list(page: PageContext, Extension(kind): Kind) -> PageResult {
             "For all workflows of this repository. They override those of its owner."
         }
         _ => {
-            "For all repositories of this account. Everyone who can push to one of them can read the values."
+            "For the repositories of this account. Everyone who can push to one of them can read the values."
         }
     };
     let add = Button::link(format!("Add {noun}"), page.path(&format!("/{noun}s/new"))).primary();
@@ -89,6 +89,11 @@ async fn list(page: PageContext, Extension(kind): Kind) -> PageResult {
                         }
                         div.meta {
                             @if !variable.description.is_empty() { span { (variable.description) } }
+                            @match &*variable.visibility {
+                                Visibility::All => {}
+                                Visibility::Private => { span { "Not for public repositories" } }
+                                Visibility::Selected(_) => { span { "Only for selected repositories" } }
+                            }
                             span { "Updated " (relative_time(&page.visitor, variable.updated)) }
                         }
                     }
@@ -141,6 +146,7 @@ async fn save(
         name: &form.name,
         value: &value,
         description: Some(&form.description),
+        visibility: None,
     };
     let Err(error) = page.save_variable(kind, old.as_ref(), input).await else {
         return page.done(&format!("/{noun}s"), &format!("The {noun} was saved."));

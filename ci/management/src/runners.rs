@@ -6,17 +6,20 @@ use ci_dispatch::runners::{
 };
 use ci_engine::{Error, Result};
 use domain::RepositoryKey;
+use domain::tokens::{Category, Level};
+use frontend_core::api::ApiError;
+use frontend_core::api::lookup::signed_in;
 use platform_db::{SqlBuilder, sql};
 
-use crate::context::{Context, Scope};
+use crate::scope::{Scope, ScopeKind, ScopeSettings};
 
 /// Converts the number by which REST and forms name a group. 0 is the default group.
-pub(crate) fn group_id(number: i64) -> Option<GroupId> {
+pub fn group_id(number: i64) -> Option<GroupId> {
     (number != 0).then_some(GroupId(number))
 }
 
 /// Refuses more repositories than a group may list, before they are looked up.
-pub(crate) fn check_repository_count(count: usize) -> Result<()> {
+pub fn check_repository_count(count: usize) -> Result<()> {
     match count > GROUP_REPOSITORIES {
         true => Err(Error::Invalid(format!(
             "a runner group lists at most {GROUP_REPOSITORIES} repositories"
@@ -25,8 +28,9 @@ pub(crate) fn check_repository_count(count: usize) -> Result<()> {
     }
 }
 
-impl Context {
-    pub(crate) fn runner_scope(&self) -> RunnerScope {
+impl ScopeSettings {
+    /// Returns the scope as the store of runners names it.
+    pub fn runner_scope(&self) -> RunnerScope {
         match &self.scope {
             Scope::Site => RunnerScope::Instance,
             Scope::Owner(it) => RunnerScope::Owner(it.owner.id),
@@ -35,12 +39,13 @@ impl Context {
     }
 
     /// Returns whether a runner is managed here. The site manages those of all scopes.
-    pub(crate) fn manages(&self, runner: &Runner) -> bool {
+    pub fn manages(&self, runner: &Runner) -> bool {
         [RunnerScope::Instance, runner.scope()].contains(&self.runner_scope())
     }
 
     /// Returns the runner that the path names.
-    pub(crate) async fn runner(&self) -> Result<Runner> {
+    #[boxed::future]
+    pub async fn runner(&self) -> Result<Runner> {
         let runner = self
             .runners
             .find(RunnerId(self.parameters.runner_id.parse().unwrap_or(0)))
@@ -50,7 +55,9 @@ impl Context {
             .ok_or(Error::NotFound("runner"))
     }
 
-    pub(crate) async fn change_runner(
+    /// Disables, enables or moves the runner that the path names. `None` keeps a value.
+    #[boxed::future]
+    pub async fn change_runner(
         &self,
         disabled: Option<bool>,
         group: Option<i64>,
@@ -78,7 +85,9 @@ impl Context {
         self.runners.update(&runner, change, batch).await
     }
 
-    pub(crate) async fn delete_runner(&self) -> Result<()> {
+    /// Deletes the runner that the path names.
+    #[boxed::future]
+    pub async fn delete_runner(&self) -> Result<()> {
         let runner = self.runner().await?;
         let batch = self.audit(
             "ci.runner.delete",
@@ -87,7 +96,27 @@ impl Context {
         self.runners.delete(&runner, batch).await
     }
 
-    pub(crate) async fn reset_token(&self, group: i64) -> Result<String> {
+    /// Checks the scopes of the viewer's token before a registration token is shown.
+    ///
+    /// A runner gets the code and the secrets of its jobs, so a scope that only reads, or that covers only an
+    /// account's settings, does not suffice for a registration token.
+    pub fn require_token_scopes(&self) -> Result<(), ApiError> {
+        let category = match self.kind {
+            ScopeKind::Site | ScopeKind::Account => {
+                return signed_in(&self.viewer, Level::Write, Category::Admin).map(drop);
+            }
+            ScopeKind::User => Category::User,
+            ScopeKind::Organization => Category::Organization,
+            ScopeKind::Repository | ScopeKind::Environment => Category::Repository,
+        };
+        signed_in(&self.viewer, Level::Write, category)?;
+        ApiError::refuse_delegated(&self.viewer)?;
+        signed_in(&self.viewer, Level::Read, Category::Repository).map(drop)
+    }
+
+    /// Replaces a group's registration token, and returns the new one.
+    #[boxed::future]
+    pub async fn reset_token(&self, group: i64) -> Result<String> {
         let batch = self.audit("ci.runner_token.reset", &[("group", &group.to_string())]);
         self.runners
             .reset_registration_token(self.runner_scope(), group_id(group), batch)
@@ -95,13 +124,15 @@ impl Context {
     }
 
     /// Returns the group that the path names.
-    pub(crate) async fn group(&self) -> Result<RunnerGroup> {
+    #[boxed::future]
+    pub async fn group(&self) -> Result<RunnerGroup> {
         let id = GroupId(self.parameters.runner_group_id.parse().unwrap_or(0));
         self.runners.group(self.runner_scope(), id).await
     }
 
     /// Returns the ids and full names of those of the repositories that are in the scope.
-    pub(crate) async fn repository_names(
+    #[boxed::future]
+    pub async fn repository_names(
         &self,
         keys: &[RepositoryKey],
     ) -> Result<Vec<(RepositoryKey, String)>> {
@@ -120,7 +151,8 @@ impl Context {
     }
 
     /// Creates a group, or replaces the settings of `old`. Its repositories must have been checked.
-    pub(crate) async fn save_group(
+    #[boxed::future]
+    pub async fn save_group(
         &self,
         old: Option<&RunnerGroup>,
         settings: &GroupSettings,
@@ -148,7 +180,9 @@ impl Context {
         }
     }
 
-    pub(crate) async fn delete_group(&self) -> Result<()> {
+    /// Deletes the group that the path names.
+    #[boxed::future]
+    pub async fn delete_group(&self) -> Result<()> {
         let group = self.group().await?;
         let batch = self.audit("ci.runner_group.delete", &[("name", &group.name)]);
         self.runners

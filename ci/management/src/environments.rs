@@ -6,20 +6,21 @@ use ci_engine::{
     select_jobs, settings,
 };
 use ci_workflow::filter::Filter;
-use domain::RepositoryKey;
+use domain::{Repository, RepositoryKey};
+use frontend_core::request::encode_path;
 use platform_db::{Batch, Guard, Page, Slice, sql};
-use platform_jobs::{Job as _, JobError, Progress};
+use platform_jobs::{Job as _, JobError, Progress, Registry};
 use scan_core::Severity;
 use serde::{Deserialize, Serialize};
 
-use crate::context::{Context, in_range, on_guard};
 use crate::limits::{
     ENVIRONMENTS, PATTERN_BYTES, RUNS_PER_STEP, SEARCHED_JOBS, SHOWN_DEPLOYMENTS, WAIT_MINUTES,
 };
+use crate::scope::{ScopeSettings, in_range, on_guard};
 
 /// Makes the runs of a repository that wait for an environment advance, so that they apply its new rules.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct WakeRuns {
+struct WakeRuns {
     repository: RepositoryKey,
     after: RunId,
 }
@@ -28,7 +29,12 @@ impl platform_jobs::Job for WakeRuns {
     const NAME: &'static str = "ci.wake_waiting_runs";
 }
 
-pub(crate) async fn wake_runs(
+/// Registers the job that a change of an environment enqueues.
+pub fn register_jobs(engine: &Engine, registry: &mut Registry) {
+    registry.register(engine.clone(), wake_runs);
+}
+
+async fn wake_runs(
     engine: Engine,
     WakeRuns { repository, after }: WakeRuns,
 ) -> Result<Progress, JobError> {
@@ -51,13 +57,27 @@ pub(crate) async fn wake_runs(
     Ok(Progress::Done)
 }
 
+/// Encodes an environment's name as one segment of a path.
+pub fn environment_segment(name: &str) -> String {
+    encode_path(name).replace('/', "%2F")
+}
+
+/// Returns the path of an environment's page.
+pub fn environment_path(repository: &Repository, name: &str) -> String {
+    format!(
+        "/{}/settings/actions/environments/{}",
+        repository.full_name(),
+        environment_segment(name)
+    )
+}
+
 /// Checks the minutes of a wait timer.
-pub(crate) fn wait_minutes(minutes: Option<i64>) -> Result<Option<u32>> {
+pub fn wait_minutes(minutes: Option<i64>) -> Result<Option<u32>> {
     in_range("the wait timer's minutes", minutes, 0..=WAIT_MINUTES)
 }
 
 /// Checks the severity from which findings refuse a deployment. An empty text means no such rule.
-pub(crate) fn severity(text: &str) -> Result<Option<String>> {
+pub fn severity(text: &str) -> Result<Option<String>> {
     match Severity::parse(text) {
         Some(severity) => Ok(Some(severity.as_str().to_owned())),
         None if text.trim().is_empty() => Ok(None),
@@ -96,8 +116,10 @@ fn check(name: &str, rules: &EnvironmentRules) -> Result<()> {
     Ok(())
 }
 
-impl Context {
-    pub(crate) async fn environments(&self, slice: Slice) -> Result<Page<Environment>> {
+impl ScopeSettings {
+    /// Lists the repository's environments by name.
+    #[boxed::future]
+    pub async fn environments(&self, slice: Slice) -> Result<Page<Environment>> {
         let query = "SELECT id, name, rules, created, updated FROM ci_environments \
                      WHERE repository_id = $1 ORDER BY name_key";
         Ok(self
@@ -107,8 +129,16 @@ impl Context {
             .await?)
     }
 
+    /// Finds the environment that the path names.
+    #[boxed::future]
+    pub async fn find_environment(&self) -> Result<Option<Environment>> {
+        let (key, name) = (self.repository()?.key, &self.parameters.environment_name);
+        Ok(self.engine.environment(key, name).await?)
+    }
+
     /// Creates an environment, or replaces the rules of `old`. The reviewers must have been checked.
-    pub(crate) async fn save_environment(
+    #[boxed::future]
+    pub async fn save_environment(
         &self,
         old: Option<&Environment>,
         name: &str,
@@ -154,7 +184,8 @@ impl Context {
 
     /// Deletes an environment with its secrets and variables. The jobs that wait for it are rejected,
     /// since they would otherwise start without approval.
-    pub(crate) async fn delete_environment(&self, environment: &Environment) -> Result<()> {
+    #[boxed::future]
+    pub async fn delete_environment(&self, environment: &Environment) -> Result<()> {
         let (db, repository, id) = (&self.engine.db, self.repository()?.key, environment.id);
         let mut batch = self.audit(
             "ci.environment.delete",
@@ -187,7 +218,8 @@ impl Context {
     }
 
     /// Returns the latest jobs that name the scope's environment.
-    pub(crate) async fn deployments(&self) -> Result<Vec<Job>> {
+    #[boxed::future]
+    pub async fn deployments(&self) -> Result<Vec<Job>> {
         let rest = "WHERE id IN (SELECT id FROM (SELECT id, environment, created FROM ci_jobs WHERE repository_id = $1 \
             ORDER BY created DESC, id DESC LIMIT $2) AS recent WHERE lower(environment) = lower($3) \
             ORDER BY created DESC, id DESC LIMIT $4) ORDER BY created DESC, id DESC";

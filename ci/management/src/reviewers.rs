@@ -8,26 +8,33 @@ use domain::permissions::AccessLevel;
 use domain::{AccountId, Action, TeamId, Unit, User, Viewer};
 use platform_db::{ReadPoint, SqlBuilder, sql};
 
-use crate::context::Context;
 use crate::limits::REVIEWERS;
+use crate::scope::ScopeSettings;
 
 /// A user or a team, as REST and forms name them.
-pub(crate) enum Reviewer<'a> {
+pub enum Reviewer<'a> {
+    /// A user by id.
     UserId(i64),
+    /// A user by name.
     UserName(&'a str),
+    /// A team by id.
     TeamId(i64),
+    /// A team by name.
     TeamName(&'a str),
 }
 
 /// The ids and names of the reviewers that still exist.
-pub(crate) struct Names {
-    pub(crate) users: Vec<(i64, String)>,
-    pub(crate) teams: Vec<(i64, String)>,
+pub struct Names {
+    /// The users.
+    pub users: Vec<(i64, String)>,
+    /// The teams.
+    pub teams: Vec<(i64, String)>,
 }
 
-impl Context {
+impl ScopeSettings {
     /// Replaces the reviewers of `rules`. Each must be able to read the repository's runs.
-    pub(crate) async fn set_reviewers(
+    #[boxed::future]
+    pub async fn set_reviewers(
         &self,
         rules: &mut EnvironmentRules,
         reviewers: &[Reviewer<'_>],
@@ -116,7 +123,8 @@ impl Context {
     }
 
     /// Looks up the reviewers. Deleted ones, and teams of a former owner, are left out.
-    pub(crate) async fn reviewer_names(&self, rules: &EnvironmentRules) -> Result<Names> {
+    #[boxed::future]
+    pub async fn reviewer_names(&self, rules: &EnvironmentRules) -> Result<Names> {
         let (db, mut names) = (
             &self.engine.db,
             Names {

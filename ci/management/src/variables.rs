@@ -1,30 +1,41 @@
 //! Reads, changes and deletes secrets and variables. Nothing here decrypts a secret.
 
-use ci_engine::{Error, Result, VariableKind, settings};
+use ci_engine::{Error, Json, Result, VariableKind, Visibility, settings};
 use platform_db::{Guard, Page, Slice, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
-use crate::context::{Context, Scope, on_guard};
+use crate::scope::{Scope, ScopeSettings, on_guard};
+use crate::visibility::describe;
 
 /// A secret or a variable.
 #[derive(Deserialize)]
-pub(crate) struct Variable {
-    id: i64,
-    pub(crate) name: String,
+pub struct Variable {
+    pub(crate) id: i64,
+    /// Its name, in upper case.
+    pub name: String,
     /// The value of a variable; empty for a secret.
-    pub(crate) content: String,
-    pub(crate) description: String,
-    pub(crate) created: Timestamp,
-    pub(crate) updated: Timestamp,
+    pub content: String,
+    /// Its description; may be empty.
+    pub description: String,
+    /// The repositories that get it, if it belongs to an owner.
+    pub visibility: Json<Visibility>,
+    /// When it was created.
+    pub created: Timestamp,
+    /// When it was last changed.
+    pub updated: Timestamp,
 }
 
 /// The new state of a secret or a variable.
-pub(crate) struct Input<'a> {
-    pub(crate) name: &'a str,
-    pub(crate) value: &'a str,
+pub struct Input<'a> {
+    /// The name.
+    pub name: &'a str,
+    /// The value.
+    pub value: &'a str,
     /// `None` keeps the description.
-    pub(crate) description: Option<&'a str>,
+    pub description: Option<&'a str>,
+    /// `None` keeps the visibility.
+    pub visibility: Option<Visibility>,
 }
 
 /// Returns a name as it is stored. One with NUL, which the databases refuse, matches nothing.
@@ -32,39 +43,41 @@ fn stored_name(name: &str) -> String {
     name.trim().to_ascii_uppercase().replace('\0', " ")
 }
 
-impl Context {
+impl ScopeSettings {
     fn select_variables(&self, kind: VariableKind, rest: Statement) -> Result<Statement> {
-        let query = "SELECT id, name, content, description, created, updated FROM ci_variables \
+        let query = "SELECT id, name, content, description, visibility, created, updated FROM ci_variables \
                      WHERE holder_id = $1 AND kind = $2";
         Ok(SqlBuilder::new(sql!(query, self.holder()?.holder(), kind))
             .push(rest)
             .build())
     }
 
-    pub(crate) async fn variables(
-        &self,
-        kind: VariableKind,
-        slice: Slice,
-    ) -> Result<Page<Variable>> {
+    /// Lists the secrets or the variables by name.
+    #[boxed::future]
+    pub async fn variables(&self, kind: VariableKind, slice: Slice) -> Result<Page<Variable>> {
         let query = self.select_variables(kind, sql!("ORDER BY name"))?;
         Ok(self.engine.db.fetch_page(query, slice).await?)
     }
 
     /// Finds the secret or variable that the path names.
-    pub(crate) async fn find_variable(&self, kind: VariableKind) -> Result<Option<Variable>> {
+    #[boxed::future]
+    pub async fn find_variable(&self, kind: VariableKind) -> Result<Option<Variable>> {
         let name = stored_name(&self.parameters.variablename);
         let query = self.select_variables(kind, sql!("AND name = $1", name))?;
         Ok(self.engine.db.fetch_optional(query).await?)
     }
 
-    pub(crate) async fn variable(&self, kind: VariableKind) -> Result<Variable> {
+    /// Returns the secret or variable that the path names.
+    #[boxed::future]
+    pub async fn variable(&self, kind: VariableKind) -> Result<Variable> {
         self.find_variable(kind)
             .await?
             .ok_or(Error::NotFound(kind.as_str()))
     }
 
     /// Creates a secret or a variable, or replaces `old`. Only a variable may change its name.
-    pub(crate) async fn save_variable(
+    #[boxed::future]
+    pub async fn save_variable(
         &self,
         kind: VariableKind,
         old: Option<&Variable>,
@@ -85,6 +98,11 @@ impl Context {
         let renamed = old.filter(|old| old.name != name);
         let mut details = vec![("name", name.as_str())];
         details.extend(renamed.map(|old| ("previous_name", old.name.as_str())));
+        if let Some(visibility) = &input.visibility {
+            self.check_visibility(visibility).await?;
+        }
+        let summary = input.visibility.as_ref().map(describe);
+        details.extend(summary.as_deref().map(|text| ("visibility", text)));
         let mut batch = self.audit(action, &details);
         if let Scope::Environment(_, environment) = &self.scope {
             batch.push(
@@ -109,11 +127,15 @@ impl Context {
             .description
             .or(old.map(|old| &*old.description))
             .unwrap_or_default();
-        let result = self.engine.set_variable(
+        let result = self.engine.set_variable_with_visibility(
             (self.holder()?, kind),
             input.name,
             input.value,
             description.trim(),
+            input
+                .visibility
+                .as_ref()
+                .or(renamed.map(|old| &*old.visibility)),
             batch,
         );
         on_guard(result.await, |index| match Some(index) == is_free {
@@ -123,7 +145,8 @@ impl Context {
     }
 
     /// Deletes the secret or variable that the path names.
-    pub(crate) async fn delete_variable(&self, kind: VariableKind) -> Result<()> {
+    #[boxed::future]
+    pub async fn delete_variable(&self, kind: VariableKind) -> Result<()> {
         let variable = self.variable(kind).await?;
         let action = match kind {
             VariableKind::Secret => "ci.secret.delete",
