@@ -260,8 +260,8 @@ async fn dispatch_workflow(
     Body(body): Body<CreateActionWorkflowDispatch, DISPATCH_BODY_BYTES>,
 ) -> ApiResult<Response> {
     let workflow = triggers.workflow(&repo, &path.workflow_id).await?;
-    let source = triggers.named_source(&repo, &body.r#ref).await?;
-    let run = Box::pin(triggers.dispatch_workflow(&viewer, &repo, &workflow, &source, body.inputs))
+    let run = triggers
+        .dispatch(&viewer, &repo, &workflow, &body.r#ref, body.inputs)
         .await?;
     if !query.return_run_details.unwrap_or(body.return_run_details) {
         return Ok(StatusCode::NO_CONTENT.into_response());
@@ -294,6 +294,8 @@ async fn dispatch_event(
     Body(body): Body<CreateRepositoryDispatch, DISPATCH_BODY_BYTES>,
 ) -> ApiResult<StatusCode> {
     let data = json!(body.client_payload);
-    Box::pin(triggers.dispatch_event(&viewer, &repo, &body.event_type, data)).await?;
+    triggers
+        .dispatch_event(&viewer, &repo, &body.event_type, data)
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }

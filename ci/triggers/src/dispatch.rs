@@ -91,6 +91,20 @@ impl Triggers {
         Ok(run)
     }
 
+    /// Starts a workflow on a branch or tag, for a viewer who may change the repository's runs.
+    #[boxed::future]
+    pub async fn dispatch(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        workflow: &WorkflowRow,
+        git_ref: &str,
+        inputs: Map<String, Value>,
+    ) -> Result<Run> {
+        let source = self.named_source(repository, git_ref).await?;
+        Box::pin(self.dispatch_workflow(viewer, repository, workflow, &source, inputs)).await
+    }
+
     /// Starts a workflow of the default branch as a source has it.
     pub(crate) async fn dispatch_workflow(
         &self,
@@ -127,7 +141,8 @@ impl Triggers {
     }
 
     /// Starts the workflows of the default branch that accept an event of this type.
-    pub(crate) async fn dispatch_event(
+    #[boxed::future]
+    pub async fn dispatch_event(
         &self,
         viewer: &Viewer,
         repository: &Repository,

@@ -9,13 +9,17 @@ pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// An error from finding or starting workflows.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Error {
+pub enum Error {
+    /// The request was refused, or the engine failed.
     #[error(transparent)]
     Engine(#[from] ci_engine::Error),
+    /// The event could not be described.
     #[error(transparent)]
     Payload(#[from] HookError),
+    /// The repository could not be read.
     #[error(transparent)]
     View(#[from] ViewError),
+    /// The database failed.
     #[error(transparent)]
     Db(#[from] DbError),
 }

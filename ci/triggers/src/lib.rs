@@ -34,8 +34,10 @@ use platform_jobs::Registry;
 use review_reviews::Reviews;
 use utoipa_axum::router::OpenApiRouter;
 
+pub use crate::error::Error;
 use crate::guard::WorkflowGuard;
 use crate::hint::PushHint;
+pub use crate::limits::DISPATCH_BODY_BYTES;
 
 /// The module that starts runs. Cheap to clone.
 #[derive(Clone, Debug)]

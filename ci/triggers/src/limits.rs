@@ -54,7 +54,7 @@ pub(crate) const CLIENT_PAYLOAD_BYTES: usize = 65_535;
 pub(crate) const CLIENT_PAYLOAD_DEPTH: usize = 32;
 
 /// The largest request that dispatches a workflow. Encoding can triple the size of its inputs.
-pub(crate) const DISPATCH_BODY_BYTES: usize = 256 << 10;
+pub const DISPATCH_BODY_BYTES: usize = 256 << 10;
 
 /// The most refs, and the most environments, that the dispatch form suggests.
 pub(crate) const SUGGESTIONS: usize = 200;

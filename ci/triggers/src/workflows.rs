@@ -27,7 +27,8 @@ pub(crate) fn page_path(repository: &Repository, workflow: &WorkflowRow) -> Stri
 
 impl Triggers {
     /// Returns the workflows of the default branch.
-    pub(crate) async fn workflows(&self, repository: &Repository) -> Result<Vec<WorkflowRow>> {
+    #[boxed::future]
+    pub async fn workflows(&self, repository: &Repository) -> Result<Vec<WorkflowRow>> {
         self.refresh(repository, None).await?;
         let rest = "WHERE repository_id = $1 AND is_on_default_branch = 1 ORDER BY path LIMIT $2";
         Ok(self
@@ -37,11 +38,8 @@ impl Triggers {
     }
 
     /// Finds a workflow by its id or its file's name. That of the default branch goes first.
-    pub(crate) async fn workflow(
-        &self,
-        repository: &Repository,
-        name: &str,
-    ) -> Result<WorkflowRow> {
+    #[boxed::future]
+    pub async fn workflow(&self, repository: &Repository, name: &str) -> Result<WorkflowRow> {
         self.refresh(repository, None).await?;
         let paths = DIRECTORIES.map(|directory| format!("{directory}/{name}"));
         let rest = SqlBuilder::new(sql!(
@@ -57,7 +55,8 @@ impl Triggers {
     }
 
     /// Disables or enables a workflow, and returns it as it was.
-    pub(crate) async fn set_disabled(
+    #[boxed::future]
+    pub async fn set_disabled(
         &self,
         repository: &Repository,
         name: &str,
