@@ -1,20 +1,26 @@
-//! The REST routes of repositories, and the use cases that create them. The pages are in `frontend-code`.
+//! The REST routes of repositories, and the use cases that create and change them. The pages are in `frontend-code`.
 
 mod api;
+mod authors;
+pub mod changes;
 mod go_import;
 pub mod limits;
 mod manage;
+mod readme;
 
 use std::sync::Arc;
 
 use frontend_core::{AppState, Module};
 use utoipa_axum::router::OpenApiRouter;
 
+pub use authors::{Author, Authors};
 pub use go_import::go_import;
 pub use manage::{
-    FieldError, InitialFiles, LicenseModule, TemplateItems, authorize_owner, create, generate,
-    gitignores, licenses, may_copy,
+    FieldError, InitialFiles, LicenseModule, TemplateItems, add_deploy_key, authorize_owner,
+    create, deploy_key_owner, edit, fork, fork_owner, generate, gitignores, licenses, may_copy,
+    remove_on_error,
 };
+pub use readme::find_readme;
 
 /// The REST routes of repositories.
 #[derive(Debug)]

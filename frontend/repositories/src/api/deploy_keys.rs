@@ -3,7 +3,6 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::keys::KeyOwner;
 use domain::{KeyId, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
@@ -15,14 +14,7 @@ use frontend_core::request::BaseUrl;
 use http::StatusCode;
 
 use crate::api::model::{DeployKey, describe};
-
-/// Returns the owner of a repository's deploy keys. Only its administrators see and change them.
-fn key_owner(repo: &Repo<Administer>, viewer: &Viewer) -> Result<KeyOwner, ApiError> {
-    Ok(KeyOwner::Repository {
-        repository: repo.key,
-        by: viewer.account().ok_or_else(ApiError::not_found)?,
-    })
-}
+use crate::manage::{add_deploy_key, deploy_key_owner};
 
 /// Lists deploy keys.
 #[utoipa::path(
@@ -41,7 +33,7 @@ pub(super) async fn list(
     paging: Paging,
     repo: Repo<Administer>,
 ) -> Result<Response, ApiError> {
-    let owner = key_owner(&repo, &viewer)?;
+    let owner = deploy_key_owner(&repo, &viewer)?;
     let page = list_keys(&state, owner, &paging, &query).await?;
     let repository = describe(&state, &repo, &viewer, &base).await?;
     let ids = Vec::from_iter(page.items.iter().map(|key| key.id.0));
@@ -78,7 +70,7 @@ pub(super) async fn get(
     Path((_, _, id)): Path<(String, String, i64)>,
     repo: Repo<Administer>,
 ) -> Result<Json<DeployKey>, ApiError> {
-    let owner = key_owner(&repo, &viewer)?;
+    let owner = deploy_key_owner(&repo, &viewer)?;
     let key = state.forge.keys.get(owner, KeyId(id)).await?;
     let key = key.ok_or_else(ApiError::not_found)?;
     let repository = describe(&state, &repo, &viewer, &base).await?;
@@ -107,14 +99,7 @@ pub(super) async fn add(
     repo: Repo<Administer>,
     Body(body): Body<CreateKeyOption>,
 ) -> Result<(StatusCode, Json<DeployKey>), ApiError> {
-    let owner = key_owner(&repo, &viewer)?;
-    ApiError::refuse_delegated(&viewer)?;
-    let signed_in = viewer.signed_in();
-    if signed_in.is_some_and(|signed_in| signed_in.scopes.public_only()) {
-        let message = "the key would go on when the repository is private, which this token does not reach: use one without \"public-only\"";
-        return Err(ApiError::new(StatusCode::FORBIDDEN, message));
-    }
-    let key = state.forge.keys.add(owner, body.new_key()).await?;
+    let key = add_deploy_key(&state, &viewer, &repo, body.new_key()).await?;
     let repository = describe(&state, &repo, &viewer, &base).await?;
     Ok((
         StatusCode::CREATED,
@@ -143,7 +128,7 @@ pub(super) async fn remove(
     Path((_, _, id)): Path<(String, String, i64)>,
     repo: Repo<Administer>,
 ) -> Result<StatusCode, ApiError> {
-    let owner = key_owner(&repo, &viewer)?;
+    let owner = deploy_key_owner(&repo, &viewer)?;
     state.forge.keys.remove(owner, KeyId(id)).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -4,12 +4,9 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::Viewer;
-use domain::permissions::authorize_namespace;
 use domain::repositories::Filter;
-use domain::tokens::{Category, Level};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
@@ -20,6 +17,7 @@ use utoipa::ToSchema;
 
 use crate::api::model::{Repository, describe};
 use crate::api::repositories;
+use crate::manage;
 
 /// Options for creating a fork.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -46,26 +44,8 @@ pub(super) async fn create(
     repo: Repo<Read>,
     Body(body): Body<CreateForkOption>,
 ) -> Result<(StatusCode, Json<Repository>), ApiError> {
-    let user = signed_in(&viewer, Level::Write, Category::Repository)?;
-    let namespace = match body.organization.as_deref().unwrap_or_default().trim() {
-        name if name.is_empty() || name.eq_ignore_ascii_case(&user.name) => Some(user.into()),
-        name => (state.forge.organizations.namespace(&viewer, name).await?)
-            .filter(|namespace| namespace.owner.is_organization),
-    };
-    let unknown = "invalid field `organization`: there is no such organization";
-    let namespace = namespace.ok_or_else(|| ApiError::invalid(unknown))?;
-    ApiError::require(authorize_namespace(&viewer, &namespace))?;
-    let quotas = &state.forge.quotas;
-    quotas.charge_repository(&namespace.owner, &repo).await?;
-    let fork = state
-        .forge
-        .repositories
-        .fork(
-            &repo,
-            namespace,
-            body.name.as_deref().filter(|name| !name.is_empty()),
-        )
-        .await?;
+    let namespace = manage::fork_owner(&state, &viewer, body.organization.as_deref()).await?;
+    let fork = manage::fork(&state, &repo, namespace, body.name.as_deref()).await?;
     Ok((
         StatusCode::ACCEPTED,
         Json(describe(&state, &fork, &viewer, &base).await?),

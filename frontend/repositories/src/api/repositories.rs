@@ -18,7 +18,7 @@ use http::StatusCode;
 
 use crate::api::model::{Repository, describe, describe_all};
 use crate::api::repository_options::EditRepoOption;
-use crate::manage::authorize_visibility;
+use crate::manage;
 
 /// Lists the repositories that the signed-in user owns or was granted.
 #[utoipa::path(
@@ -145,10 +145,7 @@ pub(super) async fn edit(
     repo: Repo<Administer>,
     Body(body): Body<EditRepoOption>,
 ) -> Result<Json<Repository>, ApiError> {
-    let mut edit = body.to_edit(&repo)?;
-    authorize_visibility(&viewer, edit.visibility.unwrap_or(repo.visibility))?;
-    edit.viewer = Some(&viewer);
-    let repo = state.forge.repositories.edit(&repo, edit).await?;
+    let repo = manage::edit(&state, &viewer, &repo, body.to_edit(&repo)?).await?;
     Ok(Json(describe(&state, &repo, &viewer, &base).await?))
 }
 

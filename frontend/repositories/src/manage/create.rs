@@ -147,7 +147,8 @@ pub(super) fn initial_commit(
 
 /// Deletes a new repository whose settings could not be added, so that the request can be repeated.
 /// It stays restorable, because someone may already have pushed to it.
-pub(crate) async fn remove_on_error(
+#[boxed::future]
+pub async fn remove_on_error(
     state: &AppState,
     repository: Repository,
     result: Result<(), ApiError>,

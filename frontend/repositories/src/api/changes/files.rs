@@ -2,13 +2,11 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Repo, Write};
 use git_id::ObjectId;
-use git_services::{FileAction, FileEdit, edit_files};
+use git_services::{FileAction, FileEdit};
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -16,6 +14,7 @@ use utoipa::ToSchema;
 use crate::api::changes::caller::Caller;
 use crate::api::changes::options::{CommitOptions, CommitRequest};
 use crate::api::changes::response::{FileResponse, FilesResponse};
+use crate::changes::{self, decode_base64};
 use crate::limits::MAX_FILE_OPERATIONS;
 
 /// A change to one file.
@@ -190,12 +189,7 @@ async fn commit_files(
     let edits = edits.collect::<Result<Vec<FileEdit>, ApiError>>()?;
     let path = |edit: &FileEdit| String::from_utf8_lossy(&edit.path).into_owned();
     let paths = edits.iter().map(path).collect();
-    let write = writer.write(move |context| {
-        commit.create(context, |tree| {
-            Ok(edit_files(context.draft, tree, edits.clone())?)
-        })
-    });
-    let update = write.await?;
+    let update = changes::commit_files(&writer, commit, edits, None).await?;
     FilesResponse::read(state, caller, &writer, &update, paths).await
 }
 
@@ -268,13 +262,4 @@ impl FileOperation {
             expected,
         })
     }
-}
-
-/// Decodes base64 that may contain line breaks.
-fn decode_base64(content: &str) -> Result<Vec<u8>, ApiError> {
-    let decoded = match content.contains(['\n', '\r']) {
-        true => STANDARD.decode(content.replace(['\n', '\r'], "")),
-        false => STANDARD.decode(content),
-    };
-    decoded.map_err(|error| ApiError::invalid(format!("content is not in base64: {error}")))
 }

@@ -1,17 +1,17 @@
 use std::sync::Arc;
 
 use axum::extract::{FromRequest, Request};
-use domain::{User, Viewer};
+use domain::Viewer;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::{parse, read};
 use frontend_core::limits::FILES_JSON_BYTES;
-use frontend_core::new_commit::{NewCommit, now, signature};
-use frontend_core::time::parse_rfc3339;
-use git_pack::Signature;
+use frontend_core::new_commit::NewCommit;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::changes::{custom_signature, own_signature};
 
 /// Options shared by all requests that create a commit.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
@@ -70,12 +70,6 @@ struct CommitDates {
     committer: String,
 }
 
-/// Returns the signed-in user, who is needed to create a commit.
-pub(super) fn require_user(viewer: &Viewer) -> Result<&User, ApiError> {
-    let message = "only somebody with an account makes commits here";
-    viewer.user().ok_or_else(|| ApiError::invalid(message))
-}
-
 impl CommitOptions {
     pub(super) fn into_commit(
         self,
@@ -83,7 +77,7 @@ impl CommitOptions {
         viewer: &Viewer,
         default_message: String,
     ) -> Result<NewCommit, ApiError> {
-        let caller = signature(require_user(viewer)?, now(state));
+        let caller = own_signature(state, viewer)?;
         // A missing author or committer defaults to the other one, and then to the caller.
         let (author, committer) = (&self.author, &self.committer);
         let is_named =
@@ -93,8 +87,13 @@ impl CommitOptions {
             (false, true) => (committer, committer),
             _ => (author, committer),
         };
-        let author = to_signature(author, &caller, &self.dates.author)?;
-        let committer = to_signature(committer, &caller, &self.dates.committer)?;
+        let author = custom_signature(&caller, &author.name, &author.email, &self.dates.author)?;
+        let committer = custom_signature(
+            &caller,
+            &committer.name,
+            &committer.email,
+            &self.dates.committer,
+        )?;
         let message = match self.message.trim() {
             "" => default_message,
             message => message.to_owned(),
@@ -118,38 +117,4 @@ impl CommitOptions {
             message,
         })
     }
-}
-
-fn to_signature(
-    identity: &Identity,
-    caller: &Signature,
-    date: &str,
-) -> Result<Signature, ApiError> {
-    let or_default = |text: &str, default: &[u8]| match text.trim() {
-        "" => default.to_vec(),
-        text => text.as_bytes().to_vec(),
-    };
-    let (time, offset_minutes) = match date {
-        // Go clients send the zero time for an unset date.
-        "" | "0001-01-01T00:00:00Z" => (caller.time, caller.offset_minutes),
-        date => parse_rfc3339(date)
-            .filter(|(time, _)| *time >= 0)
-            .ok_or_else(|| {
-                ApiError::invalid(
-                    "dates are like 2025-01-31T12:00:00Z or end in +01:00, from 1970 on",
-                )
-            })?,
-    };
-    let is_valid = |text: &str| !text.contains(['<', '>', '\n', '\0']);
-    if !is_valid(&identity.name) || !is_valid(&identity.email) {
-        return Err(ApiError::invalid(
-            "names and addresses have no \"<\", \">\" or line ends",
-        ));
-    }
-    Ok(Signature {
-        name: or_default(&identity.name, &caller.name),
-        email: or_default(&identity.email, &caller.email),
-        time,
-        offset_minutes,
-    })
 }

@@ -6,7 +6,6 @@ use frontend_content::{Expected, Revision};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
-use frontend_core::new_commit::{now, signature};
 use frontend_core::permission::{Repo, Write};
 use git_id::RefName;
 use git_pack::{ReadError, Tag as TagObject};
@@ -16,9 +15,9 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 use crate::api::changes::caller::Caller;
-use crate::api::changes::options::require_user;
 use crate::api::model::Tag;
 use crate::api::tags::load;
+use crate::changes::own_signature;
 
 /// Options for creating a tag.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -48,7 +47,7 @@ pub(crate) async fn create(
     Body(body): Body<CreateTagOption>,
 ) -> Result<Json<Tag>, ApiError> {
     let writer = caller.writer(&state, repo);
-    let tagger = signature(require_user(&caller.viewer)?, now(&state));
+    let tagger = own_signature(&state, &caller.viewer)?;
     let view = View::open(&state.git, &writer.repository).await?;
     let target = Revision::resolve_branch_first(&view, &body.target, Expected::Any)
         .await?
