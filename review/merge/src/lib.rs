@@ -28,6 +28,7 @@ mod requirements;
 mod revert;
 mod schema;
 mod signing;
+mod state;
 
 use std::sync::Arc;
 
@@ -51,6 +52,7 @@ pub use crate::model::{
     CommitMessage, DestroyReason, MergeGroup, MergeGroupAction, MergeGroupChanged, MergeOptions,
     MergeRequest, Outcome, PendingMerge, QueueEntry, Requirement, RequirementKind, Requirements,
 };
+pub use crate::state::{AutoMerge, MergeState, auto_merges, queued_condition};
 
 /// The use cases of merging, and their module. Cheap to clone.
 #[derive(Clone, Debug)]

@@ -200,7 +200,8 @@ impl Analysis {
         Ok(services.compare(&start, &self.head)?.ahead)
     }
 
-    pub(crate) fn test_merge(&self) -> Option<ObjectId> {
+    /// Returns the commit of `refs/pull/N/merge`, if it merges without conflicts.
+    pub fn test_merge(&self) -> Option<ObjectId> {
         self.test_merge.as_deref()?.parse().ok()
     }
 }

@@ -109,16 +109,20 @@ impl Pulls {
             .allow_maintainer_edit
             .filter(|it| *it != pull.allow_maintainer_edit);
         let next = self.check_edit(viewer, repository, pull, &edit).await?;
-        if edit.is_draft == Some(false) {
-            let title = edit.issue.title.as_ref().unwrap_or(&issue.title);
+        let title = edit.issue.title.as_ref().unwrap_or(&issue.title);
+        if edit.is_draft == Some(false) && self.tracker.is_draft_title(title) {
             edit.issue.title = without_draft_prefix(title).or(edit.issue.title);
         }
         self.tracker
             .prepare_edit(&mut batch, viewer, repository, issue, &edit.issue)
             .await?;
         // The tracker has followed a prefix that the title gained or lost.
-        let prefix = edit.issue.title.as_deref().map(has_draft_prefix);
-        let by_title = prefix.filter(|prefix| *prefix != has_draft_prefix(&issue.title));
+        let prefix = edit
+            .issue
+            .title
+            .as_deref()
+            .map(|title| self.tracker.is_draft_title(title));
+        let by_title = prefix.filter(|prefix| *prefix != self.tracker.is_draft_title(&issue.title));
         if let Some(is_draft) = edit
             .is_draft
             .filter(|it| *it != by_title.unwrap_or(issue.is_draft))

@@ -70,3 +70,6 @@ pub(crate) const LFS_COMMITS_PER_RUN: usize = 200;
 
 /// The interval at which pull requests of earlier releases are checked for missing LFS objects.
 pub(crate) const LFS_REPAIR_INTERVAL: Duration = Duration::from_secs(600);
+/// The most pull requests whose history is searched for a commit: so many of the recently updated
+/// ones, and so many of those merged next after the commit was made.
+pub const SEARCHED_FOR_COMMIT: usize = 100;

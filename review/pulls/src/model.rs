@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use domain::accounts::Owner;
 use domain::permissions::Rights;
-use domain::{Action, DbError, Repository, TeamId, Unit, Viewer};
+use domain::{DbError, Repository, TeamId, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::api::repository::{self, describe_all};
 use frontend_core::api::user::User;
@@ -240,16 +240,7 @@ impl Pulls {
         pulls: &[Pull],
         base: &BaseUrl,
     ) -> Result<HashMap<i64, repository::Repository>, ApiError> {
-        let forks = pulls.iter().filter(|pull| pull.is_from_fork());
-        let forks: Vec<_> = forks.map(|pull| pull.head_repository).collect();
-        let mut all = self
-            .state()
-            .forge
-            .repositories
-            .visible(viewer, &forks)
-            .await?;
-        all.retain(|fork| fork.allows(viewer, Action::Read, Unit::Code));
-        all.push(repository.clone());
+        let all = self.head_repositories(viewer, repository, pulls).await?;
         let models = describe_all(self.state(), &all, viewer, base).await?;
         Ok(models
             .into_iter()

@@ -14,6 +14,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("pull requests and their revisions", TABLES),
         ("consent and LFS repair", CONSENT),
         ("pushers and initiators", crate::attribution::TABLES),
+        ("index of head branches", HEAD_BRANCH_INDEX),
     ],
 };
 
@@ -70,6 +71,9 @@ ALTER TABLE pulls ADD COLUMN stop_reason TEXT;
 ALTER TABLE pulls ADD COLUMN is_lfs_checked BIGINT NOT NULL DEFAULT 0;
 CREATE INDEX pulls_lfs_checked ON pulls (is_lfs_checked, issue_id)
 ";
+
+const HEAD_BRANCH_INDEX: &str =
+    "CREATE INDEX pulls_head_branch ON pulls (head_branch, repository_id, issue_id)";
 
 /// Removes the pull requests into a repository. Those from it stay readable.
 #[derive(Debug)]

@@ -11,10 +11,13 @@
 mod anchor;
 mod api;
 mod carry;
+pub mod conditions;
+mod diff_position;
 mod error;
 mod last_push;
 pub mod limits;
 mod lines;
+mod located;
 pub mod models;
 mod reassign;
 mod reviews;
@@ -45,6 +48,7 @@ use review_pulls::Pulls;
 use utoipa_axum::router::OpenApiRouter;
 
 pub use error::ReviewError;
+pub use located::{CommentFilter, LocatedComment};
 pub use reassign::reassign;
 pub use reviews::Permissions;
 pub use span::{Replayed, replay, tree_of};

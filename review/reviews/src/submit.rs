@@ -99,6 +99,68 @@ impl Reviews {
         Box::pin(self.write(viewer, repository, pull, None, input)).await
     }
 
+    /// Submits the viewer's pending review, by default for the changes on which it was started.
+    #[boxed::future]
+    pub async fn submit(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: ReviewId,
+        mut input: ReviewInput,
+    ) -> Result<Review> {
+        let review = self.get(viewer, repository, pull, id).await?;
+        if viewer.account() != Some(review.author_id) {
+            return Err(ReviewError::FORBIDDEN);
+        }
+        if review.verdict.is_some() {
+            return Err(ReviewError::invalid(
+                "id",
+                "this review is already submitted",
+            ));
+        }
+        if input.verdict.is_none() {
+            let rule = "`event` must be APPROVED, REQUEST_CHANGES or COMMENT";
+            return Err(ReviewError::invalid("event", rule));
+        }
+        if input.commit.is_none() {
+            (input.commit, input.base) = (Some(review.commit), Some(review.span().base));
+        }
+        Ok(
+            Box::pin(self.write(viewer, repository, pull, Some(review), input))
+                .await?
+                .0,
+        )
+    }
+
+    /// Replaces the text of the viewer's own review.
+    #[boxed::future]
+    pub async fn edit_body(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        id: ReviewId,
+        body: &str,
+    ) -> Result<Review> {
+        let actor = self.participant(viewer, repository, pull).await?;
+        let review = self.get(viewer, repository, pull, id).await?;
+        if actor != review.author_id {
+            return Err(ReviewError::FORBIDDEN);
+        }
+        let body = check_comment(body)?;
+        let update = "UPDATE reviews SET body = $2, updated = $3 WHERE id = $1";
+        let mut batch = Batch::from(sql!(update, id, body, self.db().now()));
+        if review.verdict.is_some() {
+            let tracker = &self.pulls.tracker;
+            tracker
+                .link_text(&mut batch, viewer, repository, &pull.issue, &[&body])
+                .await?;
+        }
+        self.db().execute(batch).await?;
+        self.get(viewer, repository, pull, id).await
+    }
+
     async fn write(
         &self,
         viewer: &Viewer,

@@ -17,6 +17,14 @@ use crate::{CommentId, Permissions, ReviewComment, Reviews, Span, Thread};
 const VISIBLE: &str = "FROM reviews r JOIN review_comments c ON c.review_id = r.id \
     WHERE r.issue_id = $1 AND (r.sequence > 0 OR r.author_id = $2)";
 
+/// The columns of the comment `c` of the review `r`.
+pub(crate) const SELECT_COMMENTS: &str = "SELECT c.id, c.thread_id, c.review_id, r.issue_id, r.author_id, \
+    c.body, c.created, c.edited, c.applied_commit, CASE WHEN r.sequence = 0 THEN 1 ELSE 0 END AS is_pending";
+
+/// A query for threads, up to a condition on their id.
+pub(crate) const SELECT_THREADS: &str = "SELECT id, side, path, start_line, end_line, commit_id, hunk, quoted, \
+    resolver_id, anchor_commit, anchor_path, anchor_line FROM review_threads WHERE id";
+
 /// Returns a statement that deletes the threads without comments.
 pub(crate) fn delete_empty(pull: &Pull) -> Statement {
     sql!(
@@ -74,11 +82,8 @@ impl Reviews {
     }
 
     /// Returns the number of the repository's pull request that has a comment.
-    pub(crate) async fn pull_of_comment(
-        &self,
-        repository: &Repository,
-        id: CommentId,
-    ) -> Result<u64> {
+    #[boxed::future]
+    pub async fn pull_of_comment(&self, repository: &Repository, id: CommentId) -> Result<u64> {
         let query = sql!(
             "SELECT i.number FROM review_comments c JOIN reviews r ON r.id = c.review_id \
              JOIN issues i ON i.id = r.issue_id WHERE c.id = $1 AND c.repository_id = $2",
@@ -114,13 +119,11 @@ impl Reviews {
                 .build()
         };
         let comments = self.db().fetch_all::<ReviewComment>(query(
-            "SELECT c.id, c.thread_id, c.review_id, r.issue_id, r.author_id, c.body, c.created, c.edited, \
-             c.applied_commit, CASE WHEN r.sequence = 0 THEN 1 ELSE 0 END AS is_pending",
+            SELECT_COMMENTS,
             "ORDER BY CASE WHEN r.sequence = 0 THEN 1 ELSE 0 END, r.sequence, c.ordinal, c.id",
         ));
         let rows = self.db().fetch_all::<Thread>(query(
-            "SELECT id, side, path, start_line, end_line, commit_id, hunk, quoted, resolver_id, anchor_commit, \
-             anchor_path, anchor_line FROM review_threads WHERE id IN (SELECT c.thread_id",
+            &format!("{SELECT_THREADS} IN (SELECT c.thread_id"),
             ")",
         ));
         let (comments, rows) = futures_util::try_join!(comments, rows)?;

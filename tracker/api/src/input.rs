@@ -1,12 +1,11 @@
 //! The conversion of fields and query parameters that several routes share.
 
-use domain::permissions::{AccessLevel, Rights, may_see_account, privileged_user};
 use domain::{AccountId, Repository, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::time::parse_rfc3339;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
-use tracker_core::{Kind, LabelId, Period, State, Tracker};
+use tracker_core::{LabelId, Period, State, Tracker};
 use utoipa::ToSchema;
 
 use crate::context::{ApiResult, Context};
@@ -149,15 +148,6 @@ impl<N, S> Context<N, S> {
     }
 }
 
-/// Returns whether the viewer owns the repository or was granted access. Only they may learn who can
-/// be assigned, which reveals concealed members and private accounts.
-pub(crate) fn is_insider(viewer: &Viewer, repo: &Repository) -> bool {
-    privileged_user(viewer).is_some_and(|user| {
-        repo.grant.rights_of(user.id).level() > AccessLevel::None
-            || repo.rights_of(user).contains(Rights::OWN)
-    })
-}
-
 /// Finds a user whom the viewer may see, or for an insider one who can be assigned in the repository.
 #[boxed::future]
 pub async fn find_user(
@@ -166,20 +156,5 @@ pub async fn find_user(
     repo: Option<&Repository>,
     name: &str,
 ) -> ApiResult<Option<AccountId>> {
-    let Some(user) = tracker
-        .state
-        .forge
-        .accounts
-        .by_name_even_disabled(name)
-        .await?
-    else {
-        return Ok(None);
-    };
-    let mut is_known = may_see_account(viewer, &(&user).into());
-    if let Some(repo) = repo.filter(|repo| is_insider(viewer, repo)) {
-        for kind in Kind::ALL {
-            is_known = is_known || tracker.is_assignable(repo, kind, user.id).await?;
-        }
-    }
-    Ok(is_known.then_some(user.id))
+    Ok(tracker.find_user(viewer, repo, name).await?)
 }

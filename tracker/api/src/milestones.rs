@@ -68,6 +68,7 @@ async fn list(cx: Context<Read>, Query(query): Query<MilestoneQuery>, paging: Pa
     let filter = MilestoneFilter {
         state: query.state.unwrap_or_default().state(),
         title: query.name.unwrap_or_default(),
+        ..MilestoneFilter::default()
     };
     let page = cx
         .tracker

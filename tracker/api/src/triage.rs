@@ -11,12 +11,14 @@ use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tracker_core::limits::PINS;
-use tracker_core::{Issue, IssueEdit, Kind, LabelId, SetEdit, TrackerError, authorize, models};
+use tracker_core::{
+    Issue, IssueEdit, Kind, LabelId, SetEdit, TrackerError, authorize, is_insider, models,
+};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Context, Created, Target, created};
-use crate::input::{LabelKey, due_date, find_user, is_insider};
+use crate::input::{LabelKey, due_date, find_user};
 use crate::routing::Route;
 
 pub(crate) fn routes() -> Vec<Route> {

@@ -124,6 +124,15 @@ pub(crate) fn sees_teams(viewer: &Viewer, repository: &Repository) -> bool {
     user.is_some_and(|user| repository.rights_of(user).contains(Rights::MEMBER))
 }
 
+/// Returns whether the viewer owns the repository or was granted access. Only they may learn who can
+/// be assigned, which reveals concealed members and private accounts.
+pub fn is_insider(viewer: &Viewer, repository: &Repository) -> bool {
+    domain::permissions::privileged_user(viewer).is_some_and(|user| {
+        repository.grant.rights_of(user.id).level() > AccessLevel::None
+            || repository.rights_of(user).contains(Rights::OWN)
+    })
+}
+
 pub(crate) fn is_writer(viewer: &Viewer, repository: &Repository, kind: Kind) -> bool {
     authorize(viewer, repository, kind, Action::Write).is_ok()
 }

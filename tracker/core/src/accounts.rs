@@ -3,14 +3,16 @@
 use std::collections::HashMap;
 
 use domain::accounts::{OWNER_COLUMNS, Owner, USER_IS_AUTHOR, Visibility, read_owner};
-use domain::{AccountId, DbError, Page, Repository, Slice, User};
+use domain::permissions::{Reason, may_see_account};
+use domain::{AccountId, Action, DbError, Page, Repository, Slice, User, Viewer};
 use platform_db::{Statement, sql};
 use runtime::Timestamp;
 
-use crate::access::{is_granted, is_reader};
+use crate::access::{authorize_any, is_granted, is_insider, is_reader};
+use crate::error::Result;
 use crate::limits::IDS_PER_QUERY;
 use crate::query::{concat, distinct, exists, is_in};
-use crate::{Kind, Tracker};
+use crate::{Kind, Tracker, TrackerError};
 
 /// Returns the placeholder for a deleted account, as Gitea has it.
 pub fn ghost() -> Owner {
@@ -98,6 +100,52 @@ impl Tracker {
     ) -> Result<Page<Owner>, DbError> {
         self.page_of_users(select_assignable(repository, kind), slice)
             .await
+    }
+
+    /// Checks that the viewer may learn who can be assigned: an insider, or a job that may assign.
+    pub fn authorize_assignable(viewer: &Viewer, repository: &Repository) -> Result<()> {
+        authorize_any(viewer, repository, Action::Read)?;
+        match viewer.user().ok_or(TrackerError::SignIn)?.job {
+            Some(_) => authorize_any(viewer, repository, Action::Write),
+            None if is_insider(viewer, repository) => Ok(()),
+            None => Err(TrackerError::Forbidden(Reason::NotPermitted)),
+        }
+    }
+
+    /// Lists the users who can be assigned to issues or to pull requests, if the viewer may know them.
+    #[boxed::future]
+    pub async fn visible_assignable(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        slice: Slice,
+    ) -> Result<Page<Owner>> {
+        Self::authorize_assignable(viewer, repository)?;
+        let [issues, pulls] = Kind::ALL.map(|kind| is_granted(repository, kind));
+        let select = sql!("SELECT u.id FROM users u WHERE u.is_active = 1 AND (");
+        let ids = concat([select, issues, sql!("OR"), pulls, sql!(")")]);
+        Ok(self.page_of_users(ids, slice).await?)
+    }
+
+    /// Finds a user whom the viewer may see, or for an insider one who can be assigned in the repository.
+    #[boxed::future]
+    pub async fn find_user(
+        &self,
+        viewer: &Viewer,
+        repository: Option<&Repository>,
+        name: &str,
+    ) -> Result<Option<AccountId>, DbError> {
+        let accounts = &self.state.forge.accounts;
+        let Some(user) = accounts.by_name_even_disabled(name).await? else {
+            return Ok(None);
+        };
+        let mut is_known = may_see_account(viewer, &(&user).into());
+        if let Some(repository) = repository.filter(|it| is_insider(viewer, it)) {
+            for kind in Kind::ALL {
+                is_known = is_known || self.is_assignable(repository, kind, user.id).await?;
+            }
+        }
+        Ok(is_known.then_some(user.id))
     }
 
     /// Returns whether an account can be assigned.

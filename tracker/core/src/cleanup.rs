@@ -216,6 +216,7 @@ impl PurgeStep for Purge {
             ),
             delete_some("milestones", "id", sql!("repository_id = $1", key)),
             numbers(repository).delete(),
+            crate::milestone_numbers::counter(repository).delete(),
         ]);
         Ok(run_round(db, batch).await?)
     }

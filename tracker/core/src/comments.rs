@@ -14,8 +14,8 @@ use crate::posts::insert_post;
 use crate::query::{concat, fetch_in, is_in};
 use crate::search::reindex;
 use crate::{
-    Change, Comment, CommentDetails, EntryId, Issue, Kind, Period, Post, Tracker, TrackerError,
-    input,
+    Change, Comment, CommentDetails, CommentOrder, EntryId, Issue, Kind, Period, Post, Tracker,
+    TrackerError, input,
 };
 
 const SELECT: &str = "SELECT p.id, p.issue_id, i.number AS issue_number, i.is_pull, p.author_id, p.body, \
@@ -217,9 +217,28 @@ impl Tracker {
         period: Period,
         slice: Slice,
     ) -> Result<Page<CommentDetails>> {
+        let order = CommentOrder::default();
+        self.comments_in_order(viewer, repository, issue, period, order, slice)
+            .await
+    }
+
+    /// Like [`Self::comments`], in any order.
+    #[boxed::future]
+    pub async fn comments_in_order(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        issue: Option<&Issue>,
+        period: Period,
+        order: CommentOrder,
+        slice: Slice,
+    ) -> Result<Page<CommentDetails>> {
         let (condition, order) = if let Some(issue) = issue {
             issue.authorize(viewer, repository, Action::Read)?;
-            (sql!("issue_id = $1", issue.id), "ORDER BY sequence")
+            (
+                sql!("issue_id = $1", issue.id),
+                order.clause("updated", &["sequence"]),
+            )
         } else {
             authorize_any(viewer, repository, Action::Read)?;
             let kinds = Kind::ALL
@@ -228,11 +247,11 @@ impl Tracker {
             let start = sql!("repository_id = $1 AND is_pull", repository.key);
             (
                 is_in(start, kinds.map(|kind| kind == Kind::Pull)),
-                "ORDER BY created, sequence, id",
+                order.clause("updated", &["created", "sequence", "id"]),
             )
         };
         let select = sql!("SELECT id FROM issue_posts WHERE is_comment = 1 AND");
-        let query = concat([select, condition, period.conditions("updated"), sql!(order)]);
+        let query = concat([select, condition, period.conditions("updated"), order]);
         let Page { items: ids, total } = self.db.fetch_page::<EntryId>(query, slice).await?;
         let items = self
             .comment_details(self.comments_by_ids(&ids).await?)

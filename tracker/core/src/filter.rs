@@ -1,10 +1,10 @@
 //! The filters and orders of lists.
 
 use domain::{AccountId, TeamId};
-use platform_db::Statement;
+use platform_db::{Statement, sql};
 use runtime::Timestamp;
 
-use crate::{Kind, LabelId, MilestoneId, State};
+use crate::{Condition, Kind, LabelId, Measure, MilestoneId, State};
 
 /// A range of the time of the last change. Both ends are included.
 #[derive(Clone, Copy, Debug, Default)]
@@ -53,10 +53,17 @@ pub enum Sort {
     FarthestDue,
     /// Pinned ones first, then the newest.
     Priority,
+    /// By any measure, without an index.
+    By {
+        /// The measure.
+        measure: Measure,
+        /// Whether the greatest comes first.
+        is_descending: bool,
+    },
 }
 
 impl Sort {
-    /// Every order, with its name in addresses.
+    /// The orders that have a name in addresses.
     pub const ALL: [(Self, &'static str); 11] = [
         (Self::Newest, "latest"),
         (Self::Oldest, "oldest"),
@@ -121,6 +128,8 @@ pub struct IssueFilter {
     pub team: Option<TeamId>,
     /// A further SQL condition on the issue `i`, such as one on a pull request's base branch.
     pub condition: Option<Statement>,
+    /// Further conditions that must all hold.
+    pub conditions: Vec<Condition>,
     /// The order.
     pub sort: Sort,
 }
@@ -136,11 +145,55 @@ pub struct StateCounts {
     pub is_lower_bound: bool,
 }
 
-/// Selects milestones. They are listed by due date, and those without one last.
+/// Selects milestones.
 #[derive(Clone, Debug, Default)]
 pub struct MilestoneFilter {
     /// Only open or only closed ones.
     pub state: Option<State>,
     /// A part of the title, in any case.
     pub title: String,
+    /// The order.
+    pub sort: MilestoneSort,
+    /// Whether the order is reversed.
+    pub is_descending: bool,
+}
+
+/// The order of a list of milestones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum MilestoneSort {
+    /// By due date, and those without one last.
+    #[default]
+    Due,
+    /// By the share of closed issues.
+    Completeness,
+    /// By number.
+    Number,
+    /// By the time of creation.
+    Created,
+    /// By the time of the last edit.
+    Updated,
+}
+
+/// The order of a list of comments. The default is the oldest first.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CommentOrder {
+    /// Whether the time of the last edit counts.
+    pub by_update: bool,
+    /// Whether the newest comes first.
+    pub is_descending: bool,
+}
+
+impl CommentOrder {
+    /// Returns `ORDER BY`, given the column of the last edit and the columns of the default order.
+    pub fn clause(self, updated: &str, columns: &[&str]) -> Statement {
+        let direction = if self.is_descending { "DESC" } else { "ASC" };
+        let first = self.by_update.then_some(updated);
+        let terms = Vec::from_iter(
+            first
+                .iter()
+                .chain(columns)
+                .map(|it| format!("{it} {direction}")),
+        );
+        sql!(format!("ORDER BY {}", terms.join(", ")))
+    }
 }

@@ -19,7 +19,7 @@ use crate::limits::{
 use crate::query::{concat, distinct, fetch_in, has_room, is_in};
 use crate::{IssueId, Label, LabelEdit, LabelId, LabelOwner, Tracker, TrackerError, input};
 
-const SELECT: &str = "SELECT id, is_organization, name, color, description, is_exclusive, is_archived FROM labels WHERE";
+pub(crate) const SELECT: &str = "SELECT id, is_organization, name, color, description, is_exclusive, is_archived FROM labels WHERE";
 
 /// A built-in set of labels.
 #[derive(Clone, Copy, Debug)]
@@ -118,7 +118,7 @@ impl LabelOwner<'_> {
 }
 
 impl Label {
-    fn apply(mut self, edit: LabelEdit) -> Result<Self> {
+    pub(crate) fn apply(mut self, edit: LabelEdit) -> Result<Self> {
         self.name =
             input::required("name", &edit.name.unwrap_or(self.name), NAME_CHARS)?.to_owned();
         let description = edit.description.unwrap_or(self.description);
@@ -241,7 +241,7 @@ impl Tracker {
         Ok(rows.into_iter().collect())
     }
 
-    fn new_label(
+    pub(crate) fn new_label(
         &self,
         owner: LabelOwner<'_>,
         (name, color, description): (&str, &str, &str),
@@ -258,7 +258,11 @@ impl Tracker {
     }
 
     /// Inserts the labels whose names are free, and returns their number.
-    async fn insert_labels(&self, owner: LabelOwner<'_>, labels: &[Label]) -> Result<u64> {
+    pub(crate) async fn insert_labels(
+        &self,
+        owner: LabelOwner<'_>,
+        labels: &[Label],
+    ) -> Result<u64> {
         let room = has_room(
             concat([sql!("labels WHERE"), owner.condition()]),
             LABELS_PER_OWNER + 1,

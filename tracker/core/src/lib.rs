@@ -19,19 +19,23 @@ mod access;
 mod accounts;
 mod activity;
 mod adoption;
+mod association;
 mod attachments;
 mod change;
 mod cleanup;
 mod comments;
+mod condition;
 mod download;
 mod error;
 mod filter;
 pub mod imported;
 mod input;
 mod issues;
+mod label_names;
 mod labels;
 pub mod limits;
 mod links;
+mod milestone_numbers;
 mod milestones;
 mod minimize;
 pub mod models;
@@ -63,23 +67,30 @@ use platform_db::{Db, Schema};
 use platform_jobs::{Registry, Schedule};
 
 pub use access::{
-    IssuePermissions, authorize, authorize_any, authorize_participant, readable_condition,
+    IssuePermissions, authorize, authorize_any, authorize_participant, is_insider,
+    readable_condition,
 };
 pub use accounts::{Accounts, ghost};
+pub use association::{Association, Associations};
 pub use attachments::{REFERENCE_KIND as ATTACHMENT_REFERENCE_KIND, format_uuid};
 pub use change::{Change, IssueChanged, MilestoneRef, Reviewer, Source, Verdict};
 pub use cleanup::{delete_some, run_round};
+pub use condition::{Condition, Measure, TextField};
 pub use error::TrackerError;
-pub use filter::{IssueFilter, Match, MilestoneFilter, Period, Sort, StateCounts};
+pub use filter::{
+    CommentOrder, IssueFilter, Match, MilestoneFilter, MilestoneSort, Period, Sort, StateCounts,
+};
 pub use input::{
     line as validate_line, name_key, required as validate_required, text as validate_text,
 };
 pub use issues::{PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
 pub use labels::{LABEL_SETS, LabelSet, label_set};
 pub use minimize::MinimizedReason;
+pub use reactions::ReactionTotal;
 pub use record::{Recorded, clear_review_request};
 pub use search::reindex;
 pub use subscriptions::Subscription;
+pub use timeline::EntryScope;
 pub use types::{
     Attachment, AttachmentId, CloseReason, Comment, CommentDetails, EntryId, Issue, IssueDetails,
     IssueEdit, IssueId, Kind, Label, LabelEdit, LabelId, LabelOwner, Milestone, MilestoneEdit,
@@ -94,6 +105,7 @@ const SCHEMA: Schema = Schema {
     module: "tracker",
     migrations: &[
         ("issues", include_str!("schema.sql")),
+        ("milestone numbers", milestone_numbers::MIGRATION),
         ("minimized comments", minimize::MIGRATION),
     ],
 };
@@ -108,6 +120,7 @@ pub struct Tracker {
     /// The metadata database.
     pub db: Db,
     base: Option<BaseUrl>,
+    has_plain_titles: bool,
     search: Arc<search::SearchIndex>,
     downloads: Arc<download::DownloadCounts>,
     extensions: Arc<RwLock<http::Extensions>>,
@@ -127,6 +140,7 @@ impl Tracker {
             state: Arc::clone(state),
             db: state.forge.db.clone(),
             base: None,
+            has_plain_titles: false,
             search: Arc::new(search::SearchIndex::new(&state.config.cache_directory)),
             downloads: Arc::default(),
             extensions: Arc::default(),
@@ -146,6 +160,20 @@ impl Tracker {
         let extensions = self.extensions.read();
         let extensions = extensions.unwrap_or_else(PoisonError::into_inner);
         extensions.get::<T>().cloned()
+    }
+
+    /// Returns a tracker for which a title such as `WIP: …` has no effect on being a draft.
+    #[must_use]
+    pub fn with_plain_titles(&self) -> Self {
+        Self {
+            has_plain_titles: true,
+            ..self.clone()
+        }
+    }
+
+    /// Returns whether a title makes a pull request a draft.
+    pub fn is_draft_title(&self, title: &str) -> bool {
+        !self.has_plain_titles && has_draft_prefix(title)
     }
 
     /// Returns a tracker that takes URLs below `base` as references, besides those below `public_url`.

@@ -7,13 +7,17 @@ use crate::access::{authorize, authorize_any};
 use crate::cleanup::CleanUp;
 use crate::error::Result;
 use crate::limits::{MILESTONE_DESCRIPTION_CHARS, ROWS_PER_QUERY, TITLE_CHARS};
+use crate::milestone_numbers::assign_number;
 use crate::query::{concat, fetch_in};
 use crate::{
-    Kind, Milestone, MilestoneEdit, MilestoneFilter, MilestoneId, State, Tracker, TrackerError,
-    input,
+    Kind, Milestone, MilestoneEdit, MilestoneFilter, MilestoneId, MilestoneSort, State, Tracker,
+    TrackerError, input,
 };
 
 const SELECT: &str = "SELECT m.id, m.title, m.description, m.due, m.closed, m.created, m.updated, \
+     coalesce(m.number, coalesce((SELECT value FROM counters WHERE scope = m.repository_id AND name = 'milestone'), 0) \
+     + (SELECT count(*) FROM milestones o WHERE o.repository_id = m.repository_id AND o.number IS NULL \
+     AND (o.created, o.id) <= (m.created, m.id))) AS number, \
      (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 0) AS open_count, \
      (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 1) AS closed_count, \
      (SELECT count(*) FROM issues i WHERE i.milestone_id = m.id AND i.is_closed = 0 AND i.is_pull = 1) AS open_pulls, \
@@ -45,6 +49,23 @@ impl Milestone {
     }
 }
 
+impl MilestoneFilter {
+    fn order(&self) -> Statement {
+        const CLOSED_SHARE: &str = "(SELECT count(nullif(i.is_closed, 0)) * 1000000 / nullif(count(*), 0) \
+             FROM issues i WHERE i.milestone_id = milestones.id)";
+        let columns: &[&str] = match self.sort {
+            MilestoneSort::Due => &["coalesce(due, 9007199254740991)", "title_key"],
+            MilestoneSort::Completeness => &[CLOSED_SHARE, "title_key"],
+            MilestoneSort::Number => &["coalesce(number, 9007199254740991)", "created", "id"],
+            MilestoneSort::Created => &["created", "number", "id"],
+            MilestoneSort::Updated => &["updated", "number", "id"],
+        };
+        let direction = if self.is_descending { "DESC" } else { "ASC" };
+        let terms = Vec::from_iter(columns.iter().map(|it| format!("{it} {direction}")));
+        sql!(format!("ORDER BY {}", terms.join(", ")))
+    }
+}
+
 impl Tracker {
     /// Lists a repository's milestones.
     #[boxed::future]
@@ -70,7 +91,7 @@ impl Tracker {
                 repository.key
             ),
             concat(contains),
-            sql!("ORDER BY coalesce(due, 9007199254740991), title_key"),
+            filter.order(),
         ]);
         let Page { items: ids, total } = self.db.fetch_page::<MilestoneId>(query, slice).await?;
         let mut items = self.milestones_by_ids(&ids).await?;
@@ -148,7 +169,9 @@ impl Tracker {
         let id = MilestoneId(self.db.new_id());
         let insert = "INSERT INTO milestones (id, repository_id, title, title_key, description, created, updated) \
              VALUES ($1, $2, '', '', '', $3, $3)";
-        let batch = sql!(insert, id, repository.key, self.db.now()).into();
+        self.store_milestone_numbers(repository).await?;
+        let mut batch = Batch::from(sql!(insert, id, repository.key, self.db.now()));
+        batch.extend(assign_number(repository, id));
         let saved = self.save_milestone(batch, repository, id, edit).await?;
         Ok(saved.seen_by(viewer, repository))
     }
@@ -225,6 +248,7 @@ impl Tracker {
         id: MilestoneId,
     ) -> Result<()> {
         authorize_any(viewer, repository, Action::Write)?;
+        self.store_milestone_numbers(repository).await?;
         let delete = sql!(
             "DELETE FROM milestones WHERE id = $1 AND repository_id = $2",
             id,

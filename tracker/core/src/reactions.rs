@@ -3,14 +3,40 @@
 use domain::{AccountId, DbError, Page, Repository, Slice, Viewer};
 use platform_db::{Batch, sql};
 use runtime::Timestamp;
+use serde::Deserialize;
 
 use crate::error::Result;
-use crate::limits::IDS_PER_QUERY;
+use crate::limits::{IDS_PER_QUERY, ROWS_PER_QUERY};
 use crate::posts::post_exists;
-use crate::query::{concat, is_in};
-use crate::{EntryId, Issue, Post, REACTIONS, Reaction, ReactionCount, Tracker, TrackerError};
+use crate::query::{concat, distinct, is_in};
+use crate::{
+    EntryId, Issue, IssueId, Post, REACTIONS, Reaction, ReactionCount, Tracker, TrackerError,
+};
 
 const OF_POST: &str = "FROM issue_reactions WHERE issue_id = $1 AND post_id = $2";
+
+/// The number of equal reactions to a post of any issue.
+#[derive(Clone, Debug, Deserialize)]
+pub struct ReactionTotal {
+    /// The issue.
+    pub issue_id: IssueId,
+    /// The comment, or `None` for the issue's body.
+    pub comment: Option<EntryId>,
+    /// A name in [`REACTIONS`].
+    pub content: String,
+    /// The number of accounts.
+    pub total: u64,
+    /// Whether the viewer is one of them.
+    pub is_own: bool,
+}
+
+impl Post<'_> {
+    /// Returns a stable id of 53 bits for a reaction to this post. Reactions store none.
+    pub fn reaction_id(self, account: AccountId, content: &str) -> i64 {
+        let kind = REACTIONS.iter().position(|(name, _)| *name == content);
+        (((self.id() ^ account.0) & ((1 << 50) - 1)) << 3) | kind.unwrap_or_default() as i64
+    }
+}
 
 impl Tracker {
     /// Adds or removes the viewer's reaction. Returns it, and whether that changed anything.
@@ -81,11 +107,26 @@ impl Tracker {
         post: Post<'_>,
         slice: Slice,
     ) -> Result<Page<Reaction>> {
+        self.reactions_named(viewer, repository, post, None, slice)
+            .await
+    }
+
+    /// Like [`Self::reactions`], optionally only those with one name.
+    #[boxed::future]
+    pub async fn reactions_named(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        post: Post<'_>,
+        content: Option<&str>,
+        slice: Slice,
+    ) -> Result<Page<Reaction>> {
         post.authorize_read(viewer, repository)?;
         let select = format!(
-            "SELECT account_id, content, created {OF_POST} ORDER BY created, content, account_id"
+            "SELECT account_id, content, created {OF_POST} AND content = coalesce($3, content) \
+             ORDER BY created, content, account_id"
         );
-        let query = sql!(select, post.issue.id, post.id());
+        let query = sql!(select, post.issue.id, post.id(), content);
         let Page { items, total } = self
             .db
             .fetch_page::<(AccountId, String, Timestamp)>(query, slice)
@@ -101,6 +142,32 @@ impl Tracker {
             items: items.collect(),
             total,
         })
+    }
+
+    /// Counts the reactions to bodies and comments of any issues.
+    #[boxed::future]
+    pub async fn reaction_totals(
+        &self,
+        viewer: &Viewer,
+        posts: &[(IssueId, Option<EntryId>)],
+    ) -> Result<Vec<ReactionTotal>, DbError> {
+        const SELECT: &str = "SELECT issue_id, nullif(post_id, issue_id) AS comment, content, count(*) AS total, \
+             count(CASE WHEN account_id = $1 THEN 1 END) AS is_own FROM issue_reactions WHERE issue_id";
+        let posts = distinct(
+            posts
+                .iter()
+                .map(|(issue, comment)| (*issue, comment.map_or(issue.0, |id| id.0))),
+        );
+        let mut totals = Vec::new();
+        for posts in posts.chunks(ROWS_PER_QUERY) {
+            let query = concat([
+                is_in(sql!(SELECT, viewer.account()), posts.iter().map(|it| it.0)),
+                is_in(sql!("AND post_id + 0"), posts.iter().map(|it| it.1)),
+                sql!("GROUP BY issue_id, post_id, content"),
+            ]);
+            totals.extend(self.db.fetch_all::<ReactionTotal>(query).await?);
+        }
+        Ok(totals)
     }
 
     /// Counts the reactions to an issue's body and to some of its comments, in the order of [`REACTIONS`].

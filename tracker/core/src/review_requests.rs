@@ -17,10 +17,21 @@ const USER_HAS_ACCESS: &str = "EXISTS (SELECT 1 FROM users u WHERE u.id = v.revi
     OR (u.is_restricted = 0 AND (r.is_private = 0 OR r.is_internal = 1) AND (a.rights & $2) <> 0)))))";
 
 /// The condition that the team of the request `v` has or inherits the repository `r`.
-pub(crate) const TEAM_HAS_ACCESS: &str = "EXISTS (SELECT 1 FROM team_ancestors c CROSS JOIN teams g \
+const TEAM_HAS_ACCESS: &str = "EXISTS (SELECT 1 FROM team_ancestors c CROSS JOIN teams g \
     WHERE c.team_id = v.reviewer_id AND g.id = c.ancestor_id AND g.organization_id = r.owner_id \
     AND (g.all_repositories = 1 OR EXISTS (SELECT 1 FROM team_repositories t \
     WHERE t.team_id = g.id AND t.repository_id = r.id)))";
+
+/// Returns the table and condition for the requests to the account `$1` or to its teams.
+pub(crate) fn requests_of_account() -> String {
+    format!(
+        "issue_reviewers v WHERE is_requested = 1 AND reviewer_id IN (SELECT CAST($1 AS BIGINT) \
+         UNION SELECT c.ancestor_id FROM team_members m JOIN team_ancestors c ON c.team_id = m.team_id \
+         WHERE m.account_id = $1) AND (is_team = 0 OR EXISTS (SELECT 1 FROM issues p \
+         CROSS JOIN repositories r WHERE p.id = v.issue_id AND r.id = p.repository_id \
+         AND {TEAM_HAS_ACCESS}))"
+    )
+}
 
 impl Tracker {
     /// Lists the pending review requests of some pull requests.

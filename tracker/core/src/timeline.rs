@@ -9,16 +9,25 @@ use runtime::Timestamp;
 
 use crate::access::{readable_condition, readable_unit, sees_teams, select_repositories};
 use crate::error::Result;
-use crate::limits::IDS_PER_QUERY;
-use crate::query::{concat, distinct, fetch_in};
-use crate::{Change, EntryId, Issue, Period, Source, TimelineEntry, Tracker};
+use crate::limits::{IDS_PER_QUERY, ROWS_PER_QUERY};
+use crate::query::{concat, distinct, fetch_in, is_in};
+use crate::{
+    Change, EntryId, Issue, IssueId, Kind, Period, Source, TimelineEntry, Tracker, authorize,
+    authorize_any,
+};
 
 /// Returns `FROM` and `WHERE` for the entries `t` of an issue whose sources the viewer may read.
 fn visible_entries(viewer: &Viewer, issue: &Issue) -> Statement {
-    let start = "FROM issue_timeline t WHERE t.issue_id = $1 AND (t.source_issue_id IS NULL \
+    let from = sql!("FROM issue_timeline t WHERE t.issue_id = $1", issue.id);
+    concat([from, has_readable_source(viewer)])
+}
+
+/// Returns `AND` and the condition that the viewer may read the source of the entry `t`.
+fn has_readable_source(viewer: &Viewer) -> Statement {
+    let start = "AND (t.source_issue_id IS NULL \
          OR EXISTS (SELECT 1 FROM issues i WHERE i.id = t.source_issue_id AND";
     concat([
-        sql!(start, issue.id),
+        sql!(start),
         readable_condition(viewer),
         sql!(")) AND (t.source_repository_id IS NULL OR EXISTS ("),
         select_repositories(viewer),
@@ -28,7 +37,113 @@ fn visible_entries(viewer: &Viewer, issue: &Issue) -> Statement {
     ])
 }
 
+/// Returns `AND` and the condition that the entry `t` has one of some types.
+fn has_type(types: &[&str]) -> Statement {
+    let alternatives = types.iter().map(|name| match *name {
+        EntryScope::COMMIT_REFERENCE => sql!("OR t.reference_key LIKE 'commit %'"),
+        EntryScope::FORCE_PUSH => sql!("OR t.change LIKE $1", r#"%"is_forced":true%"#),
+        name => sql!("OR t.change LIKE $1", format!(r#"{{"type":"{name}"%"#)),
+    });
+    concat([sql!("AND (1 = 0"), concat(alternatives), sql!(")")])
+}
+
+/// Selects timeline entries in a repository.
+#[derive(Clone, Copy, Debug)]
+pub enum EntryScope {
+    /// Those of one issue, the oldest first.
+    Issue(IssueId),
+    /// All, the newest first.
+    Repository,
+    /// Those with an id in this range, which includes both ends.
+    Ids(EntryId, EntryId),
+}
+
+impl EntryScope {
+    /// Selects only the references from commits, in place of the type `referenced`.
+    pub const COMMIT_REFERENCE: &'static str = "commit_reference";
+    /// Selects only force-pushes, in place of the type `head_pushed`.
+    pub const FORCE_PUSH: &'static str = "force_push";
+}
+
 impl Tracker {
+    /// Lists the entries of some types, each with its issue. A type is the name of a [`Change`] in snake case.
+    #[boxed::future]
+    pub async fn entries_of_types(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        scope: EntryScope,
+        types: &[&str],
+        slice: Slice,
+    ) -> Result<Page<(IssueId, TimelineEntry)>> {
+        const SELECT: &str = "SELECT t.issue_id, t.id, t.actor_id, t.created, t.change FROM issue_timeline t \
+             JOIN issues o ON o.id = t.issue_id WHERE o.is_pull";
+        authorize_any(viewer, repository, Action::Read)?;
+        let mut kinds = vec![false, true];
+        kinds.retain(|it| authorize(viewer, repository, Kind::of(*it), Action::Read).is_ok());
+        let key = repository.key;
+        let scope = match scope {
+            EntryScope::Issue(id) => sql!(
+                "AND o.repository_id = $1 AND o.id = $2 ORDER BY t.sequence",
+                key,
+                id
+            ),
+            EntryScope::Repository => sql!(
+                "AND o.repository_id = $1 ORDER BY t.created DESC, o.number DESC, t.sequence DESC",
+                key
+            ),
+            EntryScope::Ids(first, last) => sql!(
+                "AND o.repository_id + 0 = $1 AND t.id BETWEEN $2 AND $3 ORDER BY t.id DESC",
+                key,
+                first,
+                last
+            ),
+        };
+        let query = concat([
+            is_in(sql!(SELECT), kinds),
+            has_type(types),
+            has_readable_source(viewer),
+            scope,
+        ]);
+        let page: Page<(IssueId, EntryId, AccountId, Timestamp, String)> =
+            self.db.fetch_page(query, slice).await?;
+        let (mut issues, mut rows) = (HashMap::new(), Vec::new());
+        for (issue, id, actor, created, change) in page.items {
+            let change = serde_json::from_str(&change).unwrap_or(Change::Unknown);
+            issues.insert(id, issue);
+            rows.push((id, actor, created, change));
+        }
+        let mut entries = Box::pin(self.load_entries(viewer, repository, rows)).await?;
+        Box::pin(self.load_sources(viewer, &mut entries)).await?;
+        Ok(Page {
+            items: entries.into_iter().map(|it| (issues[&it.id], it)).collect(),
+            total: page.total,
+        })
+    }
+
+    /// Returns who last closed, merged or reopened each of some issues, if anybody did.
+    #[boxed::future]
+    pub async fn last_state_actors(
+        &self,
+        issues: &[IssueId],
+    ) -> Result<HashMap<IssueId, AccountId>, DbError> {
+        let select = concat([
+            sql!("SELECT i.id, (SELECT t.actor_id FROM issue_timeline t WHERE t.issue_id = i.id"),
+            has_type(&["closed", "merged", "reopened"]),
+            sql!("ORDER BY t.sequence DESC LIMIT 1) AS actor FROM issues i WHERE i.id"),
+        ]);
+        let mut actors = HashMap::new();
+        for issues in issues.chunks(ROWS_PER_QUERY) {
+            let rows: Vec<(IssueId, Option<AccountId>)> =
+                self.db.fetch_all(is_in(select.clone(), issues)).await?;
+            actors.extend(
+                rows.into_iter()
+                    .filter_map(|(id, actor)| Some((id, actor?))),
+            );
+        }
+        Ok(actors)
+    }
+
     /// Lists the timeline of an issue, the oldest entry first.
     #[boxed::future]
     pub async fn timeline(

@@ -203,23 +203,17 @@ pub(super) async fn submit(
     context: Context,
     Body(options): Body<SubmitPullReviewOptions, REQUEST_BYTES>,
 ) -> Result<Json<PullReview>, ApiError> {
-    let review = context.review().await?;
-    if context.viewer.account() != Some(review.author_id) {
-        return Err(crate::ReviewError::FORBIDDEN.into());
-    }
-    if review.verdict.is_some() {
-        return Err(ApiError::invalid("this review is already submitted"));
-    }
-    let missing = || ApiError::invalid("`event` must be APPROVED, REQUEST_CHANGES or COMMENT");
-    let commit = parse_commit(options.commit_id)?;
+    let id = context.review().await?.id;
     let input = ReviewInput {
-        verdict: Some(parse_event(options.event.as_deref())?.ok_or_else(missing)?),
+        verdict: parse_event(options.event.as_deref())?,
         body: options.body.filter(|body| !body.is_empty()),
-        commit: commit.or(Some(review.commit)),
-        base: commit.is_none().then_some(review.span().base),
-        comments: Vec::new(),
+        commit: parse_commit(options.commit_id)?,
+        ..ReviewInput::default()
     };
-    context.save(input).await
+    let review = context
+        .reviews
+        .submit(&context.viewer, &context.repo, &context.pull, id, input);
+    context.model(review.await?).await
 }
 
 /// Deletes a review with its comments.

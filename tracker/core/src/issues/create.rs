@@ -4,7 +4,7 @@ use domain::{AccountId, Repository, Viewer};
 use git_store::View;
 use platform_db::{Batch, Counter, Guard, Statement, sql};
 
-use super::edit::{Editor, has_draft_prefix};
+use super::edit::Editor;
 use crate::access::{authorize_participant, is_writer};
 use crate::error::Result;
 use crate::limits::{BODY_CHARS, MIRRORED_NUMBER, TITLE_CHARS};
@@ -93,7 +93,7 @@ impl Tracker {
         ]);
         let floor = floor.max(mirrored).max(self.db.fetch_one(last).await?);
         issue.number = floor + 1;
-        issue.is_draft = is_draft || has_draft_prefix(&issue.title);
+        issue.is_draft = is_draft || self.is_draft_title(&issue.title);
         batch.push(numbers(repository).increment_above(floor));
         let is_expected = concat([sql!("SELECT 1 AS one WHERE $1 =", issue.number), current]);
         let number_guard = batch.push(is_expected.guarded(Guard::Rows(1)));

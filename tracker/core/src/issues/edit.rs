@@ -206,8 +206,9 @@ impl Editor<'_> {
             };
             tracker.record_with_mentions(self.batch, issue, self.actor, change, mentioned)?;
         }
-        let is_draft = has_draft_prefix(title);
-        let is_toggled = is_draft != has_draft_prefix(&issue.title) && is_draft != issue.is_draft;
+        let is_draft = tracker.is_draft_title(title);
+        let is_toggled =
+            is_draft != tracker.is_draft_title(&issue.title) && is_draft != issue.is_draft;
         if is_toggled && issue.is_pull && issue.merged.is_none() {
             self.record(Change::DraftChanged { is_draft })?;
         }

@@ -5,7 +5,7 @@
 
 use domain::permissions::authorize_browsing;
 use domain::tokens::{Category, Level};
-use domain::{Action, DbError, Page, Repository, Slice, Viewer};
+use domain::{Action, Page, Repository, Slice, Viewer};
 use platform_db::{Statement, ToValue, sql};
 
 use crate::access::{
@@ -15,9 +15,9 @@ use crate::error::Result;
 use crate::input::name_key;
 use crate::limits::{FILTER_VALUES, LISTED_MATCHES, SCANNED_ROWS, SORTED_ROWS};
 use crate::query::{concat, is_in};
-use crate::review_requests::TEAM_HAS_ACCESS;
+use crate::review_requests::requests_of_account;
 use crate::{
-    IssueDetails, IssueFilter, IssueId, Kind, LabelId, Match, MilestoneId, Sort, State,
+    Issue, IssueDetails, IssueFilter, IssueId, Kind, LabelId, Match, MilestoneId, Sort, State,
     StateCounts, Tracker, TrackerError,
 };
 
@@ -48,6 +48,7 @@ impl Selection<'_> {
     /// Returns a query for a slice of the ids. With `is_sparse`, the rows are found by the index
     /// of the author or the milestone, and then sorted.
     fn select_ids(&self, state: Option<State>, slice: Slice, is_sparse: bool) -> Statement {
+        let expression;
         let (column, direction) = match self.filter.sort {
             Sort::Newest if self.is_one_repository => ("i.number", "DESC"),
             Sort::Oldest if self.is_one_repository => ("i.number", "ASC"),
@@ -62,6 +63,16 @@ impl Selection<'_> {
             Sort::NearestDue => ("coalesce(i.due, 9007199254740991)", "ASC"),
             Sort::FarthestDue => ("i.due", "DESC"),
             Sort::Priority => ("i.pin_order", "DESC"),
+            Sort::By {
+                measure,
+                is_descending,
+            } => {
+                expression = measure.expression();
+                (
+                    expression.as_str(),
+                    if is_descending { "DESC" } else { "ASC" },
+                )
+            }
         };
         let hint = if is_sparse { " + 0" } else { "" };
         let ties = match (column, self.is_one_repository) {
@@ -89,23 +100,7 @@ impl Tracker {
         slice: Slice,
     ) -> Result<Page<IssueDetails>> {
         let selection = self.selection(viewer, repository, filter).await?;
-        let (ids, total): (Vec<IssueId>, u64) = if let Some(matches) = &selection.matches {
-            let end = slice.offset.saturating_add(slice.limit.into());
-            let (ids, _) = self.scan(&selection, matches, filter.state, end).await?;
-            let (total, start) = (
-                ids.len() as u64,
-                usize::try_from(slice.offset).unwrap_or(usize::MAX),
-            );
-            (
-                ids.into_iter()
-                    .skip(start)
-                    .take(slice.limit as usize)
-                    .collect(),
-                total,
-            )
-        } else {
-            Box::pin(self.page_of_ids(&selection, slice)).await?
-        };
+        let (ids, total) = Box::pin(self.page_of_ids(&selection, slice)).await?;
         let items = match repository {
             Some(repository) => {
                 self.details(repository, self.issues_by_ids(&ids).await?)
@@ -116,13 +111,35 @@ impl Tracker {
         Ok(Page { items, total })
     }
 
+    /// Like [`Self::list`], for the bare rows of one repository.
+    #[boxed::future]
+    pub async fn list_issues(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        filter: &IssueFilter,
+        slice: Slice,
+    ) -> Result<Page<Issue>> {
+        let selection = self.selection(viewer, Some(repository), filter).await?;
+        let (ids, total) = Box::pin(self.page_of_ids(&selection, slice)).await?;
+        let items = self.issues_by_ids(&ids).await?;
+        Ok(Page { items, total })
+    }
+
     /// Returns a slice of the ids, and their total.
     async fn page_of_ids(
         &self,
         selection: &Selection<'_>,
         slice: Slice,
-    ) -> Result<(Vec<IssueId>, u64), DbError> {
+    ) -> Result<(Vec<IssueId>, u64)> {
         let filter = selection.filter;
+        if let Some(matches) = &selection.matches {
+            let end = slice.offset.saturating_add(slice.limit.into());
+            let (ids, _) = self.scan(selection, matches, filter.state, end).await?;
+            let start = usize::try_from(slice.offset).unwrap_or(usize::MAX);
+            let page = ids.iter().skip(start).take(slice.limit as usize);
+            return Ok((page.copied().collect(), ids.len() as u64));
+        }
         let total = self
             .db
             .fetch_one::<u64>(selection.select("count(*)", filter.state));
@@ -131,7 +148,7 @@ impl Tracker {
                 .fetch_all::<IssueId>(selection.select_ids(filter.state, slice, is_sparse))
         };
         if filter.author.is_none() && filter.milestone == Match::All {
-            return tokio::try_join!(ids(false), total);
+            return Ok(tokio::try_join!(ids(false), total)?);
         }
         let total = total.await?;
         Ok((ids(total <= SORTED_ROWS).await?, total))
@@ -215,7 +232,14 @@ impl Tracker {
     ) -> Result<Selection<'a>> {
         let kinds = readable_kinds(viewer, repository, filter.kind)?;
         let (mut by_id, mut matches) = (id_conditions(filter), None);
-        let conditions = column_conditions(filter);
+        let mut conditions = column_conditions(filter);
+        for condition in &filter.conditions {
+            let clause = concat([sql!("AND"), condition.sql.clone()]);
+            match condition.yields_ids {
+                true => by_id.push(clause),
+                false => conditions.push(clause),
+            }
+        }
         if by_id
             .iter()
             .chain(&conditions)
@@ -388,13 +412,7 @@ fn repositories(viewer: &Viewer, kinds: &[Kind], filter: &IssueFilter) -> Statem
 
 /// Returns the conditions whose own index yields the ids of the issues.
 fn id_conditions(filter: &IssueFilter) -> Vec<Statement> {
-    let requested = format!(
-        "issue_reviewers v WHERE is_requested = 1 AND reviewer_id IN (SELECT CAST($1 AS BIGINT) \
-         UNION SELECT c.ancestor_id FROM team_members m JOIN team_ancestors c ON c.team_id = m.team_id \
-         WHERE m.account_id = $1) AND (is_team = 0 OR EXISTS (SELECT 1 FROM issues p \
-         CROSS JOIN repositories r WHERE p.id = v.issue_id AND r.id = p.repository_id \
-         AND {TEAM_HAS_ACCESS}))"
-    );
+    let requested = requests_of_account();
     let by_account = [
         (filter.mentioned, "issue_mentions WHERE account_id = $1"),
         (

@@ -62,6 +62,8 @@ pub struct LabelEdit {
 pub struct Milestone {
     /// Its id.
     pub id: MilestoneId,
+    /// Its number in the repository, from 1.
+    pub number: u64,
     /// Its title.
     pub title: String,
     /// Its description in Markdown.
