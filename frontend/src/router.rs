@@ -29,7 +29,7 @@ pub(crate) fn build(
             module.page_routes(),
             module.protocol_routes(),
         );
-        if module.schema().is_some() {
+        if module.needs_tables() {
             let gate = from_fn_with_state(Arc::clone(migrator), require_tables);
             routes = (
                 routes.0.layer(gate.clone()),
@@ -50,6 +50,7 @@ pub(crate) fn build(
         .iter()
         .filter_map(|module| module.repository_setup());
     let setups = Extension(RepositorySetups(setups.collect()));
+    let protocols = protocols.layer(setups.clone());
     let (api, pages) = (api.layer(setups.clone()), pages.layer(setups));
     let (api, description) = api.split_for_parts();
     let description = openapi::describe(description);

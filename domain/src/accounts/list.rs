@@ -51,7 +51,7 @@ pub enum UserSort {
 }
 
 impl UserFilter<'_> {
-    fn order(&self) -> String {
+    pub(super) fn order(&self) -> String {
         let direction = if self.is_descending { "DESC" } else { "ASC" };
         match self.sort {
             UserSort::Name => format!("u.name_key {direction}"),

@@ -288,7 +288,7 @@ impl Organizations {
         change.commit(&self.db, invitation.event(action)).await
     }
 
-    fn pending(&self, filter: InvitationFilter) -> SqlBuilder {
+    pub(super) fn pending(&self, filter: InvitationFilter) -> SqlBuilder {
         let mut query = SqlBuilder::new(sql!(VALID, self.db.now()));
         if let Some(id) = filter.id {
             query.push(sql!("AND i.id = $1", id));

@@ -31,6 +31,7 @@ mod erase;
 mod events;
 mod find;
 mod fork;
+mod grantees;
 mod import;
 mod initialize;
 #[cfg(test)]
@@ -75,6 +76,7 @@ pub(crate) use erase::PurgeRepository;
 pub use erase::PurgeStep;
 pub use events::{RepositoryCreated, RepositoryDeleted};
 pub use fork::ForkRepositoryError;
+pub use grantees::GranteeFilter;
 pub use list::{Filter, Sort};
 pub use merge_settings::{MergeMethod, MergeOption, MergeSettings};
 pub use mirror::{InvalidInterval, MirrorInterval, MirrorSettings};

@@ -27,6 +27,11 @@ pub trait Module: Debug + Send + Sync {
         None
     }
 
+    /// Returns whether the module's routes must wait for tables, its own or those of other modules.
+    fn needs_tables(&self) -> bool {
+        self.schema().is_some()
+    }
+
     /// Returns REST routes, relative to `/api/v1`, with their OpenAPI description. They run
     /// authenticated and admitted, with the `Viewer` in the request's extensions.
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
