@@ -123,6 +123,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "tracker-core",
         ],
     ),
+    ("github-core", &[]),
     ("integrations-mirrors", &["git-client"]),
     ("integrations-gitea", &["review-protection", "review-pulls"]),
     (

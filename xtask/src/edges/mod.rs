@@ -147,6 +147,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
         "integrations-sources",
         &["platform-outbound", "registry-upstream", "runtime"],
     ),
+    ("github-testkit", &["*"]),
     ("jepsen", &["*"]),
     ("jepsen-collection-model", &[]),
     ("jepsen-simulation", &["*"]),
