@@ -1,8 +1,8 @@
 //! The files of a release.
 
-use domain::{DbError, Repository};
+use domain::{AccountId, DbError, Page, Repository, Slice};
 use frontend_core::request::encode_path;
-use platform_blobs::{Blob, BlobError, Reference, StagedBlob};
+use platform_blobs::{Blob, BlobError, Reference};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, id_type, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -11,32 +11,47 @@ use storage_node_api::DedupDomain;
 use crate::change::event;
 use crate::error::ReleaseError;
 use crate::limits::{ASSETS_PER_RELEASE, NAME_BYTES, RELEASES_PER_ASSET_QUERY};
-use crate::release::{Release, ReleaseId};
+use crate::release::{Release, ReleaseId, Scope, Selector};
 use crate::store::ReleaseStore;
+use crate::upload::StagedFile;
 
 /// The kind of the blob references that assets hold.
 const REFERENCE_KIND: &str = "release_asset";
 
-const SELECT: &str = "SELECT id, release_id, name, domain, sha256, size, downloads, created \
-                      FROM release_assets";
+const SELECT: &str = "SELECT id, release_id, name, domain, sha256, size, downloads, created, \
+                      label, content_type, uploader_id, updated FROM release_assets";
 
 id_type! {
     /// The id of an asset.
-    pub(crate) struct AssetId;
+    pub struct AssetId;
 }
 
 /// A file of a release.
 #[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Asset {
-    pub(crate) id: AssetId,
-    pub(crate) release_id: ReleaseId,
-    pub(crate) name: String,
+pub struct Asset {
+    /// Its id.
+    pub id: AssetId,
+    /// Its release.
+    pub release_id: ReleaseId,
+    /// Its file name.
+    pub name: String,
     domain: i64,
     /// The SHA-256 of the content, in hexadecimal.
-    pub(crate) sha256: String,
-    pub(crate) size: u64,
-    pub(crate) downloads: u64,
-    pub(crate) created: Timestamp,
+    pub sha256: String,
+    /// Its size in bytes.
+    pub size: u64,
+    /// The number of its downloads.
+    pub downloads: u64,
+    /// When it was uploaded.
+    pub created: Timestamp,
+    /// A short description; may be empty.
+    pub label: String,
+    /// The media type that its uploader stated. Downloads do not use it.
+    pub content_type: String,
+    /// The account that uploaded it, if that is known.
+    pub uploader_id: Option<AccountId>,
+    /// When its name or label was last changed.
+    pub updated: Option<Timestamp>,
 }
 
 impl Asset {
@@ -52,7 +67,7 @@ impl Asset {
     }
 
     /// Returns the path at which the asset is downloaded.
-    pub(crate) fn path(&self, repository: &Repository, release: &Release) -> String {
+    pub fn path(&self, repository: &Repository, release: &Release) -> String {
         let directory = release.path(repository, "download");
         format!("{directory}/{}", encode_path(&self.name))
     }
@@ -72,9 +87,55 @@ pub(crate) fn asset_name(name: &str) -> Result<&str, ReleaseError> {
     Ok(name)
 }
 
+/// Validates an asset's label or media type.
+pub(crate) fn one_line(field: &'static str, text: &str) -> Result<String, ReleaseError> {
+    if text.len() > NAME_BYTES || text.contains(char::is_control) {
+        let message = format!("`{field}` is one line of at most {NAME_BYTES} bytes");
+        return Err(ReleaseError::invalid(field, message));
+    }
+    Ok(text.trim().to_owned())
+}
+
 impl ReleaseStore {
+    /// Lists one page of a release's assets, by name.
+    #[boxed::future]
+    pub async fn asset_page(
+        &self,
+        release: &Release,
+        slice: Slice,
+    ) -> Result<Page<Asset>, DbError> {
+        let query = sql!(
+            format!("{SELECT} WHERE release_id = $1 ORDER BY name"),
+            release.id
+        );
+        let mut page: Page<Asset> = self.db.fetch_page(query, slice).await?;
+        for asset in &mut page.items {
+            asset.downloads += self.downloads.of(asset.id);
+        }
+        Ok(page)
+    }
+
+    /// Finds an asset of any release in a scope.
+    #[boxed::future]
+    pub async fn find_asset(
+        &self,
+        scope: Scope,
+        id: i64,
+    ) -> Result<(Release, Asset), ReleaseError> {
+        let query = sql!("SELECT release_id FROM release_assets WHERE id = $1", id);
+        let release = self
+            .db
+            .fetch_optional(query)
+            .await?
+            .ok_or(ReleaseError::NotFound)?;
+        let release = self.get(scope, Selector::Id(release)).await?;
+        let asset = self.asset(&release, id).await?;
+        Ok((release, asset))
+    }
+
     /// Lists the assets of some releases, by name within each.
-    pub(crate) async fn assets(&self, releases: &[Release]) -> Result<Vec<Asset>, DbError> {
+    #[boxed::future]
+    pub async fn assets(&self, releases: &[Release]) -> Result<Vec<Asset>, DbError> {
         let mut assets = Vec::new();
         for releases in releases.chunks(RELEASES_PER_ASSET_QUERY) {
             let query = SqlBuilder::new(sql!(SELECT))
@@ -116,18 +177,23 @@ impl ReleaseStore {
         &self,
         repository: &Repository,
         release: &Release,
-        name: &str,
-        staged: &StagedBlob,
+        file: &StagedFile,
+        uploader_id: Option<AccountId>,
     ) -> Result<Asset, ReleaseError> {
+        let staged = &file.blob;
         let asset = Asset {
             id: AssetId(self.db.new_id()),
             release_id: release.id,
-            name: asset_name(name)?.to_owned(),
+            name: file.name.clone(),
             domain: staged.blob.domain.0.cast_signed(),
             sha256: staged.blob.digest.to_string(),
             size: staged.blob.size,
             downloads: 0,
             created: self.db.now(),
+            label: file.label.clone(),
+            content_type: file.content_type.clone(),
+            uploader_id,
+            updated: None,
         };
         let mut batch = Batch::new();
         let exists = sql!(
@@ -157,25 +223,33 @@ impl ReleaseStore {
         }
     }
 
-    /// Renames an asset.
-    pub(crate) async fn rename_asset(
+    /// Changes an asset's name or label.
+    #[boxed::future]
+    pub async fn edit_asset(
         &self,
         repository: &Repository,
         release: &Release,
         asset: &mut Asset,
-        name: &str,
+        name: Option<&str>,
+        label: Option<&str>,
     ) -> Result<(), ReleaseError> {
-        let name = asset_name(name)?.to_owned();
+        let name = asset_name(name.unwrap_or(&asset.name))?.to_owned();
+        let (label, now) = (
+            one_line("label", label.unwrap_or(&asset.label))?,
+            self.db.now(),
+        );
         let update = sql!(
-            "UPDATE release_assets SET name = $2 WHERE id = $1",
+            "UPDATE release_assets SET name = $2, label = $3, updated = $4 WHERE id = $1",
             asset.id,
-            name
+            name,
+            label,
+            now
         );
         let event = event("release_asset.rename", repository, release);
         let event = event.detail("from", &asset.name).detail("name", &name);
         let batch = vec![update.guarded(Guard::Rows(1)), event.statement(&self.db)];
         match self.db.execute(batch).await {
-            Ok(_) => asset.name = name,
+            Ok(_) => (asset.name, asset.label, asset.updated) = (name, label, Some(now)),
             Err(error) if error.failed_guard().is_some() => return Err(ReleaseError::NotFound),
             Err(error) => return Err(name_conflict(error, name)),
         }
@@ -183,7 +257,8 @@ impl ReleaseStore {
     }
 
     /// Deletes an asset.
-    pub(crate) async fn delete_asset(
+    #[boxed::future]
+    pub async fn delete_asset(
         &self,
         repository: &Repository,
         release: &Release,
@@ -215,7 +290,8 @@ impl ReleaseStore {
 fn insert(repository: &Repository, asset: &Asset) -> Statement {
     sql!(
         "INSERT INTO release_assets (id, release_id, repository_id, name, domain, sha256, size, \
-         downloads, created) VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8)",
+         downloads, created, label, content_type, uploader_id) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10, $11)",
         asset.id,
         asset.release_id,
         repository.key,
@@ -224,6 +300,9 @@ fn insert(repository: &Repository, asset: &Asset) -> Statement {
         asset.sha256,
         asset.size,
         asset.created,
+        asset.label,
+        asset.content_type,
+        asset.uploader_id,
     )
 }
 

@@ -12,21 +12,33 @@ use platform_jobs::Event as _;
 
 use crate::error::ReleaseError;
 use crate::event::{ReleaseAction, ReleaseChanged};
+use crate::latest::Latest;
 use crate::limits::{NAME_BYTES, NOTES_BYTES, TITLE_CHARS};
-use crate::release::{Release, ReleaseId, Scope, Selector};
+use crate::release::{Release, ReleaseId};
 use crate::store::ReleaseStore;
-use crate::tag::{check_draft_target, ensure_tag, tag_ref};
+use crate::tag::{check_draft_target, commit_time, ensure_tag};
 
 /// The fields to set. `None` keeps the current or default value.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ReleaseEdit<'a> {
-    pub(crate) tag: Option<&'a str>,
-    pub(crate) target: Option<&'a str>,
-    pub(crate) tag_message: Option<&'a str>,
-    pub(crate) title: Option<&'a str>,
-    pub(crate) notes: Option<&'a str>,
-    pub(crate) is_draft: Option<bool>,
-    pub(crate) is_prerelease: Option<bool>,
+pub struct ReleaseEdit<'a> {
+    /// The name of the tag.
+    pub tag: Option<&'a str>,
+    /// The branch or commit at which a missing tag is created.
+    pub target: Option<&'a str>,
+    /// The message of that tag.
+    pub tag_message: Option<&'a str>,
+    /// The title.
+    pub title: Option<&'a str>,
+    /// The notes in Markdown.
+    pub notes: Option<&'a str>,
+    /// Whether only writers see it.
+    pub is_draft: Option<bool>,
+    /// Whether it is marked as not ready for production.
+    pub is_prerelease: Option<bool>,
+    /// Whether it becomes the latest release.
+    pub latest: Option<Latest>,
+    /// Whether drafts may have no tag, or the tag of another release.
+    pub allows_pending_tags: bool,
 }
 
 impl ReleaseEdit<'_> {
@@ -63,14 +75,15 @@ impl ReleaseEdit<'_> {
         }
         release.is_draft = self.is_draft.unwrap_or(release.is_draft);
         release.is_prerelease = self.is_prerelease.unwrap_or(release.is_prerelease);
-        tag_ref(&release.tag).map(drop)
+        Ok(())
     }
 }
 
 impl ReleaseStore {
     /// Creates a release, or edits `old`. A release that is not a draft gets its tag first, so a
     /// failure can leave a tag without a release but never the reverse.
-    pub(crate) async fn save(
+    #[boxed::future]
+    pub async fn save(
         &self,
         writer: &CommitWriter,
         old: Option<&Release>,
@@ -83,6 +96,10 @@ impl ReleaseStore {
         };
         let edit = ReleaseEdit {
             target: edit.target.filter(|target| !target.trim().is_empty()),
+            tag: edit
+                .tag
+                .filter(|tag| *tag != release.placeholder())
+                .or(old.map(Release::tag_name)),
             ..edit
         };
         edit.apply(&mut release)?;
@@ -90,16 +107,12 @@ impl ReleaseStore {
             let message = "the access token is public-only, and a draft is not public";
             return Err(ReleaseError::invalid("draft", message));
         }
-        let scope = Scope {
-            repository: repository.key,
-            with_drafts: true,
-        };
-        let other = self.find(scope, Selector::Tag(&release.tag)).await?;
-        if other.is_some_and(|other| other.id != release.id) {
-            return Err(ReleaseError::TagTaken(release.tag));
-        }
+        let displacement = self
+            .claim_tag(repository.key, &mut release, edit.allows_pending_tags)
+            .await?;
         if !release.is_draft {
             ensure_tag(writer, &release, now.seconds().cast_signed()).await?;
+            release.committed_at = commit_time(writer, &release.tag).await?;
         } else if old.is_none_or(|old| !old.is_draft || old.target != release.target) {
             check_draft_target(writer, &release.target).await?;
         }
@@ -107,13 +120,16 @@ impl ReleaseStore {
         if is_publication {
             release.published = now;
         }
+        release.promoted_at = self
+            .promotion(repository.key, &release, edit.latest, is_publication)
+            .await?;
         release.revision += 1;
         let action = match old {
             _ if is_publication => "release.publish",
             Some(_) => "release.edit",
             None => "release.create",
         };
-        let mut batch = Batch::new();
+        let mut batch = Batch::from(Vec::from_iter(displacement));
         if old.is_none() {
             batch.push(insert(repository.key, &release));
         }
@@ -161,15 +177,15 @@ impl ReleaseStore {
             created: self.db.now(),
             published: self.db.now(),
             revision: 0,
+            pending_tag: None,
+            promoted_at: None,
+            committed_at: None,
         })
     }
 
     /// Deletes a release and its assets. The tag stays.
-    pub(crate) async fn delete(
-        &self,
-        repository: &Repository,
-        release: &Release,
-    ) -> Result<(), DbError> {
+    #[boxed::future]
+    pub async fn delete(&self, repository: &Repository, release: &Release) -> Result<(), DbError> {
         let assets = sql!(
             "SELECT id FROM release_assets WHERE release_id = $1",
             release.id
@@ -234,7 +250,8 @@ fn insert(repository: RepositoryKey, release: &Release) -> Statement {
 fn update(release: &Release) -> Statement {
     sql!(
         "UPDATE releases SET tag = $2, target = $3, tag_message = $4, title = $5, notes = $6, \
-         is_draft = $7, is_prerelease = $8, published = $9, revision = $10 \
+         is_draft = $7, is_prerelease = $8, published = $9, revision = $10, pending_tag = $11, \
+         promoted_at = $12, committed_at = $13 \
          WHERE id = $1 AND revision + 1 = $10",
         release.id,
         release.tag,
@@ -246,5 +263,8 @@ fn update(release: &Release) -> Statement {
         release.is_prerelease,
         release.published,
         release.revision,
+        release.pending_tag,
+        release.promoted_at,
+        release.committed_at,
     )
 }

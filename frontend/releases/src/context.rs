@@ -18,10 +18,12 @@ use crate::store::ReleaseStore;
 
 /// A request about the releases of a repository on which the viewer has permission `P`.
 #[derive(Debug)]
-pub(crate) struct Context<P> {
+pub struct Context<P> {
     pub(crate) state: Arc<AppState>,
-    pub(crate) store: ReleaseStore,
-    pub(crate) repo: Repo<P, Releases>,
+    /// The releases, from an extension of the request.
+    pub store: ReleaseStore,
+    /// The repository.
+    pub repo: Repo<P, Releases>,
     pub(crate) committer: Committer,
     pub(crate) base: BaseUrl,
 }
@@ -52,30 +54,33 @@ impl<P> Context<P> {
         &self.committer.viewer
     }
 
-    pub(crate) fn scope(&self) -> Scope {
-        scope(&self.repo, self.viewer())
+    /// Returns the releases that the viewer sees.
+    pub fn scope(&self) -> Scope {
+        Scope::of(&self.repo, self.viewer())
     }
 
     /// Finds a release that the viewer may see.
-    pub(crate) async fn release(&self, selector: Selector<'_>) -> Result<Release, ReleaseError> {
+    pub async fn release(&self, selector: Selector<'_>) -> Result<Release, ReleaseError> {
         self.store.get(self.scope(), selector).await
     }
 
     /// Returns a writer that creates tags under the permission for releases.
-    pub(crate) fn writer(&self) -> CommitWriter {
+    pub fn writer(&self) -> CommitWriter {
         let repository: &Repository = &self.repo;
         self.committer
             .writer(&self.state, repository.clone(), Unit::Releases)
     }
 }
 
-/// Returns the releases that a reader sees. Drafts are for accounts that may write releases, also
-/// with a read-only token or in an archived repository, but not with a `public-only` token.
-pub(crate) fn scope(repository: &Repository, viewer: &Viewer) -> Scope {
-    let user = privileged_user(viewer);
-    let level = user.map(|user| repository.rights_of(user).level_on(Unit::Releases));
-    Scope {
-        repository: repository.key,
-        with_drafts: level >= Some(AccessLevel::Write),
+impl Scope {
+    /// Returns the releases that a reader sees. Drafts are for accounts that may write releases, also
+    /// with a read-only token or in an archived repository, but not with a `public-only` token.
+    pub fn of(repository: &Repository, viewer: &Viewer) -> Self {
+        let user = privileged_user(viewer);
+        let level = user.map(|user| repository.rights_of(user).level_on(Unit::Releases));
+        Scope {
+            repository: repository.key,
+            with_drafts: level >= Some(AccessLevel::Write),
+        }
     }
 }

@@ -11,41 +11,57 @@ use crate::limits::{ASSET_BYTES, ASSETS_PER_RELEASE};
 
 /// An error from reading or changing a release or an asset.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ReleaseError {
+pub enum ReleaseError {
+    /// A field is not acceptable.
     #[error("{message}")]
     Invalid {
         /// The name of the field in REST and in forms.
         field: &'static str,
+        /// The problem.
         message: String,
     },
+    /// The release or asset is missing or hidden.
     #[error("the release or asset does not exist")]
     NotFound,
+    /// The tag has a release.
     #[error("a release for the tag {0:?} already exists")]
     TagTaken(String),
+    /// The target does not exist.
     #[error("the target {0:?} is not a branch, tag or commit of this repository")]
     UnknownTarget(String),
+    /// The user may not tag the target.
     #[error(
         "the target {0:?} is not on a branch or tag; tagging it needs write access to the code"
     )]
     UntrustedTarget(String),
+    /// Another change came first.
     #[error("the release was changed or deleted meanwhile; load it again")]
     Changed,
+    /// The release has an asset of that name.
     #[error("the release already has an asset {0:?}; delete it or choose another name")]
     AssetNameTaken(String),
+    /// The release is full.
     #[error("a release has at most {ASSETS_PER_RELEASE} assets")]
     TooManyAssets,
+    /// The file exceeds the limit.
     #[error("an asset has at most {} GiB", ASSET_BYTES >> 30)]
     AssetTooLarge,
+    /// The tag could not be written.
     #[error(transparent)]
     Tag(#[from] CommitWriteError),
+    /// The repository could not be read.
     #[error(transparent)]
     View(#[from] ViewError),
+    /// The refs could not be read.
     #[error(transparent)]
     Content(#[from] ContentError),
+    /// A file could not be stored.
     #[error(transparent)]
     Blob(BlobError),
+    /// The owner's quota is used up.
     #[error(transparent)]
     Quota(#[from] domain::quotas::QuotaError),
+    /// The database failed.
     #[error(transparent)]
     Db(#[from] DbError),
 }
@@ -57,7 +73,7 @@ impl ReleaseError {
     }
 
     /// Returns the field that caused the error, if one did.
-    pub(crate) fn field(&self) -> Option<&'static str> {
+    pub fn field(&self) -> Option<&'static str> {
         match self {
             Self::Invalid { field, .. } => Some(*field),
             Self::TagTaken(_) => Some("tag_name"),

@@ -68,17 +68,23 @@ impl ReleaseChanged {
         repository: &Repository,
         base: &BaseUrl,
     ) -> Result<Option<model::Release>, DbError> {
-        let store = ReleaseStore::new(state);
+        let (store, release) = (ReleaseStore::new(state), self.release(state).await?);
+        let details = store.details(viewer, vec![release]).await?.pop();
+        Ok(details.map(|details| model::Release::new(details, repository, base)))
+    }
+
+    /// Returns the release after the change, with its present notes.
+    #[boxed::future]
+    pub async fn release(&self, state: &AppState) -> Result<Release, DbError> {
         let scope = Scope {
             repository: self.repository,
             with_drafts: false,
         };
+        let store = ReleaseStore::new(state);
         let present = store.find(scope, Selector::Id(self.release.id.0)).await?;
-        let release = Release {
+        Ok(Release {
             notes: present.map(|it| it.notes).unwrap_or_default(),
             ..self.release.clone()
-        };
-        let details = store.details(viewer, vec![release]).await?.pop();
-        Ok(details.map(|details| model::Release::new(details, repository, base)))
+        })
     }
 }

@@ -12,12 +12,15 @@ mod details;
 mod downloads;
 mod error;
 mod event;
+mod latest;
 mod limits;
 mod notes;
 mod pages;
+mod pending_tag;
 mod purge;
 mod release;
 mod schema;
+mod serve;
 mod store;
 mod tag;
 mod upload;
@@ -35,9 +38,16 @@ use platform_jobs::Registry;
 use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::api::model::Release;
-pub use crate::change::{reassign, recount};
+pub use crate::asset::{Asset as ReleaseAsset, AssetId};
+pub use crate::change::{ReleaseEdit, reassign, recount};
+pub use crate::context::Context as ReleaseContext;
+pub use crate::error::ReleaseError;
 pub use crate::event::{ReleaseAction, ReleaseChanged};
-use crate::store::ReleaseStore;
+pub use crate::latest::Latest;
+pub use crate::notes::append_notes;
+pub use crate::release::{Order, Release as ReleaseRow, ReleaseId, Scope, Selector};
+pub use crate::store::ReleaseStore;
+pub use crate::upload::NewAsset;
 
 /// The releases module.
 #[derive(Debug)]
@@ -54,6 +64,11 @@ impl ReleasesModule {
             state: Arc::clone(state),
             store: ReleaseStore::new(state),
         }
+    }
+
+    /// Returns the handle whose download counts the module saves.
+    pub fn store(&self) -> &ReleaseStore {
+        &self.store
     }
 }
 

@@ -17,7 +17,7 @@ use crate::release::Scope;
 use crate::tag::{resolve_target, tagged};
 
 /// Appends generated notes to those that a user wrote.
-pub(crate) fn append_notes(written: &str, generated: &str) -> String {
+pub fn append_notes(written: &str, generated: &str) -> String {
     format!("{}\n\n{generated}", written.trim_end())
         .trim_start()
         .to_owned()
@@ -25,11 +25,13 @@ pub(crate) fn append_notes(written: &str, generated: &str) -> String {
 
 impl Context<Write> {
     /// Lists in Markdown the commits of `tag`, or of `target` if the tag does not exist yet, since
-    /// the most recent release among their ancestors.
-    pub(crate) async fn generate_notes(
+    /// `previous_tag` or else the most recent release among their ancestors.
+    #[boxed::future]
+    pub async fn generate_notes(
         &self,
         tag: &str,
         target: &str,
+        previous_tag: Option<&str>,
     ) -> Result<String, ReleaseError> {
         let (repository, tag, target) = (&self.repo, tag.trim(), target.trim());
         if !repository.allows(self.viewer(), Action::Read, Unit::Code) {
@@ -40,6 +42,17 @@ impl Context<Write> {
         let tip = match tagged(view.refs(), tag) {
             Some(_) => resolve_target(view, &format!("refs/tags/{tag}")).await?,
             None => resolve_target(view, target).await?,
+        };
+        let chosen = match previous_tag {
+            Some(tag) if tagged(view.refs(), tag).is_none() => {
+                let message = format!("the tag {tag:?} does not exist");
+                return Err(ReleaseError::invalid("previous_tag_name", message));
+            }
+            Some(tag) => Some((
+                resolve_target(view, &format!("refs/tags/{tag}")).await?,
+                tag.to_owned(),
+            )),
+            None => None,
         };
         let scope = Scope {
             repository: repository.key,
@@ -60,7 +73,10 @@ impl Context<Write> {
             tag => encode_path(tag),
         };
         let notes = view.run(move |services| {
-            let previous = first_ancestor(services, &tip, candidates)?;
+            let previous = match chosen {
+                None => first_ancestor(services, &tip, candidates)?,
+                chosen => chosen,
+            };
             let since = previous.as_ref().map(|(id, _)| *id);
             let mut notes = list_commits(services, &tip, since, &url)?;
             if let Some((_, previous)) = previous {

@@ -4,7 +4,10 @@ use platform_db::Schema;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "releases",
-    migrations: &[("releases and assets", TABLES)],
+    migrations: &[
+        ("releases and assets", TABLES),
+        ("pending tags and asset details", DETAILS),
+    ],
 };
 
 /// `published` is the time of publication, or of creation for a draft. `repository_id` is no
@@ -41,4 +44,15 @@ CREATE TABLE release_assets (
     CONSTRAINT release_assets_name UNIQUE (release_id, name)
 );
 CREATE INDEX release_assets_repository ON release_assets (repository_id, id)
+";
+
+/// The fields of `Release` and `Asset` describe these columns.
+const DETAILS: &str = "
+ALTER TABLE releases ADD COLUMN pending_tag TEXT;
+ALTER TABLE releases ADD COLUMN promoted_at BIGINT;
+ALTER TABLE releases ADD COLUMN committed_at BIGINT;
+ALTER TABLE release_assets ADD COLUMN label TEXT NOT NULL DEFAULT '';
+ALTER TABLE release_assets ADD COLUMN content_type TEXT NOT NULL DEFAULT 'application/octet-stream';
+ALTER TABLE release_assets ADD COLUMN uploader_id BIGINT;
+ALTER TABLE release_assets ADD COLUMN updated BIGINT
 ";

@@ -10,14 +10,15 @@ use crate::downloads::PendingDownloads;
 
 /// The releases of all repositories. Cheap to clone. Callers check permissions.
 #[derive(Clone, Debug)]
-pub(crate) struct ReleaseStore {
+pub struct ReleaseStore {
     pub(crate) db: Db,
     pub(crate) blobs: Blobs,
     pub(crate) downloads: Arc<PendingDownloads>,
 }
 
 impl ReleaseStore {
-    pub(crate) fn new(state: &AppState) -> Self {
+    /// Creates a handle. Only [that of the module](crate::ReleasesModule::store) saves download counts.
+    pub fn new(state: &AppState) -> Self {
         Self {
             db: state.forge.db.clone(),
             blobs: state.forge.blobs.clone(),

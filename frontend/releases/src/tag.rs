@@ -11,6 +11,7 @@ use git_serve::RefSnapshot;
 use git_store::{CommitWriteError, CommitWriter, RefUpdate, View};
 use platform_db::{Batch, SqlBuilder, sql};
 use platform_jobs::{JobError, Progress, RefsPushed};
+use runtime::Timestamp;
 
 use crate::change::recount;
 use crate::error::ReleaseError;
@@ -168,6 +169,25 @@ pub(crate) async fn ensure_tag(
         Ok(_) | Err(CommitWriteError::NoChanges) => Ok(()),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Returns the time of a tag's commit, if it points to one.
+pub(crate) async fn commit_time(
+    writer: &CommitWriter,
+    tag: &str,
+) -> Result<Option<Timestamp>, ReleaseError> {
+    let view = View::open(&writer.store, &writer.repository).await?;
+    let Some(id) = tagged(view.refs(), tag) else {
+        return Ok(None);
+    };
+    let commit = view.run(move |services| match services.objects.header(&id)? {
+        Some(header) if header.kind == Kind::Commit => services.objects.commit(&id),
+        _ => Ok(None),
+    });
+    let seconds = commit
+        .await?
+        .and_then(|it| u32::try_from(it.committer.time).ok());
+    Ok(seconds.map(|seconds| Timestamp(u64::from(seconds) * 1000)))
 }
 
 /// Validates a tag name.

@@ -2,17 +2,19 @@
 
 use std::fmt::Display;
 
+use axum::body::Body;
 use bytes::Bytes;
 use domain::quotas::{QuotaKind, UsageSource};
 use domain::{Action, Unit};
 use frontend_core::admission::{AdmissionError, Cost, Permit, Tenant};
 use frontend_core::permission::Write;
+use frontend_core::request::BodyStream;
 use frontend_ui::form::Upload;
 use futures_util::{Stream, stream};
 use platform_blobs::{Expected, StagedBlob, WriteOptions};
 use storage_node_api::ReadPoint;
 
-use crate::asset::{Asset, asset_name};
+use crate::asset::{Asset, asset_name, one_line};
 use crate::context::Context;
 use crate::error::ReleaseError;
 use crate::limits::ASSET_BYTES;
@@ -27,18 +29,56 @@ pub(crate) const USAGE: UsageSource = UsageSource {
            WHERE r.state || '' IN ('active', 'importing')",
 };
 
+const DEFAULT_TYPE: &str = "application/octet-stream";
+
 /// An upload that is durable but belongs to no release yet. It is collected unless it is attached.
 #[derive(Debug)]
 pub(crate) struct StagedFile {
     pub(crate) name: String,
-    blob: StagedBlob,
+    pub(crate) label: String,
+    pub(crate) content_type: String,
+    pub(crate) blob: StagedBlob,
+}
+
+/// The description of a file that is about to be uploaded.
+#[derive(Clone, Copy, Debug)]
+pub struct NewAsset<'a> {
+    /// Its file name.
+    pub name: &'a str,
+    /// A short description; may be empty.
+    pub label: &'a str,
+    /// Its media type.
+    pub content_type: Option<&'a str>,
+    /// Its announced length.
+    pub size: Option<u64>,
 }
 
 impl Context<Write> {
     /// Waits for a permit to receive a body of this length.
-    pub(crate) async fn admit_upload(&self, length: Option<u64>) -> Result<Permit, AdmissionError> {
+    #[boxed::future]
+    pub async fn admit_upload(&self, length: Option<u64>) -> Result<Permit, AdmissionError> {
         let tenant = Tenant::of(self.viewer(), self.committer.peer);
         self.state.pushes.enter(tenant, Cost::of_push(length)).await
+    }
+
+    /// Streams a request's body to storage and adds it to a release. The caller holds a
+    /// [permit](Self::admit_upload).
+    #[boxed::future]
+    pub async fn upload(
+        &self,
+        release: &Release,
+        new: NewAsset<'_>,
+        body: Body,
+    ) -> Result<Asset, ReleaseError> {
+        let body = BodyStream::new(body, self.state.runtime.clone());
+        // A taken name is refused only after the body: clients recover from that error, but would not
+        // receive it while they still send.
+        let file = StagedFile {
+            label: one_line("label", new.label)?,
+            content_type: one_line("content_type", new.content_type.unwrap_or(DEFAULT_TYPE))?,
+            ..self.stage(new.name, new.size, body).await?
+        };
+        self.attach(release, &file).await
     }
 
     /// Streams a file to storage. `size` is its announced length.
@@ -65,7 +105,12 @@ impl Context<Write> {
         quotas
             .charge(owner, QuotaKind::Packages, blob.blob.size)
             .await?;
-        Ok(StagedFile { name, blob })
+        Ok(StagedFile {
+            name,
+            label: String::new(),
+            content_type: DEFAULT_TYPE.to_owned(),
+            blob,
+        })
     }
 
     /// Streams a file of a multipart form to storage, by default under its own name.
@@ -105,7 +150,7 @@ impl Context<Write> {
     ) -> Result<Asset, ReleaseError> {
         self.recheck().await?;
         self.store
-            .add_asset(&self.repo, release, &file.name, &file.blob)
+            .add_asset(&self.repo, release, file, self.viewer().account())
             .await
     }
 }

@@ -210,7 +210,7 @@ pub(super) async fn rename(
     if !body.name.is_empty() {
         let (store, repo) = (&context.store, &context.repo);
         store
-            .rename_asset(repo, &release, &mut asset, &body.name)
+            .edit_asset(repo, &release, &mut asset, Some(&body.name), None)
             .await?;
     }
     Ok((StatusCode::CREATED, context.attachment(&asset, &release)))

@@ -135,7 +135,7 @@ pub(super) async fn create(
         body.target_commitish.as_deref(),
     );
     if body.generate_release_notes {
-        let generated = context.generate_notes(&body.tag_name, target.unwrap_or_default());
+        let generated = context.generate_notes(&body.tag_name, target.unwrap_or_default(), None);
         notes = append_notes(&notes, &generated.await?);
     }
     let edit = ReleaseEdit {
@@ -146,6 +146,7 @@ pub(super) async fn create(
         notes: Some(&notes),
         is_draft: body.draft,
         is_prerelease: body.prerelease,
+        ..ReleaseEdit::default()
     };
     let release = context.store.save(&context.writer(), None, edit).await?;
     Ok((StatusCode::CREATED, context.model(release).await?))
@@ -166,7 +167,7 @@ pub(super) async fn generate_notes(
 ) -> Result<Json<ReleaseNotes>, ApiError> {
     Ok(Json(ReleaseNotes {
         body: context
-            .generate_notes(&body.tag_name, &body.target_commitish)
+            .generate_notes(&body.tag_name, &body.target_commitish, None)
             .await?,
         name: body.tag_name,
     }))
@@ -269,6 +270,7 @@ pub(super) async fn edit(
         notes,
         is_draft: body.draft,
         is_prerelease: body.prerelease,
+        ..ReleaseEdit::default()
     };
     let release = context
         .store

@@ -110,7 +110,7 @@ async fn receive(
         Intent::Preview => Ok(()),
         Intent::Generate => {
             let notes = context
-                .generate_notes(&form.tag_name, &form.target_commitish)
+                .generate_notes(&form.tag_name, &form.target_commitish, None)
                 .await;
             notes.map(|notes| form.body = append_notes(&form.body, &notes))
         }
@@ -157,6 +157,7 @@ async fn save(
         notes: Some(&form.body),
         is_draft: Some(form.intent == Intent::Draft),
         is_prerelease: Some(form.prerelease),
+        ..ReleaseEdit::default()
     };
     let release = store.save(&context.writer(), old, edit).await?;
     let change_assets = async {

@@ -46,7 +46,7 @@ pub(super) struct ReleaseForm {
 impl From<&Release> for ReleaseForm {
     fn from(release: &Release) -> Self {
         Self {
-            tag_name: release.tag.clone(),
+            tag_name: release.tag_name().to_owned(),
             target_commitish: release.target.clone(),
             name: release.title.clone(),
             body: release.notes.clone(),

@@ -207,8 +207,8 @@ impl Card<'_> {
                     @if let Some(commit) = self.commit.map(|id| id.to_string()) {
                         a href={ "/" (name) "/src/tag/" (encode_path(&release.tag)) } { (icon(icons::LuTag)) (release.tag) }
                         a.mono href={ "/" (name) "/commit/" (commit) } { (icon(icons::LuGitCommitHorizontal)) (commit[..7]) }
-                    } @else {
-                        span { (icon(icons::LuTag)) (release.tag) }
+                    } @else if !release.tag_name().is_empty() {
+                        span { (icon(icons::LuTag)) (release.tag_name()) }
                     }
                 }
             }
@@ -232,6 +232,7 @@ impl Card<'_> {
                         @for asset in assets {
                             li.row {
                                 a.name.grow href=(asset.path(repo, release)) rel="nofollow" { (icon(icons::LuPackage)) " " (asset.name) }
+                                @if !asset.label.is_empty() { span.wrap { (asset.label) } }
                                 span.faint.small { (byte_size(asset.size)) " · " (plural(asset.downloads, "download", "downloads")) }
                                 (copy_button(&format!("Copy the SHA-256 of {}", asset.name), &asset.sha256))
                             }
