@@ -64,6 +64,7 @@ pub use rerun::Rerun;
 pub use run::{Conclusion, Run, RunChanged, RunDeleted, RunId, Status, WorkflowId, WorkflowRow};
 pub use runtime_token::RunningJob;
 pub use start::NewRun;
+pub use statuses::status_context;
 pub use variables::{SECRET_KIND, Scope, VariableKind, Visibility};
 
 /// The topic that is notified when a job is queued, or a running one must stop.

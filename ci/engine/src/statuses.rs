@@ -77,6 +77,15 @@ fn status_event(event: &str) -> Option<&str> {
     }
 }
 
+/// Returns the context of the commit status of a run or of one of its jobs, if its event has statuses.
+pub fn status_context(workflow: &str, job: Option<&str>, event: &str) -> Option<String> {
+    let mut name = String::from_iter(workflow.chars().take(WORKFLOW_NAME_CHARS));
+    if let Some(job) = job {
+        name.extend(" / ".chars().chain(job.chars().take(JOB_NAME_CHARS)));
+    }
+    Some(format!("{name} ({})", status_event(event)?))
+}
+
 /// Returns the state and the description for a result, or for none yet.
 fn describe(result: Option<Conclusion>) -> (StatusState, &'static str) {
     match result {
@@ -186,16 +195,13 @@ impl Engine {
         job: Option<&Job>,
         (state, description): (StatusState, &str),
     ) -> Result<(), DbError> {
-        let (Some(event), Ok(commit)) = (status_event(&run.event), run.head_sha.parse()) else {
+        let context = status_context(&run.name, job.map(|job| job.name.as_str()), &run.event);
+        let (Some(context), Ok(commit)) = (context, run.head_sha.parse()) else {
             return Ok(());
         };
-        let mut name = String::from_iter(run.name.chars().take(WORKFLOW_NAME_CHARS));
-        if let Some(job) = job {
-            name.extend(" / ".chars().chain(job.name.chars().take(JOB_NAME_CHARS)));
-        }
         let page = job.map_or_else(|| run.page_path(), Job::page_path);
         let status = NewStatus {
-            context: &format!("{name} ({event})"),
+            context: &context,
             state,
             description: &String::from_iter(description.chars().take(500)),
             target_url: &format!(

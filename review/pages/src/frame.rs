@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
+use ci_checks::Checks;
 use domain::statuses::Status;
 use domain::{Failure, Repository, Viewer};
 use frontend_code_ui::CodePage;
@@ -40,6 +41,7 @@ pub(crate) struct PullPage {
     pub(crate) context: Context,
     pub(crate) merger: Merger,
     pub(crate) analyzer: Option<Analyzer>,
+    pub(crate) checks: Option<Checks>,
     pub(crate) pull: Pull,
 }
 
@@ -61,8 +63,9 @@ impl FromRequestParts<Arc<AppState>> for PullPage {
         let index = path.map_err(IntoResponse::into_response)?.index;
         let merger = parts.extensions.get::<Merger>().cloned();
         let analyzer = parts.extensions.get().cloned().flatten();
+        let checks = parts.extensions.get().cloned().flatten();
         let page = match merger {
-            Some(merger) => Self::load(context, merger, analyzer, &index).await,
+            Some(merger) => Self::load(context, merger, analyzer, checks, &index).await,
             None => Err(PageError::not_found()),
         };
         page.map_err(IntoResponse::into_response)
@@ -74,6 +77,7 @@ impl PullPage {
         context: Context,
         merger: Merger,
         analyzer: Option<Analyzer>,
+        checks: Option<Checks>,
         index: &str,
     ) -> Result<Self, PageError> {
         let number = index.parse().map_err(|_| PageError::not_found())?;
@@ -89,6 +93,7 @@ impl PullPage {
             context,
             merger,
             analyzer,
+            checks,
             pull,
         })
     }

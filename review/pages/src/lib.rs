@@ -5,6 +5,7 @@
 
 mod actions;
 mod analysis;
+mod check_runs;
 mod conversation;
 mod files;
 mod frame;
@@ -22,6 +23,7 @@ use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
+use ci_checks::Checks;
 use domain::Unit;
 use frontend_core::request::encode_path;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
@@ -36,18 +38,24 @@ use tracker_ui::Context;
 
 /// Pages of pull requests.
 #[derive(Clone, Debug)]
-pub struct PullPagesModule(Merger, Option<Analyzer>);
+pub struct PullPagesModule(Merger, Option<Analyzer>, Option<Checks>);
 
 impl PullPagesModule {
     /// Creates the module.
     pub fn new(merger: &Merger) -> Self {
-        Self(merger.clone(), None)
+        Self(merger.clone(), None, None)
     }
 
     /// Adds the tab of the automated review, and suggested reviewers.
     #[must_use]
     pub fn with_analysis(self, analyzer: &Analyzer) -> Self {
-        Self(self.0, Some(analyzer.clone()))
+        Self(self.0, Some(analyzer.clone()), self.2)
+    }
+
+    /// Adds the reports of check runs, and their annotations in the diff.
+    #[must_use]
+    pub fn with_checks(self, checks: &Checks) -> Self {
+        Self(self.0, self.1, Some(checks.clone()))
     }
 }
 
@@ -76,6 +84,7 @@ impl Module for PullPagesModule {
             .merge(files::routes())
             .layer(Extension(self.0.clone()))
             .layer(Extension(self.1.clone()))
+            .layer(Extension(self.2.clone()))
             .layer(Extension(self.0.reviews.pulls.tracker.clone()))
     }
 

@@ -37,6 +37,7 @@ pub(crate) async fn commits(page: PullPage) -> Result<Response, PageError> {
 pub(crate) async fn checks(page: PullPage) -> Result<Response, PageError> {
     let frame = page.frame().await?;
     let checks = Checks::load(&page, &frame.statuses).await?;
+    let reports = page.check_reports(&frame.statuses).await?;
     let head = page.pull.head();
     let content = html! {
         @if checks.state().is_some() {
@@ -47,8 +48,9 @@ pub(crate) async fn checks(page: PullPage) -> Result<Response, PageError> {
                 }
                 (checks.list())
             }
+            (reports)
         } @else {
-            (EmptyState::new(icons::LuListChecks, "No checks yet", "A CI system reports them as commit statuses through the REST API. A webhook can tell it about new commits."))
+            (EmptyState::new(icons::LuListChecks, "No checks yet", "A CI system reports them as check runs or commit statuses through the REST API. A webhook can tell it about new commits."))
         }
     };
     frame

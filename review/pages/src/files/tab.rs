@@ -1,6 +1,7 @@
 //! The page with the changed files.
 
 use axum::response::Response;
+use ci_checks::Annotation;
 use frontend_markup::diff::{self, Annotations, Layout};
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, Pager, icon};
 use frontend_ui::error::PageError;
@@ -30,6 +31,8 @@ pub(super) struct FilesTab<'a> {
     pub(super) viewed: ViewedFiles,
     /// The threads of each file in `diff`.
     threads: Vec<Vec<&'a Thread>>,
+    /// The annotations of checks on these files, with their HTML.
+    annotations: Vec<(Annotation, Markup)>,
 }
 
 /// Returns the page's address after the pull request's path, without some parameters.
@@ -160,7 +163,9 @@ async fn content(page: &PullPage) -> Result<Markup, PageError> {
     } else {
         diff.total
     };
+    let paths = Vec::from_iter(diff.files.iter().map(|file| file.header.path()));
     let tab = FilesTab {
+        annotations: page.check_annotations(request.span.head, &paths).await?,
         page,
         request,
         diff: &diff,
@@ -243,6 +248,19 @@ impl FilesTab<'_> {
             };
             (side, line, self.view.thread(thread, place))
         });
+        let annotations = self
+            .annotations
+            .iter()
+            .filter(|(it, _)| it.path == file.header.path());
+        let annotations = annotations.map(|(it, markup)| {
+            let shows_end = file.rendered.shows(diff::Side::New, it.end_line as usize);
+            let line = if shows_end {
+                it.end_line
+            } else {
+                it.start_line
+            };
+            (diff::Side::New, line as usize, markup.clone())
+        });
         let pieces = self
             .page
             .visitor()
@@ -250,7 +268,7 @@ impl FilesTab<'_> {
         file.rendered.render(&Annotations {
             controls: html! { @if self.request.has_comment_buttons { (self.controls(file)) } },
             is_collapsed: self.is_viewed(file) && self.request.file.is_none(),
-            below_lines: below_lines.collect(),
+            below_lines: annotations.chain(below_lines).collect(),
             footer: html! { @if file.is_long { p.review-pieces { (Button::link("Show them in pieces", pieces).small()) } } },
         })
     }
