@@ -1,1 +1,3 @@
 //! GitHub's JSON models of issues, pull requests, commits, releases and checks.
+
+pub mod issues;

@@ -9,7 +9,7 @@ use platform_db::{Batch, SqlBuilder, sql};
 use platform_jobs::Job;
 use tracker_core::{Change, Issue, Kind, NewIssue, authorize, authorize_participant};
 
-use crate::error::Result;
+use crate::error::{NO_COMMITS, Result};
 use crate::jobs::SyncPull;
 use crate::lfs::CopyLfs;
 use crate::limits::{BRANCH_BYTES, FORK_DEPTH, OPEN_ATTEMPTS, REPAIR_DELAY};
@@ -89,9 +89,7 @@ impl Proposal {
 
 pub(crate) fn check_comparable(analysis: &Analysis, field: &'static str) -> Result<()> {
     let message = match analysis.mergeability {
-        Mergeability::UpToDate => {
-            "there are no changes between the head and the base: the base has all commits of the head"
-        }
+        Mergeability::UpToDate => NO_COMMITS,
         Mergeability::Unrelated => "the head and the base have no history in common",
         _ => return Ok(()),
     };

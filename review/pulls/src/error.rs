@@ -50,6 +50,9 @@ pub enum PullError {
 
 pub(crate) type Result<T, E = PullError> = std::result::Result<T, E>;
 
+pub(crate) const NO_COMMITS: &str =
+    "there are no changes between the head and the base: the base has all commits of the head";
+
 impl PullError {
     pub(crate) const NOT_FOUND: Self = Self::Tracker(TrackerError::NotFound);
     pub(crate) const CHANGED: Self = Self::Tracker(TrackerError::Changed);
@@ -82,6 +85,11 @@ impl PullError {
             Self::Write(error) => error.failure() == Failure::Invalid,
             _ => false,
         }
+    }
+
+    /// Returns whether the head was refused because the base has all its commits.
+    pub fn is_without_commits(&self) -> bool {
+        matches!(self, Self::Tracker(TrackerError::Invalid { message, .. }) if message == NO_COMMITS)
     }
 
     /// Classifies the error.

@@ -72,7 +72,8 @@ impl Need for Participate {
 }
 
 /// Permission to edit a text, which its author and the writers have.
-pub(crate) struct Edit;
+#[derive(Debug)]
+pub struct Edit;
 
 impl Need for Edit {
     fn check(viewer: &Viewer, repository: &Repository, kind: Kind) -> Result<(), TrackerError> {
@@ -135,6 +136,7 @@ pub type Target<N> = Context<N, (Issue, Option<Comment>)>;
 struct Names {
     owner: String,
     repo: String,
+    #[serde(alias = "issue_number")]
     index: Option<String>,
     comment_id: Option<String>,
 }
@@ -228,16 +230,19 @@ impl<N> Target<N> {
         &self.subject.0
     }
 
-    pub(crate) fn comment(&self) -> ApiResult<&Comment> {
+    /// Returns the comment, if the path names one.
+    pub fn comment(&self) -> ApiResult<&Comment> {
         self.subject.1.as_ref().ok_or_else(ApiError::not_found)
     }
 
-    pub(crate) fn post(&self) -> Post<'_> {
+    /// Returns the comment, or else the body.
+    pub fn post(&self) -> Post<'_> {
         let (issue, comment) = (self.issue(), self.subject.1.as_ref());
         Post { issue, comment }
     }
 
-    pub(crate) async fn edit(&self, edit: IssueEdit) -> ApiResult<Issue> {
+    /// Applies an edit to the issue.
+    pub async fn edit(&self, edit: IssueEdit) -> ApiResult<Issue> {
         let edited = self
             .tracker
             .edit_issue(&self.viewer, &self.repo, self.issue(), edit);

@@ -26,7 +26,7 @@ use frontend_core::{AppState, Module};
 use tracker_core::Tracker;
 use utoipa_axum::router::OpenApiRouter;
 
-pub use context::{Caller, Context, Need, Participate, Target};
+pub use context::{Caller, Context, Edit, Need, Participate, Target};
 pub use input::{PeriodQuery, find_user};
 pub use routing::router;
 

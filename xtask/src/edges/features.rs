@@ -124,6 +124,16 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         ],
     ),
     ("github-core", &[]),
+    (
+        "github-models",
+        &[
+            "github-core",
+            "review-merge",
+            "review-pulls",
+            "review-reviews",
+            "tracker-core",
+        ],
+    ),
     ("integrations-mirrors", &["git-client"]),
     ("integrations-gitea", &["review-protection", "review-pulls"]),
     (
