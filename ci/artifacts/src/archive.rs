@@ -27,8 +27,11 @@ pub(crate) const BLOCK: &str = "ci.archive_block";
 pub(crate) type Result<T, E = ApiError> = std::result::Result<T, E>;
 
 text_enum! {
-    pub(crate) enum Kind {
+    /// The two kinds of archive.
+    pub enum Kind {
+        /// A result of a run.
         Artifact = "artifact",
+        /// Files that a job saved for later ones.
         Cache = "cache",
     }
 }
@@ -44,28 +47,32 @@ text_enum! {
 
 /// An artifact or a cache.
 #[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Archive {
-    pub(crate) id: i64,
+pub struct Archive {
+    /// Its id.
+    pub id: i64,
     pub(crate) repository_id: RepositoryKey,
     pub(crate) kind: Kind,
     /// An artifact's run, or a cache's ref.
-    pub(crate) scope: String,
+    pub scope: String,
     /// A cache's hash of its paths and format; empty for an artifact.
-    pub(crate) version: String,
+    pub version: String,
     /// An artifact's name, or a cache's key.
-    pub(crate) name: String,
-    pub(crate) run_id: RunId,
+    pub name: String,
+    /// The run that uploaded it.
+    pub run_id: RunId,
     pub(crate) job_id: JobId,
     pub(crate) is_zip: bool,
     /// The seconds for which it is kept: an artifact after its upload, a cache after its last use.
     pub(crate) retention: u64,
     pub(crate) state: State,
-    pub(crate) size: u64,
+    /// Its size in bytes.
+    pub size: u64,
     /// The SHA-256 in hexadecimal; empty until the blocks are joined.
-    pub(crate) digest: String,
-    pub(crate) created: Timestamp,
+    pub digest: String,
+    /// When it was uploaded.
+    pub created: Timestamp,
     /// When its present state ends.
-    pub(crate) expires: Timestamp,
+    pub expires: Timestamp,
 }
 
 /// Selects [`Archive`]s. `rest` starts with `WHERE`.
@@ -96,7 +103,8 @@ impl Kind {
 }
 
 impl Archive {
-    pub(crate) fn is_available(&self, now: Timestamp) -> bool {
+    /// Returns whether its content can be downloaded.
+    pub fn is_available(&self, now: Timestamp) -> bool {
         self.state == State::Stored && now < self.expires
     }
 
@@ -105,7 +113,7 @@ impl Archive {
     }
 
     /// Returns when a cache was last saved or found.
-    pub(crate) fn last_used(&self) -> Timestamp {
+    pub fn last_used(&self) -> Timestamp {
         Timestamp(self.expires.millis().saturating_sub(self.retention * 1000))
     }
 
@@ -123,12 +131,8 @@ impl Artifacts {
     }
 
     /// Returns a finished archive of a repository.
-    pub(crate) async fn get(
-        &self,
-        repository: RepositoryKey,
-        kind: Kind,
-        id: i64,
-    ) -> Result<Archive> {
+    #[boxed::future]
+    pub async fn get(&self, repository: RepositoryKey, kind: Kind, id: i64) -> Result<Archive> {
         let fits = |it: &Archive| {
             it.repository_id == repository && it.kind == kind && it.state != State::Uploading
         };
@@ -179,7 +183,8 @@ impl Artifacts {
     }
 
     /// Removes archives, each in a batch of its own, since an upload may have thousands of blocks.
-    pub(crate) async fn delete(&self, archives: &[Archive]) -> Result<(), DbError> {
+    #[boxed::future]
+    pub async fn delete(&self, archives: &[Archive]) -> Result<(), DbError> {
         for archive in archives {
             self.db
                 .execute(self.delete_where(&sql!("id = $1", archive.id)))

@@ -8,6 +8,7 @@ mod archive;
 mod caches;
 mod cleanup;
 mod limits;
+mod listing;
 mod pages;
 mod service;
 mod upload;
@@ -25,8 +26,9 @@ use platform_jobs::{Registry, Schedule};
 use runtime::Timestamp;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::archive::Archive;
+pub use crate::archive::{Archive, Kind};
 pub use crate::caches::UNTRUSTED_EVENTS;
+pub use crate::listing::{ArtifactFilter, CacheFilter};
 
 /// The module of artifacts and caches. Cheap to clone.
 #[derive(Clone, Debug)]

@@ -17,9 +17,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{Pages, PerPage};
-use crate::Artifacts;
-use crate::archive::{Archive, Kind, Result, finished, without_nul};
-use crate::limits::REST_URL_LIFE;
+use crate::archive::{Archive, Kind, Result};
+use crate::{ArtifactFilter, Artifacts};
 
 /// A file or a zip archive that a job uploaded.
 #[derive(Serialize, ToSchema)]
@@ -110,15 +109,14 @@ async fn respond(
     filter: Filter,
     pages: &Pages,
 ) -> Result<Response> {
-    let mut query = finished(repository.key, Kind::Artifact);
-    if let Some(run) = run {
-        query.push(sql!("AND scope = $1 AND run_id = $2", run.to_string(), run));
-    }
-    if let Some(name) = filter.name {
-        query.push(sql!("AND name = $1", without_nul(&name)));
-    }
-    let query = query.push(sql!("ORDER BY created DESC, id")).build();
-    let Page { items, total } = store.db.fetch_page(query, pages.slice).await?;
+    let filter = ArtifactFilter {
+        run,
+        name: filter.name,
+        is_oldest_first: false,
+    };
+    let Page { items, total } = store
+        .artifacts(repository.key, &filter, pages.slice)
+        .await?;
     let artifacts = describe(store, repository, &pages.base, items).await?;
     Ok(pages.respond(
         &ActionArtifactsResponse {
@@ -233,15 +231,10 @@ pub(super) async fn download(
     Path((_, _, id)): Path<(String, String, i64)>,
     request: Parts,
 ) -> Result<Response> {
-    if !store
-        .get(repo.key, Kind::Artifact, id)
-        .await?
-        .is_available(store.db.now())
-    {
-        return Err(Kind::Artifact.missing());
-    }
+    let artifact = store.get(repo.key, Kind::Artifact, id).await?;
     let url = store
-        .download_url(&BaseUrl::from_parts(&request), id, REST_URL_LIFE)
+        .content_url(&BaseUrl::from_parts(&request), &artifact)
         .await?;
+    let url = url.ok_or_else(|| Kind::Artifact.missing())?;
     Ok((StatusCode::FOUND, [(header::LOCATION, url)]).into_response())
 }

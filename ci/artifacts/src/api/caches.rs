@@ -3,21 +3,18 @@
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::Repository;
+use frontend_core::api::Query;
 use frontend_core::api::paging::PageQuery;
-use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Actions, Read, Repo, Write};
 use frontend_core::time::rfc3339;
 use http::StatusCode;
-use platform_db::{Page, SqlBuilder, sql};
+use platform_db::Page;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{Pages, PerPage};
-use crate::Artifacts;
-use crate::archive::{Archive, Kind, Result, finished, without_nul};
-use crate::caches::key_starts_with;
-use crate::limits::DELETED_CACHES;
+use crate::archive::{Archive, Kind, Result};
+use crate::{Artifacts, CacheFilter};
 
 /// Files that a job saved for later ones.
 #[derive(Serialize, ToSchema)]
@@ -80,18 +77,6 @@ impl ActionCacheList {
     }
 }
 
-fn caches_of(repository: &Repository, git_ref: Option<&str>) -> SqlBuilder {
-    let mut query = finished(repository.key, Kind::Cache);
-    if let Some(name) = git_ref.map(without_nul) {
-        query.push(sql!(
-            "AND scope IN ($1, $2)",
-            name,
-            format!("refs/heads/{name}")
-        ));
-    }
-    query
-}
-
 /// Lists the caches of a repository.
 #[utoipa::path(
     get,
@@ -107,28 +92,19 @@ pub(super) async fn list(
     Query(search): Query<Search>,
     pages: Pages,
 ) -> Result<Response> {
-    let column = match search.sort.as_deref() {
-        None | Some("last_accessed_at") => "expires",
-        Some("created_at") => "created",
-        Some("size_in_bytes") => "size",
-        Some(_) => {
-            return Err(ApiError::invalid(
-                "`sort` must be last_accessed_at, created_at or size_in_bytes",
-            ));
-        }
+    let Search {
+        r#ref,
+        key,
+        sort,
+        direction,
+    } = search;
+    let filter = CacheFilter {
+        r#ref,
+        key,
+        sort,
+        direction,
     };
-    let direction = match search.direction.as_deref() {
-        None | Some("desc") => "DESC",
-        Some("asc") => "ASC",
-        Some(_) => return Err(ApiError::invalid("`direction` must be asc or desc")),
-    };
-    let query = caches_of(&repo, search.r#ref.as_deref())
-        .push(key_starts_with(&without_nul(
-            &search.key.unwrap_or_default(),
-        )))
-        .push(sql!(format!("ORDER BY {column} {direction}, id")))
-        .build();
-    let Page { items, total } = store.db.fetch_page(query, pages.slice).await?;
+    let Page { items, total } = store.caches(repo.key, &filter, pages.slice).await?;
     Ok(pages.respond(&ActionCacheList::new(items, total), total))
 }
 
@@ -146,21 +122,11 @@ pub(super) async fn delete_by_key(
     Extension(store): Extension<Artifacts>,
     Query(selection): Query<Selection>,
 ) -> Result<Json<ActionCacheList>> {
-    let key = without_nul(&selection.key.to_lowercase());
-    let with_key = sql!(
-        "AND name_key = $1 ORDER BY id LIMIT $2",
-        key,
-        DELETED_CACHES
-    );
-    let query = caches_of(&repo, selection.r#ref.as_deref())
-        .push(with_key)
-        .build();
-    let caches: Vec<Archive> = store.db.fetch_all(query).await?;
-    store.delete(&caches).await?;
-    match caches.len() as u64 {
-        0 => Err(Kind::Cache.missing()),
-        count => Ok(Json(ActionCacheList::new(caches, count))),
-    }
+    let caches = store
+        .delete_caches(repo.key, &selection.key, selection.r#ref.as_deref())
+        .await?;
+    let count = caches.len() as u64;
+    Ok(Json(ActionCacheList::new(caches, count)))
 }
 
 /// Deletes a cache.
