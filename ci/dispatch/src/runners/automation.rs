@@ -1,8 +1,7 @@
 //! Runners and registration tokens as automations, since a runner receives code and secrets.
 //!
-//! A runner registers without a user. The user who last asked for the token is responsible for the
-//! token, and for the runners that register with it from then on. The site's runners belong to its
-//! operator and depend on nobody.
+//! A runner registers without a user. Each token is shown to one user, who is responsible for the
+//! runners that register with it. The site's runners belong to its operator and depend on nobody.
 
 use domain::AccountId;
 use domain::automations::{Kind, NewAutomation, Origin, Place, Source};

@@ -29,6 +29,10 @@ pub(crate) const SCHEMA: Schema = Schema {
             "viewers of registration tokens",
             include_str!("token_viewers.sql"),
         ),
+        (
+            "personal registration tokens",
+            include_str!("personal_tokens.sql"),
+        ),
     ],
 };
 
@@ -38,6 +42,7 @@ pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
     delete_foreign: Some(|account| vec![delete_secrets(account.0)]),
     delete: &[
+        "DELETE FROM ci_runner_personal_tokens WHERE holder_id = $1",
         "DELETE FROM ci_runner_token_viewers WHERE holder_id = $1",
         "DELETE FROM ci_runner_tokens WHERE holder_id = $1",
         "DELETE FROM ci_runners WHERE holder_id = $1",

@@ -7,6 +7,7 @@ mod automation;
 mod cleanup;
 mod groups;
 mod health;
+mod personal_tokens;
 mod register;
 mod tokens;
 
@@ -17,6 +18,7 @@ use ci_engine::{Engine, Error, Json, Result};
 use domain::automations::{Automations, Pause, pause_of};
 use domain::secrets::Secrets;
 use domain::{AccountId, RepositoryKey};
+use frontend_core::AppState;
 use platform_db::{
     Batch, Db, DbError, Guard, Page, Slice, SqlBuilder, Statement, id_type, sql, text_enum,
 };
@@ -127,6 +129,8 @@ impl Runner {
 pub struct RunnerFilter {
     /// Only those with one of these scopes.
     pub scopes: Option<Vec<RunnerScope>>,
+    /// Only those with exactly this name.
+    pub name: Option<String>,
     /// Only those of this group.
     pub group: Option<GroupId>,
     /// Only disabled or only enabled ones.
@@ -145,6 +149,7 @@ pub struct RunnerChange {
 /// The store of runners. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Runners {
+    state: Arc<AppState>,
     db: Db,
     secrets: Secrets,
     automations: Automations,
@@ -215,6 +220,7 @@ impl Runners {
     /// Creates the store. Its tables are those of [`Dispatch`](crate::Dispatch).
     pub fn new(engine: &Engine) -> Self {
         Self {
+            state: Arc::clone(&engine.state),
             db: engine.db.clone(),
             secrets: engine.state.forge.secrets.clone(),
             automations: engine.state.forge.automations.clone(),
@@ -228,6 +234,10 @@ impl Runners {
         let mut query = select(sql!("WHERE 1 = 1"));
         if let Some(scopes) = &filter.scopes {
             query.push_in("AND r.holder_id", scopes.iter().map(|scope| scope.holder()));
+        }
+        if let Some(name) = &filter.name {
+            // No name has a control character, and the databases refuse NUL.
+            query.push(sql!("AND r.name = $1", name.replace('\0', "\n")));
         }
         if let Some(group) = filter.group {
             query.push(sql!("AND r.group_id = $1", group));

@@ -1,11 +1,12 @@
-//! Registration tokens. Each scope and each group has at most one, which registers any number of runners.
+//! Registration tokens. Each scope and each group has at most one main token, which registers any number
+//! of runners. Personal tokens end with it.
 
 use ci_engine::{Error, Json, Result};
 use domain::audit::Actor;
 use domain::automations::{Automations, Kind, Pause, pause_for, pause_of};
 use domain::secrets::Secrets;
 use domain::{AccountId, RepositoryKey};
-use platform_db::{Batch, DbError, Statement, sql};
+use platform_db::{Batch, DbError, Guard, Statement, sql};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
@@ -35,6 +36,10 @@ pub(super) fn hash(secret: &str) -> String {
     hex::encode(Sha256::digest(secret))
 }
 
+pub(super) fn reset_meanwhile() -> Error {
+    Error::Conflict("the registration token was reset meanwhile; try again".to_owned())
+}
+
 fn group_key(group: Option<GroupId>) -> i64 {
     group.map_or(0, |id| id.0)
 }
@@ -49,11 +54,12 @@ fn token_pause() -> String {
     )
 }
 
-pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Statement; 4] {
+pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Statement; 5] {
     let viewers = format!(
         "DELETE FROM ci_runner_token_viewers WHERE holder_id = $1 AND token_hash IN (SELECT token_hash {TOKEN})"
     );
-    let [ids, viewers, delete] = [
+    let [personal, ids, viewers, delete] = [
+        "DELETE FROM ci_runner_personal_tokens WHERE holder_id = $1 AND group_id = $2".to_owned(),
         format!("SELECT id {TOKEN}"),
         viewers,
         format!("DELETE {TOKEN}"),
@@ -62,6 +68,7 @@ pub(super) fn delete_tokens(scope: RunnerScope, group: Option<GroupId>) -> [Stat
     [
         Automations::forget_selected(ids.clone()),
         Secrets::delete_selected(SECRET_KIND, ids),
+        personal,
         viewers,
         delete,
     ]
@@ -81,50 +88,64 @@ impl Runners {
         hex::encode(bytes)
     }
 
-    /// Returns the token that registers runners in a scope and a group. The first call creates it.
-    /// A paused one is replaced, because somebody knows it who should not.
+    /// Returns the caller's token that registers runners in a scope and a group: the main token if no
+    /// other user has seen it, and otherwise a personal one.
     #[boxed::future]
     pub async fn registration_token(
         &self,
         scope: RunnerScope,
         group: Option<GroupId>,
     ) -> Result<String> {
-        loop {
-            let id = self.db.fetch_optional::<i64>(sql!(
-                format!("SELECT id {TOKEN}"),
-                scope.holder(),
-                group_key(group)
-            ));
-            let Some(id) = id.await? else {
-                match self.create_token(scope, group, Batch::new()).await {
-                    // Another request has created it meanwhile.
-                    Err(Error::Db(error)) if error.failed_constraint().is_some() => continue,
-                    result => return result,
+        let id = self.main_token(scope, group).await?;
+        let mut record = self.record_token(scope, id);
+        if let Some(caller) = Actor::current().account.filter(|_| !record.is_empty()) {
+            let others = "SELECT v.account_id FROM ci_runner_tokens t JOIN ci_runner_token_viewers v \
+                ON v.holder_id = t.holder_id AND v.token_hash = t.token_hash WHERE t.id = $1 AND v.account_id <> $2";
+            record.push(sql!(others, id, caller).guarded(Guard::Rows(0)));
+            match self.db.execute(record).await {
+                Ok(_) => {}
+                Err(error) if error.failed_guard().is_some() => {
+                    return self.personal_token(scope, id, caller, None).await;
                 }
-            };
-            let pause = token_pause();
-            let paused = format!(
-                "SELECT t.id FROM ci_runner_tokens t WHERE t.id = $1 AND {pause} IS NOT NULL"
-            );
-            if self
-                .db
-                .fetch_optional::<i64>(sql!(paused, id))
-                .await?
-                .is_some()
-            {
-                return self
-                    .reset_registration_token(scope, group, Batch::new())
-                    .await;
+                Err(error) => return Err(error.into()),
             }
-            let record = self.record_token(scope, id);
-            if !record.is_empty() {
-                self.db.execute(record).await?;
-            }
-            let reset = || {
-                Error::Conflict("the registration token was reset meanwhile; try again".to_owned())
-            };
-            return self.secrets.load(SECRET_KIND, id).await?.ok_or_else(reset);
         }
+        self.secrets
+            .load(SECRET_KIND, id)
+            .await?
+            .ok_or_else(reset_meanwhile)
+    }
+
+    /// Returns the id of the main token. The first call creates it. A paused one is replaced, because
+    /// somebody knows it who should not.
+    pub(super) async fn main_token(
+        &self,
+        scope: RunnerScope,
+        group: Option<GroupId>,
+    ) -> Result<i64> {
+        let pause = token_pause();
+        let query = format!(
+            "SELECT t.id, {pause} AS pause FROM ci_runner_tokens t WHERE t.holder_id = $1 AND t.group_id = $2"
+        );
+        let query = sql!(query, scope.holder(), group_key(group));
+        let find = || {
+            self.db
+                .fetch_optional::<(i64, Option<Pause>)>(query.clone())
+        };
+        let created = match find().await? {
+            Some((id, None)) => return Ok(id),
+            Some(_) => {
+                self.reset_registration_token(scope, group, Batch::new())
+                    .await
+            }
+            None => self.create_token(scope, group, Batch::new()).await,
+        };
+        match created {
+            // Another request has created it meanwhile.
+            Err(Error::Db(error)) if error.failed_constraint().is_some() => {}
+            result => drop(result?),
+        }
+        Ok(find().await?.ok_or_else(reset_meanwhile)?.0)
     }
 
     /// Replaces a registration token, and returns the new one. Registered runners keep working.
@@ -182,15 +203,22 @@ impl Runners {
         &self,
         token: &str,
     ) -> Result<Option<RegistrationToken>, DbError> {
-        let pause = token_pause();
+        let select = "SELECT t.id, t.kind, t.holder_id, g.name AS group_name, \
+            coalesce(g.repositories, 'null') AS repositories";
+        let from = "FROM ci_runner_tokens t LEFT JOIN ci_runner_groups g ON g.id = t.group_id";
+        let (pause, personal_pause) = (token_pause(), pause_for("t.id", "p.account_id"));
+        // A takeover of the main token does not change who knows it.
         let query = format!(
-            "SELECT t.id, t.kind, t.holder_id, {pause} AS pause, \
-            (SELECT x.responsible_id FROM automations x WHERE x.id = t.id) AS responsible_id, \
-            g.name AS group_name, coalesce(g.repositories, 'null') AS repositories \
-            FROM ci_runner_tokens t LEFT JOIN ci_runner_groups g ON g.id = t.group_id WHERE t.token_hash = $1"
+            "{select}, {pause} AS pause, COALESCE((SELECT min(v.account_id) FROM ci_runner_token_viewers v \
+             WHERE v.holder_id = t.holder_id AND v.token_hash = t.token_hash), \
+             (SELECT x.responsible_id FROM automations x WHERE x.id = t.id)) AS responsible_id \
+             {from} WHERE t.token_hash = $1 \
+             UNION ALL {select}, COALESCE({pause}, {personal_pause}) AS pause, p.account_id AS responsible_id \
+             {from} JOIN ci_runner_personal_tokens p ON p.parent_hash = t.token_hash \
+             WHERE p.token_hash = $1 AND (p.expires IS NULL OR p.expires > $2)"
         );
         self.db
-            .fetch_optional(sql!(query, hash(token.trim())))
+            .fetch_optional(sql!(query, hash(token.trim()), self.db.now()))
             .await
     }
 }

@@ -185,7 +185,8 @@ async fn show_command(page: PageContext) -> PageResult {
     let command = format!(
         "devflow runner --url {url} --token {token} \\\n  --data runner-data --labels ubuntu-latest:host"
     );
-    let consequence = "The present token stops working. Registered runners keep working.";
+    let consequence =
+        "The tokens of all administrators stop working. Registered runners keep working.";
     let reset = Confirm::new(&page.visitor, page.path("/runners/new"), "Reset token")
         .hidden("group", number)
         .message(consequence);
