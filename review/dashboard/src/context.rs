@@ -3,9 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use domain::permissions::{
-    Reason, Rights, granted_repositories, privileged_user, readable_repositories,
-};
+use domain::permissions::{Reason, Rights, granted_repositories, readable_repositories};
 use domain::tokens::{Category as TokenCategory, Level};
 use domain::{Action, Namespace, Repository, Unit, User, Viewer, authorize};
 use frontend_core::AppState;
@@ -16,7 +14,7 @@ use frontend_core::request::BaseUrl;
 use http::request::Parts;
 use platform_db::{Batch, SqlBuilder, Statement, sql};
 use review_findings::limits::TITLE_CHARS;
-use review_findings::{Filter, Findings, Scope, State, may_read};
+use review_findings::{Filter, Findings, Scope, State, may_read, require_person};
 use review_pulls::{Pull, Pulls};
 use scan_core::{Category, Severity, excerpt};
 use serde::Deserialize;
@@ -124,11 +122,7 @@ impl Context {
 
     /// Returns the viewer's account. The token of a CI job and a `public-only` token are refused.
     pub(crate) fn user(&self) -> Result<&User> {
-        match (self.viewer.user(), privileged_user(&self.viewer)) {
-            (_, Some(user)) if user.job.is_none() => Ok(user),
-            (Some(_), None) => Err(ApiError::forbidden(Reason::PublicOnly)),
-            _ => Err(self.refusal()),
-        }
+        require_person(&self.viewer)
     }
 
     fn refusal(&self) -> ApiError {

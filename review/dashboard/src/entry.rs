@@ -7,8 +7,7 @@ use frontend_core::api::ApiError;
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
 use platform_db::{Db, SqlBuilder, sql};
-use review_findings::limits::TEXT_CHARS;
-use review_findings::{DismissReason, FindingId, State, StoredFinding};
+use review_findings::{DismissReason, FindingId, StoredFinding};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -165,20 +164,9 @@ impl Context {
         entries: &[Entry],
         dismissal: Option<(DismissReason, &str)>,
     ) -> Result<()> {
-        let comment = dismissal.map_or("", |(_, comment)| comment);
-        if comment.contains('\0') || comment.chars().count() > TEXT_CHARS {
-            let message = format!("a comment has at most {TEXT_CHARS} characters, and no NUL");
-            return Err(ApiError::invalid(message));
-        } else if entries.iter().any(|it| it.finding.state == State::Fixed) {
-            return Err(ApiError::invalid("the finding has been fixed"));
-        }
-        let (findings, repository, user) = (&self.findings, self.repository()?, self.user()?);
-        for Entry { finding, .. } in entries {
-            if dismissal.is_some() || finding.state == State::Dismissed {
-                let change = findings.set_dismissal(repository, finding, user.id, dismissal);
-                Box::pin(change).await?;
-            }
-        }
-        Ok(())
+        let findings = Vec::from_iter(entries.iter().map(|it| it.finding.clone()));
+        self.findings
+            .triage(&self.viewer, self.repository()?, &findings, dismissal)
+            .await
     }
 }

@@ -9,6 +9,7 @@
 //! default branch are only for accounts that may write the code: see [`may_read`].
 
 mod access;
+mod alerts;
 mod config;
 mod files;
 mod gate;
@@ -26,7 +27,8 @@ use std::sync::Arc;
 use frontend_core::AppState;
 use platform_db::Db;
 
-pub use access::may_read;
+pub use access::{authorize_alerts, may_read, require_person};
+pub use alerts::{AlertFilter, AlertOrder, UPLOAD_PREFIX, tool_of};
 pub use config::{Config, PushProtection};
 pub use files::{FileWalk, Selection, read_file, walk_changes};
 pub use gate::Gate;

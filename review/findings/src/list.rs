@@ -1,13 +1,17 @@
 //! Reading and dismissing findings.
 
 use domain::audit::Event as AuditEvent;
-use domain::{AccountId, DbError, Page, Repository, RepositoryKey, Slice};
+use domain::{AccountId, DbError, Page, Repository, RepositoryKey, Slice, Viewer};
+use frontend_core::api::ApiError;
 use platform_db::{Batch, SqlBuilder, Statement, sql};
 use platform_jobs::Event;
 use scan_core::{Category, Severity, excerpt};
 
 use crate::limits::TEXT_CHARS;
-use crate::{DismissReason, FindingId, Findings, FindingsChanged, Scope, State, StoredFinding};
+use crate::{
+    DismissReason, FindingId, Findings, FindingsChanged, Scope, State, StoredFinding,
+    require_person,
+};
 
 /// Findings `f` with their dismissals `d`, for a `FROM` clause.
 pub const JOINED: &str = "security_findings f LEFT JOIN security_dismissals d \
@@ -122,6 +126,33 @@ impl Findings {
             ))
             .build();
         self.db.fetch_page(query, slice).await
+    }
+
+    /// Dismisses findings, or with `None` reopens them, for a viewer who may write the code. Bad input
+    /// changes none of them.
+    #[boxed::future]
+    pub async fn triage(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        findings: &[StoredFinding],
+        dismissal: Option<(DismissReason, &str)>,
+    ) -> Result<(), ApiError> {
+        let comment = dismissal.map_or("", |(_, comment)| comment);
+        if comment.contains('\0') || comment.chars().count() > TEXT_CHARS {
+            let message = format!("a comment has at most {TEXT_CHARS} characters, and no NUL");
+            return Err(ApiError::invalid(message));
+        } else if findings.iter().any(|it| it.state == State::Fixed) {
+            return Err(ApiError::invalid("the finding has been fixed"));
+        }
+        let user = require_person(viewer)?;
+        for finding in findings {
+            if dismissal.is_some() || finding.state == State::Dismissed {
+                self.set_dismissal(repository, finding, user.id, dismissal)
+                    .await?;
+            }
+        }
+        Ok(())
     }
 
     /// Dismisses a finding in all scopes of its repository, or with `None` reopens it.

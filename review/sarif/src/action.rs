@@ -5,15 +5,12 @@ use axum::{Extension, Json};
 use domain::Viewer;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Read, Repo};
-use frontend_core::request::read_body;
 use http::StatusCode;
 use serde_json::{Value, json};
 
 use crate::SarifModule;
-use crate::api::{self, SarifReceipt, UploadSarifOption, require_uploader};
-
-/// The largest status report.
-const STATUS_BYTES: usize = 1 << 20;
+use crate::api::{self, SarifReceipt};
+use crate::receive::UploadSarifOption;
 
 /// Returns an empty object. The action `upload-sarif` needs it to exist.
 #[utoipa::path(
@@ -71,12 +68,6 @@ pub(crate) async fn status(
     Extension(module): Extension<SarifModule>,
     request: Request,
 ) -> Result<StatusCode, ApiError> {
-    require_uploader(&viewer, &repo)?;
-    read_body(
-        request.into_body(),
-        &module.findings.state.runtime,
-        STATUS_BYTES,
-    )
-    .await?;
+    module.discard_telemetry(&viewer, &repo, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }

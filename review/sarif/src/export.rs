@@ -15,8 +15,8 @@ use scan_core::Severity;
 use serde_json::{Value, json};
 
 use crate::SarifModule;
-use crate::api::require_writer;
 use crate::limits::RESULTS;
+use crate::receive::require_writer;
 
 /// The number of findings that one query reads.
 const PAGE: u32 = 500;

@@ -5,12 +5,14 @@
 //! fingerprints as those of the built-in scanners.
 
 mod action;
+mod analyses;
 mod api;
 mod export;
 pub mod limits;
 mod model;
 mod parse;
 mod place;
+mod receive;
 mod tools;
 mod uploads;
 
@@ -28,12 +30,15 @@ use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+pub use analyses::{AnalysisFilter, RecordedAnalysis};
+pub use receive::UploadStatus;
 pub use tools::{Config, ToolConfig, scanners};
 
 /// The routes and jobs of SARIF uploads, and the SARIF report.
 #[derive(Clone, Debug)]
 pub struct SarifModule {
-    findings: Findings,
+    /// The store of findings.
+    pub findings: Findings,
     pulls: Pulls,
     parsers: Arc<Semaphore>,
 }

@@ -26,6 +26,8 @@ pub const SOURCES_PER_SCOPE: usize = 50;
 pub const PENDING_UPLOADS: u32 = 100;
 /// The time for which an upload's status is kept.
 pub const RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
+/// The time for which an analysis is listed.
+pub const ANALYSIS_RETENTION: Duration = Duration::from_secs(90 * 24 * 3600);
 /// The largest file that is read to place results, or given to an outside tool.
 pub const FILE_BYTES: u64 = 16 << 20;
 /// The longest time limit of an outside tool.

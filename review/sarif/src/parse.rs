@@ -25,6 +25,9 @@ pub(crate) struct Analysis {
     /// Whether the tool failed, so that a missing result proves nothing.
     pub(crate) is_incomplete: bool,
     pub(crate) entries: Vec<Entry>,
+    /// The number of rules that its runs declare.
+    #[serde(default)]
+    pub(crate) rule_count: usize,
 }
 
 /// A result with the texts of its rule.
@@ -131,6 +134,8 @@ pub(crate) fn parse(bytes: &[u8], options: &Options) -> Result<Vec<Analysis>, Ap
             .invocations
             .iter()
             .any(|it| it.execution_successful == Some(false));
+        let components = run.tool.extensions.iter().chain([&run.tool.driver]);
+        analysis.rule_count += components.map(|it| it.rules.len()).sum::<usize>();
         analysis.is_incomplete |= has_failed || run.results.is_none();
         for (index, item) in run
             .results

@@ -19,10 +19,12 @@ use review_findings::{Report, Scope, Target};
 use review_pulls::{By, Pull};
 use serde::{Deserialize, Serialize};
 
-use crate::SarifModule;
-use crate::limits::{PENDING_UPLOADS, PLACE_TIMEOUT, RETENTION, SOURCES_PER_SCOPE};
+use crate::limits::{
+    ANALYSIS_RETENTION, PENDING_UPLOADS, PLACE_TIMEOUT, RETENTION, SOURCES_PER_SCOPE,
+};
 use crate::parse::Analysis;
 use crate::place::place;
+use crate::{SarifModule, analyses};
 
 /// `status` is `pending`, `complete` or `failed`. A pending upload holds a blob. `sources` and `messages`
 /// have one item per line, and `started_at` is in seconds.
@@ -44,7 +46,7 @@ pub(crate) const SCHEMA: Schema = Schema {
 );
 CREATE INDEX security_sarif_uploads_queue ON security_sarif_uploads (repository_id, status, created_at);
 CREATE INDEX security_sarif_uploads_age ON security_sarif_uploads (created_at)",
-    )],
+    ), ("analyses", analyses::TABLE)],
 };
 
 const BLOB_KIND: &str = "sarif";
@@ -97,12 +99,12 @@ pub(crate) fn register(module: &SarifModule, registry: &mut Registry) {
         daily,
         Cleanup::new(module),
         |cleanup, _: ExpireUploads| async move {
-            let oldest = cleanup
-                .db
-                .now()
-                .millis()
-                .saturating_sub(RETENTION.as_secs() * 1000);
-            cleanup.delete(sql!("created_at < $1", oldest)).await
+            let now = cleanup.db.now().millis();
+            let older =
+                |age: Duration| sql!("created_at < $1", now.saturating_sub(age.as_secs() * 1000));
+            cleanup
+                .delete(older(RETENTION), older(ANALYSIS_RETENTION))
+                .await
         },
     );
 }
@@ -121,8 +123,13 @@ impl Cleanup {
         Self { db, blobs }
     }
 
-    /// Deletes some of the uploads that meet a condition, with their blobs.
-    async fn delete(&self, condition: Statement) -> Result<Progress, JobError> {
+    /// Deletes some of the uploads that meet a condition, with their blobs, and some of the analyses that
+    /// meet another.
+    async fn delete(
+        &self,
+        condition: Statement,
+        of_analyses: Statement,
+    ) -> Result<Progress, JobError> {
         let mut query = SqlBuilder::new(sql!("SELECT id FROM security_sarif_uploads WHERE"));
         query.push(condition).push(sql!("LIMIT $1", DELETE_BATCH));
         let ids: Vec<i64> = self.db.fetch_all(query.build()).await?;
@@ -133,7 +140,13 @@ impl Cleanup {
             delete.push_in("WHERE id", &ids);
             self.db.execute(delete.build()).await?;
         }
-        Ok(Progress::more_if(ids.len() == DELETE_BATCH))
+        let deleted = self
+            .db
+            .execute(analyses::delete(of_analyses, DELETE_BATCH))
+            .await?;
+        Ok(Progress::more_if(
+            ids.len() == DELETE_BATCH || deleted.changed(0) == DELETE_BATCH as u64,
+        ))
     }
 }
 
@@ -145,7 +158,7 @@ impl PurgeStep for Cleanup {
             return Ok(Progress::Done);
         }
         let condition = sql!("repository_id = $1", repository.key);
-        self.delete(condition).await
+        self.delete(condition.clone(), condition).await
     }
 }
 
@@ -417,6 +430,7 @@ impl SarifModule {
                     warnings.push(format!("{source} has already reported on a newer commit."));
                     continue;
                 }
+                let counts = (analysis.entries.len(), analysis.rule_count);
                 let report = view.run_with_timeout(PLACE_TIMEOUT, move |services| {
                     place(services, &own, commit, analysis)
                 });
@@ -425,7 +439,10 @@ impl SarifModule {
                 // Recording adds warnings of its own.
                 let mut scans = findings.scans(repository.key, target.scope).await?;
                 scans.retain(|scan| scan.source == source);
-                warnings.extend(scans.into_iter().flat_map(|scan| scan.warnings));
+                let own = Vec::from_iter(scans.into_iter().flat_map(|scan| scan.warnings));
+                let insert = analyses::insert(&findings.db, upload, &target, &source, counts, &own);
+                findings.db.execute(insert).await?;
+                warnings.extend(own);
             }
         }
         Ok(warnings)
