@@ -40,6 +40,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         ],
     ),
     ("ci-artifacts", &["ci-engine"]),
+    ("ci-deployments", &["ci-engine"]),
     (
         "ci-dispatch",
         &["ci-engine", "ci-logs", "ci-protocol", "ci-workflow"],
