@@ -5,6 +5,7 @@ mod jobs;
 mod limits;
 mod mail;
 mod pages;
+mod permissions;
 mod rate_limit;
 mod security;
 mod service_account;
@@ -20,6 +21,7 @@ use utoipa_axum::router::OpenApiRouter;
 use crate::rate_limit::RateLimits;
 
 pub use jobs::JobsModule;
+pub use permissions::{authorize_new_key, profile_reader};
 pub use security::{
     SecurityModule, complete_sign_in, confirm_identity, confirmation_field, open_session,
     serve_public_keys, uses_password,

@@ -4,6 +4,7 @@
 
 mod api;
 mod automations;
+mod caller;
 mod handover;
 mod pages;
 mod rules;
@@ -14,6 +15,8 @@ use std::sync::Arc;
 use axum::Router;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use utoipa_axum::router::OpenApiRouter;
+
+pub use caller::Caller;
 
 /// The routes and pages of organisations and of access to repositories.
 #[derive(Debug)]

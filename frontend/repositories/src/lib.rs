@@ -13,6 +13,7 @@ use std::sync::Arc;
 use frontend_core::{AppState, Module};
 use utoipa_axum::router::OpenApiRouter;
 
+pub use api::markup::render_markdown;
 pub use authors::{Author, Authors};
 pub use go_import::go_import;
 pub use manage::{

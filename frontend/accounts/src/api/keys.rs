@@ -79,11 +79,7 @@ impl KeyContext {
         account: &Account,
         body: &CreateKeyOption,
     ) -> Result<(StatusCode, Json<PublicKey>), ApiError> {
-        let signed_in = self.viewer.signed_in();
-        if !signed_in.is_some_and(|signed_in| signed_in.scopes.is_all()) {
-            let message = "a key may do all that its account may: add it with the password, or with a token of scope \"all\"";
-            return Err(ApiError::new(StatusCode::FORBIDDEN, message));
-        }
+        crate::authorize_new_key(&self.viewer)?;
         if body.read_only {
             let message =
                 "invalid field `read_only`: only a repository's deploy key can be read-only";
@@ -134,7 +130,7 @@ pub(super) async fn list_of_user(
     Query(query): Query<KeyQuery>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let reader = super::users::profile_reader(&context.viewer);
+    let reader = crate::profile_reader(&context.viewer);
     let account = lookup::user(&context.state, reader, &name).await?;
     context.list(&account, &paging, &query).await
 }

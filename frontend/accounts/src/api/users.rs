@@ -4,9 +4,8 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::accounts::UserFilter;
-use domain::permissions::authorize_browsing;
 use domain::tokens::{Category, Level};
-use domain::{Access, AccountId, Viewer};
+use domain::{AccountId, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
@@ -54,7 +53,7 @@ pub(super) async fn get(
     Extension(base): Extension<BaseUrl>,
     Path(name): Path<String>,
 ) -> Result<Json<User>, ApiError> {
-    let reader = profile_reader(&viewer);
+    let reader = crate::profile_reader(&viewer);
     let social = state.forge.social();
     if let Some(mut user) = state.forge.accounts.find_visible(reader, &name).await? {
         social
@@ -67,14 +66,6 @@ pub(super) async fn get(
         .restrict_counts(reader, vec![(owner.id, &mut owner.social)])
         .await?;
     Ok(Json(User::owner(&owner, &base)))
-}
-
-/// Returns the viewer for looking up a profile. Any token finds public ones; the others need `read:user`.
-pub(super) fn profile_reader(viewer: &Viewer) -> &Viewer {
-    match authorize_browsing(viewer, Category::User) {
-        Access::Granted => viewer,
-        _ => &Viewer::Anonymous,
-    }
 }
 
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]

@@ -3,9 +3,9 @@
 use axum::Json;
 use axum::extract::Path;
 use axum::response::Response;
-use domain::permissions::{AccessLevel, Reason, Rights, Subject};
+use domain::permissions::{AccessLevel, Reason, Rights};
 use domain::tokens::{Category, Level};
-use domain::{Action, Repository, Slice, Unit, authorize};
+use domain::{Repository, Slice, Unit};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::signed_in;
@@ -56,17 +56,6 @@ pub(super) struct RepoCollaboratorPermission {
 }
 
 impl Api {
-    /// Fails unless the viewer owns the repository or was granted access. Those who read it only
-    /// because it is public would learn of concealed members and private accounts.
-    fn require_insider(&self, repository: &Repository) -> Result<(), ApiError> {
-        let user = self.privileged_user()?;
-        let is_granted = repository.grant.rights_of(user.id).level() > AccessLevel::None;
-        match is_granted || repository.rights_of(user).contains(Rights::OWN) {
-            true => Ok(()),
-            false => Err(ApiError::forbidden(Reason::NotPermitted)),
-        }
-    }
-
     async fn candidate(
         &self,
         repository: &Repository,
@@ -83,7 +72,7 @@ impl Api {
         rights: Rights,
         paging: &Paging,
     ) -> Result<Response, ApiError> {
-        self.require_insider(repository)?;
+        self.caller().require_insider(repository)?;
         let slice = match paging.requested_page() {
             None | Some(0) => Slice {
                 limit: UNPAGED_USERS,
@@ -113,7 +102,7 @@ pub(super) async fn list(
     repo: Repo<Read, AnyUnit>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    api.require_insider(&repo)?;
+    api.caller().require_insider(&repo)?;
     let page = api
         .repositories()
         .collaborators(repo.key, paging.slice())
@@ -139,7 +128,7 @@ pub(super) async fn check(
     repo: Repo<Read, AnyUnit>,
     Path(path): Path<CollaboratorPath>,
 ) -> Result<StatusCode, ApiError> {
-    api.require_insider(&repo)?;
+    api.caller().require_insider(&repo)?;
     let user = api.candidate(&repo, &path.collaborator).await?;
     let level = api
         .repositories()
@@ -166,7 +155,6 @@ pub(super) async fn put(
     Path(path): Path<CollaboratorPath>,
     Body(body): Body<AddCollaboratorOption>,
 ) -> Result<StatusCode, ApiError> {
-    // The access would outlast the repository's being public.
     api.privileged_user()?;
     let given = body.permission.as_deref();
     let given = parse_choice(
@@ -176,14 +164,7 @@ pub(super) async fn put(
         "read, write or admin",
     )?;
     let user = api.candidate(&repo, &path.collaborator).await?;
-    let present = api
-        .repositories()
-        .collaborator_level(repo.key, user.id)
-        .await?;
-    let level = given.or(present).unwrap_or(AccessLevel::Write);
-    api.repositories()
-        .put_collaborator(&repo, &user, level)
-        .await?;
+    api.caller().put_collaborator(&repo, &user, given).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -203,10 +184,8 @@ pub(super) async fn remove(
     repo: Repo<Read, AnyUnit>,
     Path(path): Path<CollaboratorPath>,
 ) -> Result<StatusCode, ApiError> {
-    let viewer = signed_in(&api.viewer, Level::Write, Category::Repository)?;
-    if !viewer.name.eq_ignore_ascii_case(&path.collaborator) {
-        ApiError::require(authorize(&api.viewer, Action::Administer, Some(&*repo)))?;
-    }
+    api.caller()
+        .require_collaborator_removal(&repo, &path.collaborator)?;
     let user = api.candidate(&repo, &path.collaborator).await?;
     api.repositories().remove_collaborator(&repo, &user).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -237,14 +216,7 @@ pub(super) async fn permission(
     } else {
         return Err(ApiError::forbidden(Reason::NotPermitted));
     };
-    let as_user = api
-        .repositories()
-        .by_key_as(Subject::Account(user.id), repo.key)
-        .await?;
-    let level = as_user
-        .ok_or_else(ApiError::not_found)?
-        .rights_of(&user)
-        .level_on(Unit::Code);
+    let level = api.caller().level_of(&repo, &user).await?;
     Ok(Json(RepoCollaboratorPermission {
         permission: level.as_str(),
         role_name: level.as_str(),

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::response::Response;
 use domain::organizations::Team;
-use domain::permissions::{Audience, Reason, privileged_user};
+use domain::permissions::Audience;
 use domain::repositories::Filter;
-use domain::{Access, Page, TeamId, Viewer};
+use domain::{Page, TeamId, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::paging::Paging;
@@ -18,6 +18,8 @@ use frontend_core::request::BaseUrl;
 use http::request::Parts;
 use serde::Deserialize;
 use utoipa::IntoParams;
+
+use crate::Caller;
 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Path)]
@@ -73,21 +75,11 @@ impl Api {
 
     /// Returns the viewer's account, unless its token is limited to public resources.
     pub(super) fn privileged_user(&self) -> Result<&domain::User, ApiError> {
-        if self.viewer.user().is_none() {
-            ApiError::require(Access::SignIn)?;
-        }
-        privileged_user(&self.viewer).ok_or_else(|| ApiError::forbidden(Reason::PublicOnly))
+        self.caller().privileged_user()
     }
 
-    /// Finds a user whatever its visibility. The caller reveals it only as a member or a collaborator.
-    pub(super) async fn any_user(&self, name: &str) -> Result<domain::User, ApiError> {
-        let found = self
-            .state
-            .forge
-            .accounts
-            .by_name_even_disabled(name)
-            .await?;
-        found.ok_or_else(ApiError::not_found)
+    pub(super) fn caller(&self) -> Caller<'_> {
+        Caller::new(&self.state, &self.viewer)
     }
 
     pub(super) fn user_model(&self, user: &domain::User) -> User {

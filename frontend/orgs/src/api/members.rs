@@ -5,8 +5,8 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use domain::Page;
 use domain::accounts::UserName;
-use domain::organizations::{self, Admission, InvitationFilter, Role};
-use domain::permissions::{AccessLevel, Audience, Reason, Rights, may_see_account};
+use domain::organizations::{self, Role};
+use domain::permissions::{AccessLevel, Audience, Rights};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
@@ -18,7 +18,7 @@ use utoipa::ToSchema;
 
 use crate::api::extract::{Api, MemberPath, UserPath, parse_choice};
 use crate::api::invitations::{OrganizationInvitation, respond_with_invitation};
-use crate::rules::{admission, find_candidate};
+use crate::rules::find_candidate;
 
 /// A user, with fields about the membership that Gitea does not have.
 #[derive(Debug, Serialize, ToSchema)]
@@ -70,26 +70,6 @@ impl Api {
             .map(|member| self.member_model(member, shows_role));
         paging.respond(&members.collect::<Vec<_>>(), page.total)
     }
-
-    async fn member<A>(&self, org: &Org<A>, name: &str) -> Result<organizations::Member, ApiError> {
-        let user = self.any_user(name).await?;
-        let found = self.organizations().member(org.owner.id, user.id).await?;
-        found.ok_or_else(ApiError::not_found)
-    }
-
-    /// Fails unless the viewer is the named user or in an audience.
-    fn require_self_or(
-        &self,
-        name: &str,
-        org: &Org<Anyone>,
-        audience: Option<Audience>,
-    ) -> Result<(), ApiError> {
-        let is_self = self.privileged_user()?.name.eq_ignore_ascii_case(name);
-        match is_self || audience.is_some_and(|audience| org.includes(&self.viewer, audience)) {
-            true => Ok(()),
-            false => Err(ApiError::forbidden(Reason::NotPermitted)),
-        }
-    }
 }
 
 /// Lists an organization's members.
@@ -129,7 +109,8 @@ pub(super) async fn check(
     Path(path): Path<MemberPath>,
 ) -> Result<Response, ApiError> {
     if api
-        .require_self_or(&path.username, &org, Some(Audience::Members))
+        .caller()
+        .require_self_or(&path.username, &org, Audience::Members)
         .is_err()
     {
         let name = UserName::new(&path.username).map_err(|_| ApiError::not_found())?;
@@ -137,7 +118,7 @@ pub(super) async fn check(
         let location = format!("{base}/api/v1/orgs/{org}/public_members/{name}");
         return Ok(Redirect::to(&location).into_response());
     }
-    api.member(&org, &path.username).await?;
+    api.caller().member(&org, &path.username).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
@@ -158,18 +139,7 @@ pub(super) async fn remove(
     org: Org<Anyone>,
     Path(path): Path<MemberPath>,
 ) -> Result<StatusCode, ApiError> {
-    api.require_self_or(&path.username, &org, Some(Audience::Owners))?;
-    let invited = InvitationFilter::between(org.owner.id, api.any_user(&path.username).await?.id);
-    if let Some(invitation) = api.organizations().invitation(invited).await? {
-        api.organizations()
-            .cancel_invitation(org.owner.id, invitation.id)
-            .await?;
-        return Ok(StatusCode::NO_CONTENT);
-    }
-    let member = api.member(&org, &path.username).await?;
-    api.organizations()
-        .remove_member(&org.owner, &member.user)
-        .await?;
+    api.caller().remove_member(&org, &path.username).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -189,9 +159,10 @@ pub(super) async fn membership(
     org: Org<Anyone>,
     Path(path): Path<MemberPath>,
 ) -> Result<Json<OrganizationMember>, ApiError> {
-    api.require_self_or(&path.username, &org, Some(Audience::Members))?;
+    api.caller()
+        .require_self_or(&path.username, &org, Audience::Members)?;
     Ok(Json(api.member_model(
-        &api.member(&org, &path.username).await?,
+        &api.caller().member(&org, &path.username).await?,
         true,
     )))
 }
@@ -223,16 +194,11 @@ pub(super) async fn set_role(
         Role::parse,
         "owner, member or billing",
     )?;
-    let user = find_candidate(&api.state, &api.viewer, &org.owner, &path.username).await?;
-    let user = user.ok_or_else(ApiError::not_found)?;
-    let request = Admission {
-        role,
-        ..admission(&api.state, &org.owner, &user, api.privileged_user()?).await
-    };
-    if let Some(invitation) = api.organizations().admit(request).await? {
+    let (user, invitation) = api.caller().admit(&org, &path.username, role, &[]).await?;
+    if let Some(invitation) = invitation {
         return Ok(respond_with_invitation(StatusCode::ACCEPTED, invitation));
     }
-    let member = api.member(&org, &user.name).await?;
+    let member = api.caller().member(&org, &user.name).await?;
     Ok(Json(api.member_model(&member, true)).into_response())
 }
 
@@ -271,12 +237,10 @@ pub(super) async fn check_public(
     org: Org<Anyone>,
     Path(path): Path<MemberPath>,
 ) -> Result<StatusCode, ApiError> {
-    let member = api.member(&org, &path.username).await?;
-    let is_visible = member.user.is_active && may_see_account(&api.viewer, &(&member.user).into());
-    match member.is_public && is_visible {
-        true => Ok(StatusCode::NO_CONTENT),
-        false => Err(ApiError::not_found()),
-    }
+    api.caller()
+        .require_public_member(&org, &path.username)
+        .await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 /// Makes the caller's own membership public.
@@ -293,13 +257,7 @@ pub(super) async fn publicize(
     org: Org<Anyone>,
     Path(path): Path<MemberPath>,
 ) -> Result<StatusCode, ApiError> {
-    if !api.privileged_user()?.is_admin {
-        api.require_self_or(&path.username, &org, None)?;
-    }
-    let member = api.member(&org, &path.username).await?;
-    api.organizations()
-        .set_public(&org.owner, &member.user, true)
-        .await?;
+    api.caller().set_public(&org, &path.username, true).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -319,11 +277,7 @@ pub(super) async fn conceal(
     org: Org<Anyone>,
     Path(path): Path<MemberPath>,
 ) -> Result<StatusCode, ApiError> {
-    api.require_self_or(&path.username, &org, Some(Audience::Owners))?;
-    let member = api.member(&org, &path.username).await?;
-    api.organizations()
-        .set_public(&org.owner, &member.user, false)
-        .await?;
+    api.caller().set_public(&org, &path.username, false).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

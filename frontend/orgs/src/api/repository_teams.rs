@@ -5,7 +5,6 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use domain::Repository;
 use domain::organizations::{self, TeamFilter};
-use domain::permissions::{Reason, Rights};
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Administer, AnyUnit, Read, Repo};
 use http::StatusCode;
@@ -13,7 +12,7 @@ use serde::Deserialize;
 
 use crate::api::extract::Api;
 use crate::api::model::Team;
-use crate::rules::{all_teams, may_change_teams, rights};
+use crate::rules::all_teams;
 
 #[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Path)]
@@ -23,32 +22,6 @@ pub(super) struct TeamNamePath {
 }
 
 impl Api {
-    /// Fails unless the repository belongs to an organisation of which the viewer is a member.
-    fn require_membership(&self, repository: &Repository) -> Result<(), ApiError> {
-        let user = self.privileged_user()?;
-        if !repository.owner.is_organization {
-            let message = "only the repositories of organisations have teams";
-            return Err(ApiError::new(StatusCode::METHOD_NOT_ALLOWED, message));
-        }
-        match repository.rights_of(user).contains(Rights::MEMBER) {
-            true => Ok(()),
-            false => Err(ApiError::forbidden(Reason::NotPermitted)),
-        }
-    }
-
-    /// Fails unless the viewer may add and remove the repository's teams.
-    pub(super) async fn require_team_changes(
-        &self,
-        repository: &Repository,
-    ) -> Result<(), ApiError> {
-        self.require_membership(repository)?;
-        let rights = rights(&self.viewer, repository);
-        match may_change_teams(&self.state, &repository.owner, rights).await? {
-            true => Ok(()),
-            false => Err(ApiError::forbidden(Reason::NotPermitted)),
-        }
-    }
-
     async fn team_named(
         &self,
         repository: &Repository,
@@ -76,7 +49,7 @@ impl Api {
     ),
 )]
 pub(super) async fn list(api: Api, repo: Repo<Read, AnyUnit>) -> Result<Response, ApiError> {
-    api.require_membership(&repo)?;
+    api.caller().require_membership(&repo)?;
     let filter = TeamFilter {
         repository: Some(repo.key),
         ..TeamFilter::default()
@@ -103,7 +76,7 @@ pub(super) async fn get(
     repo: Repo<Read, AnyUnit>,
     Path(path): Path<TeamNamePath>,
 ) -> Result<Json<Team>, ApiError> {
-    api.require_membership(&repo)?;
+    api.caller().require_membership(&repo)?;
     let team = api.team_named(&repo, &path.team).await?;
     match api
         .organizations()
@@ -133,7 +106,7 @@ pub(super) async fn add(
     repo: Repo<Administer>,
     Path(path): Path<TeamNamePath>,
 ) -> Result<StatusCode, ApiError> {
-    api.require_team_changes(&repo).await?;
+    api.caller().require_team_changes(&repo).await?;
     let team = api.team_named(&repo, &path.team).await?;
     if api
         .organizations()
@@ -166,7 +139,7 @@ pub(super) async fn remove(
     repo: Repo<Administer>,
     Path(path): Path<TeamNamePath>,
 ) -> Result<StatusCode, ApiError> {
-    api.require_team_changes(&repo).await?;
+    api.caller().require_team_changes(&repo).await?;
     let team = api.team_named(&repo, &path.team).await?;
     if !api
         .organizations()

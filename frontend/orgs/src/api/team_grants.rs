@@ -3,7 +3,6 @@
 use axum::Json;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use domain::organizations::Admission;
 use domain::repositories::Filter;
 use frontend_core::api::ApiError;
 use frontend_core::api::paging::{PageQuery, Paging};
@@ -15,7 +14,6 @@ use serde::Deserialize;
 
 use crate::api::extract::{Api, MemberPath, TeamAccess, TeamPath};
 use crate::api::invitations::{OrganizationInvitation, respond_with_invitation};
-use crate::rules::{admission, find_candidate};
 
 #[derive(Deserialize)]
 pub(super) struct RepositoryPath {
@@ -58,7 +56,7 @@ pub(super) async fn member(
     access: TeamAccess<Members>,
     Path(path): Path<MemberPath>,
 ) -> Result<Json<User>, ApiError> {
-    let user = api.any_user(&path.username).await?;
+    let user = api.caller().any_user(&path.username).await?;
     match api
         .organizations()
         .team_has_member(access.team.id, user.id)
@@ -89,13 +87,11 @@ pub(super) async fn add_member(
     TeamAccess { org, team }: TeamAccess<Owners>,
     Path(path): Path<MemberPath>,
 ) -> Result<Response, ApiError> {
-    let user = find_candidate(&api.state, &api.viewer, &org.owner, &path.username).await?;
-    let user = user.ok_or_else(ApiError::not_found)?;
-    let request = Admission {
-        teams: &[team],
-        ..admission(&api.state, &org.owner, &user, api.privileged_user()?).await
-    };
-    Ok(match api.organizations().admit(request).await? {
+    let (_, invitation) = api
+        .caller()
+        .admit(&org, &path.username, None, &[team])
+        .await?;
+    Ok(match invitation {
         Some(invitation) => respond_with_invitation(StatusCode::ACCEPTED, invitation),
         None => StatusCode::NO_CONTENT.into_response(),
     })
@@ -117,10 +113,8 @@ pub(super) async fn remove_member(
     TeamAccess { org, team }: TeamAccess<Owners>,
     Path(path): Path<MemberPath>,
 ) -> Result<StatusCode, ApiError> {
-    let user = find_candidate(&api.state, &api.viewer, &org.owner, &path.username).await?;
-    let user = user.ok_or_else(ApiError::not_found)?;
-    api.organizations()
-        .remove_team_member(&org.owner, &team, &user)
+    api.caller()
+        .remove_team_member(&org, &team, &path.username)
         .await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -153,13 +147,9 @@ async fn find(
     access: &TeamAccess<Members>,
     path: &RepositoryPath,
 ) -> Result<domain::Repository, ApiError> {
-    let found = api
-        .repositories()
-        .find_as(&api.viewer, &path.org, &path.repo)
-        .await?;
-    let found =
-        found.filter(|it| it.owner.id == access.org.owner.id && it.is_visible_to(&api.viewer));
-    found.ok_or_else(ApiError::not_found)
+    api.caller()
+        .repository_of(&access.org, &path.org, &path.repo)
+        .await
 }
 
 /// Gets a repository of a team.
@@ -204,7 +194,7 @@ pub(super) async fn add_repository(
     Path(path): Path<RepositoryPath>,
 ) -> Result<StatusCode, ApiError> {
     let repository = find(&api, &access, &path).await?;
-    api.require_team_changes(&repository).await?;
+    api.caller().require_team_changes(&repository).await?;
     api.organizations()
         .add_team_repository(&access.team, &repository)
         .await?;
@@ -226,7 +216,7 @@ pub(super) async fn remove_repository(
     Path(path): Path<RepositoryPath>,
 ) -> Result<StatusCode, ApiError> {
     let repository = find(&api, &access, &path).await?;
-    api.require_team_changes(&repository).await?;
+    api.caller().require_team_changes(&repository).await?;
     api.organizations()
         .remove_team_repository(&access.team, &repository)
         .await?;

@@ -3,9 +3,7 @@
 use axum::Json;
 use axum::response::Response;
 use domain::organizations::TeamFilter;
-use domain::tokens::{Category, Level};
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Members, Org, Owners};
@@ -100,15 +98,8 @@ pub(super) async fn search(
     responses((status = 200, body = [Team])),
 )]
 pub(super) async fn list_own(api: Api, paging: Paging) -> Result<Response, ApiError> {
-    // Gitea files this route under the user scope.
-    let of_user = signed_in(&api.viewer, Level::Read, Category::User);
-    of_user.or_else(|_| signed_in(&api.viewer, Level::Read, Category::Organization))?;
-    let filter = TeamFilter {
-        member: Some(api.privileged_user()?.id),
-        ..TeamFilter::default()
-    };
-    let (teams, total) = find(&api, filter, &paging).await?;
-    Ok(paging.respond(&teams, total))
+    let page = api.caller().own_teams(paging.slice()).await?;
+    Ok(paging.respond(&api.team_models(page.items).await?, page.total))
 }
 
 /// Creates a team.

@@ -129,6 +129,25 @@ pub(super) async fn markdown_raw(
     respond(&state, &viewer, work).await
 }
 
+/// Responds with Markdown as HTML. `context` names the repository that relative links lead to.
+#[boxed::future]
+pub async fn render_markdown(
+    state: &AppState,
+    viewer: &Viewer,
+    base: BaseUrl,
+    text: String,
+    is_comment: bool,
+    context: String,
+) -> Result<Response, ApiError> {
+    let option = MarkupOption {
+        text,
+        mode: if is_comment { "comment" } else { "markdown" }.to_owned(),
+        context,
+        ..MarkupOption::default()
+    };
+    respond(state, viewer, move || render(&option, &base)).await
+}
+
 async fn respond(
     state: &AppState,
     viewer: &Viewer,

@@ -14,7 +14,7 @@ mod gitignores;
 mod languages;
 mod licenses;
 mod maintenance;
-mod markup;
+pub(crate) mod markup;
 mod model;
 mod objects;
 mod push_certificates;

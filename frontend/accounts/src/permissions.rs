@@ -1,0 +1,24 @@
+//! The rules for profiles and keys that all APIs share.
+
+use domain::permissions::authorize_browsing;
+use domain::tokens::Category;
+use domain::{Access, Viewer};
+use frontend_core::api::ApiError;
+use http::StatusCode;
+
+/// Returns the viewer for looking up a profile. Any token finds public ones; the others need `read:user`.
+pub fn profile_reader(viewer: &Viewer) -> &Viewer {
+    match authorize_browsing(viewer, Category::User) {
+        Access::Granted => viewer,
+        _ => &Viewer::Anonymous,
+    }
+}
+
+/// Fails unless the viewer's credentials may add an SSH key to an account.
+pub fn authorize_new_key(viewer: &Viewer) -> Result<(), ApiError> {
+    if viewer.signed_in().is_some_and(|it| it.scopes.is_all()) {
+        return Ok(());
+    }
+    let message = "a key may do all that its account may: add it with the password, or with a token of scope \"all\"";
+    Err(ApiError::new(StatusCode::FORBIDDEN, message))
+}

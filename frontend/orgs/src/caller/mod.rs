@@ -1,0 +1,54 @@
+//! The use cases of members, teams and collaborators, with the permission rules that all APIs share.
+//!
+//! They take an organisation or a repository from an extractor, which has checked the token's scope.
+
+mod collaborators;
+mod members;
+mod teams;
+
+use domain::permissions::{Reason, privileged_user};
+use domain::{Access, Organizations, User, Viewer};
+use frontend_core::AppState;
+use frontend_core::api::ApiError;
+
+/// The viewer on whose behalf a use case runs.
+#[derive(Clone, Copy, Debug)]
+pub struct Caller<'a> {
+    state: &'a AppState,
+    viewer: &'a Viewer,
+}
+
+impl<'a> Caller<'a> {
+    /// Binds the use cases to a viewer.
+    pub fn new(state: &'a AppState, viewer: &'a Viewer) -> Self {
+        Self { state, viewer }
+    }
+
+    /// Returns the viewer's account, unless its token is limited to public resources.
+    pub fn privileged_user(self) -> Result<&'a User, ApiError> {
+        if self.viewer.user().is_none() {
+            ApiError::require(Access::SignIn)?;
+        }
+        privileged_user(self.viewer).ok_or_else(|| ApiError::forbidden(Reason::PublicOnly))
+    }
+}
+
+impl Caller<'_> {
+    /// Finds a user whatever its visibility. Reveal it only as a member or a collaborator.
+    #[boxed::future]
+    pub async fn any_user(&self, name: &str) -> Result<User, ApiError> {
+        let found = self.state.forge.accounts.by_name_even_disabled(name);
+        found.await?.ok_or_else(ApiError::not_found)
+    }
+
+    fn organizations(&self) -> &Organizations {
+        &self.state.forge.organizations
+    }
+}
+
+fn permit_if(is_permitted: bool) -> Result<(), ApiError> {
+    match is_permitted {
+        true => Ok(()),
+        false => Err(ApiError::forbidden(Reason::NotPermitted)),
+    }
+}

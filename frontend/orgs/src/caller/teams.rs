@@ -1,0 +1,76 @@
+//! The members and repositories of teams.
+
+use domain::organizations::{Team, TeamFilter};
+use domain::permissions::Rights;
+use domain::tokens::{Category, Level};
+use domain::{Namespace, Page, Repository, Slice};
+use frontend_core::api::ApiError;
+use frontend_core::api::lookup::signed_in;
+use frontend_core::permission::{Org, Owners};
+use http::StatusCode;
+
+use crate::caller::{Caller, permit_if};
+use crate::rules::{find_candidate, may_change_teams, rights};
+
+impl Caller<'_> {
+    /// Lists the viewer's teams in all organisations.
+    #[boxed::future]
+    pub async fn own_teams(&self, slice: Slice) -> Result<Page<Team>, ApiError> {
+        // Gitea files this under the user scope.
+        let of_user = signed_in(self.viewer, Level::Read, Category::User);
+        of_user.or_else(|_| signed_in(self.viewer, Level::Read, Category::Organization))?;
+        let filter = TeamFilter {
+            member: Some(self.privileged_user()?.id),
+            ..TeamFilter::default()
+        };
+        Ok(self.organizations().teams(&filter, slice).await?)
+    }
+
+    /// Removes a user from a team.
+    #[boxed::future]
+    pub async fn remove_team_member(
+        &self,
+        org: &Org<Owners>,
+        team: &Team,
+        name: &str,
+    ) -> Result<(), ApiError> {
+        let user = find_candidate(self.state, self.viewer, &org.owner, name).await?;
+        let user = user.ok_or_else(ApiError::not_found)?;
+        Ok(self
+            .organizations()
+            .remove_team_member(&org.owner, team, &user)
+            .await?)
+    }
+
+    /// Finds a repository of the organisation that the viewer may see.
+    #[boxed::future]
+    pub async fn repository_of(
+        &self,
+        org: &Namespace,
+        owner: &str,
+        name: &str,
+    ) -> Result<Repository, ApiError> {
+        let repositories = &self.state.forge.repositories;
+        let found = repositories.find_as(self.viewer, owner, name).await?;
+        let found = found.filter(|it| it.owner.id == org.owner.id && it.is_visible_to(self.viewer));
+        found.ok_or_else(ApiError::not_found)
+    }
+
+    /// Fails unless the repository belongs to an organisation of which the viewer is a member.
+    pub fn require_membership(&self, repository: &Repository) -> Result<(), ApiError> {
+        let user = self.privileged_user()?;
+        if !repository.owner.is_organization {
+            let message = "only the repositories of organisations have teams";
+            return Err(ApiError::new(StatusCode::METHOD_NOT_ALLOWED, message));
+        }
+        permit_if(repository.rights_of(user).contains(Rights::MEMBER))
+    }
+
+    /// Fails unless the viewer may add and remove the repository's teams.
+    #[boxed::future]
+    pub async fn require_team_changes(&self, repository: &Repository) -> Result<(), ApiError> {
+        self.require_membership(repository)?;
+        let rights = rights(self.viewer, repository);
+        permit_if(may_change_teams(self.state, &repository.owner, rights).await?)
+    }
+}
