@@ -23,6 +23,7 @@ use frontend_repositories::LicenseModule;
 use frontend_scim::ScimModule;
 use frontend_sso::SsoModule;
 use frontend_wiki::WikiModule;
+use github_core::GithubModule;
 use integrations_devflow::{Platform, RolloutsModule};
 use integrations_gitea::GiteaModule;
 use integrations_import::ImportModule;
@@ -107,6 +108,7 @@ pub(crate) fn features(
     let sso = SsoModule::new(state, config.read_sso()?, &http).map_err(anyhow::Error::msg)?;
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     let integrations = integrations(&engine, &reviews, &findings, &registry, config, &http)?;
+    let github = github(state);
     let mut modules: Modules = vec![
         Box::new(CodeModule),
         Box::new(HomeModule),
@@ -127,12 +129,9 @@ pub(crate) fn features(
         Box::new(RegistriesModule::new(&packages)),
         Box::new(LifecycleModule::new(&packages, http.clone())),
         Box::new(OciModule::new(state, &upstreams).with_security(images)),
-        Box::new(tracker.clone()),
-        Box::new(IssueApiModule::new(&tracker)),
-        Box::new(IssuePagesModule::new(&tracker)),
-        Box::new(BoardsModule::new(&tracker)),
-        Box::new(TimeModule::new(&tracker)),
-        Box::new(NotificationsModule::new(&tracker)),
+    ];
+    modules.extend(issue_tracking(&tracker));
+    modules.extend::<Modules>(vec![
         Box::new(protection.clone()),
         Box::new(pulls.clone()),
         Box::new(GiteaModule::new(&pulls, &protection)),
@@ -149,9 +148,28 @@ pub(crate) fn features(
         Box::new(logs),
         Box::new(artifacts),
         Box::new(dispatch.clone()),
-    ];
+        Box::new(github),
+    ]);
     modules.extend(integrations.into_iter().chain(scanning));
     Ok((modules, dispatch))
+}
+
+/// Returns the modules of issues, boards, tracked time and notifications.
+fn issue_tracking(tracker: &Tracker) -> Modules {
+    vec![
+        Box::new(tracker.clone()),
+        Box::new(IssueApiModule::new(tracker)),
+        Box::new(IssuePagesModule::new(tracker)),
+        Box::new(BoardsModule::new(tracker)),
+        Box::new(TimeModule::new(tracker)),
+        Box::new(NotificationsModule::new(tracker)),
+    ]
+}
+
+/// Returns the module of GitHub's REST and GraphQL APIs.
+fn github(state: &Arc<AppState>) -> GithubModule {
+    let routes = github_accounts::routes();
+    GithubModule::new(state, routes)
 }
 
 /// Returns the modules that report on the other features, or connect them to outside services.

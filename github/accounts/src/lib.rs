@@ -1,1 +1,29 @@
 //! GitHub's REST routes of users, organisations, teams and webhooks.
+
+mod collaborators;
+mod keys;
+mod members;
+mod memberships;
+mod meta;
+mod organizations;
+mod search;
+mod shared;
+mod team_grants;
+mod teams;
+mod users;
+
+use github_core::Routes;
+
+/// Returns the routes of accounts, and those that describe the server.
+pub fn routes() -> Routes {
+    meta::routes()
+        .merge(users::routes())
+        .merge(keys::routes())
+        .merge(search::routes())
+        .merge(organizations::routes())
+        .merge(members::routes())
+        .merge(memberships::routes())
+        .merge(teams::routes())
+        .merge(team_grants::routes())
+        .merge(collaborators::routes())
+}

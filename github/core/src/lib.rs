@@ -13,6 +13,7 @@ pub mod models;
 mod module;
 mod node_id;
 mod paging;
+mod repository_id;
 mod response;
 mod routes;
 pub mod search;

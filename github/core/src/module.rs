@@ -13,7 +13,7 @@ use tower::util::MapRequest;
 
 use crate::middleware::{annotate, translate};
 use crate::template::Template;
-use crate::{GRAPHQL_PATH, REST_PREFIX, Routes, ok};
+use crate::{GRAPHQL_PATH, REST_PREFIX, Routes, ok, repository_id};
 
 /// The route that lists the others. GitHub has no such route.
 pub(crate) const ROUTE_LIST: &str = "/routes";
@@ -32,6 +32,7 @@ pub struct GithubModule {
 impl GithubModule {
     /// Creates the module. A frontend has one, with the merged tables of all crates.
     pub fn new(state: &Arc<AppState>, routes: Routes) -> Self {
+        let routes = routes.merge(repository_id::routes());
         let list: Arc<[String]> = routes.list().into();
         Self {
             state: Arc::clone(state),

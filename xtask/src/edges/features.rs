@@ -124,6 +124,15 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "tracker-core",
         ],
     ),
+    (
+        "github-accounts",
+        &[
+            "frontend-accounts",
+            "frontend-orgs",
+            "frontend-repositories",
+            "github-core",
+        ],
+    ),
     ("github-core", &[]),
     (
         "github-models",
