@@ -1,6 +1,6 @@
 //! Releases together with what is shown beside them.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use domain::accounts::{OWNER_COLUMNS, Owner, USER_IS_AUTHOR, read_owner};
 use domain::permissions::visible_accounts;
@@ -27,22 +27,34 @@ pub(crate) fn ghost() -> Owner {
 }
 
 impl ReleaseStore {
-    /// Loads the authors and assets of releases.
-    pub(crate) async fn details(
+    /// Loads those of some authors and uploaders whom the viewer may see.
+    #[boxed::future]
+    pub async fn authors(
         &self,
         viewer: &Viewer,
-        releases: Vec<Release>,
-    ) -> Result<Vec<Details>, DbError> {
+        ids: BTreeSet<AccountId>,
+    ) -> Result<HashMap<AccountId, Owner>, DbError> {
         let select = format!("SELECT {OWNER_COLUMNS} FROM users u WHERE {USER_IS_AUTHOR} AND");
         let query = SqlBuilder::new(sql!(select))
             .push(visible_accounts(viewer))
-            .push_in("AND u.id", releases.iter().map(|release| release.author_id))
+            .push_in("AND u.id", ids)
             .build();
         let mut authors = HashMap::new();
         for mut row in self.db.query(&query.sql, query.params).await? {
             let author = read_owner(&mut row)?;
             authors.insert(author.id, author);
         }
+        Ok(authors)
+    }
+
+    /// Loads the authors and assets of releases.
+    pub(crate) async fn details(
+        &self,
+        viewer: &Viewer,
+        releases: Vec<Release>,
+    ) -> Result<Vec<Details>, DbError> {
+        let ids = releases.iter().map(|release| release.author_id).collect();
+        let authors = self.authors(viewer, ids).await?;
         let mut assets: HashMap<_, Vec<Asset>> = HashMap::new();
         for asset in self.assets(&releases).await? {
             assets.entry(asset.release_id).or_default().push(asset);

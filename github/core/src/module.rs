@@ -18,6 +18,9 @@ use crate::{GRAPHQL_PATH, REST_PREFIX, Routes, ok, repository_id};
 /// The route that lists the others. GitHub has no such route.
 pub(crate) const ROUTE_LIST: &str = "/routes";
 
+/// The second path at which the assets of releases are uploaded. go-github derives it from the host.
+const UPLOADS_PREFIX: &str = "/api/uploads";
+
 /// The template of the route that serves a request.
 #[derive(Clone, Debug)]
 pub(crate) struct MatchedRoute(pub(crate) HeaderValue);
@@ -59,8 +62,22 @@ impl Module for GithubModule {
         let service = MapRequest::new(router, move |request: Request| resolve(&templates, request));
         Router::new()
             .route_service(GRAPHQL_PATH, service.clone())
+            .nest_service(
+                UPLOADS_PREFIX,
+                MapRequest::new(service.clone(), only_uploads),
+            )
             .nest_service(REST_PREFIX, service)
     }
+}
+
+/// Gives any request but the upload of an asset a path that no route serves.
+fn only_uploads(mut request: Request) -> Request {
+    let segments = Vec::from_iter(request.uri().path().split('/'));
+    let is_upload = matches!(segments[..], ["", "repos", _, _, "releases", _, "assets"]);
+    if !is_upload || request.method() != Method::POST {
+        *request.uri_mut() = Uri::from_static(UPLOADS_PREFIX);
+    }
+    request
 }
 
 /// Finds a request's route, and rewrites the path so that each parameter is one segment.

@@ -39,6 +39,10 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "scan-sast",
         ],
     ),
+    (
+        "ci-checks",
+        &["ci-engine", "ci-logs", "ci-protocol", "frontend-code-ui"],
+    ),
     ("ci-artifacts", &["ci-engine"]),
     ("ci-deployments", &["ci-engine"]),
     (
@@ -137,6 +141,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "github-models",
         &[
+            "frontend-releases",
             "github-core",
             "review-merge",
             "review-pulls",
@@ -269,6 +274,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "review-pages",
         &[
+            "ci-checks",
             "frontend-code-ui",
             "review-analysis",
             "review-findings",

@@ -8,9 +8,9 @@ use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::accounts::{OWNER_COLUMNS, read_owner};
-use domain::permissions::Reason;
+use domain::permissions::{JobPermission, Reason, authorize_with_job_permission};
 use domain::statuses::{HistoryFilter, NewStatus, Status, StatusState};
-use domain::{Action, DbError, Repository, Viewer};
+use domain::{Access, Action, DbError, Repository, Unit, Viewer};
 use frontend_content::resolve_commit;
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
@@ -18,7 +18,7 @@ use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::repository::{self, describe};
 use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::{Permission, Read, Repo, Write};
+use frontend_core::permission::{AnyUnit, Permission, Read, Repo, Write};
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
 use git_id::ObjectId;
@@ -137,10 +137,21 @@ impl<P: Permission> FromRequestParts<Arc<AppState>> for Target<P> {
             None => Repo::<P>::from_request_parts(parts, state)
                 .await?
                 .into_inner(),
-            Some(job) => {
-                let repo = Repo::<Read>::from_request_parts(parts, state).await?;
-                if !job.may_set_statuses || repo.key != job.repository || repo.archived.is_some() {
-                    return Err(ApiError::forbidden(Reason::NotPermitted));
+            Some(_) => {
+                let repo = Repo::<Read, AnyUnit>::from_request_parts(parts, state).await?;
+                let viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
+                let permission = JobPermission::Statuses;
+                match authorize_with_job_permission(
+                    viewer,
+                    P::ACTION,
+                    Unit::Code,
+                    permission,
+                    &repo,
+                ) {
+                    Access::Forbidden(Reason::Archived) => {
+                        return Err(ApiError::forbidden(Reason::NotPermitted));
+                    }
+                    access => ApiError::require(access)?,
                 }
                 repo.into_inner()
             }
