@@ -21,6 +21,14 @@ pub struct CheckSuite {
     pub head_branch: Option<String>,
     /// Whether it is a CI run.
     pub is_workflow_run: bool,
+    /// The workflow of a CI run.
+    pub workflow_id: Option<i64>,
+    /// The name of that workflow.
+    pub workflow_name: Option<String>,
+    /// The event that started a CI run.
+    pub event: Option<String>,
+    /// The number of a CI run.
+    pub run_number: Option<u64>,
     /// Its progress.
     pub status: CheckStatus,
     /// The worst result of its check runs, once all are completed.
@@ -51,6 +59,8 @@ const JOBS: &str = "FROM ci_jobs j WHERE j.run_id = s.id AND j.superseded IS NUL
 fn select(scope: Scope, condition: &Statement) -> [SqlBuilder; 2] {
     let reported = format!(
         "SELECT s.id AS id, s.head_sha, CAST(NULL AS TEXT) AS head_branch, 0 AS is_workflow_run, \
+         CAST(NULL AS BIGINT) AS workflow_id, CAST(NULL AS TEXT) AS workflow_name, \
+         CAST(NULL AS TEXT) AS event, CAST(NULL AS BIGINT) AS run_number, \
          (SELECT CASE count(DISTINCT c.status) WHEN 0 THEN 'queued' WHEN 1 THEN min(c.status) \
           ELSE 'in_progress' END {RUNS}) AS status, \
          (SELECT c.conclusion {RUNS} ORDER BY CASE c.conclusion WHEN 'action_required' THEN 1 \
@@ -59,7 +69,8 @@ fn select(scope: Scope, condition: &Statement) -> [SqlBuilder; 2] {
          (SELECT count(*) {RUNS}) AS run_count, s.created AS created, s.updated FROM check_suites s"
     );
     let ci = format!(
-        "SELECT s.id, s.head_sha, s.head_branch, 1 AS is_workflow_run, s.status, s.conclusion, \
+        "SELECT s.id, s.head_sha, s.head_branch, 1 AS is_workflow_run, s.workflow_id, \
+         s.name AS workflow_name, s.event, s.number AS run_number, s.status, s.conclusion, \
          (SELECT count(*) {JOBS} AND {IS_SHOWN_JOB} AND {IS_UNBLOCKED_JOB}) AS run_count, \
          s.created, coalesce(s.completed, s.started) AS updated FROM ci_runs s"
     );

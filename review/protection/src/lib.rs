@@ -72,6 +72,35 @@ impl Protection {
         Self { state, store }
     }
 
+    /// Returns the branch rules that a repository inherits, and then its own.
+    #[boxed::future]
+    pub async fn all_branch_rules(
+        &self,
+        repository: &Repository,
+    ) -> Result<Vec<BranchRule>, DbError> {
+        let rules = self.store.rules(repository).await?;
+        Ok(rules
+            .inherited
+            .branches
+            .iter()
+            .chain(&rules.own.branches)
+            .cloned()
+            .collect())
+    }
+
+    /// Like [`Self::branch_rules`], for each of some branches.
+    #[boxed::future]
+    pub async fn rules_of_branches(
+        &self,
+        repository: &Repository,
+        branches: &[&str],
+    ) -> Result<Vec<EffectiveRules>, DbError> {
+        let rules = self.store.rules(repository).await?;
+        let of =
+            |branch: &&str| EffectiveRules(rules.for_branch(branch).into_iter().cloned().collect());
+        Ok(branches.iter().map(of).collect())
+    }
+
     /// Returns the rules that apply to a branch, which is named without `refs/heads/`.
     #[boxed::future]
     pub async fn branch_rules(

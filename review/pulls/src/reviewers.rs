@@ -120,6 +120,60 @@ impl Pulls {
         self.set_requests(pull, actor, &reviewers, false).await
     }
 
+    /// Requests reviews by id. With `replaces`, also withdraws the other requests that the viewer sees.
+    #[boxed::future]
+    pub async fn set_reviewers(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        wanted: &[Reviewer],
+        replaces: bool,
+    ) -> Result<()> {
+        let actor = authorize_edit(viewer, repository, pull)?;
+        let mut requested = self.requested(pull).await?;
+        requested.retain(|it| matches!(it, Reviewer::User(_)) || sees_teams(viewer, repository));
+        let (mut users, mut team_ids) = (Vec::new(), Vec::new());
+        for reviewer in wanted {
+            match reviewer {
+                _ if requested.contains(reviewer) => {}
+                Reviewer::User(id) => users.push(*id),
+                Reviewer::Team(id) => team_ids.push(*id),
+            }
+        }
+        // The message has no name, because the viewer may not know whose id it is.
+        let unfit = || {
+            PullError::invalid(
+                "reviewers",
+                "reviewers must have access to the repository, and cannot be the author",
+            )
+        };
+        let accounts = self.tracker.accounts(users.clone()).await?;
+        let users = Vec::from_iter(users.into_iter().map(|id| accounts.get(id).name));
+        let teams = self.visible_teams(viewer, repository, &team_ids).await?;
+        if !team_ids
+            .iter()
+            .all(|id| teams.iter().any(|team| team.id == *id))
+        {
+            return Err(unfit());
+        }
+        let teams = Vec::from_iter(teams.into_iter().map(|team| team.name));
+        check_count(&users, &teams)?;
+        if !users.is_empty() || !teams.is_empty() {
+            match self
+                .request_reviews(viewer, repository, pull, &users, &teams)
+                .await
+            {
+                Err(error) if pull.is_open() && error.field() == Some("reviewers") => {
+                    return Err(unfit());
+                }
+                result => drop(result?),
+            }
+        }
+        requested.retain(|it| replaces && !wanted.contains(it));
+        self.set_requests(pull, actor, &requested, false).await
+    }
+
     async fn set_requests(
         &self,
         pull: &Pull,
