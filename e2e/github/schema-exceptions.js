@@ -1,0 +1,20 @@
+// Where the server deliberately departs from GitHub's description. Each entry states its reason.
+
+/**
+ * Served routes that the description lacks.
+ * @type {RegExp[]}
+ */
+export const UNDESCRIBED_ROUTES = [
+  // It has a schema of its own.
+  /^POST \/graphql$/,
+  // The list of served routes.
+  /^GET \/routes$/,
+  // GitHub serves these without describing them, and gh and go-github use them.
+  / \/repositories\/\{repository_id\}\//,
+];
+
+/**
+ * Accepted findings, matched against the lines that `schema.js check` prints.
+ * @type {RegExp[]}
+ */
+export const ACCEPTED_FINDINGS = [];

@@ -1,0 +1,6 @@
+//! GitHub's REST routes of accounts.
+
+mod access;
+mod organizations;
+mod support;
+mod users;
