@@ -71,9 +71,12 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "ci-triggers",
         &[
+            "ci-deployments",
             "ci-engine",
             "ci-workflow",
             "frontend-releases",
+            "github-ci-models",
+            "github-core",
             "integrations-webhooks",
             "registry-core",
             "review-merge",
@@ -110,6 +113,10 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("frontend-scim", &["frontend-sso"]),
     ("frontend-sso", &["frontend-accounts"]),
     ("frontend-wiki", &[]),
+    (
+        "github-ci-models",
+        &["ci-deployments", "ci-engine", "ci-runs", "github-core"],
+    ),
     ("integrations-mcp", &[]),
     (
         "integrations-devflow",

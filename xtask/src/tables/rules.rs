@@ -31,6 +31,7 @@ pub(super) const RULES: Rules = Rules {
     ],
     reads: &[
         ("ci/web", &["pulls"]),
+        ("github/ci-models", &["issues", "pulls"]),
         (
             "reporting/insights",
             &["ci_jobs", "ci_runs", "deployments", "issues", "reviews"],

@@ -171,6 +171,7 @@ async fn groups_are_created_changed_and_deleted() {
     assert!(matches!(foreign, Err(Error::NotFound(_))));
     let filter = RunnerFilter {
         scopes: Some(vec![bob, app]),
+        name: None,
         group: Some(id),
         is_disabled: Some(false),
     };

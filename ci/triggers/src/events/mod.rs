@@ -1,5 +1,6 @@
 //! The subscribers that turn the forge's events into GitHub's.
 
+mod deployment;
 mod issue;
 mod merge_group;
 mod publication;
@@ -24,5 +25,6 @@ pub(crate) fn register(triggers: &Triggers, registry: &mut Registry) {
     registry.subscribe(NAME, triggers.clone(), publication::on_release);
     registry.subscribe(NAME, triggers.clone(), publication::on_package);
     registry.subscribe(NAME, triggers.clone(), workflow_run::on_change);
+    registry.subscribe(NAME, triggers.clone(), deployment::on_change);
     registry.register(triggers.clone(), pull::on_retry);
 }

@@ -1,0 +1,16 @@
+//! GitHub's models of workflows, runs and deployments, which its REST routes and the payloads of CI
+//! events share. They are apart from `github-models` because they depend on the CI engine.
+
+mod commit;
+mod deployment;
+mod pull;
+mod run;
+mod users;
+mod workflow;
+
+pub use commit::SimpleCommit;
+pub use deployment::{Deployment, DeploymentStatus};
+pub use pull::MinimalPull;
+pub use run::WorkflowRun;
+pub use users::Users;
+pub use workflow::Workflow;
