@@ -20,6 +20,7 @@ pub(crate) fn run(arguments: &[String]) -> Option<Result<(), String>> {
     let (name, rest) = arguments.split_first()?;
     Some(match (name.as_str(), rest) {
         ("gh", []) => test_command("gh").and_then(|mut test| tools::install(&mut test)),
+        ("github-schema", []) => crate::github_schema::run(),
         ("bots", [directory]) => bots(directory),
         ("bots", _) => {
             Err("name the directory that has the actions' clones as OWNER/NAME".to_owned())

@@ -18,6 +18,7 @@ mod files;
 mod futures;
 mod fuzz;
 mod github_clients;
+mod github_schema;
 mod harnesses;
 mod integration_clients;
 mod licences;

@@ -25,7 +25,7 @@ pub(super) const LINTERS: [Linter; 4] = [
         name: "eslint and tsc",
         needs: "Node.js and npm",
         probe: "npm --version",
-        command: "npm ci --silent && npx eslint --max-warnings 0 && npx tsc",
+        command: "npm ci --silent && npx eslint --max-warnings 0 && npx tsc && npx tsc -p e2e/github",
     },
     Linter {
         name: "go vet",

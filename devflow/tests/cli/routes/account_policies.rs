@@ -13,7 +13,7 @@ use crate::routes::fixture::{Fixture, SECRET};
 use crate::routes::operation::Operation;
 use crate::support::{Sandbox, http_address};
 
-const SERVE: &str = "serve --data @/data --http localhost:0 --ssh localhost:0";
+pub(super) const SERVE: &str = "serve --data @/data --http localhost:0 --ssh localhost:0";
 
 /// The routes of a member's own memberships and past actions, which stay open.
 const PERSONAL: [&str; 5] = [
@@ -32,7 +32,7 @@ async fn enroll_user(fixture: &Fixture, name: &str) {
     enroll(&browser, PASSWORD, Runtime::real().clock.now()).await;
 }
 
-async fn require_two_factor(fixture: &Fixture) {
+pub(super) async fn require_two_factor(fixture: &Fixture) {
     let token = fixture.token(ADMINISTRATOR, "write:organization").await;
     enroll_user(fixture, ADMINISTRATOR).await;
     let line = format!("PUT /orgs/{SECRET}/two_factor");

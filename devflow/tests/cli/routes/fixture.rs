@@ -181,6 +181,12 @@ impl Fixture {
         }
     }
 
+    /// Returns the id that follows a path segment.
+    pub(super) fn id(&self, segment: &str) -> String {
+        let (_, id) = self.ids.iter().find(|it| it.0 == segment).unwrap();
+        id.to_string()
+    }
+
     /// Returns the value of a path parameter that names something of the fixture.
     pub(super) fn parameter(&self, path: &str, name: &str) -> Option<String> {
         // A comment that is addressed below its issue or pull request is the same one.

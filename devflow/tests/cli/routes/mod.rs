@@ -8,7 +8,10 @@
 mod account_policies;
 mod backup;
 mod fixture;
+mod github;
 mod operation;
+
+use platform_testkit::Request;
 
 use crate::routes::fixture::{Fixture, SECRET};
 use crate::routes::operation::Operation;
@@ -144,30 +147,40 @@ async fn walk(
     let mut violations = Vec::new();
     for operation in operations {
         let expected = expected(caller, operation);
-        if expected == Expected::Permitted {
-            continue;
-        }
         let url = operation.url(|name| fixture.parameter(operation.path, name));
-        let response = fixture.send(operation.request(&url), token).await;
-        let mut is_right = !response.text().contains(SECRET);
-        is_right &= match expected {
-            Expected::Forbidden => [401, 403].contains(&response.status),
-            Expected::Hidden => [401, 403, 404].contains(&response.status),
-            _ => response.status < 500,
-        };
-        if expected == Expected::Hidden && caller != Caller::Reader && url.contains(SECRET) {
-            let missing = operation.request(&url.replace(SECRET, "missing"));
-            is_right &= fixture.send(missing, token).await.status == response.status;
-        }
-        if !is_right {
-            let body: String = response.text().chars().take(120).collect();
-            let (method, path, status) = (operation.method, operation.path, response.status);
-            violations.push(format!(
-                "{method} {path} as {caller:?}: {expected:?}, but {status} {body}"
-            ));
-        }
+        let request = |url: &str| operation.request(url);
+        let found = violation(fixture, caller, token, expected, &url, &request).await;
+        let (method, path) = (operation.method, operation.path);
+        violations.extend(found.map(|text| format!("{method} {path} {text}")));
     }
     violations
+}
+
+/// Sends a request unless it is permitted, and describes the response if it is not as expected.
+async fn violation(
+    fixture: &Fixture,
+    caller: Caller,
+    token: &str,
+    expected: Expected,
+    url: &str,
+    request: &dyn Fn(&str) -> Request,
+) -> Option<String> {
+    if expected == Expected::Permitted {
+        return None;
+    }
+    let response = fixture.send(request(url), token).await;
+    let (status, text) = (response.status, response.text());
+    let mut is_right = !text.contains(SECRET);
+    is_right &= match expected {
+        Expected::Forbidden => [401, 403].contains(&status),
+        Expected::Hidden => [401, 403, 404].contains(&status),
+        _ => status < 500,
+    };
+    if expected == Expected::Hidden && caller != Caller::Reader && url.contains(SECRET) {
+        let missing = request(&url.replace(SECRET, "missing"));
+        is_right &= fixture.send(missing, token).await.status == status;
+    }
+    (!is_right).then(|| format!("as {caller:?}: {expected:?}, but {status} {text:.120}"))
 }
 
 #[tokio::test]

@@ -1,0 +1,51 @@
+//! `./dev clients github-schema`: checks the REST responses and the GraphQL schema against GitHub's
+//! published descriptions.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::{cargo, setup, tools};
+
+/// The crates whose tests call the REST routes.
+const REST_CRATES: [&str; 4] = [
+    "github-accounts",
+    "github-actions",
+    "github-issues",
+    "github-repositories",
+];
+
+pub(crate) fn run() -> Result<(), String> {
+    setup::shell("npm ci --silent")?;
+    let rest = octokit_file("openapi", "23.0.2", "generated/ghes-3.17.json")?;
+    let recordings = cargo::target_directory()?.join("github-recordings");
+    let script = |step: &str| {
+        let mut node = Command::new("node");
+        tools::install(
+            node.args(["e2e/github/schema.js", step])
+                .args([&recordings, &rest]),
+        )
+    };
+    script("prepare")?;
+    let mut tests = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
+    tests
+        .arg("test")
+        .args(REST_CRATES.iter().flat_map(|name| ["-p", name]));
+    tools::install(tests.env("GITHUB_API_RECORD", &recordings))?;
+    script("check")
+}
+
+/// Downloads one file of an `@octokit` package, unless it is cached.
+fn octokit_file(package: &str, version: &str, file: &str) -> Result<PathBuf, String> {
+    let name = format!("octokit-{package}-{version}");
+    let (directory, member) = (tools::directory(&name)?, format!("package/{file}"));
+    if !directory.join(&member).exists() {
+        std::fs::create_dir_all(&directory)
+            .map_err(|error| format!("create {}: {error}", directory.display()))?;
+        let (mut npm, mut tar) = (Command::new("npm"), Command::new("tar"));
+        npm.args(["pack", "--silent", &format!("@octokit/{package}@{version}")]);
+        tar.args(["-xzf", &format!("{name}.tgz"), &member]);
+        tools::install(npm.current_dir(&directory))?;
+        tools::install(tar.current_dir(&directory))?;
+    }
+    Ok(directory.join(member))
+}
