@@ -1,6 +1,8 @@
 //! The changes to a run that REST and the pages share.
 
-use ci_engine::{Engine, Environment, EnvironmentId, Error, Job, Rerun, Result, Run, Status};
+use ci_engine::{
+    Engine, Environment, EnvironmentId, Error, Job, Rerun, Result, Review, Run, Status,
+};
 use ci_logs::Logs;
 use domain::accounts::Owner;
 use domain::audit::Event;
@@ -144,6 +146,25 @@ impl Control<'_> {
             });
         }
         Ok(pending)
+    }
+
+    /// Returns the reviews in a run's latest attempt, each with its environment unless that was deleted.
+    #[boxed::future]
+    pub async fn reviews(self, run: &Run) -> Result<Vec<(Review, Option<Environment>)>> {
+        let query = "SELECT id, name, rules, created, updated FROM ci_environments WHERE repository_id = $1";
+        let environments: Vec<Environment> =
+            self.engine.db.fetch_all(sql!(query, self.repo.key)).await?;
+        let mut reviews = Vec::new();
+        for job in self.engine.jobs(run.id, run.attempt).await? {
+            let Some(review) = job.review.0 else { continue };
+            let key = job.environment.to_lowercase();
+            let environment = environments.iter().find(|it| it.name.to_lowercase() == key);
+            let entry = (review, environment.cloned());
+            if !reviews.contains(&entry) {
+                reviews.push(entry);
+            }
+        }
+        Ok(reviews)
     }
 
     async fn teams(self, ids: &[TeamId]) -> Result<Vec<(TeamId, String)>> {

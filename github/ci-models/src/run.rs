@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
-use ci_engine::Run;
+use ci_engine::{Run, RunId, select_runs};
 use ci_runs::{State, actors};
-use domain::{Action, Repository, Unit};
+use domain::{Action, Repository, RepositoryKey, Unit};
 use git_id::ObjectId;
 use github_core::models::{self, SimpleUser};
 use github_core::{Context, NodeId, Result, Time, Urls};
+use platform_db::{SqlBuilder, sql};
 use serde::Serialize;
 
 use crate::pull::PullRow;
@@ -79,6 +80,20 @@ fn pull_number(run: &Run) -> Option<u64> {
         .filter(|_| run.event.starts_with("pull_request"))
 }
 
+/// Returns the repository of a run's code. It is never the run's own for the code of a fork.
+fn source(run: &Run, pulls: &[PullRow]) -> Option<RepositoryKey> {
+    let key = match pull_number(run) {
+        Some(number) => {
+            pulls
+                .iter()
+                .find(|it| it.number == number)?
+                .head_repository_id
+        }
+        None => run.repository_id,
+    };
+    (!run.is_fork || key != run.repository_id).then_some(key)
+}
+
 impl WorkflowRun {
     /// Describes runs of a repository, with the commits and pull requests that the viewer may read.
     #[boxed::future]
@@ -102,6 +117,21 @@ impl WorkflowRun {
     pub async fn for_event(cx: &Context, repo: &Repository, run: &Run) -> Result<Self> {
         let related = Related::load(cx, repo, std::slice::from_ref(run), true).await?;
         Ok(related.describe(run, true))
+    }
+
+    /// Loads runs of a repository, each with the repository that its code came from, if that is known.
+    #[boxed::future]
+    pub async fn sources(
+        cx: &Context,
+        repo: &Repository,
+        ids: Vec<RunId>,
+    ) -> Result<Vec<(Run, Option<RepositoryKey>)>> {
+        let query = SqlBuilder::new(sql!("WHERE")).push_in("id", ids).build();
+        let runs: Vec<Run> = cx.state.forge.db.fetch_all(select_runs(query)).await?;
+        let numbers = Vec::from_iter(runs.iter().filter_map(pull_number));
+        let pulls = PullRow::load(cx, repo, numbers).await?;
+        let keys = Vec::from_iter(runs.iter().map(|run| source(run, &pulls)));
+        Ok(runs.into_iter().zip(keys).collect())
     }
 
     /// Makes its links to jobs and logs name its attempt instead of the latest.
@@ -148,9 +178,9 @@ impl<'a> Related<'a> {
         })
     }
 
-    fn head_repository(&self, run: &Run, pull: Option<&PullRow>) -> HeadRepository {
-        let key = pull.map(|it| it.head_repository_id.0);
-        if !run.is_fork && (pull_number(run).is_none() || key == Some(self.repo.key.0)) {
+    fn head_repository(&self, run: &Run) -> HeadRepository {
+        let key = source(run, &self.pulls).map(|key| key.0);
+        if key == Some(self.repo.key.0) {
             return HeadRepository::Visible(self.repository.clone());
         }
         match self.forks.iter().find(|fork| Some(fork.id) == key) {
@@ -205,7 +235,7 @@ impl<'a> Related<'a> {
                 .then(|| format!("{url}/attempts/{}", run.attempt - 1)),
             url,
             repository: self.repository.clone(),
-            head_repository: self.head_repository(run, pull),
+            head_repository: self.head_repository(run),
         }
     }
 }
