@@ -211,6 +211,10 @@ fn permissions(graph: &Graph<'_>, job: &Job, run: &Run, default: &Permissions) -
                 .map_or(most, |ceiling| ceiling.level(scope)),
         );
     }
+    if run.is_fork {
+        // Findings are for the repository's writers only.
+        permissions.0.remove(JobPermission::SecurityEvents.name());
+    }
     permissions
 }
 

@@ -21,7 +21,7 @@ use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use utoipa_axum::router::OpenApiRouter;
 
-pub use name::title_of_file;
+pub use name::{slug, title_of_file};
 
 /// The wiki module.
 #[derive(Debug)]

@@ -56,7 +56,7 @@ pub(crate) fn file_name(title: &str) -> String {
 }
 
 /// Returns the path segment that addresses a page.
-pub(crate) fn slug(title: &str) -> String {
+pub fn slug(title: &str) -> String {
     let encoded = utf8_percent_encode(&mark(title), ESCAPED).to_string();
     encoded.replace(' ', "%20")
 }

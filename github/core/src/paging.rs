@@ -133,6 +133,16 @@ impl Paging {
         with_links(ok(body), next.as_slice())
     }
 
+    /// Responds with a page of a list that continues at `cursor`.
+    pub fn respond_cursor<T: Serialize + ?Sized>(
+        &self,
+        body: &T,
+        cursor: Option<&str>,
+    ) -> Response {
+        let next = cursor.map(|cursor| self.link("next", "cursor", cursor));
+        with_links(ok(body), next.as_slice())
+    }
+
     fn link_pages(&self, response: Response, has_more: bool, last: Option<u64>) -> Response {
         let previous = (self.page - 1).min(last.unwrap_or(u64::MAX));
         let pages = [

@@ -13,6 +13,7 @@ mod api;
 mod carry;
 pub mod conditions;
 mod diff_position;
+mod edits;
 mod error;
 mod last_push;
 pub mod limits;
@@ -47,6 +48,7 @@ use review_pulls::Pull;
 use review_pulls::Pulls;
 use utoipa_axum::router::OpenApiRouter;
 
+pub use edits::CommentSnapshot;
 pub use error::ReviewError;
 pub use located::{CommentFilter, LocatedComment};
 pub use reassign::reassign;

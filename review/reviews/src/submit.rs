@@ -5,6 +5,7 @@ use git_id::ObjectId;
 use git_services::Services as _;
 use platform_db::{Batch, Guard, sql};
 use review_pulls::Pull;
+use tracker_core::Change;
 use tracker_core::limits::BODY_CHARS;
 use tracker_core::{Verdict, validate_text};
 
@@ -151,7 +152,12 @@ impl Reviews {
         let body = check_comment(body)?;
         let update = "UPDATE reviews SET body = $2, updated = $3 WHERE id = $1";
         let mut batch = Batch::from(sql!(update, id, body, self.db().now()));
-        if review.verdict.is_some() {
+        if review.verdict.is_some() && review.body != body {
+            let change = Change::ReviewEdited {
+                review: id.0,
+                old: review.body,
+            };
+            self.publish_edit(&mut batch, viewer, pull, change)?;
             let tracker = &self.pulls.tracker;
             tracker
                 .link_text(&mut batch, viewer, repository, &pull.issue, &[&body])

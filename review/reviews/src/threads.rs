@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use domain::{AccountId, Action, Repository, Viewer};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use review_pulls::Pull;
-use tracker_core::{Kind, authorize};
+use tracker_core::{Change, Kind, authorize};
 
 use crate::anchor::Locator;
 use crate::error::{Result, ReviewError};
 use crate::limits::{COMMENT_BYTES, COMMENTS};
 use crate::submit::check_comment;
-use crate::{CommentId, Permissions, ReviewComment, Reviews, Span, Thread};
+use crate::{CommentId, CommentSnapshot, Permissions, ReviewComment, Reviews, Span, Thread};
 
 /// The comments, aliased `c`, of the pull request `$1` that the account `$2` may see.
 const VISIBLE: &str = "FROM reviews r JOIN review_comments c ON c.review_id = r.id \
@@ -195,7 +195,7 @@ impl Reviews {
         id: CommentId,
         body: &str,
     ) -> Result<()> {
-        let comment = self.editable(viewer, repository, pull, id).await?;
+        let (_, comment) = self.editable(viewer, repository, pull, id).await?;
         let body = check_comment(body)?;
         if body == comment.body {
             return Ok(());
@@ -206,6 +206,11 @@ impl Reviews {
         let mut batch =
             Batch::from(sql!(update, id, body, body.len(), edited).guarded(Guard::Rows(1)));
         if !comment.is_pending {
+            let change = Change::ReviewCommentEdited {
+                comment: id.0,
+                old: comment.body,
+            };
+            self.publish_edit(&mut batch, viewer, pull, change)?;
             self.pulls
                 .tracker
                 .link_text(&mut batch, viewer, repository, &pull.issue, &[&body])
@@ -224,7 +229,7 @@ impl Reviews {
         pull: &Pull,
         id: CommentId,
     ) -> Result<()> {
-        let comment = self.editable(viewer, repository, pull, id).await?;
+        let (thread, comment) = self.editable(viewer, repository, pull, id).await?;
         let batch = vec![
             sql!("DELETE FROM review_comments WHERE id = $1", id),
             delete_empty(pull),
@@ -234,7 +239,17 @@ impl Reviews {
                 comment.review_id
             ),
         ];
-        self.commit_change(batch.into(), pull).await
+        let mut batch = Batch::from(batch);
+        if !comment.is_pending {
+            let snapshot = serde_json::json!(CommentSnapshot { thread, comment }).to_string();
+            self.publish_edit(
+                &mut batch,
+                viewer,
+                pull,
+                Change::ReviewCommentDeleted { snapshot },
+            )?;
+        }
+        self.commit_change(batch, pull).await
     }
 
     async fn editable(
@@ -243,11 +258,13 @@ impl Reviews {
         repository: &Repository,
         pull: &Pull,
         id: CommentId,
-    ) -> Result<ReviewComment> {
+    ) -> Result<(Thread, ReviewComment)> {
         self.participant(viewer, repository, pull).await?;
-        let (_, comment) = self.comment(viewer, repository, pull, id).await?;
+        let (thread, comment) = self.comment(viewer, repository, pull, id).await?;
         let may_edit = Permissions::of(viewer, repository, pull).may_edit(&comment);
-        may_edit.then_some(comment).ok_or(ReviewError::FORBIDDEN)
+        may_edit
+            .then_some((thread, comment))
+            .ok_or(ReviewError::FORBIDDEN)
     }
 
     /// Commits a batch unless it leaves more comments for `reader` than the limits allow.

@@ -6,7 +6,7 @@ use platform_db::{id_type, text_enum};
 use platform_jobs::Event;
 use review_pulls::Pull;
 use runtime::Timestamp;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest, Sha256};
 use tracker_core::{IssueId, Verdict};
 
@@ -113,7 +113,7 @@ pub struct Position {
 }
 
 /// A conversation about lines of a file.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Thread {
     /// Its id.
     pub id: CommentId,
@@ -126,7 +126,11 @@ pub struct Thread {
     /// Its last line in that diff.
     pub end_line: u32,
     /// The head of that diff.
-    #[serde(rename = "commit_id", deserialize_with = "object_id")]
+    #[serde(
+        rename = "commit_id",
+        deserialize_with = "object_id",
+        serialize_with = "as_hex"
+    )]
     pub commit: ObjectId,
     /// The part of that diff that ends with its lines, with a hunk header.
     pub hunk: String,
@@ -140,7 +144,7 @@ pub struct Thread {
     /// The comments that the viewer may see, oldest first. There is at least one.
     #[serde(skip)]
     pub comments: Vec<ReviewComment>,
-    #[serde(deserialize_with = "object_id")]
+    #[serde(deserialize_with = "object_id", serialize_with = "as_hex")]
     pub(crate) anchor_commit: ObjectId,
     pub(crate) anchor_path: String,
     pub(crate) anchor_line: u32,
@@ -171,7 +175,7 @@ impl Thread {
 }
 
 /// A comment in a thread.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReviewComment {
     /// Its id.
     pub id: CommentId,
@@ -283,4 +287,8 @@ fn object_id<'de, D: Deserializer<'de>>(input: D) -> Result<ObjectId, D::Error> 
     String::deserialize(input)?
         .parse()
         .map_err(serde::de::Error::custom)
+}
+
+fn as_hex<S: Serializer>(id: &ObjectId, output: S) -> Result<S::Ok, S::Error> {
+    output.collect_str(id)
 }

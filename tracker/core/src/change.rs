@@ -99,6 +99,12 @@ pub enum Change {
     CommentEdited { comment: EntryId, old: String },
     /// A comment was deleted, and this is what it was. Only an event.
     CommentDeleted { comment: Box<Comment> },
+    /// The text of a submitted review was edited; `old` is the previous one. Only an event.
+    ReviewEdited { review: i64, old: String },
+    /// An inline comment was edited; `old` is the previous text. Only an event.
+    ReviewCommentEdited { comment: i64, old: String },
+    /// An inline comment was deleted. `snapshot` is its `CommentSnapshot` as JSON. Only an event.
+    ReviewCommentDeleted { snapshot: String },
     /// Its title changed.
     TitleChanged { old: String, new: String },
     /// The branch or tag that an issue concerns changed.
@@ -262,6 +268,9 @@ impl Change {
                 | Self::Deleted { .. }
                 | Self::CommentEdited { .. }
                 | Self::CommentDeleted { .. }
+                | Self::ReviewEdited { .. }
+                | Self::ReviewCommentEdited { .. }
+                | Self::ReviewCommentDeleted { .. }
         )
     }
 }
