@@ -46,6 +46,8 @@ pub(crate) struct Index {
     trees: String,
     /// The events that any workflow has.
     pub(crate) events: BTreeSet<String>,
+    /// The warnings about triggers that never fire.
+    pub(crate) warnings: Vec<String>,
     pub(crate) schedules: Vec<Schedule>,
 }
 
@@ -119,6 +121,7 @@ impl Triggers {
             let files = source.map(|source| source.files).unwrap_or_default();
             let triggers = files.iter().flat_map(|file| file.triggers.iter().flatten());
             index.events = BTreeSet::from_iter(triggers.map(|trigger| trigger.event.clone()));
+            index.warnings = crate::unsupported::warnings(&files);
             index.trees = trees;
             let scheduled = if repository.fork_of.is_some() {
                 &[][..]

@@ -18,6 +18,7 @@ mod pages;
 mod schedule;
 mod source;
 mod start;
+mod unsupported;
 mod workflows;
 
 use std::sync::Arc;
@@ -62,11 +63,15 @@ impl Triggers {
     }
 
     /// Updates `ci_workflows` from the default branch before a page lists it. An error is only logged,
-    /// because the stored rows can still be shown.
+    /// because the stored rows can still be shown. Returns the warnings about their triggers.
     #[boxed::future]
-    pub async fn refresh_workflows(self, repository: Repository) {
-        if let Err(error) = self.refresh(&repository, None).await {
-            tracing::warn!(%error, repo = %repository.key, "cannot update the list of workflows");
+    pub async fn refresh_workflows(self, repository: Repository) -> Vec<String> {
+        match self.refresh(&repository, None).await {
+            Ok((index, _)) => index.warnings,
+            Err(error) => {
+                tracing::warn!(%error, repo = %repository.key, "cannot update the list of workflows");
+                Vec::new()
+            }
         }
     }
 }

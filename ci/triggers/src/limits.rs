@@ -67,3 +67,6 @@ pub(crate) const MERGE_REF_PAUSE: Duration = Duration::from_secs(1);
 
 /// The number of attempts to update an index while the default branch's workflows change.
 pub(crate) const INDEX_ATTEMPTS: usize = 10;
+
+/// The most workflows of a repository that get a warning about their triggers.
+pub(crate) const TRIGGER_WARNINGS: usize = 20;

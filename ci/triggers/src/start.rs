@@ -3,16 +3,30 @@
 use std::sync::Arc;
 
 use ci_engine::limits::PAYLOAD_BYTES;
-use ci_engine::{NewRun, Run};
+use ci_engine::{JobApi, NewRun, Run};
 use domain::tokens::ACTIONS_ACCOUNT;
 use domain::{AccountId, Repository, RepositoryKey, Unit, Viewer};
 use git_store::View;
-use integrations_webhooks::payload::{Context, EventType, Payload};
+use integrations_webhooks::payload::{Context, Dialect, EventType, Payload};
 use serde_json::Value;
 
 use crate::Triggers;
 use crate::error::Result;
 use crate::source::{File, Source};
+
+/// The `github.event` of a run. Its dialect decides the run's API, so that the two agree even if the
+/// repository's setting changes meanwhile.
+#[derive(Clone, Debug)]
+pub(crate) struct EventPayload {
+    pub(crate) dialect: Dialect,
+    pub(crate) body: Value,
+}
+
+impl EventPayload {
+    pub(crate) fn new(dialect: Dialect, body: Value) -> Self {
+        Self { dialect, body }
+    }
+}
 
 impl Triggers {
     /// Returns whether anything can start a run in a repository.
@@ -54,14 +68,32 @@ impl Triggers {
         Ok(Source::at(&view, head).await?)
     }
 
-    /// Returns the builder of an event's payload.
+    /// Returns the dialect of the payloads that a repository's runs get.
+    pub(crate) async fn dialect(&self, repository: &Repository) -> Result<Dialect> {
+        Ok(match self.engine.job_api(repository.key).await? {
+            JobApi::Gitea => Dialect::Gitea,
+            JobApi::Github => Dialect::Github,
+        })
+    }
+
+    /// Returns the builder of an event's payload, in the repository's dialect.
     pub(crate) async fn context(
         &self,
         repository: &Repository,
         actor: Option<AccountId>,
     ) -> Result<Context> {
+        self.context_in(self.dialect(repository).await?, repository, actor)
+            .await
+    }
+
+    pub(crate) async fn context_in(
+        &self,
+        dialect: Dialect,
+        repository: &Repository,
+        actor: Option<AccountId>,
+    ) -> Result<Context> {
         let base = self.state.base_url();
-        Ok(Box::pin(Context::new(&self.state, repository.clone(), actor, &base)).await?)
+        Ok(Context::new(&self.state, repository.clone(), actor, &base, dialect).await?)
     }
 
     /// Adds `repository`, `organization` and `sender` to the fields of an event.
@@ -70,9 +102,10 @@ impl Triggers {
         repository: &Repository,
         actor: Option<AccountId>,
         fields: Value,
-    ) -> Result<Value> {
+    ) -> Result<EventPayload> {
         let context = self.context(repository, actor).await?;
-        Ok(context.envelope.wrap(EventType::Ping, fields).body)
+        let body = context.envelope.wrap(EventType::Ping, fields).body;
+        Ok(EventPayload::new(context.dialect, body))
     }
 
     /// Starts a run of each file that is not disabled. The ref and the commit are the source's, and so
@@ -82,12 +115,16 @@ impl Triggers {
         repository: &Repository,
         source: &Source,
         files: &[&File],
-        payload: Value,
+        payload: EventPayload,
         mut run: NewRun,
     ) -> Result<Vec<Run>> {
+        run.api = match payload.dialect {
+            Dialect::Gitea => JobApi::Gitea,
+            Dialect::Github => JobApi::Github,
+        };
         let payload = Payload {
             event: EventType::Ping,
-            body: payload,
+            body: payload.body,
         }
         .to_json(PAYLOAD_BYTES);
         run.payload = serde_json::from_str::<Value>(&payload)

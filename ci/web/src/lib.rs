@@ -21,7 +21,7 @@ use runtime::BoxFuture;
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 
-type Refresh = dyn Fn(Repository) -> BoxFuture<'static, ()> + Send + Sync;
+type Refresh = dyn Fn(Repository) -> BoxFuture<'static, Vec<String>> + Send + Sync;
 
 /// The module that shows runs. Cheap to clone.
 #[derive(Clone)]
@@ -46,14 +46,15 @@ impl RunsModule {
         }
     }
 
-    /// Sets the function that brings a repository's workflows up to date before they are listed.
+    /// Sets the function that brings a repository's workflows up to date before they are listed, and
+    /// returns warnings about them.
     #[must_use]
     pub fn with_workflow_refresh<F>(
         mut self,
         refresh: impl Fn(Repository) -> F + Send + Sync + 'static,
     ) -> Self
     where
-        F: Future<Output = ()> + Send + 'static,
+        F: Future<Output = Vec<String>> + Send + 'static,
     {
         self.refresh_workflows = Some(Arc::new(move |repository| Box::pin(refresh(repository))));
         self

@@ -73,7 +73,7 @@ impl HookEdit {
         }
         compile_branch_filter(&hook.branch_filter)?;
         if let Some(events) = &self.events {
-            hook.events = parse_events(events)?;
+            hook.events = parse_events(events, hook.dialect())?;
         }
         if let Some(content_type) = &self.content_type {
             hook.content_type = match content_type.trim().to_ascii_lowercase().as_str() {
@@ -125,9 +125,10 @@ impl WebhooksModule {
         format: &str,
         edit: HookEdit,
     ) -> Result<Hook, HookError> {
-        let mut formats = [Format::Gitea, Format::Gogs, Format::Slack].into_iter();
+        let mut formats = [Format::Gitea, Format::Github, Format::Gogs, Format::Slack].into_iter();
         let found = formats.find(|it| it.as_str().eq_ignore_ascii_case(format.trim()));
-        let problem = format!("is {format:?}, but this server supports gitea, gogs and slack");
+        let problem =
+            format!("is {format:?}, but this server supports github, gitea, gogs and slack");
         let (kind, holder_id) = scope.key();
         let mut hook = Hook {
             id: HookId(self.db.new_id()),

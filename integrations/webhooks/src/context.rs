@@ -14,12 +14,15 @@ use frontend_core::request::BaseUrl;
 use http::Method;
 use http::request::Parts;
 use serde::Deserialize;
+use serde_json::json;
 
 use crate::WebhooksModule;
+use crate::change::HookEdit;
 use crate::delivery::{Cause, DeliveryId};
 use crate::error::HookError;
+use crate::github::GithubHook;
 use crate::hook::{Hook, HookId, Scope, ScopeKind};
-use crate::payload;
+use crate::payload::{self, Dialect};
 
 /// A request by someone who administers the scope that the route's [`ScopeKind`] extension names.
 pub(crate) struct Context {
@@ -33,6 +36,7 @@ pub(crate) struct Context {
 /// The path parameters below `hooks`.
 #[derive(Deserialize)]
 struct Ids {
+    #[serde(alias = "hook_id")]
     id: Option<String>,
     delivery_id: Option<String>,
 }
@@ -96,6 +100,21 @@ fn parse_id(text: Option<&str>) -> Result<i64, HookError> {
 }
 
 impl Context {
+    /// Creates a hook. As on GitHub, an active one in its format gets a `ping`.
+    pub(crate) async fn create(&self, format: &str, edit: HookEdit) -> Result<Hook, HookError> {
+        let hook = self
+            .webhooks
+            .create(&self.scope, &self.base, format, edit)
+            .await?;
+        if hook.is_active
+            && hook.dialect() == Dialect::Github
+            && let Err(error) = self.ping(&hook).await
+        {
+            tracing::warn!(hook.id = hook.id.0, %error, "cannot ping a new webhook");
+        }
+        Ok(hook)
+    }
+
     /// Loads the hook that the path names.
     pub(crate) async fn hook(&self) -> Result<Hook, HookError> {
         let id = HookId(parse_id(self.ids.id.as_deref())?);
@@ -109,7 +128,7 @@ impl Context {
 
     /// Queues a `ping`, whatever events the hook has chosen.
     pub(crate) async fn ping(&self, hook: &Hook) -> Result<(), HookError> {
-        let (state, model) = (&self.webhooks.state, crate::api::HookModel::new(hook));
+        let state = &self.webhooks.state;
         let (repository, owner) = match &self.scope {
             Scope::Repository(repository) => (Some(&**repository), Some(&repository.owner)),
             Scope::Organization(namespace) => (None, Some(&namespace.owner)),
@@ -117,13 +136,22 @@ impl Context {
         };
         let envelope = match repository {
             Some(it) => {
-                payload::Context::new(state, it.clone(), self.actor, &self.base)
+                payload::Context::new(state, it.clone(), self.actor, &self.base, hook.dialect())
                     .await?
                     .envelope
             }
-            None => payload::Envelope::new(state, owner, self.actor, &self.base).await?,
+            None => {
+                payload::Envelope::new(state, owner, self.actor, &self.base, hook.dialect()).await?
+            }
         };
-        let ping = serde_json::json!({ "hook_id": hook.id, "hook": model });
+        let mut ping = match hook.dialect() {
+            Dialect::Gitea => json!({ "hook": crate::api::HookModel::new(hook) }),
+            // Some receivers recognise a ping by `zen`.
+            Dialect::Github => {
+                json!({ "hook": GithubHook::new(self, hook, None), "zen": "The webhook works." })
+            }
+        };
+        ping["hook_id"] = json!(hook.id);
         self.send(hook, &envelope.wrap(payload::EventType::Ping, ping))
             .await
     }
@@ -134,7 +162,9 @@ impl Context {
             return Err(HookError::NotFound);
         };
         let (state, repository) = (&self.webhooks.state, (**repository).clone());
-        let context = payload::Context::new(state, repository, self.actor, &self.base).await?;
+        let context =
+            payload::Context::new(state, repository, self.actor, &self.base, hook.dialect())
+                .await?;
         self.send(hook, &context.sample_push(name).await?).await
     }
 

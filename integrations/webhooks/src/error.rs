@@ -63,6 +63,12 @@ impl From<SecretError> for HookError {
     }
 }
 
+impl From<github_core::Error> for HookError {
+    fn from(error: github_core::Error) -> Self {
+        Self::Model(ApiError::new(error.status(), error.to_string()))
+    }
+}
+
 impl ToFailure for HookError {
     fn failure(&self) -> Failure {
         match self {

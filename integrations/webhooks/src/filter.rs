@@ -4,14 +4,14 @@ use globset::{ErrorKind, Glob, GlobSet, GlobSetBuilder};
 
 use crate::error::HookError;
 use crate::hook::Hook;
-use crate::payload::EventType;
+use crate::payload::{Dialect, EventType};
 
 /// The name that stands for all events, including those of later releases.
 pub(crate) const EVERYTHING: &str = "*";
 
 /// The events that a hook can choose, with their labels and descriptions.
 #[rustfmt::skip]
-pub(crate) const CHOICES: [(&str, &str, &str); 26] = [
+const CHOICES: [(&str, &str, &str); 26] = [
     (EVERYTHING, "Everything", "All events, also future kinds"),
     ("push", "Pushes", "To a branch or tag"),
     ("create", "Branch or tag created", ""),
@@ -40,8 +40,52 @@ pub(crate) const CHOICES: [(&str, &str, &str); 26] = [
     ("merge_group", "Merge groups", "Built or discarded by the queue"),
 ];
 
-fn choices() -> impl Iterator<Item = &'static str> {
-    CHOICES.iter().map(|(name, ..)| *name)
+/// The same for a hook in GitHub's format.
+#[rustfmt::skip]
+const GITHUB_CHOICES: [(&str, &str, &str); 17] = [
+    (EVERYTHING, "Everything", "All events, also future kinds"),
+    ("push", "Pushes", "To a branch or tag"),
+    ("create", "Branch or tag created", ""),
+    ("delete", "Branch or tag deleted", ""),
+    ("fork", "Forks", ""),
+    ("repository", "Repositories", "Created or deleted"),
+    ("release", "Releases", "Published, edited or deleted"),
+    ("package", "Packages", "A version published"),
+    ("gollum", "Wiki pages", "Created or edited"),
+    ("status", "Commit statuses", ""),
+    ("issues", "Issues", "Also their labels, assignees and milestones"),
+    ("issue_comment", "Comments", "On issues and pull requests"),
+    ("pull_request", "Pull requests", "Also their pushes, labels and review requests"),
+    ("pull_request_review", "Reviews", "Submitted, edited or dismissed"),
+    ("pull_request_review_comment", "Inline comments", ""),
+    ("merge_group", "Merge groups", "Built or discarded by the queue"),
+    ("workflow_run", "Workflow runs", "Requested, started or completed"),
+];
+
+pub(crate) fn described_choices(
+    dialect: Dialect,
+) -> &'static [(&'static str, &'static str, &'static str)] {
+    match dialect {
+        Dialect::Gitea => &CHOICES,
+        Dialect::Github => &GITHUB_CHOICES,
+    }
+}
+
+fn choices(dialect: Dialect) -> impl Iterator<Item = &'static str> {
+    described_choices(dialect).iter().map(|(name, ..)| *name)
+}
+
+/// Returns GitHub's events that include one of Gitea's choices.
+pub(crate) fn github_events(choice: &str) -> Vec<&str> {
+    match choice {
+        "wiki" => vec!["gollum"],
+        "issue_comment" | "pull_request_comment" => vec!["issue_comment"],
+        "pull_request_review_comment" => vec!["pull_request_review", choice],
+        _ => {
+            let mut groups = ["pull_request_review", "pull_request", "issues"].into_iter();
+            vec![groups.find(|group| covers(group, choice)).unwrap_or(choice)]
+        }
+    }
 }
 
 /// Returns whether a name in a request stands for a choice. As in Gitea, some name a group.
@@ -55,14 +99,18 @@ fn covers(name: &str, choice: &str) -> bool {
 }
 
 /// Converts the names of events to the stored form: the choices, separated by spaces.
-pub(crate) fn parse_events(names: &[String]) -> Result<String, HookError> {
+pub(crate) fn parse_events(names: &[String], dialect: Dialect) -> Result<String, HookError> {
+    let covers = |name: &str, choice: &str| match dialect {
+        Dialect::Gitea => covers(name, choice),
+        Dialect::Github => name == choice,
+    };
     let names = Vec::from_iter(names.iter().map(|name| name.trim().to_ascii_lowercase()));
-    let is_unknown = |name: &&String| !choices().any(|choice| covers(name, choice));
+    let is_unknown = |name: &&String| !choices(dialect).any(|choice| covers(name, choice));
     if let Some(name) = names.iter().find(is_unknown) {
         let problem = format!("has {name:?}, which this server does not send");
         return Err(HookError::invalid("events", problem));
     }
-    let chosen = choices().filter(|choice| names.iter().any(|name| covers(name, choice)));
+    let chosen = choices(dialect).filter(|choice| names.iter().any(|name| covers(name, choice)));
     match Vec::from_iter(chosen).as_slice() {
         [] => Err(HookError::invalid("events", "needs at least one event")),
         [EVERYTHING, ..] => Ok(EVERYTHING.to_owned()),
@@ -92,7 +140,11 @@ impl Hook {
     /// group is chosen.
     pub(crate) fn event_names(&self) -> Vec<&str> {
         let has = |choice| self.choices().any(|chosen| chosen == choice);
-        let is_whole = |group: &&str| choices().filter(|it| covers(group, it)).all(has);
+        let is_whole = |group: &&str| {
+            choices(self.dialect())
+                .filter(|it| covers(group, it))
+                .all(has)
+        };
         let names = self.choices();
         Vec::from_iter(names.map(|it| it.strip_suffix("_only").filter(is_whole).unwrap_or(it)))
     }

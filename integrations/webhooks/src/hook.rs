@@ -12,6 +12,7 @@ use serde::Deserialize;
 use crate::WebhooksModule;
 use crate::delivery::State;
 use crate::error::HookError;
+use crate::payload::{Dialect, EventType};
 
 /// The kind, in `module_secrets`, of the key that signs a hook's requests.
 pub(crate) const SECRET: &str = "webhook.secret";
@@ -55,6 +56,7 @@ text_enum! {
     /// The form of a hook's payloads: its `type` in REST. Gogs's is the same as Gitea's.
     pub(crate) enum Format {
         Gitea = "gitea",
+        Github = "github",
         Gogs = "gogs",
         Slack = "slack",
     }
@@ -141,6 +143,21 @@ pub(crate) struct Hook {
 }
 
 impl Hook {
+    pub(crate) fn dialect(&self) -> Dialect {
+        match self.format {
+            Format::Github => Dialect::Github,
+            Format::Gitea | Format::Gogs | Format::Slack => Dialect::Gitea,
+        }
+    }
+
+    /// Returns the name by which the target knows an event.
+    pub(crate) fn event_name(&self, event: EventType) -> &'static str {
+        match self.dialect() {
+            Dialect::Gitea => event.family(),
+            Dialect::Github => event.as_str(),
+        }
+    }
+
     /// Returns the scheme, host and port of the URL, which is stored in normal form.
     pub(crate) fn origin(&self) -> &str {
         origin(&self.url)

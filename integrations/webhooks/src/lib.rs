@@ -11,6 +11,7 @@ mod context;
 mod delivery;
 mod error;
 mod filter;
+pub mod github;
 mod hook;
 mod limits;
 mod metrics;

@@ -67,3 +67,12 @@ pub(crate) const DELETED_DELIVERIES: u64 = 200;
 
 /// The most versions that are reported when a whole package is deleted or restored.
 pub(crate) const PACKAGE_VERSIONS: u32 = 500;
+
+/// The most inline comments of one review that have an event each.
+pub(crate) const REVIEW_COMMENTS: usize = 100;
+
+/// The most branches that are searched to tell whether a pushed commit is new.
+pub(crate) const COMPARED_BRANCHES: usize = 200;
+
+/// The most branches that the payload of a status lists.
+pub(crate) const STATUS_BRANCHES: usize = 10;

@@ -14,7 +14,7 @@ use crate::delivery::{Cause, derive_ids};
 use crate::error::HookError;
 use crate::hook::Hook;
 use crate::limits::{BRANCHES_PER_PUSH, DELETED_DELIVERIES, RETENTION, TAGS_PER_PUSH};
-use crate::payload::{Context, ref_events};
+use crate::payload::Context;
 
 /// A kind of ref with a quota of its own, so that tags never displace branches.
 struct RefKind {
@@ -53,7 +53,7 @@ impl PushPart<'_> {
         }
         for update in &self.push.updates {
             let name = update.name.as_str();
-            for &event in ref_events(update) {
+            for &event in context.dialect.ref_events(update) {
                 let recipients: Vec<&Hook> = selections
                     .iter()
                     .filter(|(hook, names)| hook.wants(event) && names.contains(&name))
@@ -82,7 +82,11 @@ impl PushPart<'_> {
     async fn select(&self, hook: &Hook, kind: &RefKind) -> Result<Vec<&str>, HookError> {
         let is_wanted = |update: &&RefUpdate| {
             update.name.starts_with(kind.prefix)
-                && ref_events(update).iter().any(|event| hook.wants(*event))
+                && hook
+                    .dialect()
+                    .ref_events(update)
+                    .iter()
+                    .any(|event| hook.wants(*event))
                 && hook.wants_ref(&update.name)
         };
         let wanted = self.push.updates.iter().filter(is_wanted);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ci_engine::{Run, RunChanged, select_runs};
 use domain::repositories::{RepositoryCreated, RepositoryDeleted, wiki_counterpart};
 use domain::statuses::StatusSet;
 use domain::{AccountId, RepositoryKey};
@@ -18,7 +19,8 @@ use crate::delivery::Cause;
 use crate::error::HookError;
 use crate::hook::{Hook, ScopeKind};
 use crate::payload::{
-    Context, EventType, PackageEvent, Payload, issue_event, ref_events, repository_deleted,
+    Context, Dialect, EventType, PackageEvent, Payload, github_actions, issue_event, ref_events,
+    release_actions, repository_deleted, run_action,
 };
 use crate::push::PushPart;
 
@@ -36,9 +38,10 @@ pub(crate) fn register(webhooks: &WebhooksModule, registry: &mut Registry) {
     registry.subscribe(NAME, webhooks.clone(), on_status);
     registry.subscribe(NAME, webhooks.clone(), on_issue);
     registry.subscribe(NAME, webhooks.clone(), on_merge_group);
+    registry.subscribe(NAME, webhooks.clone(), on_run);
 }
 
-/// Hooks that get the same payloads, because they know the server by the same URL.
+/// Hooks that get the same payloads, because they have one dialect and know the server by the same URL.
 struct Audience {
     context: Context,
     hooks: Vec<Hook>,
@@ -61,12 +64,15 @@ impl WebhooksModule {
         self.group(hooks, repository, actor).await
     }
 
-    fn by_base_url(&self, hooks: Vec<Hook>) -> Vec<(BaseUrl, Vec<Hook>)> {
+    fn by_shape(&self, hooks: Vec<Hook>) -> Vec<(BaseUrl, Dialect, Vec<Hook>)> {
         let mut groups = BTreeMap::new();
         for hook in hooks {
             let base = self.base_url(&hook);
-            let group = groups.entry(base.as_str().to_owned());
-            group.or_insert((base, Vec::new())).1.push(hook);
+            let group = groups.entry((base.as_str().to_owned(), hook.dialect()));
+            group
+                .or_insert((base, hook.dialect(), Vec::new()))
+                .2
+                .push(hook);
         }
         groups.into_values().collect()
     }
@@ -78,9 +84,9 @@ impl WebhooksModule {
         actor: Option<AccountId>,
     ) -> Result<Vec<Audience>, HookError> {
         let mut audiences = Vec::new();
-        for (base, hooks) in self.by_base_url(hooks) {
+        for (base, dialect, hooks) in self.by_shape(hooks) {
             if let Some(repository) = self.state.forge.repositories.by_key(repository).await? {
-                let context = Context::new(&self.state, repository, actor, &base).await?;
+                let context = Context::new(&self.state, repository, actor, &base, dialect).await?;
                 audiences.push(Audience { context, hooks });
             }
         }
@@ -128,7 +134,7 @@ async fn on_push(webhooks: WebhooksModule, mut push: RefsPushed) -> JobResult {
             part.publish(&audience.context, &audience.hooks).await?;
         }
     } else if let Some(wiki) = repositories.wiki_by_storage(push.repository).await? {
-        hooks.retain(|hook| hook.wants(EventType::Wiki));
+        hooks.retain(|hook| hook.wants(EventType::Wiki) || hook.wants(EventType::Gollum));
         push.updates.retain(|it| it.name.starts_with("refs/heads/"));
         for Audience { context, hooks } in webhooks.group(hooks, wiki.key, actor).await? {
             for update in &push.updates {
@@ -187,7 +193,7 @@ async fn on_deletion(webhooks: WebhooksModule, event: RepositoryDeleted) -> JobR
     let occurrence = format!("{} {}", event.repository, event.time.millis());
     for hook in hooks {
         let base = webhooks.base_url(&hook);
-        let payload = repository_deleted(&webhooks.state, &event, &base).await?;
+        let payload = repository_deleted(&webhooks.state, &event, &base, hook.dialect()).await?;
         webhooks.publish(&[hook], &payload, &occurrence).await?;
     }
     Ok(Progress::Done)
@@ -198,10 +204,17 @@ async fn on_release(webhooks: WebhooksModule, event: ReleaseChanged) -> JobResul
         .audiences(event.repository, EventType::Release, event.actor)
         .await?
     {
-        let payload = it.context.release(&event).await?;
+        let mut payload = it.context.release(&event).await?;
         webhooks
             .publish(&it.hooks, &payload, &event.occurrence())
             .await?;
+        if it.context.dialect == Dialect::Github {
+            for &action in &release_actions(&event, &payload.body)[1..] {
+                payload.body["action"] = action.into();
+                let occurrence = format!("{} {action}", event.occurrence());
+                webhooks.publish(&it.hooks, &payload, &occurrence).await?;
+            }
+        }
     }
     Ok(Progress::Done)
 }
@@ -219,9 +232,12 @@ async fn on_package(webhooks: WebhooksModule, change: PackageChanged) -> JobResu
         .active_hooks(sql!(row, repository, event.owner))
         .await?;
     hooks.retain(|hook| hook.wants(EventType::Package));
-    for (base, hooks) in webhooks.by_base_url(hooks) {
+    for (base, dialect, hooks) in webhooks.by_shape(hooks) {
         let versions = event.versions(&webhooks.db).await?;
-        for (version, payload) in event.payloads(&webhooks.state, &versions, &base).await? {
+        for (version, payload) in event
+            .payloads(&webhooks.state, &versions, &base, dialect)
+            .await?
+        {
             let occurrence = format!("{} {version}", change.id);
             webhooks.publish(&hooks, &payload, &occurrence).await?;
         }
@@ -235,6 +251,8 @@ async fn on_status(webhooks: WebhooksModule, event: StatusSet) -> JobResult {
     if !hooks.is_empty()
         && let Some(status) = webhooks.state.forge.statuses.get(event.status).await?
     {
+        // On GitHub, jobs and check runs are not statuses.
+        hooks.retain(|hook| hook.dialect() == Dialect::Gitea || !status.is_check());
         for it in webhooks
             .group(hooks, event.repository, status.creator_id)
             .await?
@@ -249,15 +267,64 @@ async fn on_status(webhooks: WebhooksModule, event: StatusSet) -> JobResult {
 }
 
 async fn on_issue(webhooks: WebhooksModule, event: IssueChanged) -> JobResult {
-    let Some((kind, action)) = issue_event(&event) else {
+    // GitHub has an event for every change that Gitea has one for.
+    let mut kinds = Vec::from_iter(github_actions(&event).into_iter().map(|(kind, _)| kind));
+    kinds.dedup();
+    if kinds.is_empty() {
         return Ok(Progress::Done);
+    }
+    let hooks = webhooks.active_hooks(by_key(event.repository)).await?;
+    let audiences = |dialect, kind| {
+        let hooks = hooks
+            .iter()
+            .filter(|it| it.dialect() == dialect && it.wants(kind));
+        webhooks.group(
+            hooks.cloned().collect(),
+            event.repository,
+            Some(event.actor),
+        )
     };
-    let occurrence = format!("{} {action}", event.entry);
-    for it in webhooks
-        .audiences(event.repository, kind, Some(event.actor))
-        .await?
+    if let Some((kind, action)) = issue_event(&event) {
+        let occurrence = format!("{} {action}", event.entry);
+        for it in audiences(Dialect::Gitea, kind).await? {
+            if let Some(payload) = it.context.issue(&webhooks.reviews, &event).await? {
+                webhooks.publish(&it.hooks, &payload, &occurrence).await?;
+            }
+        }
+    }
+    for kind in kinds {
+        for it in audiences(Dialect::Github, kind).await? {
+            let activities = it
+                .context
+                .activities(&webhooks.reviews, &event, kind)
+                .await?;
+            for activity in &activities.items {
+                let occurrence = format!("{} {} {}", event.entry, activity.action, activity.key);
+                let payload = Payload {
+                    event: kind,
+                    body: activities.body(activity),
+                };
+                webhooks.publish(&it.hooks, &payload, &occurrence).await?;
+            }
+        }
+    }
+    Ok(Progress::Done)
+}
+
+async fn on_run(webhooks: WebhooksModule, event: RunChanged) -> JobResult {
+    let mut hooks = webhooks.active_hooks(by_key(event.repository)).await?;
+    hooks.retain(|hook| hook.dialect() == Dialect::Github && hook.wants(EventType::WorkflowRun));
+    let query = select_runs(sql!("WHERE id = $1", event.run));
+    if !hooks.is_empty()
+        && let Some(action) = run_action(&event)
+        && let Some(run) = webhooks.db.fetch_optional::<Run>(query).await?
     {
-        if let Some(payload) = it.context.issue(&webhooks.reviews, &event).await? {
+        let occurrence = format!("{} {} {action}", run.id, event.attempt);
+        for it in webhooks
+            .group(hooks, event.repository, run.triggering_actor_id)
+            .await?
+        {
+            let payload = it.context.workflow_run(&run, &event).await?;
             webhooks.publish(&it.hooks, &payload, &occurrence).await?;
         }
     }

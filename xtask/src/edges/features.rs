@@ -195,8 +195,12 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "integrations-webhooks",
         &[
+            "ci-engine",
             "frontend-releases",
             "frontend-wiki",
+            "github-ci-models",
+            "github-core",
+            "github-models",
             "registry-core",
             "review-merge",
             "review-pulls",

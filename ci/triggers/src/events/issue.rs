@@ -3,7 +3,9 @@
 use ci_engine::NewRun;
 use domain::permissions::{AccessLevel, Subject};
 use domain::{AccountId, Repository, Unit};
-use integrations_webhooks::payload::issue_event;
+use integrations_webhooks::payload::{
+    Activities, Activity, Dialect, EventType, github_actions, issue_event,
+};
 use platform_db::{ReadPoint, sql};
 use serde_json::{Value, json};
 use tracker_core::{Change, IssueChanged};
@@ -12,9 +14,7 @@ use super::{DONE, JobResult};
 use crate::Triggers;
 use crate::error::Result;
 use crate::source::{Query, Source};
-
-/// An activity type of a change, with the JSON pointer to its label in the payload, if it has one.
-type Activity = (&'static str, Option<String>);
+use crate::start::EventPayload;
 
 /// The relation of an account to a repository.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -30,52 +30,34 @@ pub(super) enum Association {
     Owner,
 }
 
-/// Returns GitHub's activity types of a change.
-fn activities(event: &IssueChanged) -> Vec<Activity> {
-    let name = match &event.change {
-        Change::LabelsChanged { added, removed } => {
-            let each = |name: &'static str, list: &'static str, count: usize| {
-                (0..count).map(move |index| (name, Some(format!("/changes/{list}/{index}"))))
-            };
-            let added = each("labeled", "added_labels", added.len());
-            return added
-                .chain(each("unlabeled", "removed_labels", removed.len()))
-                .collect();
+/// Corrects the head of a payload's pull request, if it has one.
+fn correct_head(payload: &mut Value, run: &NewRun) {
+    if let Some(head) = payload.pointer_mut("/pull_request/head") {
+        // A private fork is not described, but a workflow's test for forks must still hold.
+        if head["repo"].is_null() {
+            head["repo"] = json!({ "fork": true });
         }
-        Change::HeadPushed { .. } => Some("synchronize"),
-        Change::ReviewSubmitted { .. } => Some("submitted"),
-        Change::Locked { .. } => Some("locked"),
-        Change::Unlocked => Some("unlocked"),
-        Change::Pinned if !event.is_pull => Some("pinned"),
-        Change::Unpinned if !event.is_pull => Some("unpinned"),
-        Change::Queued => Some("enqueued"),
-        Change::Dequeued { .. } => Some("dequeued"),
-        Change::AutoMergeEnabled { .. } => Some("auto_merge_enabled"),
-        Change::AutoMergeDisabled { .. } => Some("auto_merge_disabled"),
-        _ => issue_event(event).map(|(_, action)| action),
-    };
-    Vec::from_iter(name.map(|name| (name, None)))
+        // The head may have moved since this run was judged.
+        if !run.head_sha.is_empty() {
+            head["sha"] = json!(run.head_sha);
+        }
+    }
 }
 
 pub(super) async fn on_change(triggers: Triggers, event: IssueChanged) -> JobResult {
-    if activities(&event).is_empty() {
+    let Some((kind, _)) = github_actions(&event).pop() else {
         return DONE;
-    }
+    };
     let Some(repository) = triggers
         .repository(event.repository, Some(event.actor))
         .await?
     else {
         return DONE;
     };
-    let name = match event.change {
-        Change::Commented | Change::CommentEdited { .. } | Change::CommentDeleted { .. } => {
-            "issue_comment"
-        }
-        _ if event.is_pull => {
-            return Box::pin(super::pull::on_change(&triggers, &repository, &event)).await;
-        }
-        _ => "issues",
-    };
+    if !matches!(kind, EventType::Issues | EventType::IssueComment) {
+        return Box::pin(super::pull::on_change(&triggers, &repository, &event)).await;
+    }
+    let name = kind.as_str();
     if let Some(source) = triggers.default_source(&repository, name).await? {
         let query = Query {
             event: name,
@@ -97,55 +79,84 @@ impl Triggers {
         mut query: Query<'_>,
         run: NewRun,
     ) -> Result<()> {
-        let mut described = None;
-        for (action, label) in activities(event) {
+        let name = query.event.trim_end_matches("_target");
+        let (mut selections, mut selected_kind) = (Vec::new(), None);
+        for (kind, action) in github_actions(event) {
             query.action = action;
-            let files = source.select(&query).await?;
-            if files.is_empty() {
-                continue;
+            if kind.as_str() == name {
+                let files = source.select(&query).await?;
+                if !files.is_empty() {
+                    selections.push((action, files));
+                    selected_kind = Some(kind);
+                }
             }
-            if described.is_none() {
-                described = Box::pin(self.issue_payload(repository, event, &run)).await?;
-            }
-            let Some(mut payload) = described.clone() else {
-                break;
+        }
+        let Some(kind) = selected_kind else {
+            return Ok(());
+        };
+        let dialect = self.dialect(repository).await?;
+        // Gitea has no payload for an inline comment.
+        let mut activities =
+            if dialect == Dialect::Github || kind == EventType::PullRequestReviewComment {
+                let context = self
+                    .context_in(Dialect::Github, repository, Some(event.actor))
+                    .await?;
+                context.activities(&self.reviews, event, kind).await?
+            } else {
+                Box::pin(self.gitea_activities(repository, event, selections[0].0)).await?
             };
-            payload["action"] = json!(action);
-            if let Some(label) = label
-                .as_ref()
-                .and_then(|label| payload.pointer(label).cloned())
-            {
-                payload["label"] = label;
-            }
-            let subject = payload.get("issue").unwrap_or(&payload["pull_request"]);
+        correct_head(&mut activities.shared, &run);
+        for activity in &activities.items {
+            let Some((action, files)) = selections.iter().find(|it| it.0 == activity.action) else {
+                continue;
+            };
+            let body = activities.body(activity);
+            let subject = body.get("issue").unwrap_or(&body["pull_request"]);
             let run = NewRun {
                 event: query.event.to_owned(),
-                occurrence: format!("{} {action} {}", event.entry, label.unwrap_or_default()),
+                occurrence: format!("{} {action} {}", event.entry, activity.key),
                 time: event.time,
                 title: subject["title"].as_str().unwrap_or_default().to_owned(),
                 actor_id: Some(event.actor),
                 ..run.clone()
             };
-            self.start(repository, source, &files, payload, run).await?;
+            self.start(
+                repository,
+                source,
+                files,
+                EventPayload::new(dialect, body),
+                run,
+            )
+            .await?;
         }
         Ok(())
     }
 
-    /// Builds the payload of a change, unless its issue or comment has been deleted since.
-    async fn issue_payload(
+    /// Describes a change by Gitea's payload with GitHub's most used fields, unless its issue or
+    /// comment has been deleted since.
+    async fn gitea_activities(
         &self,
         repository: &Repository,
         event: &IssueChanged,
-        run: &NewRun,
-    ) -> Result<Option<Value>> {
+        action: &'static str,
+    ) -> Result<Activities> {
+        // Workflows that were written for these payloads expect only submitted reviews.
+        if matches!(
+            event.change,
+            Change::ReviewEdited { .. } | Change::ReviewDismissed { .. }
+        ) {
+            return Ok(Activities::default());
+        }
         let mut known = event.clone();
         if issue_event(event).is_none() {
             // Webhooks lack this change, whose payload is that of any change without details.
             known.change = Change::Reopened;
         }
-        let context = self.context(repository, Some(event.actor)).await?;
+        let context = self
+            .context_in(Dialect::Gitea, repository, Some(event.actor))
+            .await?;
         let Some(payload) = context.issue(&self.reviews, &known).await? else {
-            return Ok(None);
+            return Ok(Activities::default());
         };
         let mut payload = payload.body;
         if let Change::ReviewSubmitted { review, verdict } = event.change {
@@ -157,23 +168,28 @@ impl Triggers {
                 "user": payload["sender"],
             });
         }
-        if let Some(head) = payload.pointer_mut("/pull_request/head") {
-            // A private fork is not described, but a workflow's test for forks must still hold.
-            if head["repo"].is_null() {
-                head["repo"] = json!({ "fork": true });
-            }
-            // The head may have moved since this run was judged.
-            if !run.head_sha.is_empty() {
-                head["sha"] = json!(run.head_sha);
-            }
-        }
         for field in ["issue", "pull_request", "comment", "review"] {
             if let Some(author) = payload[field]["user"]["id"].as_i64() {
                 payload[field]["author_association"] =
                     json!(self.association(repository, AccountId(author)).await?);
             }
         }
-        Ok(Some(payload))
+        let mut items = Vec::new();
+        for (action, list) in [("labeled", "added_labels"), ("unlabeled", "removed_labels")] {
+            let labels = payload["changes"][list].as_array().into_iter().flatten();
+            items.extend(labels.enumerate().map(|(index, label)| Activity {
+                action,
+                key: format!("/changes/{list}/{index}"),
+                field: Some(("label", label.clone())),
+            }));
+        }
+        if items.is_empty() {
+            items.push(Activity::single(action));
+        }
+        Ok(Activities {
+            shared: payload,
+            items,
+        })
     }
 
     pub(super) async fn association(

@@ -9,6 +9,7 @@ use crate::Triggers;
 use crate::error::Result;
 use crate::limits::WORKFLOWS;
 use crate::source::{Query, Source};
+use crate::start::EventPayload;
 
 const EVENT: &str = "merge_group";
 
@@ -78,7 +79,7 @@ async fn start(triggers: &Triggers, event: &MergeGroupChanged) -> Result<()> {
     let files = source.select(&query).await?;
     if !files.is_empty() {
         let context = triggers.context(&repository, actor).await?;
-        let payload = context.merge_group(event).await?.body;
+        let payload = EventPayload::new(context.dialect, context.merge_group(event).await?.body);
         // A pull request that joins the queue again can get the same commit.
         let occurrence = format!("{} {commit} {built}", event.head_ref);
         let run = NewRun {

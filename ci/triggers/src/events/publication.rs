@@ -3,13 +3,14 @@
 use ci_engine::NewRun;
 use frontend_releases::{ReleaseAction, ReleaseChanged};
 use git_id::RefName;
-use integrations_webhooks::payload::PackageEvent;
+use integrations_webhooks::payload::{Dialect, PackageEvent, release_actions};
 use registry_core::{Change, PackageChanged};
 use serde_json::json;
 
 use super::{DONE, JobResult};
 use crate::Triggers;
 use crate::source::{Query, Source};
+use crate::start::EventPayload;
 
 pub(super) async fn on_release(triggers: Triggers, event: ReleaseChanged) -> JobResult {
     let Some(repository) = triggers.repository(event.repository, event.actor).await? else {
@@ -24,14 +25,7 @@ pub(super) async fn on_release(triggers: Triggers, event: ReleaseChanged) -> Job
             .to_owned()
     };
     let (tag, title) = (text("tag_name"), text("name"));
-    let actions: &[&str] = match event.action {
-        ReleaseAction::Published if payload["release"]["prerelease"] == true => {
-            &["published", "created", "prereleased"]
-        }
-        ReleaseAction::Published => &["published", "created", "released"],
-        ReleaseAction::Updated => &["edited"],
-        ReleaseAction::Deleted => &["deleted"],
-    };
+    let actions = release_actions(&event, &payload);
     let (view, tag) = (triggers.view(&repository).await?, RefName::tag(&tag).ok());
     let source = match Source::at(&view, tag.as_ref()).await? {
         None if event.action == ReleaseAction::Deleted => {
@@ -57,8 +51,9 @@ pub(super) async fn on_release(triggers: Triggers, event: ReleaseChanged) -> Job
             ..triggers.new_run("release", occurrence, event.actor)
         };
         payload["action"] = json!(action);
+        let payload = EventPayload::new(context.dialect, payload.clone());
         triggers
-            .start(&repository, &source, &files, payload.clone(), run)
+            .start(&repository, &source, &files, payload, run)
             .await?;
     }
     DONE
@@ -84,34 +79,25 @@ pub(super) async fn on_package(triggers: Triggers, change: PackageChanged) -> Jo
             event.versions(&triggers.db).await?,
             triggers.state.base_url(),
         );
-        for (version, payload) in event.payloads(&triggers.state, &versions, &base).await? {
+        let dialect = triggers.dialect(&repository).await?;
+        for (version, payload) in event
+            .payloads(&triggers.state, &versions, &base, dialect)
+            .await?
+        {
             let mut payload = payload.body;
-            let package = payload["package"].take();
-            let name = package["version"].as_str().unwrap_or_default();
-            let tag = change.tags.iter().find(|tag| *tag == name);
             payload["action"] = json!("published");
-            payload[EVENT] = json!({
-                "id": change.package,
-                "name": package["name"],
-                "namespace": package["owner"]["login"],
-                "owner": package["owner"],
-                "package_type": package["type"],
-                "ecosystem": package["type"],
-                "package_version": {
-                    "id": version,
-                    "name": name,
-                    "version": name,
-                    "author": package["creator"],
-                    "html_url": package["html_url"],
-                    "created_at": package["created_at"],
-                    "container_metadata": { "tag": { "name": tag.map_or("", String::as_str) } },
-                },
-            });
+            payload[EVENT] = match dialect {
+                Dialect::Gitea => event.to_github(&payload["package"]),
+                Dialect::Github => payload["package"].clone(),
+            };
+            let name = payload[EVENT]["package_version"]["name"]
+                .as_str()
+                .unwrap_or_default();
             let run = NewRun {
                 title: format!("{} {name}", event.package.name),
                 ..triggers.new_run(EVENT, format!("{} {version}", change.id), change.actor)
             };
-            payload["package"] = package;
+            let payload = EventPayload::new(dialect, payload);
             triggers
                 .start(&repository, &source, &files, payload, run)
                 .await?;

@@ -1,4 +1,4 @@
-//! The events `pull_request`, `pull_request_target` and `pull_request_review`.
+//! The events `pull_request` and `pull_request_target`, and those of reviews and their comments.
 
 use std::sync::Arc;
 
@@ -6,6 +6,7 @@ use ci_engine::{ForkApproval, NewRun};
 use domain::{Repository, Slice};
 use git_id::{ObjectId, RefName};
 use git_store::View;
+use integrations_webhooks::payload::github_actions;
 use platform_db::Batch;
 use platform_jobs::{Job, JobError};
 use review_pulls::{Mergeability, Pull};
@@ -41,7 +42,7 @@ pub(super) async fn on_change(
     };
     Box::pin(start_own_code(triggers, repository, event, &pull, 0)).await?;
     const TARGET: &str = "pull_request_target";
-    if !matches!(event.change, Change::ReviewSubmitted { .. })
+    if !is_review(event)
         && let Some(source) = triggers.default_source(repository, TARGET).await?
     {
         let (query, run) = describe(TARGET, event, &pull);
@@ -85,10 +86,21 @@ fn is_default_type(event: &IssueChanged) -> bool {
     )
 }
 
+/// Returns the names of a change's events, other than `pull_request_target`.
+fn event_names(event: &IssueChanged) -> Vec<&'static str> {
+    let mut names = Vec::from_iter(github_actions(event).iter().map(|(kind, _)| kind.as_str()));
+    names.dedup();
+    names
+}
+
+fn is_review(event: &IssueChanged) -> bool {
+    event_names(event) != ["pull_request"]
+}
+
 fn describe<'a>(name: &'a str, event: &IssueChanged, pull: &'a Pull) -> (Query<'a>, NewRun) {
     let query = Query {
         event: name,
-        needs_listing: !is_default_type(event) && name != "pull_request_review",
+        needs_listing: !is_default_type(event) && !is_review(event),
         branch: Some(&pull.base_branch),
         diff: Some(Diff {
             start: Start::MergeBase(pull.analysis.merge_base),
@@ -148,23 +160,22 @@ async fn start_own_code(
     let Some(source) = source.filter(|source| !source.files.is_empty()) else {
         return Ok(());
     };
-    let is_review = matches!(event.change, Change::ReviewSubmitted { .. });
+    let is_review = is_review(event);
     let head = view.read(move |objects| peel(objects, head)).await?;
     if !is_review && head.is_some_and(|(_, head)| skips_ci(&String::from_utf8_lossy(&head.message)))
     {
         return Ok(());
     }
-    let name = if is_review {
-        "pull_request_review"
-    } else {
-        "pull_request"
-    };
-    let (mut query, mut run) = describe(name, event, pull);
-    query.reports_faults = is_default_type(event);
-    run.is_fork = pull.is_from_fork();
-    run.needs_approval =
-        run.is_fork && pull.merge.is_none() && needs_approval(triggers, repository, pull).await?;
-    Box::pin(triggers.start_activities(repository, event, &source, query, run)).await
+    let is_fork = pull.is_from_fork();
+    let needs_approval =
+        is_fork && pull.merge.is_none() && needs_approval(triggers, repository, pull).await?;
+    for name in event_names(event) {
+        let (mut query, mut run) = describe(name, event, pull);
+        query.reports_faults = is_default_type(event);
+        (run.is_fork, run.needs_approval) = (is_fork, needs_approval);
+        Box::pin(triggers.start_activities(repository, event, &source, query, run)).await?;
+    }
+    Ok(())
 }
 
 /// Returns the merge ref and its commit, if that merges the head. Its base may lag, unless the change

@@ -7,9 +7,8 @@ use domain::automations::{Automations, Kind};
 use domain::tokens::ACTIONS_ACCOUNT;
 use domain::{AccountId, Repository};
 use git_id::ObjectId;
-use git_services::Services;
 use git_store::View;
-use integrations_webhooks::payload::{EventType, ref_events};
+use integrations_webhooks::payload::{Dialect, EventType, is_forced, ref_events};
 use platform_db::Statement;
 use platform_jobs::{RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};
 use serde_json::{Value, json};
@@ -23,6 +22,7 @@ use crate::error::Result;
 use crate::limits::{BRANCHES_PER_PUSH, RUNS_PER_PUSH, TAGS_PER_PUSH};
 use crate::schedule::Schedule;
 use crate::source::{Query, Source, skips_ci};
+use crate::start::EventPayload;
 
 /// The branches of merge queues, which have the event `merge_group` instead.
 const QUEUE_PREFIX: &str = "refs/heads/gh-readonly-queue/";
@@ -209,14 +209,18 @@ impl Push<'_> {
         };
         if kind == EventType::Push {
             run.title = source.subject();
+            drop_file_lists(&mut payload);
+        }
+        if context.dialect == Dialect::Gitea && kind == EventType::Push {
             complete(
                 &mut payload,
                 update,
-                self.is_forced(update, source.commit).await,
+                is_forced(&self.view, update, source.commit).await,
             );
-        } else {
+        } else if context.dialect == Dialect::Gitea {
             payload["master_branch"] = payload["repository"]["default_branch"].clone();
         }
+        let payload = EventPayload::new(context.dialect, payload);
         Ok(self
             .triggers
             .start(self.repository, source, &files, payload, run)
@@ -240,27 +244,23 @@ impl Push<'_> {
         });
         Start::Branches(tips.collect())
     }
-
-    /// An old tip that cannot be read has been pruned, which happens only after a forced push.
-    async fn is_forced(&self, update: &RefUpdate, new: ObjectId) -> bool {
-        let Some(old) = parse(update.old.as_ref()) else {
-            return false;
-        };
-        let bases = self
-            .view
-            .run(move |services| services.merge_bases(&old, &new));
-        update.name.starts_with("refs/tags/")
-            || !bases.await.is_ok_and(|bases| bases.contains(&old))
-    }
 }
 
-/// Adds GitHub's fields to the payload of a push, and drops the lists of files as GitHub does.
+/// Adds GitHub's most used fields to Gitea's payload of a push.
 fn complete(payload: &mut Value, update: &RefUpdate, is_forced: bool) {
     payload["created"] = json!(update.old.is_none());
     payload["deleted"] = json!(false);
     payload["forced"] = json!(is_forced);
     payload["compare"] = payload["compare_url"].clone();
     payload["pusher"]["name"] = payload["pusher"]["login"].clone();
+    // GitHub lists the oldest first.
+    if let Value::Array(commits) = &mut payload["commits"] {
+        commits.reverse();
+    }
+}
+
+/// Removes the commits' lists of files, which GitHub gives only to webhooks.
+fn drop_file_lists(payload: &mut Value) {
     let drop_files = |commit: &mut Value| {
         if let Value::Object(fields) = commit {
             fields.retain(|name, _| !["added", "modified", "removed"].contains(&name.as_str()));
@@ -272,8 +272,4 @@ fn complete(payload: &mut Value, update: &RefUpdate, is_forced: bool) {
         .into_iter()
         .flatten()
         .for_each(drop_files);
-    // GitHub lists the oldest first.
-    if let Value::Array(commits) = &mut payload["commits"] {
-        commits.reverse();
-    }
 }

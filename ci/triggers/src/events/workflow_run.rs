@@ -1,8 +1,9 @@
 //! The event `workflow_run`.
 
-use ci_engine::{NewRun, Run, RunChanged, Status};
-use domain::Repository;
+use ci_engine::{NewRun, Run, RunChanged};
+use domain::{AccountId, Repository};
 use frontend_core::time::rfc3339;
+use integrations_webhooks::payload::{Dialect, EventType, run_action};
 use serde_json::{Value, json};
 
 use super::{DONE, JobResult};
@@ -10,15 +11,13 @@ use crate::Triggers;
 use crate::error::Result;
 use crate::limits::WORKFLOW_RUN_DEPTH;
 use crate::source::{Query, Source, peel};
+use crate::start::EventPayload;
 
 const EVENT: &str = "workflow_run";
 
 pub(super) async fn on_change(triggers: Triggers, event: RunChanged) -> JobResult {
-    let action = match event.status {
-        Status::Completed => "completed",
-        Status::InProgress => "in_progress",
-        _ if event.attempt == 1 => "requested",
-        _ => return DONE,
+    let Some(action) = run_action(&event) else {
+        return DONE;
     };
     if let Some(repository) = triggers.repository(event.repository, None).await?
         && let Some(source) = triggers.default_source(&repository, EVENT).await?
@@ -36,9 +35,20 @@ pub(super) async fn on_change(triggers: Triggers, event: RunChanged) -> JobResul
             })
             .await?;
         if !files.is_empty() {
-            let mut payload =
-                Box::pin(describe(&triggers, &repository, &source, &run, &event)).await?;
-            payload["action"] = json!(action);
+            let dialect = triggers.dialect(&repository).await?;
+            let mut body = match dialect {
+                Dialect::Gitea => {
+                    Box::pin(gitea_payload(&triggers, &repository, &source, &run, &event)).await?
+                }
+                Dialect::Github => {
+                    let context = triggers
+                        .context_in(dialect, &repository, run.actor_id)
+                        .await?;
+                    context.workflow_run(&run, &event).await?.body
+                }
+            };
+            body["action"] = json!(action);
+            let payload = EventPayload::new(dialect, body);
             let occurrence = format!("{} {} {action}", run.id, event.attempt);
             let new = NewRun {
                 depth: run.depth + 1,
@@ -53,17 +63,29 @@ pub(super) async fn on_change(triggers: Triggers, event: RunChanged) -> JobResul
     DONE
 }
 
-async fn describe(
+async fn gitea_envelope(
+    triggers: &Triggers,
+    repository: &Repository,
+    actor: Option<AccountId>,
+) -> Result<Value> {
+    let context = triggers
+        .context_in(Dialect::Gitea, repository, actor)
+        .await?;
+    Ok(context
+        .envelope
+        .wrap(EventType::WorkflowRun, json!({}))
+        .body)
+}
+
+async fn gitea_payload(
     triggers: &Triggers,
     repository: &Repository,
     source: &Source,
     run: &Run,
     event: &RunChanged,
 ) -> Result<Value> {
-    let workflow = json!({ "id": run.workflow_id, "name": run.name, "path": run.path });
-    let mut payload = triggers
-        .payload(repository, run.actor_id, json!({ "workflow": workflow }))
-        .await?;
+    let mut payload = gitea_envelope(triggers, repository, run.actor_id).await?;
+    payload["workflow"] = json!({ "id": run.workflow_id, "name": run.name, "path": run.path });
     let pull = match run
         .pull_number
         .filter(|_| run.event.starts_with("pull_request"))
@@ -86,7 +108,7 @@ async fn describe(
             None => None,
         };
         head_repository = match fork.filter(Repository::is_public) {
-            Some(fork) => triggers.payload(&fork, None, json!({})).await?["repository"].take(),
+            Some(fork) => gitea_envelope(triggers, &fork, None).await?["repository"].take(),
             None => json!({ "fork": true }),
         };
     }

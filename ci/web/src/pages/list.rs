@@ -49,11 +49,10 @@ jobs:
 
 /// `GET /{owner}/{repo}/actions`
 pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
-    if let Some(refresh) = &context.refresh_workflows
-        && context.known.is_none()
-    {
-        refresh(context.repo.clone()).await;
-    }
+    let warnings = match &context.refresh_workflows {
+        Some(refresh) if context.known.is_none() => refresh(context.repo.clone()).await,
+        _ => Vec::new(),
+    };
     let value = |name| visitor.query(name).filter(|value| !value.is_empty());
     let workflow = match value("workflow") {
         Some(name) => Some(context.workflow(&name).await?),
@@ -88,6 +87,9 @@ pub(super) async fn show(visitor: Visitor, context: Context) -> Reply {
     let workflows: Vec<WorkflowRow> = context.engine.db.fetch_all(query).await?;
     let content = html! {
         (live)
+        @if context.repo.allows(&context.viewer, Action::Write, Unit::Code) {
+            @for warning in &warnings { (Alert::warning(warning.as_str())) }
+        }
         div #ci-list data-live {
             @if workflows.is_empty() && workflow.is_none() { (introduction(&visitor, &context).await?) } @else {
                 div.with-sidebar {

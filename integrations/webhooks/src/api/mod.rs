@@ -16,8 +16,8 @@ use utoipa_axum::routes;
 
 use crate::context::Context;
 use crate::hook::{Scope, ScopeKind};
-pub(crate) use model::HookModel;
-use model::{HookDelivery, HookOption, HookPath, TestQuery, TypeQuery};
+pub(crate) use model::{HookDelivery, HookModel};
+use model::{HookOption, HookPath, TestQuery, TypeQuery};
 
 /// Each scope's path, the prefix of its operation ids, and its tag.
 const SCOPES: [(ScopeKind, &str, &str, &str); 4] = [
@@ -122,7 +122,7 @@ async fn create(
 ) -> Result<(StatusCode, Json<HookModel>), ApiError> {
     let (scope, format) = (&context.scope, body.format.clone());
     let edit = body.into_edit(matches!(scope, Scope::Instance))?;
-    let hook = context.webhooks.create(scope, &context.base, &format, edit);
+    let hook = context.create(&format, edit);
     Ok((StatusCode::CREATED, Json(HookModel::new(&hook.await?))))
 }
 
@@ -212,7 +212,7 @@ async fn send_test(
 async fn list_deliveries(context: Context, paging: Paging) -> Result<Response, ApiError> {
     let hook = context.hook().await?;
     let page = context.webhooks.deliveries(&hook, paging.slice()).await?;
-    let items = Vec::from_iter(page.items.iter().map(HookDelivery::summary));
+    let items = Vec::from_iter(page.items.iter().map(|it| HookDelivery::summary(&hook, it)));
     Ok(paging.respond(&items, page.total))
 }
 
@@ -227,7 +227,7 @@ async fn list_deliveries(context: Context, paging: Paging) -> Result<Response, A
 async fn get_delivery(context: Context) -> Result<Json<HookDelivery>, ApiError> {
     let (hook, id) = (context.hook().await?, context.delivery_id()?);
     let delivery = context.webhooks.delivery(&hook, id).await?;
-    Ok(Json(HookDelivery::whole(&delivery)))
+    Ok(Json(HookDelivery::whole(&hook, &delivery)))
 }
 
 /// Sends a delivery's payload again.

@@ -120,7 +120,7 @@ pub(super) struct HookConfig {
 /// The fields of a webhook to set. Those left out keep their value.
 #[derive(Deserialize, ToSchema)]
 pub(super) struct HookOption {
-    /// `gitea`, `gogs` or `slack`. It is required for a new webhook, and cannot be changed.
+    /// `gitea`, `github`, `gogs` or `slack`. It is required for a new webhook, and cannot be changed.
     #[serde(default, rename = "type")]
     pub(super) format: String,
     name: Option<String>,
@@ -167,7 +167,7 @@ impl HookOption {
 
 /// A delivery of a webhook with the result of its last attempt, as on GitHub.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct HookDelivery {
+pub(crate) struct HookDelivery {
     id: i64,
     /// The value of the delivery headers, which retries and redeliveries keep.
     guid: String,
@@ -205,11 +205,11 @@ struct HookMessage {
 }
 
 impl HookDelivery {
-    pub(super) fn summary(delivery: &Delivery) -> Self {
+    pub(crate) fn summary(hook: &Hook, delivery: &Delivery) -> Self {
         Self {
             id: delivery.id.0,
             guid: delivery.guid.clone(),
-            event: delivery.event.family(),
+            event: hook.event_name(delivery.event),
             action: delivery.event_action.clone(),
             repository_id: delivery.repository_id,
             redelivery: delivery.cause == Cause::Replay,
@@ -226,7 +226,7 @@ impl HookDelivery {
         }
     }
 
-    pub(super) fn whole(delivery: &Delivery) -> Self {
+    pub(crate) fn whole(hook: &Hook, delivery: &Delivery) -> Self {
         let exchange = delivery.exchange();
         Self {
             url: Some(exchange.url),
@@ -238,7 +238,7 @@ impl HookDelivery {
                 headers: exchange.response_headers,
                 payload: exchange.response_body.into(),
             }),
-            ..Self::summary(delivery)
+            ..Self::summary(hook, delivery)
         }
     }
 }

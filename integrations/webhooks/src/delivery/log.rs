@@ -1,9 +1,10 @@
 //! The table of deliveries, which is both the queue and the log.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use domain::{DbError, Page, RepositoryKey, Slice};
-use platform_db::{Batch, Statement, id_type, sql, text_enum};
+use platform_db::{Batch, SqlBuilder, Statement, id_type, sql, text_enum};
 use platform_jobs::Job;
 use ring::digest::{SHA256, digest};
 use runtime::Timestamp;
@@ -12,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use super::{Deliver, slack};
 use crate::WebhooksModule;
 use crate::error::HookError;
-use crate::hook::{Format, Hook};
+use crate::hook::{Format, Hook, HookId};
 use crate::limits::{CONCURRENT_DELIVERIES, PAYLOAD_BYTES};
 use crate::payload::{EventType, Payload};
 
-const COLUMNS: &str = "id, guid, event, event_action, repository_id, cause, state, attempts, \
+const COLUMNS: &str = "id, hook_id, guid, event, event_action, repository_id, cause, state, attempts, \
     next_attempt, created, attempted, millis, status_code, error";
 
 const INSERT: &str = "INSERT INTO webhook_deliveries (state, attempts, millis, status_code, error, \
@@ -53,6 +54,7 @@ text_enum! {
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Delivery {
     pub(crate) id: DeliveryId,
+    pub(crate) hook_id: HookId,
     /// The id that the target sees. Retries and replays keep it.
     pub(crate) guid: String,
     pub(crate) event: EventType,
@@ -130,7 +132,7 @@ impl WebhooksModule {
         let event = payload.event;
         let (id, guid) = derive_ids(&format!("{} {} {occurrence}", hook.id, event.as_str()));
         let text = match hook.format {
-            Format::Gitea | Format::Gogs => payload.to_json(PAYLOAD_BYTES),
+            Format::Gitea | Format::Github | Format::Gogs => payload.to_json(PAYLOAD_BYTES),
             Format::Slack => slack::message(hook, payload).to_string(),
         };
         let rest = "id, $5, $6, $7, $8, $9 FROM webhooks WHERE id = $4 ON CONFLICT DO NOTHING";
@@ -210,6 +212,45 @@ impl WebhooksModule {
              ORDER BY created DESC, id DESC"
         );
         self.db.fetch_page(sql!(query, hook.id), slice).await
+    }
+
+    /// Lists the deliveries with some response statuses, the newest first from a time and an id.
+    pub(crate) async fn deliveries_from(
+        &self,
+        hook: &Hook,
+        statuses: Range<u32>,
+        start: Option<(i64, i64)>,
+        limit: u32,
+    ) -> Result<Vec<Delivery>, DbError> {
+        let select = format!(
+            "SELECT {COLUMNS} FROM webhook_deliveries WHERE hook_id = $1 \
+             AND status_code >= $2 AND status_code < $3"
+        );
+        let mut query = SqlBuilder::new(sql!(select, hook.id, statuses.start, statuses.end));
+        if let Some((created, id)) = start {
+            query.push(sql!(
+                "AND created <= $1 AND (created < $1 OR id <= $2)",
+                created,
+                id
+            ));
+        }
+        query.push(sql!("ORDER BY created DESC, id DESC LIMIT $1", limit));
+        self.db.fetch_all(query.build()).await
+    }
+
+    /// Loads the newest attempted delivery of each of some hooks.
+    pub(crate) async fn last_attempts(&self, hooks: &[Hook]) -> Result<Vec<Delivery>, DbError> {
+        let select = format!(
+            "SELECT {COLUMNS} FROM webhook_deliveries WHERE id IN (SELECT (SELECT d.id \
+             FROM webhook_deliveries d WHERE d.hook_id = h.id AND d.attempts > 0 \
+             ORDER BY d.created DESC, d.id DESC LIMIT 1) FROM webhooks h"
+        );
+        let ids = Vec::from_iter(hooks.iter().map(|hook| hook.id));
+        let query = SqlBuilder::new(sql!(select))
+            .push_in("WHERE h.id", ids)
+            .push(sql!(")"))
+            .build();
+        self.db.fetch_all(query).await
     }
 
     /// Loads a whole delivery.

@@ -9,7 +9,7 @@ use ring::hmac;
 use super::{Delivery, Exchange};
 use crate::WebhooksModule;
 use crate::error::HookError;
-use crate::hook::{AUTHORIZATION, ContentType, Hook, SECRET};
+use crate::hook::{AUTHORIZATION, ContentType, Format, Hook, SECRET};
 use crate::limits::{LOGGED_BYTES, LONG_FIELD_BYTES};
 
 /// The log's placeholder for a secret.
@@ -68,7 +68,7 @@ fn compose(
     );
     for vendor in ["X-Gitea", "X-Gogs", "X-GitHub"] {
         add(&format!("{vendor}-Delivery"), &delivery.guid);
-        add(&format!("{vendor}-Event"), delivery.event.family());
+        add(&format!("{vendor}-Event"), hook.event_name(delivery.event));
         add(&format!("{vendor}-Event-Type"), delivery.event.as_str());
     }
     add("X-Gitea-Hook-Installation-Target-Type", hook.scope.as_str());
@@ -90,6 +90,15 @@ fn compose(
         add("X-Hub-Signature", &format!("sha1={sha1}"));
         let sha256 = sign(hmac::HMAC_SHA256, secret, &body);
         add("X-Hub-Signature-256", &format!("sha256={sha256}"));
+    }
+    if hook.format == Format::Github {
+        // Receivers that serve several forges tell them apart by these.
+        add(
+            "User-Agent",
+            concat!("GitHub-Hookshot/devflow-", env!("CARGO_PKG_VERSION")),
+        );
+        let foreign = ["X-Gitea-", "X-Gogs-", "X-GitHub-Event-Type"];
+        headers.retain(|name, _| !foreign.iter().any(|prefix| name.starts_with(prefix)));
     }
     (headers, body)
 }

@@ -14,8 +14,9 @@ use super::{deliveries, title};
 use crate::change::HookEdit;
 use crate::context::Context;
 use crate::error::HookError;
-use crate::filter::CHOICES;
+use crate::filter::{described_choices, github_events};
 use crate::hook::{Format, Hook, Scope};
+use crate::payload::Dialect;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -114,12 +115,13 @@ pub(super) async fn create(
     context: Context,
     CsrfForm(input): CsrfForm<HookForm>,
 ) -> Result<Response, PageError> {
-    let Context { scope, base, .. } = &context;
-    match context
-        .webhooks
-        .create(scope, base, &input.format, input.to_edit())
-        .await
-    {
+    let mut edit = input.to_edit();
+    if input.format == Format::Github.as_str() {
+        // The form of a new hook has Gitea's choices, whatever the format.
+        let events = input.events.iter().flat_map(|it| github_events(it));
+        edit.events = Some(events.map(str::to_owned).collect());
+    }
+    match context.create(&input.format, edit).await {
         Ok(hook) => Ok(redirect(context.path(&hook, "/deliveries"))
             .success("The webhook was added. Send a ping to try it.")
             .into_response()),
@@ -199,6 +201,7 @@ async fn page(
     );
     let formats = [
         ("gitea", "Gitea (with GitHub's headers)"),
+        ("github", "GitHub"),
         ("gogs", "Gogs"),
         ("slack", "Slack"),
     ];
@@ -208,7 +211,8 @@ async fn page(
     ];
     let url = Field::input("url", "url", "Payload URL").placeholder("https://ci.example.org/hook");
     let applies = |name| name != "repository" || !matches!(context.scope, Scope::Repository(_));
-    let events = CHOICES.into_iter().filter(|(name, ..)| applies(*name));
+    let choices = described_choices(hook.map_or(Dialect::Gitea, Hook::dialect));
+    let events = choices.iter().copied().filter(|(name, ..)| applies(*name));
     let events = events.map(|(name, label, text)| match text {
         "" => Choice::new(name, label),
         text => Choice::new(name, label).description(text),
@@ -226,7 +230,7 @@ async fn page(
         )
         .field_if(
             hook.is_none(),
-            Field::select("type", "Format", formats).value(&input.format),
+            Field::select("type", "Format", formats).value(&input.format).hint("GitHub's events are broader. Edit the webhook afterwards to choose among them."),
         )
         .markup(slack_fields(hook, input))
         .field(Field::select("content_type", "Content type", types).value(&input.content_type));

@@ -12,7 +12,7 @@ use platform_jobs::RefUpdate;
 use review_merge::{MergeGroupAction, MergeGroupChanged};
 use serde_json::{Value, json};
 
-use super::{Context, EventType, HookError, Payload};
+use super::{Context, Dialect, EventType, HookError, Payload};
 use crate::limits::{COUNTED_COMMITS, LISTED_COMMITS, LISTED_FILES};
 
 /// Returns `branch` or `tag` and the short name, if a ref is either.
@@ -31,7 +31,7 @@ pub fn ref_events(update: &RefUpdate) -> &'static [EventType] {
     }
 }
 
-fn parse(hex: Option<&str>) -> Option<ObjectId> {
+pub(super) fn parse(hex: Option<&str>) -> Option<ObjectId> {
     hex?.parse().ok()
 }
 
@@ -76,7 +76,7 @@ fn read_commit(
 
 /// Reads objects. An event is still sent if they are gone or too many, so only an error that will
 /// pass is returned.
-async fn read_or_default<T: Default + Send + 'static>(
+pub(super) async fn read_or_default<T: Default + Send + 'static>(
     view: &View,
     read: impl FnOnce(&dyn Services) -> Result<T, ReadError> + Send + 'static,
 ) -> Result<T, ViewError> {
@@ -88,7 +88,7 @@ async fn read_or_default<T: Default + Send + 'static>(
 }
 
 impl Context {
-    async fn view(&self, repository: &Repository) -> Result<View, ViewError> {
+    pub(super) async fn view(&self, repository: &Repository) -> Result<View, ViewError> {
         View::open(&self.state.git, repository).await
     }
 
@@ -120,10 +120,15 @@ impl Context {
         update: &RefUpdate,
     ) -> Result<Payload, HookError> {
         let (kind, name) = split_ref(&update.name).unwrap_or_default();
+        let is_github = self.dialect == Dialect::Github;
         let body = match event {
+            EventType::Create if is_github => self.github_create(kind, name),
             EventType::Create => json!({ "ref": name, "ref_type": kind, "sha": update.new }),
             EventType::Delete => json!({ "ref": name, "ref_type": kind, "pusher_type": "user" }),
-            _ => return self.push(update, kind == "branch").await,
+            _ => {
+                let payload = self.push(update, kind == "branch").await?;
+                return Box::pin(self.finish_push(payload, update)).await;
+            }
         };
         Ok(self.envelope.wrap(event, body))
     }
@@ -209,7 +214,7 @@ impl Context {
                 payload.body["total_commits"] = json!(1);
             }
         }
-        Ok(payload)
+        Box::pin(self.finish_push(payload, &update)).await
     }
 
     /// Builds an event for each page that a push to the wiki's default branch changed, with the
@@ -238,6 +243,12 @@ impl Context {
                 _ => "edited",
             };
             let page = frontend_wiki::title_of_file(&path)?;
+            if self.dialect == Dialect::Github {
+                return change
+                    .after
+                    .is_some()
+                    .then(|| (path, self.gollum(action, &page, update)));
+            }
             let body = json!({ "action": action, "page": page, "comment": comment.trim_end() });
             Some((path, self.envelope.wrap(EventType::Wiki, body)))
         });
@@ -247,6 +258,9 @@ impl Context {
     /// Builds the event of a commit status.
     #[boxed::future]
     pub async fn status(&self, status: &Status) -> Result<Payload, HookError> {
+        if self.dialect == Dialect::Github {
+            return Box::pin(self.github_status(status)).await;
+        }
         let commit = self.commit(&status.commit_id).await?;
         let body = json!({
             "id": status.id,
@@ -276,6 +290,11 @@ impl Context {
                 "head_commit": commit,
             },
         });
+        if self.dialect == Dialect::Github {
+            let view = self.view(&self.repository).await?;
+            super::github::convert_commits(&view, vec![&mut body["merge_group"]["head_commit"]])
+                .await?;
+        }
         if let MergeGroupAction::Destroyed(reason) = event.action {
             body["reason"] = json!(reason);
         }

@@ -54,8 +54,8 @@ fn review_event(verdict: Verdict) -> EventType {
 }
 
 impl Context {
-    /// Builds the [`issue_event`] of a change, with the issue as it is now. Returns `None` if the
-    /// issue or the comment has been deleted since.
+    /// Builds the [`issue_event`] of a change for Gitea's dialect, with the issue as it is now. Returns
+    /// `None` if the issue or the comment has been deleted since.
     #[boxed::future]
     pub async fn issue(
         &self,

@@ -1,6 +1,7 @@
-//! The JSON payloads of events, in Gitea's shapes. Nothing here knows of hooks or deliveries.
+//! The JSON payloads of events, in Gitea's or GitHub's shapes. Nothing here knows of hooks or deliveries.
 
 mod git;
+mod github;
 mod issue;
 mod package;
 mod repository;
@@ -14,18 +15,48 @@ use frontend_core::AppState;
 use frontend_core::api::repository::describe;
 use frontend_core::api::user::User as UserModel;
 use frontend_core::request::BaseUrl;
+use github_core::Urls;
+use github_core::models::{SimpleOrganization, SimpleUser};
 use platform_db::text_enum;
 use runtime::Timestamp;
 use serde_json::{Map, Value, json};
 
 pub use crate::error::HookError;
 pub use git::ref_events;
+pub use github::{Activities, Activity, github_actions, is_forced, release_actions, run_action};
 pub use issue::issue_event;
 pub use package::PackageEvent;
 pub use repository::repository_deleted;
 
+/// The forge whose names and shapes a payload has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Dialect {
+    /// Gitea, with the models of `/api/v1`.
+    Gitea,
+    /// GitHub, with the models of `/api/v3`.
+    Github,
+}
+
+impl Dialect {
+    fn account(self, account: &Owner, base: &BaseUrl) -> Value {
+        match self {
+            Self::Gitea => json!(UserModel::owner(account, base)),
+            Self::Github => json!(SimpleUser::new(account, &Urls::new(base.clone()))),
+        }
+    }
+
+    /// Returns the events of a ref's update. On GitHub a deletion is also a push.
+    pub(crate) fn ref_events(self, update: &platform_jobs::RefUpdate) -> &'static [EventType] {
+        match (self, ref_events(update)) {
+            (Self::Github, [EventType::Delete]) => &[EventType::Delete, EventType::Push],
+            (_, events) => events,
+        }
+    }
+}
+
 text_enum! {
-    /// A kind of event, by the name in `X-Gitea-Event-Type`.
+    /// A kind of event, by the name in `X-Gitea-Event-Type` or, in GitHub's dialect, `X-GitHub-Event`.
+    /// Only GitHub has the last three.
     #[expect(missing_docs, reason = "the names are Gitea's, and docs/webhooks.md explains them")]
     pub enum EventType {
         Ping = "ping",
@@ -54,6 +85,9 @@ text_enum! {
         PullRequestReviewRejected = "pull_request_review_rejected",
         PullRequestReviewComment = "pull_request_review_comment",
         MergeGroup = "merge_group",
+        PullRequestReview = "pull_request_review",
+        Gollum = "gollum",
+        WorkflowRun = "workflow_run",
     }
 }
 
@@ -153,14 +187,18 @@ impl Envelope {
         owner: Option<&Owner>,
         actor: Option<AccountId>,
         base: &BaseUrl,
+        dialect: Dialect,
     ) -> Result<Self, DbError> {
         let sender = load_account(state, actor).await?;
-        let organization = owner.filter(|owner| owner.is_organization);
-        let accounts = [("sender", Some(&sender)), ("organization", organization)];
-        let fields = accounts.into_iter().filter_map(|(name, account)| {
-            Some((name.to_owned(), json!(UserModel::owner(account?, base))))
-        });
-        Ok(Self(fields.collect()))
+        let mut fields = Map::from_iter([("sender".to_owned(), dialect.account(&sender, base))]);
+        if let Some(owner) = owner.filter(|owner| owner.is_organization) {
+            let model = match dialect {
+                Dialect::Gitea => dialect.account(owner, base),
+                Dialect::Github => json!(SimpleOrganization::new(owner, &Urls::new(base.clone()))),
+            };
+            fields.insert("organization".to_owned(), model);
+        }
+        Ok(Self(fields))
     }
 
     /// Adds the shared fields to those of an event, which must be a JSON object.
@@ -177,6 +215,8 @@ impl Envelope {
 pub struct Context {
     /// The shared fields.
     pub envelope: Envelope,
+    /// The dialect of its payloads.
+    pub dialect: Dialect,
     state: Arc<AppState>,
     repository: Repository,
     /// A viewer who may read all of this repository, and no other private one.
@@ -192,21 +232,28 @@ impl Context {
         mut repository: Repository,
         actor: Option<AccountId>,
         base: &BaseUrl,
+        dialect: Dialect,
     ) -> Result<Self, HookError> {
         let reader = ghost();
         repository.grant = Grant::new(reader.id, Rights::ALL);
         let viewer = Viewer::with_password(reader);
-        let mut envelope = Envelope::new(state, Some(&repository.owner), actor, base).await?;
-        let model = describe(state, &repository, &viewer, base).await;
-        let model = json!(model.map_err(HookError::Model)?);
-        envelope.0.insert("repository".to_owned(), model);
-        Ok(Self {
-            envelope,
+        let mut context = Self {
+            envelope: Envelope::new(state, Some(&repository.owner), actor, base, dialect).await?,
+            dialect,
             state: Arc::clone(state),
             repository,
             viewer,
             base: base.clone(),
-        })
+        };
+        let model = match dialect {
+            Dialect::Gitea => {
+                let model = describe(state, &context.repository, &context.viewer, base).await;
+                json!(model.map_err(HookError::Model)?)
+            }
+            Dialect::Github => context.github_repository().await?,
+        };
+        context.envelope.0.insert("repository".to_owned(), model);
+        Ok(context)
     }
 
     /// Returns the address of one of the repository's pages.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use domain::AccountId;
 use frontend_core::AppState;
-use frontend_core::api::user::User;
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
 use platform_db::{Db, DbError, SqlBuilder, sql};
@@ -13,7 +12,7 @@ use registry_core::query::{select_packages, select_versions};
 use registry_core::{Change, Package, PackageChanged, Version, VersionId};
 use serde_json::{Value, json};
 
-use super::{Context, Envelope, EventType, HookError, Payload, load_account};
+use super::{Context, Dialect, Envelope, EventType, HookError, Payload, load_account};
 use crate::limits::PACKAGE_VERSIONS;
 
 /// A change to a package that has a `package` event.
@@ -79,6 +78,7 @@ impl<'a> PackageEvent<'a> {
         state: &Arc<AppState>,
         versions: &[Version],
         base: &BaseUrl,
+        dialect: Dialect,
     ) -> Result<Vec<(VersionId, Payload)>, HookError> {
         let (package, actor) = (&self.package, self.change.actor);
         let owner = load_account(state, Some(self.owner)).await?;
@@ -87,32 +87,65 @@ impl<'a> PackageEvent<'a> {
             None => None,
         };
         let mut envelope = match repository {
-            Some(repository) => Context::new(state, repository, actor, base).await?.envelope,
-            None => Envelope::new(state, Some(&owner), actor, base).await?,
+            Some(repository) => {
+                Context::new(state, repository, actor, base, dialect)
+                    .await?
+                    .envelope
+            }
+            None => Envelope::new(state, Some(&owner), actor, base, dialect).await?,
         };
-        let repository = envelope
-            .0
-            .entry("repository")
-            .or_insert(Value::Null)
-            .clone();
+        if dialect == Dialect::Gitea {
+            envelope.0.entry("repository").or_insert(Value::Null);
+        }
+        let repository = envelope.0.get("repository");
         let mut payloads = Vec::new();
         for version in versions {
             let creator = load_account(state, Some(AccountId(version.creator_id))).await?;
             let path = version_path(&owner, package, &version.name);
             let model = json!({
                 "id": version.id,
-                "owner": User::owner(&owner, base),
+                "owner": dialect.account(&owner, base),
                 "repository": repository,
-                "creator": User::owner(&creator, base),
+                "creator": dialect.account(&creator, base),
                 "type": package.package_type,
                 "name": package.name,
                 "version": version.name,
                 "html_url": format!("{}{path}", base.as_str()),
                 "created_at": rfc3339(version.created),
             });
-            let body = json!({ "action": self.action, "package": model });
+            let body = match dialect {
+                Dialect::Gitea => json!({ "action": self.action, "package": model }),
+                // GitHub has no event for a deletion.
+                Dialect::Github if self.change.change == Change::Deleted => continue,
+                Dialect::Github => {
+                    json!({ "action": "published", "package": self.to_github(&model) })
+                }
+            };
             payloads.push((version.id, envelope.wrap(EventType::Package, body)));
         }
         Ok(payloads)
+    }
+
+    /// Converts the `package` of a payload from Gitea's shape to GitHub's.
+    pub fn to_github(&self, package: &Value) -> Value {
+        let name = package["version"].as_str().unwrap_or_default();
+        let tag = self.change.tags.iter().find(|tag| *tag == name);
+        json!({
+            "id": self.change.package,
+            "name": package["name"],
+            "namespace": package["owner"]["login"],
+            "owner": package["owner"],
+            "package_type": package["type"],
+            "ecosystem": package["type"],
+            "package_version": {
+                "id": package["id"],
+                "name": name,
+                "version": name,
+                "author": package["creator"],
+                "html_url": package["html_url"],
+                "created_at": package["created_at"],
+                "container_metadata": { "tag": { "name": tag.map_or("", String::as_str) } },
+            },
+        })
     }
 }
