@@ -6,6 +6,7 @@
 mod api;
 mod context;
 mod interrupted;
+mod job_api;
 mod limits;
 mod pages;
 mod policy;

@@ -3,6 +3,7 @@
 mod actions;
 mod environments;
 mod groups;
+mod job_api;
 mod policy;
 mod runners;
 mod variables;
@@ -47,7 +48,7 @@ pub(crate) fn routes() -> Routes {
         (
             ScopeKind::Repository,
             "/repos/{owner}/{repo}/actions",
-            of_repository(),
+            of_repository().merge(job_api::routes()),
         ),
         (
             ScopeKind::Repository,

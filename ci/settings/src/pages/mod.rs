@@ -3,6 +3,7 @@
 mod actions;
 mod environments;
 mod groups;
+mod job_api;
 mod policy;
 mod runners;
 mod usage;
@@ -70,7 +71,9 @@ pub(crate) fn routes() -> Routes {
         (
             ScopeKind::Repository,
             "/{owner}/{repo}/settings/actions",
-            common().merge(environments::list_routes()),
+            common()
+                .merge(job_api::routes())
+                .merge(environments::list_routes()),
         ),
         (
             ScopeKind::Environment,

@@ -334,9 +334,11 @@ async fn render(page: &PageContext, refused: Refused, errors: &Errors) -> PageRe
             "The defaults of the account's repositories. What is not set here comes from the site."
         }
     };
+    let job_api = super::job_api::section(page).await?;
     let content = html! {
         (Heading::section("Policy").description(description))
         (options_form(page, options.0, &policy.inherited_options, options.1))
+        (job_api)
         (Heading::section("Limits").description("Only site administrators can change these."))
         (figures(&policy))
         @if page.visitor.user().is_some_and(|user| user.is_admin) {
