@@ -241,8 +241,7 @@ impl<N> Target<N> {
         Post { issue, comment }
     }
 
-    /// Applies an edit to the issue.
-    pub async fn edit(&self, edit: IssueEdit) -> ApiResult<Issue> {
+    pub(crate) async fn edit(&self, edit: IssueEdit) -> ApiResult<Issue> {
         let edited = self
             .tracker
             .edit_issue(&self.viewer, &self.repo, self.issue(), edit);

@@ -164,6 +164,18 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("github-core", &[]),
     (
+        "github-issues",
+        &[
+            "github-core",
+            "github-models",
+            "review-merge",
+            "review-pulls",
+            "review-reviews",
+            "tracker-api",
+            "tracker-core",
+        ],
+    ),
+    (
         "github-models",
         &[
             "frontend-releases",

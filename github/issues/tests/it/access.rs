@@ -1,0 +1,133 @@
+//! What jobs and outsiders may do and see.
+
+use std::time::Duration;
+
+use domain::permissions::JobPermission;
+use domain::tokens::{JobGrant, Level};
+use github_testkit::pluck;
+use platform_testkit::api;
+use serde_json::json;
+
+use crate::{fields, start};
+
+#[tokio::test]
+async fn a_job_with_only_pull_requests_uses_the_issue_routes_on_pull_requests() {
+    let (project, [alice, ..]) = start().await;
+    let head = project.commit("topic", &[("a", "a\n")]).await;
+    project.open("bob", "topic").await;
+    alice
+        .send("POST ~/issues", json!({"title": "x", "labels": ["a"]}), 201)
+        .await;
+    project
+        .send("alice", "PATCH ", json!({"private": true}), 200)
+        .await;
+    let (forge, repository) = (&project.forge.forge, project.repository().await);
+    let grant = JobGrant::new(&repository, &[(JobPermission::PullRequests, Level::Write)]);
+    let expires = forge.db.now().plus(Duration::from_secs(3600));
+    let (token, statements) = forge.tokens.create_for_job(1, grant, expires);
+    forge.db.execute(statements.to_vec()).await.unwrap();
+    let job = alice.token(token.reveal());
+
+    let comment = job
+        .send("POST ~/issues/1/comments", json!({"body": "x"}), 201)
+        .await
+        .json();
+    assert_eq!(
+        fields(&comment, "user/login user/type"),
+        "github-actions[bot] Bot"
+    );
+    job.send("POST ~/issues/1/labels", json!(["new"]), 200)
+        .await;
+    job.send(
+        "POST ~/issues/1/assignees",
+        json!({"assignees": ["bob"]}),
+        201,
+    )
+    .await;
+    for path in [
+        "~/pulls/1",
+        "~/pulls/1/files",
+        "~/pulls/1/commits",
+        "~/assignees",
+    ] {
+        job.get(path).await;
+    }
+    for path in ["~/issues", &format!("~/commits/{head}/pulls")] {
+        assert_eq!(pluck(&job.get(path).await, "number"), "1");
+    }
+    let found = job.get("/search/issues?q=repo:alice/project").await;
+    assert_eq!(pluck(&found["items"], "number"), "1");
+    let events = job.get("~/issues/events").await;
+    assert_eq!(pluck(&events, "issue/number"), "1 1");
+    job.send("POST ~/issues/2/comments", json!({"body": "x"}), 403)
+        .await;
+    let refused = job
+        .send("POST ~/issues", json!({"title": "x"}), 403)
+        .await
+        .json();
+    assert!(
+        fields(&refused, "message").contains("issues: write"),
+        "{refused}"
+    );
+    job.call("PUT ~/pulls/1/merge", 403).await;
+}
+
+#[tokio::test]
+async fn outsiders_see_neither_private_issues_nor_concealed_members() {
+    let (project, [alice, _, carol]) = start().await;
+    for (line, body) in [
+        ("POST /orgs", json!({"username": "acme"})),
+        (
+            "POST /orgs/acme/labels",
+            json!({"name": "shared", "color": "123456"}),
+        ),
+        (
+            "POST /orgs/acme/repos",
+            json!({"name": "open", "private": false}),
+        ),
+        (
+            "POST /orgs/acme/repos",
+            json!({"name": "secret", "private": true}),
+        ),
+    ] {
+        api::send(&project.forge, "alice", line, body, 201).await;
+    }
+    let [alice, carol] = [alice, carol].map(|it| it.under("/repos/acme/open"));
+    let issue = alice
+        .send(
+            "POST ~/issues",
+            json!({"title": "open", "labels": ["shared"]}),
+            201,
+        )
+        .await
+        .json();
+    assert_eq!(
+        fields(&issue, "labels/0/color author_association"),
+        "123456 MEMBER"
+    );
+    alice.call("DELETE ~/labels/shared", 422).await;
+    alice
+        .send(
+            "POST /repos/acme/secret/issues",
+            json!({"title": "secret", "body": "acme/open#1"}),
+            201,
+        )
+        .await;
+    let issue = carol.get("~/issues/1").await;
+    assert_eq!(fields(&issue, "author_association"), "COLLABORATOR");
+    for (client, count) in [(&alice, 2), (&carol, 1)] {
+        let found = client.get("/search/issues?q=org:acme").await;
+        assert_eq!(found["total_count"], count);
+        for path in ["/orgs/acme/issues?filter=all", "~/issues/1/timeline"] {
+            assert_eq!(
+                client.get(path).await.as_array().unwrap().len(),
+                count,
+                "{path}"
+            );
+        }
+    }
+    carol
+        .call("GET /search/issues?q=repo:acme/secret", 422)
+        .await;
+    carol.call("GET /repos/acme/secret/issues/1", 404).await;
+}
