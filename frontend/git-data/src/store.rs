@@ -10,7 +10,7 @@ use domain::{DbError, Forge, Repository, RepositoryKey};
 use git_id::ObjectId;
 use git_pack::{Header, Kind, Object};
 use platform_blobs::{Blob, BlobError, Blobs, Expected, Reference, WriteOptions};
-use platform_db::{Db, Guard, Schema, SqlBuilder, Statement, Value, sql};
+use platform_db::{Db, Guard, Schema, SqlBuilder, Statement, ToValue, Value, sql};
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use serde::{Deserialize, Serialize};
 
@@ -120,17 +120,17 @@ impl PendingStore {
         let (mut bytes, mut rows) = (Vec::<u8>::new(), Vec::new());
         for (id, Object { kind, data }) in objects {
             let (start, size) = (bytes.len() as u64, data.len() as u64);
-            let row = "($1, $2, $3, $4, $5, $6, $7, 0)";
-            rows.push(sql!(
-                row,
-                repository,
-                id.to_string(),
-                group,
-                kind.name(),
-                start,
-                size,
-                expires
-            ));
+            let row: [&dyn ToValue; 8] = [
+                &repository,
+                &id.to_string(),
+                &group,
+                &kind.name(),
+                &start,
+                &size,
+                &expires,
+                &false,
+            ];
+            rows.push(Vec::from(row.map(|value| value.to_value())));
             bytes.extend(data);
         }
         let is_full = sql!(
@@ -293,17 +293,11 @@ impl PurgeStep for PendingStore {
     }
 }
 
-fn insert_rows(rows: &[Statement]) -> Statement {
-    let mut insert = SqlBuilder::new(sql!(
-        "INSERT INTO pending_objects (repository_id, oid, group_id, kind, pos, size, expires, is_pushed) VALUES"
-    ));
-    for (index, row) in rows.iter().enumerate() {
-        if index > 0 {
-            insert.push(sql!(","));
-        }
-        insert.push(row.clone());
-    }
-    insert.build()
+fn insert_rows(rows: &[Vec<Value>]) -> Statement {
+    let insert = "INSERT INTO pending_objects (repository_id, oid, group_id, kind, pos, size, expires, is_pushed)";
+    SqlBuilder::new(sql!(insert))
+        .push_values(rows.to_vec())
+        .build()
 }
 
 /// Restricts a statement to some objects, in as many copies as their number needs.

@@ -4,18 +4,17 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::{Path, State};
-use domain::{Action, Repository, Unit};
-use frontend_content::{create_branch, resolve_commit};
+use domain::Unit;
+use frontend_content::resolve_commit;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
-use frontend_core::new_commit::branch_name;
 use frontend_core::permission::{Repo, Write};
 use frontend_core::{AppState, Committer};
 use git_id::{ObjectId, RefName};
 use git_services::Services;
 use git_store::{CommitWriteError, CommitWriter, RefUpdate, View};
 use http::StatusCode;
-use review_protection::RuleMove;
+use review_merge::rename_branch;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -60,7 +59,7 @@ async fn resolve_field(view: &View, field: &str, text: &str) -> Result<ObjectId,
     }
 }
 
-/// Moves or deletes a branch, unless it has left the commit `old`.
+/// Moves a branch, unless it has left the commit `old`.
 async fn swap(
     writer: &CommitWriter,
     (name, old): (RefName, ObjectId),
@@ -128,75 +127,20 @@ pub(crate) async fn update(
     responses((status = 204), (status = 409, description = "The branch moved meanwhile")),
 )]
 pub(crate) async fn rename(
-    State(state): State<Arc<AppState>>,
     Extension(module): Extension<GiteaModule>,
     committer: Committer,
     Path((_, _, old)): Path<(String, String, String)>,
     repo: Repo<Write>,
     Body(RenameBranchRepoOption { name: new }): Body<RenameBranchRepoOption>,
 ) -> Result<StatusCode, ApiError> {
-    let (view, viewer) = (View::open(&state.git, &repo).await?, &committer.viewer);
-    let (name, tip) = find(&view, &old)?;
-    if view.refs().get(&branch_name(&new)?).is_some() {
-        return Err(ApiError::invalid(format!(
-            "the branch {new} exists already"
-        )));
-    }
-    let is_default = view.refs().head_target() == Some(&name);
-    if is_default && !repo.allows(viewer, Action::Administer, Unit::Code) {
-        let message = "only an administrator of the repository may rename its default branch";
-        return Err(ApiError::new(StatusCode::FORBIDDEN, message));
-    }
-    let rule = module
-        .protection
-        .prepare_rename(viewer, &repo, &old, &new)
-        .await?;
-    let writer = committer.writer(&state, repo.into_inner(), Unit::Code);
-    // The task goes on if the client disconnects between the steps.
-    let steps = async move {
-        let created = new.clone();
-        writer
-            .write(move |context| create_branch(context.refs, &created, tip))
-            .await?;
-        let rest = async {
-            module
-                .follow(&writer.repository, [&old, &new], rule, is_default)
-                .await?;
-            Ok::<_, ApiError>(swap(&writer, (name, tip), None).await?)
-        };
-        Box::pin(rest).await.map_err(|error| {
-            let cause = error.message();
-            let message = format!("the branch {new} was created, but {old} was kept: {cause}");
-            ApiError::new(error.status(), message)
-        })
-    };
-    let task = tokio::spawn(domain::audit::Actor::current().scope(Box::pin(steps)));
-    let failed = |_| {
-        ApiError::new(
-            StatusCode::INTERNAL_SERVER_ERROR,
-            "renaming the branch failed",
-        )
-    };
-    task.await.map_err(failed)??;
+    rename_branch(
+        &module.pulls,
+        &module.protection,
+        &committer,
+        &repo,
+        old,
+        new,
+    )
+    .await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-impl GiteaModule {
-    /// Points everything that names a branch to its new name.
-    async fn follow(
-        &self,
-        repository: &Repository,
-        [old, new]: [&str; 2],
-        rule: Option<RuleMove>,
-        is_default: bool,
-    ) -> Result<(), ApiError> {
-        if let Some(rule) = rule {
-            self.protection.move_rule(repository, rule).await?;
-        }
-        if is_default {
-            let repositories = &self.protection.state.forge.repositories;
-            repositories.set_head(repository, new).await?;
-        }
-        Ok(self.pulls.follow_rename(repository, old, new).await?)
-    }
 }

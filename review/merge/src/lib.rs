@@ -24,6 +24,7 @@ mod model;
 mod pending;
 mod queue;
 mod queue_refs;
+mod rename;
 mod requirements;
 mod revert;
 mod schema;
@@ -52,6 +53,7 @@ pub use crate::model::{
     CommitMessage, DestroyReason, MergeGroup, MergeGroupAction, MergeGroupChanged, MergeOptions,
     MergeRequest, Outcome, PendingMerge, QueueEntry, Requirement, RequirementKind, Requirements,
 };
+pub use crate::rename::rename_branch;
 pub use crate::state::{AutoMerge, MergeState, auto_merges, queued_condition};
 
 /// The use cases of merging, and their module. Cheap to clone.

@@ -255,7 +255,7 @@ impl Editor {
         Ok(())
     }
 
-    fn check_writable(&self) -> Result<(), ProtectionError> {
+    pub(crate) fn check_writable(&self) -> Result<(), ProtectionError> {
         match self.scope.repository().and_then(|it| it.archived) {
             Some(_) => Err(ProtectionError::Archived),
             None => Ok(()),

@@ -10,6 +10,7 @@
 //!   are enforced by `review-merge`.
 
 mod api;
+mod branch;
 mod checks;
 mod edit;
 mod effective;
@@ -41,6 +42,7 @@ use platform_db::Schema;
 use utoipa_axum::router::OpenApiRouter;
 
 pub use api::CommitStatus;
+pub use branch::BranchEditor;
 pub use checks::RequiredCheck;
 pub use effective::EffectiveRules;
 pub use error::ProtectionError;

@@ -1,0 +1,135 @@
+//! Editing the protection of one branch, for clients that know no patterns.
+
+use domain::{DbError, Repository};
+use frontend_core::AppState;
+use frontend_core::permission::{Administer, Repo};
+
+use crate::edit::{Editor, set_pattern};
+use crate::limits::LIST_ITEMS;
+use crate::pattern::Pattern;
+use crate::people::ListChange;
+use crate::scope::Scope;
+use crate::store::RuleStore;
+use crate::{Allowlist, BranchRule, BranchSettings, ProtectionError};
+
+/// The repository's own rule for a branch. Saving never changes a pattern that other branches share:
+/// the branch then gets a rule of its own name, which takes precedence.
+pub struct BranchEditor {
+    /// The settings to save. They start as those that apply to the branch.
+    pub settings: BranchSettings,
+    branch: String,
+    repository: Repository,
+    editor: Editor,
+}
+
+impl BranchEditor {
+    /// Loads the rules of a repository for one of its branches.
+    #[boxed::future]
+    pub async fn load(
+        state: &AppState,
+        repo: &Repo<Administer>,
+        branch: &str,
+    ) -> Result<Self, DbError> {
+        let store = RuleStore::new(&state.forge);
+        let rules = store.own(repo).await?;
+        let applied = rules.branches.iter().find(|rule| rule.covers(branch, None));
+        Ok(Self {
+            settings: applied
+                .map(|rule| rule.settings.clone())
+                .unwrap_or_default(),
+            branch: branch.to_owned(),
+            repository: Repository::clone(repo),
+            editor: Editor {
+                scope: Scope::of(repo),
+                rules,
+                store,
+            },
+        })
+    }
+
+    /// Returns whether a rule of the repository applies to the branch.
+    pub fn is_protected(&self) -> bool {
+        self.matching().next().is_some()
+    }
+
+    /// Returns a list with its users or teams replaced by those of these names.
+    #[boxed::future]
+    pub async fn resolve(
+        &self,
+        present: &Allowlist,
+        users: Option<Vec<String>>,
+        teams: Option<Vec<String>>,
+    ) -> Result<Allowlist, ProtectionError> {
+        let mut list = present.clone();
+        let change = ListChange {
+            list: &mut list,
+            users: ("users", users),
+            teams: ("teams", teams),
+        };
+        self.editor
+            .store
+            .change_list(&self.editor.scope, change)
+            .await?;
+        Ok(list)
+    }
+
+    /// Stores the settings in the rule of the branch's name.
+    #[boxed::future]
+    pub async fn save(&mut self) -> Result<(), ProtectionError> {
+        self.editor.check_writable()?;
+        self.settings.normalize()?;
+        if self
+            .settings
+            .lists()
+            .iter()
+            .any(|list| list.users.len().max(list.teams.len()) > LIST_ITEMS)
+        {
+            return Err(ProtectionError::invalid(
+                "restrictions",
+                format!("at most {LIST_ITEMS} names are allowed"),
+            ));
+        }
+        let old = self.named();
+        let mut rule = old
+            .cloned()
+            .unwrap_or_else(|| self.editor.blank(&self.editor.rules.branches));
+        set_pattern(&mut rule, Some(self.branch.clone()))?;
+        if !matches!(rule.compiled, Pattern::Name(_)) {
+            return Err(ProtectionError::invalid(
+                "branch",
+                "its name reads as a pattern",
+            ));
+        }
+        rule.settings = self.settings.clone();
+        let id = self.editor.save(old, rule).await?.id;
+        self.editor.rules = self.editor.store.own(&self.repository).await?;
+        let is_shadowed = self.matching().next().is_some_and(|first| first.id != id);
+        if is_shadowed {
+            self.editor.reorder(&[id]).await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the rule of the branch's name.
+    #[boxed::future]
+    pub async fn delete(&self) -> Result<(), ProtectionError> {
+        let message = "a pattern protects it; change that rule in the repository's settings";
+        let rule = self
+            .named()
+            .ok_or_else(|| ProtectionError::invalid("branch", message))?;
+        self.editor.delete(rule).await
+    }
+
+    fn matching(&self) -> impl Iterator<Item = &BranchRule> {
+        self.editor
+            .rules
+            .branches
+            .iter()
+            .filter(|rule| rule.covers(&self.branch, None))
+    }
+
+    fn named(&self) -> Option<&BranchRule> {
+        self.matching()
+            .find(|rule| matches!(rule.compiled, Pattern::Name(_)))
+    }
+}
