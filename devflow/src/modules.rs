@@ -4,9 +4,11 @@ use std::sync::{Arc, LazyLock};
 
 use ci_actions::ActionsModule;
 use ci_artifacts::Artifacts;
+use ci_deployments::Deployments;
 use ci_dispatch::Dispatch;
 use ci_engine::Engine;
 use ci_logs::Logs;
+use ci_runs::LogDownloads;
 use ci_settings::Settings;
 use ci_triggers::Triggers;
 use ci_web::RunsModule;
@@ -98,17 +100,12 @@ pub(crate) fn features(
     let engine = Engine::new(state, config.ci.clone());
     let (analyzer, images, scanning) =
         scanning(&findings, &reviews, &registry, &engine, config, &http)?;
-    let (logs, artifacts) = (Logs::new(&engine, http.clone()), Artifacts::new(&engine));
-    let dispatch = Dispatch::new(&engine, &logs);
-    let triggers = Triggers::new(&engine, &reviews);
-    let refresher = triggers.clone();
-    let runs = RunsModule::new(&engine, &logs, &artifacts)
-        .with_workflow_refresh(move |repository| refresher.clone().refresh_workflows(repository));
+    let (ci, dispatch, ci_modules) = ci(&engine, &reviews, &findings, &http);
     let mirrors = MirrorsModule::new(Arc::clone(state), http.clone());
     let sso = SsoModule::new(state, config.read_sso()?, &http).map_err(anyhow::Error::msg)?;
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     let integrations = integrations(&engine, &reviews, &findings, &registry, config, &http)?;
-    let github = github(state);
+    let github = github(state, &ci);
     let mut modules: Modules = vec![
         Box::new(CodeModule),
         Box::new(HomeModule),
@@ -141,16 +138,9 @@ pub(crate) fn features(
         Box::new(WebhooksModule::new(&reviews, http.clone())),
         Box::new(imports.with_applications(config.read_import()?)),
         Box::new(mirrors),
-        Box::new(runs),
-        Box::new(triggers),
-        Box::new(Settings::new(&engine)),
-        Box::new(engine),
-        Box::new(logs),
-        Box::new(artifacts),
-        Box::new(dispatch.clone()),
         Box::new(github),
     ]);
-    modules.extend(integrations.into_iter().chain(scanning));
+    modules.extend([ci_modules, integrations, scanning].into_iter().flatten());
     Ok((modules, dispatch))
 }
 
@@ -166,9 +156,45 @@ fn issue_tracking(tracker: &Tracker) -> Modules {
     ]
 }
 
+/// Returns the modules of CI, and those of them that others call.
+fn ci(
+    engine: &Engine,
+    reviews: &Reviews,
+    findings: &Findings,
+    http: &HttpClient,
+) -> (github_actions::Services, Dispatch, Modules) {
+    let (logs, artifacts) = (Logs::new(engine, http.clone()), Artifacts::new(engine));
+    let dispatch = Dispatch::new(engine, &logs);
+    let triggers = Triggers::new(engine, reviews);
+    let refresher = triggers.clone();
+    let runs = RunsModule::new(engine, &logs, &artifacts)
+        .with_workflow_refresh(move |repository| refresher.clone().refresh_workflows(repository));
+    let sarif = SarifModule::new(findings, &reviews.pulls);
+    let modules: Modules = vec![
+        Box::new(runs),
+        Box::new(triggers.clone()),
+        Box::new(Settings::new(engine)),
+        Box::new(engine.clone()),
+        Box::new(logs.clone()),
+        Box::new(artifacts.clone()),
+        Box::new(dispatch.clone()),
+        Box::new(LogDownloads::new(engine, &logs)),
+        Box::new(Deployments::new(engine)),
+        Box::new(sarif.clone()),
+    ];
+    let services = github_actions::Services {
+        engine: engine.clone(),
+        logs,
+        artifacts,
+        triggers,
+        sarif,
+    };
+    (services, dispatch, modules)
+}
+
 /// Returns the module of GitHub's REST and GraphQL APIs.
-fn github(state: &Arc<AppState>) -> GithubModule {
-    let routes = github_accounts::routes();
+fn github(state: &Arc<AppState>, ci: &github_actions::Services) -> GithubModule {
+    let routes = github_accounts::routes().merge(github_actions::routes(ci));
     GithubModule::new(state, routes)
 }
 
@@ -221,7 +247,6 @@ fn scanning(
         Box::new(ActionsModule::new(engine, http.clone()).with_advisories(&advisories)),
         Box::new(advisories),
         Box::new(images.clone()),
-        Box::new(SarifModule::new(findings, pulls)),
         Box::new(DashboardModule::new(findings, pulls)),
         Box::new(suggestions),
         Box::new(analyzer.clone()),

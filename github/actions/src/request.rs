@@ -69,10 +69,11 @@ pub(crate) fn empty(status: StatusCode) -> Response {
 
 impl Request {
     async fn new(parts: &mut Parts, state: &Arc<AppState>, repo: Repository) -> Result<Box<Self>> {
+        let Ok(cx) = Context::from_request_parts(parts, state).await;
         let services = parts.extensions.get().cloned();
         Ok(Box::new(Self {
             services: services.ok_or_else(Error::not_found)?,
-            cx: Context::from_request_parts(parts, state).await?,
+            cx,
             parameters: path_parameters(parts).await?,
             repo,
         }))

@@ -10,9 +10,6 @@ use git_store::View;
 use github_core::{Context, Result, Time};
 use serde::Serialize;
 
-/// The bytes at which a message or a name is cut.
-const TEXT_BYTES: usize = 64 << 10;
-
 /// A commit without its parents and files.
 #[derive(Clone, Debug, Serialize)]
 pub struct SimpleCommit {
@@ -33,8 +30,8 @@ struct Person {
 impl Person {
     fn new(signature: &Signature) -> Self {
         Self {
-            name: truncate_lossy(&signature.name, TEXT_BYTES),
-            email: truncate_lossy(&signature.email, TEXT_BYTES),
+            name: truncate_lossy(&signature.name),
+            email: truncate_lossy(&signature.email),
         }
     }
 }
@@ -54,11 +51,13 @@ impl SimpleCommit {
         let view = View::open(&cx.state.git, repo).await?;
         let read = view.read(move |objects| {
             for id in ids.into_iter().filter(|id| objects.contains(id)) {
-                let commit = read_decoded_commit(objects, &id)?;
+                let Some(commit) = read_decoded_commit(objects, &id)? else {
+                    continue;
+                };
                 let model = Self {
                     id: id.to_string(),
                     tree_id: commit.tree.to_string(),
-                    message: truncate_lossy(commit.message.trim_ascii_end(), TEXT_BYTES),
+                    message: truncate_lossy(commit.message.trim_ascii_end()),
                     timestamp: Time(commit.committer.time),
                     author: Person::new(&commit.author),
                     committer: Person::new(&commit.committer),

@@ -91,7 +91,7 @@ impl MinimalPull {
         }
         let query = format!(
             "{SELECT} AND p.head_commit = $2 AND EXISTS \
-             (SELECT 1 FROM issues i WHERE i.id = p.issue_id AND i.closed IS NULL) ORDER BY p.number + 0 LIMIT $3"
+             (SELECT 1 FROM issues i WHERE i.id = p.issue_id AND i.is_closed + 0 = 0) ORDER BY p.number + 0 LIMIT $3"
         );
         let query = sql!(query, repo.key, head.to_string(), PER_COMMIT);
         let rows: Vec<PullRow> = cx.state.forge.db.fetch_all(query).await?;
