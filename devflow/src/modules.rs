@@ -105,7 +105,7 @@ pub(crate) fn features(
     let sso = SsoModule::new(state, config.read_sso()?, &http).map_err(anyhow::Error::msg)?;
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     let integrations = integrations(&engine, &reviews, &findings, &registry, config, &http)?;
-    let github = github(state, &ci);
+    let github = github(state, &merger, &ci);
     let mut modules: Modules = vec![
         Box::new(CodeModule),
         Box::new(HomeModule),
@@ -193,8 +193,10 @@ fn ci(
 }
 
 /// Returns the module of GitHub's REST and GraphQL APIs.
-fn github(state: &Arc<AppState>, ci: &github_actions::Services) -> GithubModule {
-    let routes = github_accounts::routes().merge(github_actions::routes(ci));
+fn github(state: &Arc<AppState>, merger: &Merger, ci: &github_actions::Services) -> GithubModule {
+    let routes = github_accounts::routes()
+        .merge(github_issues::routes(merger))
+        .merge(github_actions::routes(ci));
     GithubModule::new(state, routes)
 }
 
