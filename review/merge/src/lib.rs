@@ -21,6 +21,7 @@ pub mod limits;
 mod manual;
 mod merge;
 mod model;
+mod overview;
 mod pending;
 mod queue;
 mod queue_refs;
@@ -53,6 +54,7 @@ pub use crate::model::{
     CommitMessage, DestroyReason, MergeGroup, MergeGroupAction, MergeGroupChanged, MergeOptions,
     MergeRequest, Outcome, PendingMerge, QueueEntry, Requirement, RequirementKind, Requirements,
 };
+pub use crate::overview::{Overview, ReviewDecision};
 pub use crate::rename::rename_branch;
 pub use crate::state::{AutoMerge, MergeState, auto_merges, queued_condition};
 

@@ -312,7 +312,7 @@ fn methods(repository: &Repository, rules: &EffectiveRules, lacks_key: bool) -> 
 }
 
 /// Returns the requirements that need no query.
-fn state_items(pull: &Pull) -> Vec<Requirement> {
+pub(crate) fn state_items(pull: &Pull) -> Vec<Requirement> {
     let ended = match () {
         () if pull.merge.is_some() => Some("The pull request is merged."),
         () if !pull.is_open() => Some("The pull request is closed."),

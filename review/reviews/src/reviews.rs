@@ -76,8 +76,9 @@ pub(crate) fn select(condition: platform_db::Statement) -> SqlBuilder {
 /// Starts a query for the reviews that a viewer may see.
 fn visible(viewer: &Viewer, repository: &Repository, pull: &Pull) -> Result<SqlBuilder> {
     authorize(viewer, repository, Kind::Pull, Action::Read)?;
-    let condition = "issue_id = $1 AND (sequence > 0 OR author_id = $2)";
-    Ok(select(sql!(condition, pull.issue.id, viewer.account())))
+    let mut query = select(sql!("issue_id = $1 AND", pull.issue.id));
+    query.push(Reviews::visible_condition(viewer));
+    Ok(query)
 }
 
 /// Checks the message of a dismissal or of a commit.
@@ -91,6 +92,24 @@ pub(crate) fn check_message(message: &str) -> Result<String> {
 }
 
 impl Reviews {
+    /// Returns the SQL condition that the review `r` is submitted or the viewer's own.
+    pub fn visible_condition(viewer: &Viewer) -> platform_db::Statement {
+        sql!("(r.sequence > 0 OR r.author_id = $1)", viewer.account())
+    }
+
+    /// Loads reviews that are submitted or the viewer's own. The caller checks access to their pull requests.
+    #[boxed::future]
+    pub async fn by_ids(&self, viewer: &Viewer, ids: &[ReviewId]) -> Result<Vec<Review>, DbError> {
+        let mut reviews: Vec<Review> = Vec::new();
+        for ids in ids.chunks(REVIEWS_PER_QUERY) {
+            let query = select(Self::visible_condition(viewer))
+                .push_in("AND id", ids)
+                .build();
+            reviews.append(&mut self.db().fetch_all(query).await?);
+        }
+        Ok(reviews)
+    }
+
     /// Lists the submitted reviews, oldest first, and then the viewer's pending one.
     #[boxed::future]
     pub async fn list(

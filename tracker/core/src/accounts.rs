@@ -120,11 +120,19 @@ impl Tracker {
         repository: &Repository,
         slice: Slice,
     ) -> Result<Page<Owner>> {
+        let ids = Self::select_visible_assignable(viewer, repository)?;
+        Ok(self.page_of_users(ids, slice).await?)
+    }
+
+    /// Returns a query for the ids of the users that [`Self::visible_assignable`] lists.
+    pub fn select_visible_assignable(
+        viewer: &Viewer,
+        repository: &Repository,
+    ) -> Result<Statement> {
         Self::authorize_assignable(viewer, repository)?;
         let [issues, pulls] = Kind::ALL.map(|kind| is_granted(repository, kind));
         let select = sql!("SELECT u.id FROM users u WHERE u.is_active = 1 AND (");
-        let ids = concat([select, issues, sql!("OR"), pulls, sql!(")")]);
-        Ok(self.page_of_users(ids, slice).await?)
+        Ok(concat([select, issues, sql!("OR"), pulls, sql!(")")]))
     }
 
     /// Finds a user whom the viewer may see, or for an insider one who can be assigned in the repository.

@@ -260,7 +260,8 @@ impl Tracker {
     }
 
     /// Loads those of some comments that exist, in the given order.
-    pub(crate) async fn comments_by_ids(&self, ids: &[EntryId]) -> Result<Vec<Comment>, DbError> {
+    #[boxed::future]
+    pub async fn comments_by_ids(&self, ids: &[EntryId]) -> Result<Vec<Comment>, DbError> {
         let comments: Vec<Comment> = fetch_in(&self.db, [SELECT, ""], ids, ROWS_PER_QUERY).await?;
         let mut comments: HashMap<_, _> = comments.into_iter().map(|it| (it.id, it)).collect();
         Ok(ids.iter().filter_map(|id| comments.remove(id)).collect())

@@ -65,6 +65,16 @@ pub enum TextField {
 }
 
 impl Condition {
+    /// Returns its SQL, for a query whose issues are `i`.
+    pub fn into_sql(self) -> Statement {
+        self.sql
+    }
+
+    /// Returns whether a query should start from its index rather than from the repository's.
+    pub fn yields_ids(&self) -> bool {
+        self.yields_ids
+    }
+
     /// Wraps an SQL condition on the issue `i`.
     pub fn new(condition: Statement) -> Self {
         Self {

@@ -13,6 +13,12 @@ use crate::{
 };
 
 impl Label {
+    /// The SQL condition that the repository `r` can use the label `l`, for queries over several repositories.
+    pub const IS_USABLE: &'static str = "l.owner_id IN (r.id, r.owner_id) \
+         AND ((l.is_organization = 0 AND l.owner_id = r.id) OR (l.is_organization = 1 \
+         AND l.owner_id = r.owner_id AND NOT EXISTS (SELECT 1 FROM labels o WHERE o.owner_id = r.id \
+         AND o.is_organization = 0 AND o.name_key = l.name_key)))";
+
     /// The colour of a label that is created without one.
     pub const DEFAULT_COLOR: &'static str = "ededed";
 }

@@ -151,6 +151,12 @@ impl Label {
 }
 
 impl Tracker {
+    /// Loads those of some labels that exist.
+    #[boxed::future]
+    pub async fn labels_by_ids(&self, ids: &[LabelId]) -> Result<Vec<Label>, DbError> {
+        fetch_in(&self.db, [&format!("{SELECT} id"), ""], ids, IDS_PER_QUERY).await
+    }
+
     /// Lists an owner's own labels by name.
     #[boxed::future]
     pub async fn labels(
@@ -206,7 +212,8 @@ impl Tracker {
     }
 
     /// Loads the labels of issues. Those of an organisation that a repository has left are omitted.
-    pub(crate) async fn labels_of(
+    #[boxed::future]
+    pub async fn labels_of(
         &self,
         issues: &[IssueId],
     ) -> Result<HashMap<IssueId, Vec<Label>>, DbError> {
@@ -217,8 +224,7 @@ impl Tracker {
         let links: Vec<(IssueId, LabelId)> =
             fetch_in(&self.db, query, issues, ROWS_PER_QUERY).await?;
         let ids = distinct(links.iter().map(|link| link.1));
-        let select = format!("{SELECT} id");
-        let labels: Vec<Label> = fetch_in(&self.db, [&select, ""], &ids, IDS_PER_QUERY).await?;
+        let labels = self.labels_by_ids(&ids).await?;
         let mut by_issue: HashMap<_, Vec<Label>> = HashMap::new();
         for (issue, id) in links {
             by_issue

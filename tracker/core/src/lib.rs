@@ -90,7 +90,7 @@ pub use reactions::ReactionTotal;
 pub use record::{Recorded, clear_review_request};
 pub use search::reindex;
 pub use subscriptions::Subscription;
-pub use timeline::EntryScope;
+pub use timeline::{EntryScope, has_readable_source};
 pub use types::{
     Attachment, AttachmentId, CloseReason, Comment, CommentDetails, EntryId, Issue, IssueDetails,
     IssueEdit, IssueId, Kind, Label, LabelEdit, LabelId, LabelOwner, Milestone, MilestoneEdit,

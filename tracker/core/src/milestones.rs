@@ -41,7 +41,8 @@ impl Milestone {
     }
 
     /// Limits its counts to what the viewer may read.
-    fn seen_by(self, viewer: &Viewer, repository: &Repository) -> Self {
+    #[must_use]
+    pub fn seen_by(self, viewer: &Viewer, repository: &Repository) -> Self {
         match Kind::ALL.map(|kind| authorize(viewer, repository, kind, Action::Read).is_ok()) {
             [true, true] => self,
             [_, reads_pulls] => self.counting_only(Kind::of(reads_pulls)),

@@ -23,7 +23,7 @@ fn visible_entries(viewer: &Viewer, issue: &Issue) -> Statement {
 }
 
 /// Returns `AND` and the condition that the viewer may read the source of the entry `t`.
-fn has_readable_source(viewer: &Viewer) -> Statement {
+pub fn has_readable_source(viewer: &Viewer) -> Statement {
     let start = "AND (t.source_issue_id IS NULL \
          OR EXISTS (SELECT 1 FROM issues i WHERE i.id = t.source_issue_id AND";
     concat([

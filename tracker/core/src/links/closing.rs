@@ -156,6 +156,17 @@ impl Issue {
 }
 
 impl Tracker {
+    /// Returns the numbers in its own repository that a pull request names with a closing keyword.
+    #[boxed::future]
+    pub async fn closing_numbers(&self, repository: &Repository, pull: &Issue) -> Result<Vec<u64>> {
+        let mut found = addresses(&self.words(&pull.title, &[&pull.body]).await?, REFERENCES);
+        found.retain(|(address, closes)| {
+            let named = address.repository.as_ref();
+            *closes && named.is_none_or(|(owner, name)| repository.is_at(owner, name))
+        });
+        Ok(crate::query::distinct(found.iter().map(|it| it.0.number)))
+    }
+
     /// Returns an account as a viewer, and a repository with its grant, if both still exist.
     async fn act_as(
         &self,

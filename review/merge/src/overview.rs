@@ -1,0 +1,168 @@
+//! The merge states and review decisions of a list of pull requests.
+//!
+//! What they share is read once. A pull request is evaluated alone only where a branch rule or a blocking issue
+//! decides.
+
+use std::collections::HashMap;
+
+use domain::statuses::StatusState;
+use domain::{Repository, Viewer};
+use git_id::ObjectId;
+use platform_db::{sql, text_enum};
+use review_protection::EffectiveRules;
+use review_pulls::Pull;
+use review_reviews::conditions::verdicts;
+use tracker_core::query::{concat, distinct, is_in};
+use tracker_core::{Condition, IssueId, Relation, Verdict};
+
+use crate::error::Result;
+use crate::limits::PULLS_PER_QUERY;
+use crate::requirements::state_items;
+use crate::{MergeState, Merger, RequirementKind, queued_condition};
+
+text_enum! {
+    /// Where the reviews of a pull request stand. The names are GitHub's.
+    pub enum ReviewDecision {
+        /// It has the approvals that its rules require.
+        Approved = "APPROVED",
+        /// A writer requests changes.
+        ChangesRequested = "CHANGES_REQUESTED",
+        /// It lacks a required approval.
+        ReviewRequired = "REVIEW_REQUIRED",
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Flags {
+    is_approved: bool,
+    is_rejected: bool,
+    is_queued: bool,
+    has_blockers: bool,
+}
+
+/// What is known of some pull requests of one repository. Its methods take one of those.
+#[derive(Debug)]
+pub struct Overview<'a> {
+    merger: &'a Merger,
+    repository: &'a Repository,
+    rules: HashMap<String, EffectiveRules>,
+    flags: HashMap<IssueId, Flags>,
+    statuses: HashMap<ObjectId, StatusState>,
+}
+
+impl<'a> Overview<'a> {
+    /// Reads the rules, verdicts and statuses of pull requests. Checks no permission.
+    #[boxed::future]
+    pub async fn load(
+        merger: &'a Merger,
+        repository: &'a Repository,
+        pulls: &[&Pull],
+    ) -> Result<Overview<'a>> {
+        let (mut rules, mut flags, mut statuses) = (HashMap::new(), HashMap::new(), HashMap::new());
+        let branches = distinct(pulls.iter().map(|it| &it.base_branch));
+        for branch in branches {
+            rules.insert(
+                branch.clone(),
+                merger.protection.branch_rules(repository, branch).await?,
+            );
+        }
+        let blocked =
+            "EXISTS (SELECT 1 FROM issue_relations x WHERE x.issue_id = i.id AND x.relation = $1)";
+        let conditions = [
+            verdicts(Verdict::Approved, 1),
+            verdicts(Verdict::ChangesRequested, 1),
+            queued_condition(),
+            Condition::new(sql!(blocked, Relation::BlockedBy)),
+        ];
+        let columns = concat(conditions.map(|it| {
+            concat([
+                sql!(", (CASE WHEN"),
+                it.into_sql(),
+                sql!("THEN 1 ELSE 0 END)"),
+            ])
+        }));
+        let select = concat([
+            sql!("SELECT i.id"),
+            columns,
+            sql!("FROM issues i WHERE i.id"),
+        ]);
+        let forge = &merger.state().forge;
+        for pulls in pulls.chunks(PULLS_PER_QUERY as usize) {
+            let query = is_in(select.clone(), pulls.iter().map(|it| it.issue.id));
+            let rows: Vec<(IssueId, bool, bool, bool, bool)> = forge.db.fetch_all(query).await?;
+            for (id, is_approved, is_rejected, is_queued, has_blockers) in rows {
+                flags.insert(
+                    id,
+                    Flags {
+                        is_approved,
+                        is_rejected,
+                        is_queued,
+                        has_blockers,
+                    },
+                );
+            }
+            let heads = Vec::from_iter(pulls.iter().map(|it| it.head()));
+            statuses.extend(forge.statuses.combined(repository.key, &heads).await?);
+        }
+        Ok(Self {
+            merger,
+            repository,
+            rules,
+            flags,
+            statuses,
+        })
+    }
+
+    fn flags(&self, pull: &Pull) -> Flags {
+        self.flags.get(&pull.issue.id).copied().unwrap_or_default()
+    }
+
+    /// Returns the rules of a pull request's base branch.
+    pub fn rules(&self, pull: &Pull) -> &EffectiveRules {
+        &self.rules[&pull.base_branch]
+    }
+
+    /// Returns whether a pull request is in a merge queue.
+    pub fn is_queued(&self, pull: &Pull) -> bool {
+        self.flags(pull).is_queued
+    }
+
+    /// Returns the same as [`Merger::merge_state`].
+    #[boxed::future]
+    pub async fn merge_state(&self, viewer: &Viewer, pull: &Pull) -> Result<MergeState> {
+        let is_plain = self.rules(pull).is_empty()
+            && !self.flags(pull).has_blockers
+            && state_items(pull).iter().all(|it| it.is_met);
+        if !is_plain {
+            return self.merger.merge_state(viewer, self.repository, pull).await;
+        }
+        Ok(match self.statuses.get(&pull.head()) {
+            Some(state) if !state.has_passed() => MergeState::Unstable,
+            _ => MergeState::Clean,
+        })
+    }
+
+    /// Returns the decision, or `None` if nobody objects and no approval is required.
+    #[boxed::future]
+    pub async fn review_decision(&self, pull: &Pull) -> Result<Option<ReviewDecision>> {
+        use RequirementKind::{Approvals, CodeOwners, LastPush};
+        let flags = self.flags(pull);
+        if flags.is_rejected {
+            return Ok(Some(ReviewDecision::ChangesRequested));
+        }
+        let mut decision = None;
+        for rule in self.rules(pull).iter() {
+            for item in Box::pin(self.merger.review_items(self.repository, pull, rule)).await? {
+                match item.kind {
+                    Approvals | CodeOwners | LastPush if !item.is_met => {
+                        return Ok(Some(ReviewDecision::ReviewRequired));
+                    }
+                    CodeOwners if !flags.is_approved => {}
+                    Approvals | CodeOwners | LastPush => decision = Some(ReviewDecision::Approved),
+                    _ => {}
+                }
+            }
+        }
+        Ok(decision)
+    }
+}
