@@ -102,7 +102,8 @@ impl Merger {
         }
         let new = NewPull {
             issue: NewIssue {
-                title: pull_title.unwrap_or_else(|| title.chars().take(TITLE_CHARS).collect()),
+                title: pull_title
+                    .map_or_else(|| title.chars().take(TITLE_CHARS).collect(), str::to_owned),
                 body: body.map_or_else(|| format!("Reverts #{number}."), str::to_owned),
                 ..NewIssue::default()
             },

@@ -5,6 +5,7 @@ mod edit;
 mod list;
 mod manage;
 mod read;
+mod template;
 mod triage;
 
 pub(crate) use create::numbers;

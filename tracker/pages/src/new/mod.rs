@@ -13,7 +13,6 @@ use frontend_ui::visitor::CurrentUser;
 use http::StatusCode;
 use maud::html;
 use serde::Deserialize;
-use tracker_core::limits::ASSIGNEES;
 use tracker_core::{Kind, NewIssue, authorize, authorize_participant};
 use tracker_templates::{IssueTemplate, IssueTemplates};
 use tracker_ui::{Context, Editor, Result, Selection, Uploads, files_field, refusal};
@@ -54,31 +53,15 @@ fn allows_blank(context: &Context, found: &IssueTemplates) -> bool {
 
 /// Finds labels and accounts by name. Unknown ones are skipped.
 async fn select(context: &Context, labels: &[String], assignees: &[String]) -> Result<Selection> {
-    let mut selection = Selection::default();
-    if !labels.is_empty() {
-        let usable = context.tracker.usable_labels(&context.repo).await?;
-        let find = |name: &String| {
-            usable
-                .iter()
-                .find(|label| label.name.to_lowercase() == name.to_lowercase())
-        };
-        selection.label = labels
-            .iter()
-            .filter_map(find)
-            .map(|label| label.id)
-            .collect();
-    }
-    for name in assignees.iter().take(ASSIGNEES) {
-        let account = context
-            .tracker
-            .state
-            .forge
-            .accounts
-            .by_name(name.trim_start_matches('@'))
-            .await?;
-        selection.assignee.extend(account.map(|account| account.id));
-    }
-    Ok(selection)
+    let (label, assignee) = context
+        .tracker
+        .resolve_template_names(&context.repo, labels, assignees)
+        .await?;
+    Ok(Selection {
+        label,
+        assignee,
+        ..Selection::default()
+    })
 }
 
 /// `GET /{owner}/{repo}/issues/new`. Query parameters fill in the form, as on GitHub.
