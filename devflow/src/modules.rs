@@ -105,7 +105,8 @@ pub(crate) fn features(
     let sso = SsoModule::new(state, config.read_sso()?, &http).map_err(anyhow::Error::msg)?;
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     let integrations = integrations(&engine, &reviews, &findings, &registry, config, &http)?;
-    let github = github(state, &merger, &ci);
+    let webhooks = WebhooksModule::new(&reviews, http.clone());
+    let github = github(state, &merger, &ci, &webhooks);
     let mut modules: Modules = vec![
         Box::new(CodeModule),
         Box::new(HomeModule),
@@ -135,7 +136,7 @@ pub(crate) fn features(
         Box::new(reviews.clone()),
         Box::new(merger.clone()),
         Box::new(PullPagesModule::new(&merger).with_analysis(&analyzer)),
-        Box::new(WebhooksModule::new(&reviews, http.clone())),
+        Box::new(webhooks),
         Box::new(imports.with_applications(config.read_import()?)),
         Box::new(mirrors),
         Box::new(github),
@@ -193,8 +194,14 @@ fn ci(
 }
 
 /// Returns the module of GitHub's REST and GraphQL APIs.
-fn github(state: &Arc<AppState>, merger: &Merger, ci: &github_actions::Services) -> GithubModule {
+fn github(
+    state: &Arc<AppState>,
+    merger: &Merger,
+    ci: &github_actions::Services,
+    webhooks: &WebhooksModule,
+) -> GithubModule {
     let routes = github_accounts::routes()
+        .merge(github_accounts::hook_routes(webhooks))
         .merge(github_issues::routes(merger))
         .merge(github_actions::routes(ci));
     GithubModule::new(state, routes)

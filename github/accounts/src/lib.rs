@@ -1,6 +1,7 @@
 //! GitHub's REST routes of users, organisations, teams and webhooks.
 
 mod collaborators;
+mod hooks;
 mod keys;
 mod members;
 mod memberships;
@@ -13,6 +14,8 @@ mod teams;
 mod users;
 
 use github_core::Routes;
+
+pub use hooks::hook_routes;
 
 /// Returns the routes of accounts, and those that describe the server.
 pub fn routes() -> Routes {

@@ -5,9 +5,8 @@ use git_id::ObjectId;
 use git_services::Services as _;
 use platform_db::{Batch, Guard, sql};
 use review_pulls::Pull;
-use tracker_core::Change;
 use tracker_core::limits::BODY_CHARS;
-use tracker_core::{Verdict, validate_text};
+use tracker_core::{Change, Verdict, validate_text};
 
 use crate::anchor::start_thread;
 use crate::error::{Result, ReviewError};

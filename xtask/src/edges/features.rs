@@ -160,6 +160,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "frontend-orgs",
             "frontend-repositories",
             "github-core",
+            "integrations-webhooks",
         ],
     ),
     ("github-core", &[]),

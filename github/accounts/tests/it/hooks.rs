@@ -1,0 +1,96 @@
+//! The routes of webhooks. No background job runs, so nothing is sent.
+
+use frontend_core::Module;
+use frontend_orgs::OrgsModule;
+use github_testkit::{Client, pluck};
+use integrations_webhooks::WebhooksModule;
+use platform_outbound::{HttpClient, OutboundConfig};
+use platform_testkit::api;
+use review_pulls::Pulls;
+use review_reviews::Reviews;
+use serde_json::json;
+use tracker_core::Tracker;
+
+#[tokio::test]
+async fn repositories_and_organisations_have_hooks_in_githubs_format() {
+    let project = Box::pin(github_testkit::project(|state| {
+        let reviews = Reviews::new(&Pulls::new(&Tracker::new(state)));
+        let client = HttpClient::new(&OutboundConfig::default()).unwrap();
+        let webhooks = WebhooksModule::new(&reviews, client);
+        let routes = github_accounts::hook_routes(&webhooks);
+        let modules: Vec<Box<dyn Module>> =
+            vec![Box::new(webhooks), Box::new(OrgsModule::new(state))];
+        (modules, routes)
+    }))
+    .await;
+    api::send(
+        &project.forge,
+        "alice",
+        "POST /orgs",
+        json!({ "username": "acme" }),
+        201,
+    )
+    .await;
+    let url = format!("http://{}/receiver", project.forge.address);
+    for holder in ["/repos/alice/project", "/orgs/acme"] {
+        let alice = Client::new(&project.forge).by("alice").under(holder);
+        for refused in [
+            json!({}),
+            json!({ "config": { "url": url, "insecure_ssl": "1" } }),
+            json!({ "config": { "url": url }, "name": "email" }),
+            json!({ "config": { "url": url }, "events": ["issue_label"] }),
+        ] {
+            alice.send("POST ~/hooks", refused, 422).await;
+        }
+        let new =
+            json!({ "name": "web", "config": { "url": url, "secret": "s", "insecure_ssl": "0" } });
+        let created = alice.send("POST ~/hooks", new.clone(), 201).await.json();
+        let again = alice.send("POST ~/hooks", new, 422).await;
+        assert!(again.text().contains("Hook already exists on this"));
+        assert_eq!(alice.get("~/hooks").await, json!([created]));
+        alice.by("bob").call("GET ~/hooks", 403).await;
+
+        let hook = alice.under(&format!("{holder}/hooks/{}", created["id"]));
+        let mut config = json!({ "url": url, "secret": "********", "insecure_ssl": "0", "content_type": "form" });
+        assert_eq!(hook.get("~/config").await, config);
+        config["content_type"] = json!("json");
+        assert_eq!(
+            hook.send("PATCH ~/config", config.clone(), 200)
+                .await
+                .json(),
+            config
+        );
+        Box::pin(check_deliveries(&hook)).await;
+        if holder.starts_with("/repos") {
+            hook.call("POST ~/tests", 204).await;
+            assert!(pluck(&hook.get("~/deliveries").await, "event").contains("push"));
+        }
+        let edit = json!({ "add_events": ["pull_request"], "remove_events": ["push"] });
+        hook.send("PATCH ~", edit, 200).await;
+        assert_eq!(hook.get("~").await["events"], json!(["pull_request"]));
+        hook.call("DELETE ~", 204).await;
+        hook.call("GET ~", 404).await;
+    }
+}
+
+async fn check_deliveries(hook: &Client) {
+    let path = format!("~/deliveries/{}", hook.get("~/deliveries").await[0]["id"]);
+    assert_eq!(
+        hook.get(&path).await["request"]["payload"]["hook"]["name"],
+        "web"
+    );
+    hook.call(&format!("POST {path}/attempts"), 202).await;
+    hook.call("POST ~/pings", 204).await;
+    let all = hook.get("~/deliveries").await;
+    assert_eq!(pluck(&all, "event"), "ping ping ping");
+    let first = hook.call("GET ~/deliveries?per_page=2", 200).await;
+    let next = first
+        .header("link")
+        .and_then(|it| it.split(['<', '>']).nth(1));
+    assert_eq!(
+        hook.get(next.expect("a second page")).await,
+        json!([all[2]])
+    );
+    assert_eq!(hook.get("~/deliveries?status=success").await, json!([]));
+    hook.call("GET ~/deliveries?cursor=x", 422).await;
+}
