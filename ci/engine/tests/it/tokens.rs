@@ -1,5 +1,5 @@
 use ci_engine::Conclusion::Success;
-use ci_engine::NewRun;
+use ci_engine::{JobApi, NewRun};
 use ci_testkit::{Harness, context, create_repository};
 use http::HeaderMap;
 use platform_testkit::{Request, git};
@@ -145,5 +145,49 @@ async fn a_jobs_token_has_its_permissions_in_its_repository_while_it_runs() {
         h.finish(&task, Success).await;
         assert!(h.engine.running_job(&bearer(runtime_token)).await.is_err());
         assert!(!git_succeeds(&h, token, "ls-remote", "alice/app").await);
+    }
+}
+
+#[tokio::test]
+async fn a_refusal_names_the_missing_permission() {
+    let h = start().await;
+    h.push("alice/app", "main", &[("README.md", "App")]).await;
+    create_repository(&h.forge, &h.alice, "private", true).await;
+    let write = "add `contents: write` under `permissions:`";
+    for (api, permissions, metadata, command, message) in [
+        (
+            JobApi::Github,
+            "permissions: {}",
+            200,
+            "ls-remote",
+            "add `contents: read`",
+        ),
+        (JobApi::Github, "", 200, "push", write),
+        (
+            JobApi::Gitea,
+            "permissions: {checks: write}",
+            404,
+            "ls-remote",
+            "not found",
+        ),
+        (JobApi::Gitea, "", 200, "push", write),
+    ] {
+        let new = NewRun {
+            api,
+            ..h.new_run(&workflow(permissions, &["a: {RUNS}"]))
+        };
+        let task = h.take(&h.start_run(new).await, "a").await;
+        let token = context(&task, "token");
+        for (name, status) in [("app", metadata), ("private", 404)] {
+            let request = Request::get(&format!("/api/v1/repos/alice/{name}")).token(token);
+            assert_eq!(h.forge.send(request).await.status, status, "{api:?} {name}");
+        }
+        let url = format!("http://x:{token}@{}/alice/app", h.forge.address);
+        let error = git::fails(
+            &h.forge.path("alice/app"),
+            &[command, &url, "HEAD:refs/heads/new"],
+        )
+        .await;
+        assert!(error.contains(message), "{error}");
     }
 }

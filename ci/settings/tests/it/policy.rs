@@ -92,3 +92,20 @@ async fn only_owners_have_a_limit_on_running_jobs() {
     let policy = w.engine.policy(&w.repository).await.unwrap();
     assert_eq!(policy.max_running_jobs, Some(3));
 }
+
+#[tokio::test]
+async fn a_repository_chooses_the_api_of_its_jobs() {
+    let w = World::start().await;
+    let script = r#"
+        GET /repos/alice/app/actions/job-api -> 200 "api":"github"
+        PUT /repos/alice/app/actions/job-api {"api":"v4"} -> 422 gitea
+        PUT /repos/alice/app/actions/job-api {"api":"gitea"} -> 200
+        PUT /repos/alice/app/actions/policy/options {} -> 200
+        GET /repos/alice/app/actions/job-api -> 200 "api":"gitea""#;
+    w.call(script).await;
+    w.save(PAGES, "/job-api", "api=github").await;
+    assert_eq!(
+        w.get("/repos/alice/app/actions/job-api").await["api"],
+        "github"
+    );
+}

@@ -2,9 +2,27 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+/// Makes a test for each API of jobs from a function that takes one.
+macro_rules! with_each_api {
+    ($name:ident) => {
+        mod $name {
+            #[tokio::test]
+            async fn gitea() {
+                Box::pin(super::$name(super::JobApi::Gitea)).await;
+            }
+
+            #[tokio::test]
+            async fn github() {
+                Box::pin(super::$name(super::JobApi::Github)).await;
+            }
+        }
+    };
+}
+
 mod approvals;
 mod automations;
 mod dispatch;
+mod job_api;
 mod others;
 mod pulls;
 mod push;
@@ -15,7 +33,7 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use ci_engine::{Assignee, Config, Engine, Json, Run, RunId, select_runs};
+use ci_engine::{Assignee, Config, Engine, JobApi, Json, Run, RunId, select_runs};
 use ci_triggers::Triggers;
 use frontend_core::Module;
 use frontend_releases::ReleasesModule;
@@ -86,6 +104,13 @@ fn workflow(on: &str) -> String {
 impl World {
     async fn start() -> Self {
         Self::start_with(Config::default()).await
+    }
+
+    async fn with_api(api: JobApi) -> Self {
+        let world = Self::start().await;
+        let key = world.repository().await.key;
+        world.engine.db.execute(api.save(key)).await.unwrap();
+        world
     }
 
     async fn start_with(config: Config) -> Self {

@@ -1,14 +1,14 @@
 //! Issues, releases, packages and other runs.
 
-use ci_engine::{RunChanged, Status};
+use ci_engine::{JobApi, RunChanged, Status};
 use platform_testkit::{Request, api};
 use serde_json::json;
 
 use crate::{World, add, assert_event, change, workflow};
 
-#[tokio::test]
-async fn issues_and_comments_run_on_the_default_branch() {
-    let world = World::start().await;
+with_each_api!(issues_and_comments_run_on_the_default_branch);
+async fn issues_and_comments_run_on_the_default_branch(api: JobApi) {
+    let world = World::with_api(api).await;
     let workflows = [
         ("comment", "issue_comment"),
         ("issue", "{issues: {types: [opened, unlabeled, locked]}}"),
@@ -50,7 +50,10 @@ async fn issues_and_comments_run_on_the_default_branch() {
 
     world.commit("topic", &[("a", "a")]).await;
     world.open("bob", "topic").await;
-    for (number, merged) in [(1, json!(null)), (2, json!(false))] {
+    for (number, merged) in [
+        (1, json!(null)),
+        (2, json!((api == JobApi::Gitea).then_some(false))),
+    ] {
         change(
             &world,
             &format!("POST /issues/{number}/comments"),
@@ -74,9 +77,9 @@ async fn issues_and_comments_run_on_the_default_branch() {
     world.expect(&[]).await;
 }
 
-#[tokio::test]
-async fn releases_run_on_their_tag_and_packages_on_the_default_branch() {
-    let world = World::start().await;
+with_each_api!(releases_run_on_their_tag_and_packages_on_the_default_branch);
+async fn releases_run_on_their_tag_and_packages_on_the_default_branch(api: JobApi) {
+    let world = World::with_api(api).await;
     let workflows = [
         ("any", "release"),
         ("package", "registry_package"),
@@ -151,9 +154,9 @@ async fn push_image(world: &World, tag: &str) {
     }
 }
 
-#[tokio::test]
-async fn a_chain_of_workflow_runs_ends() {
-    let world = World::start().await;
+with_each_api!(a_chain_of_workflow_runs_ends);
+async fn a_chain_of_workflow_runs_ends(api: JobApi) {
+    let world = World::with_api(api).await;
     // A run whose only job is skipped completes by itself.
     let named = |name: &str, on: &str| format!("name: {name}\n{}    if: false\n", workflow(on));
     let next = named(

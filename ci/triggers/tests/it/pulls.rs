@@ -1,6 +1,6 @@
 //! Pull requests, forks and the merge queue.
 
-use ci_engine::{Conclusion, ForkApproval, Policy, Scope};
+use ci_engine::{Conclusion, ForkApproval, JobApi, Policy, Scope};
 use domain::permissions::AccessLevel;
 use serde_json::json;
 
@@ -10,9 +10,9 @@ const CI: &str = "ci pull_request pull/1/merge";
 const TARGET: &str = "target pull_request_target heads/main";
 const ALL: [&str; 3] = [CI, "docs pull_request pull/1/merge", TARGET];
 
-#[tokio::test]
-async fn a_pull_request_runs_on_its_merge() {
-    let world = World::start().await;
+with_each_api!(a_pull_request_runs_on_its_merge);
+async fn a_pull_request_runs_on_its_merge(api: JobApi) {
+    let world = World::with_api(api).await;
     let workflows = [
         ("ci", "{pull_request: {branches: [main]}}"),
         ("docs", "{pull_request: {paths: ['docs/**']}}"),
@@ -148,9 +148,9 @@ async fn add_collaborator(world: &World, owner: &str, user: &str) {
     put.await.unwrap();
 }
 
-#[tokio::test]
-async fn a_fork_waits_for_approval_by_its_author_and_its_pusher() {
-    let world = World::start().await;
+with_each_api!(a_fork_waits_for_approval_by_its_author_and_its_pusher);
+async fn a_fork_waits_for_approval_by_its_author_and_its_pusher(api: JobApi) {
+    let world = World::with_api(api).await;
     add(
         &world,
         "main",
@@ -219,9 +219,9 @@ async fn a_fork_waits_for_approval_by_its_author_and_its_pusher() {
     assert_eq!(runs[0].conclusion, Some(Conclusion::Failure));
 }
 
-#[tokio::test]
-async fn a_merge_group_runs_until_it_is_destroyed() {
-    let world = World::start().await;
+with_each_api!(a_merge_group_runs_until_it_is_destroyed);
+async fn a_merge_group_runs_until_it_is_destroyed(api: JobApi) {
+    let world = World::with_api(api).await;
     let base = add(&world, "main", &[("ci", "[merge_group, push]")]).await;
     let head = world.commit("topic", &[("a", "a")]).await;
     world

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ci_engine::{Conclusion, Config};
+use ci_engine::{Conclusion, Config, JobApi};
 use platform_jobs::{RefUpdate, RefsPushed};
 use serde_json::json;
 
@@ -23,9 +23,9 @@ impl World {
     }
 }
 
-#[tokio::test]
-async fn workflows_are_found_in_all_directories_and_spellings() {
-    let world = World::start().await;
+with_each_api!(workflows_are_found_in_all_directories_and_spellings);
+async fn workflows_are_found_in_all_directories_and_spellings(api: JobApi) {
+    let world = World::with_api(api).await;
     let (clean, large) = (
         workflow("push"),
         workflow("push") + &"#\n".repeat(300 << 10),
@@ -78,9 +78,9 @@ async fn workflows_are_found_in_all_directories_and_spellings() {
     world.expect(&[]).await;
 }
 
-#[tokio::test]
-async fn filters_select_branches_tags_and_paths() {
-    let world = World::start().await;
+with_each_api!(filters_select_branches_tags_and_paths);
+async fn filters_select_branches_tags_and_paths(api: JobApi) {
+    let world = World::with_api(api).await;
     let workflows = [
         ("code", "{push: {paths-ignore: ['**.md', '.github/**']}}"),
         (
@@ -113,7 +113,9 @@ async fn filters_select_branches_tags_and_paths() {
             "topic push heads/a/b",
         ])
         .await;
-    let expected = json!({ "/created": true, "/commits/0/message": "change docs/b.md\n" });
+    let ending = if api == JobApi::Gitea { "\n" } else { "" };
+    let expected =
+        json!({ "/created": true, "/commits/0/message": format!("change docs/b.md{ending}") });
     assert_event(&world, &runs[0], expected).await;
     assert_event(
         &world,

@@ -100,7 +100,7 @@ jobs:
     for line in [
         "cannot add or change workflow files",
         "writer status 403",
-        "writer issue 404",
+        "writer issue 403",
         "reporter status 201",
         "reporter issue 201",
     ] {

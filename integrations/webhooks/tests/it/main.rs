@@ -5,6 +5,7 @@
 mod automations;
 mod delivery;
 mod events;
+mod github;
 mod large_pushes;
 mod manage;
 mod packages;
@@ -82,7 +83,8 @@ fn modules(state: &Arc<AppState>, allow: &str) -> Vec<Box<dyn Module>> {
         Box::new(IssueApiModule::new(&reviews.pulls.tracker)),
         Box::new(Protection::new(state)),
         Box::new(reviews.pulls.clone()),
-        Box::new(reviews),
+        Box::new(reviews.clone()),
+        Box::new(review_merge::Merger::new(&reviews, &Protection::new(state))),
         Box::new(webhooks),
     ]
 }

@@ -5,6 +5,7 @@
 mod actions;
 mod commands;
 mod containers;
+mod github;
 mod limits;
 mod steps;
 mod support;

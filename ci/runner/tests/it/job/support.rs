@@ -47,6 +47,9 @@ pub(super) struct Job {
     /// The runner's `PATH`.
     pub(super) path: String,
     pub(super) has_id_token: bool,
+    pub(super) has_github_api: bool,
+    /// The path of the server's URL. Archives are served only without one.
+    pub(super) sub_path: &'static str,
     /// Archives by `OWNER/NAME@REF`, after the server if there is one.
     pub(super) archives: BTreeMap<String, Vec<u8>>,
 }
@@ -74,6 +77,8 @@ impl Job {
             docker_host: None,
             path: std::env::var_os("PATH").unwrap().into_string().unwrap(),
             has_id_token: false,
+            has_github_api: false,
+            sub_path: "",
             archives: BTreeMap::new(),
         }
     }
@@ -120,7 +125,7 @@ impl Job {
         let directory = parent.path().join("job");
         std::fs::create_dir_all(directory.join("temp/leftover")).unwrap();
         let downloads = Arc::default();
-        let server_url = serve(self.archives, Arc::clone(&downloads)).await;
+        let server_url = serve(self.archives, Arc::clone(&downloads)).await + self.sub_path;
         let home = parent.path().display().to_string();
         let setup = Setup {
             name: format!("job{}", parent.path().file_name().unwrap().display()),
@@ -139,7 +144,7 @@ impl Job {
                 ..Settings::default()
             },
         };
-        self.task.context = Some(context(self.has_id_token));
+        self.task.context = Some(context(self.has_id_token, self.has_github_api));
         let source = String::from_utf8_lossy(&self.task.workflow_payload).into_owned();
         let (sender, mut receiver) = mpsc::channel(1);
         let cancel = CancellationToken::new();
@@ -177,7 +182,7 @@ pub(super) fn gzip(bytes: &[u8]) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-fn context(has_id_token: bool) -> Struct {
+fn context(has_id_token: bool, has_github_api: bool) -> Struct {
     let contexts = json!({
         "matrix": {"os": "linux", "version": 3},
         "strategy": {"job-index": 1},
@@ -190,7 +195,7 @@ fn context(has_id_token: bool) -> Struct {
         "ref_protected": false, "event_name": "push", "server_url": "https://replaced.example",
         "event": {"commits": [{"message": "Add a test"}], "size": 1},
         "token": TOKEN, "gitea_runtime_token": RUNTIME_TOKEN, "gitea_default_actions_url": "self",
-        DETAILS_KEY: json!({"contexts": contexts, "has_id_token": has_id_token}).to_string(),
+        DETAILS_KEY: json!({"contexts": contexts, "has_id_token": has_id_token, "has_github_api": has_github_api}).to_string(),
     }))
 }
 
@@ -240,11 +245,19 @@ async fn serve(archives: BTreeMap<String, Vec<u8>>, downloads: Arc<Mutex<Vec<Str
             None => Err((StatusCode::NOT_FOUND, format!("no such action: {name}"))),
         }
     };
-    let router = axum::Router::new().route(ACTION_ROUTE, axum::routing::get(handler));
+    let router = axum::Router::new()
+        .route(ACTION_ROUTE, axum::routing::get(handler))
+        .route("/git/api/v3/echo", axum::routing::any(echo));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(async { axum::serve(listener, router).await });
     url
+}
+
+/// Responds with a request's address, two of its headers and its body.
+async fn echo(uri: axum::http::Uri, headers: HeaderMap, body: String) -> String {
+    let [token, client] = ["authorization", "x-forwarded-for"].map(|name| headers.get(name));
+    format!("{uri} {token:?} {client:?} {body}\n")
 }
 
 /// A job that has ended.
