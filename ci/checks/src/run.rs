@@ -258,12 +258,40 @@ impl Checks {
         filter: &RunFilter,
         slice: Slice,
     ) -> Result<Page<CheckRun>, DbError> {
+        let (column, test) = match parent {
+            Parent::Commit(id) => ("head_sha", sql!("= $1", id.to_string())),
+            Parent::Suite(id) => ("id", sql!("= $1", id)),
+        };
+        self.runs_where(scope, column, test, filter, slice).await
+    }
+
+    /// Like [`Self::runs`], as one list for a page of suites.
+    #[boxed::future]
+    pub async fn runs_of_suites(
+        &self,
+        scope: Scope,
+        suites: &[i64],
+        filter: &RunFilter,
+        slice: Slice,
+    ) -> Result<Page<CheckRun>, DbError> {
+        let test = SqlBuilder::new(sql!("")).push_in("", suites).build();
+        self.runs_where(scope, "id", test, filter, slice).await
+    }
+
+    /// Lists the check runs of the suites whose `column` passes a test.
+    async fn runs_where(
+        &self,
+        scope: Scope,
+        column: &str,
+        test: Statement,
+        filter: &RunFilter,
+        slice: Slice,
+    ) -> Result<Page<CheckRun>, DbError> {
         let (mut reported, mut jobs) = (select_reported(scope), select_jobs(scope));
         for (query, run, suite) in [(&mut reported, "c", "s"), (&mut jobs, "j", "r")] {
-            query.push(match parent {
-                Parent::Commit(id) => sql!(format!("AND {suite}.head_sha = $1"), id.to_string()),
-                Parent::Suite(id) => sql!(format!("AND {suite}.id = $1"), id),
-            });
+            query
+                .push(sql!(format!("AND {suite}.{column}")))
+                .push(test.clone());
             if let Some(name) = &filter.name {
                 query.push(sql!(
                     format!("AND {run}.name = $1"),

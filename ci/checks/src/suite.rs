@@ -120,8 +120,24 @@ impl Checks {
         filter: &SuiteFilter,
         slice: Slice,
     ) -> Result<Page<CheckSuite>, DbError> {
-        let [mut reported, mut ci] =
-            select(scope, &sql!("AND s.head_sha = $1", commit.to_string()));
+        self.suites_of_commits(scope, &[*commit], filter, slice)
+            .await
+    }
+
+    /// Like [`Self::suites`], as one list for a page of commits.
+    #[boxed::future]
+    pub async fn suites_of_commits(
+        &self,
+        scope: Scope,
+        commits: &[ObjectId],
+        filter: &SuiteFilter,
+        slice: Slice,
+    ) -> Result<Page<CheckSuite>, DbError> {
+        let commits: Vec<String> = commits.iter().map(ObjectId::to_string).collect();
+        let condition = SqlBuilder::new(sql!("AND"))
+            .push_in("s.head_sha", &commits)
+            .build();
+        let [mut reported, mut ci] = select(scope, &condition);
         if let Some(name) = &filter.check_name {
             for (query, rows) in [(&mut reported, RUNS), (&mut ci, JOBS)] {
                 let has_name = format!("AND EXISTS (SELECT 1 {rows} AND name = $1)");
