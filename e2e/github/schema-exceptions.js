@@ -7,6 +7,10 @@
 export const UNDESCRIBED_ROUTES = [
   // It has a schema of its own.
   /^POST \/graphql$/,
+  // github.com describes it, and runs from forks need it here too.
+  /\/actions\/runs\/\{run_id\}\/approve$/,
+  // The action upload-sarif calls these.
+  /\/code-scanning\/(analysis|analysis\/status|codeql-action\/features)$/,
   // The list of served routes.
   /^GET \/routes$/,
   // GitHub serves these without describing them, and gh and go-github use them.
