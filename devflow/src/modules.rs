@@ -16,6 +16,7 @@ use frontend::{AppState, Module};
 use frontend_admin::{AdminModule, RepositoryPolicies};
 use frontend_code::CodeModule;
 use frontend_core::cluster::ClusterSource;
+use frontend_git_data::GitData;
 use frontend_home::{ActivityModule, HomeModule};
 use frontend_oauth::OauthModule;
 use frontend_orgs::OrgsModule;
@@ -221,6 +222,7 @@ fn integrations(
     let platform = Platform::new(&settings, http, engine, reviews, findings, &insights);
     Ok(vec![
         Box::new(insights),
+        Box::new(GitData::new(&engine.state)),
         Box::new(McpModule::new(&engine.state)),
         Box::new(platform.map_err(anyhow::Error::msg)?),
         Box::new(RolloutsModule::new(registry)),

@@ -6,6 +6,7 @@ mod api;
 mod automations;
 mod caller;
 mod handover;
+mod new_repository;
 mod pages;
 mod rules;
 mod transfer;
@@ -17,6 +18,8 @@ use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use utoipa_axum::router::OpenApiRouter;
 
 pub use caller::Caller;
+pub use new_repository::team_for_new_repository;
+pub use transfer::{Started, start as start_transfer};
 
 /// The routes and pages of organisations and of access to repositories.
 #[derive(Debug)]

@@ -11,7 +11,7 @@ use http::StatusCode;
 use crate::rules::may_change_teams;
 
 /// The result of starting a transfer.
-pub(crate) enum Started {
+pub enum Started {
     /// The repository has its new owner.
     Moved(Box<Repository>),
     /// The named owner has to accept it.
@@ -20,7 +20,8 @@ pub(crate) enum Started {
 
 /// Moves a repository if the viewer may create repositories for the new owner, and otherwise offers
 /// it.
-pub(crate) async fn start(
+#[boxed::future]
+pub async fn start(
     state: &AppState,
     viewer: &Viewer,
     repository: &Repo<Own>,

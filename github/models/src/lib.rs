@@ -1,4 +1,7 @@
 //! GitHub's JSON models of issues, pull requests, commits, releases and checks.
 
+pub mod commit;
+pub mod diff;
 pub mod issues;
 pub mod release;
+pub mod repository_search;

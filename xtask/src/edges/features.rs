@@ -104,6 +104,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("frontend-code-ui", &[]),
     ("frontend-content", &["frontend-ssh"]),
+    ("frontend-git-data", &[]),
     ("frontend-home", &[]),
     ("frontend-oauth", &[]),
     ("frontend-orgs", &[]),
@@ -165,6 +166,20 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("github-core", &[]),
     (
+        "github-repositories",
+        &[
+            "frontend-git-data",
+            "frontend-orgs",
+            "frontend-releases",
+            "frontend-repositories",
+            "github-core",
+            "github-models",
+            "review-merge",
+            "review-protection",
+            "review-pulls",
+        ],
+    ),
+    (
         "github-issues",
         &[
             "github-core",
@@ -188,7 +203,10 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         ],
     ),
     ("integrations-mirrors", &["git-client"]),
-    ("integrations-gitea", &["review-protection", "review-pulls"]),
+    (
+        "integrations-gitea",
+        &["review-merge", "review-protection", "review-pulls"],
+    ),
     (
         "integrations-import",
         &[

@@ -1,0 +1,214 @@
+//! GitHub's settings, applied to a rule. Settings that GitHub lacks keep their values.
+//!
+//! Statuses and reviews are checked only when a pull request is merged, so requiring either turns
+//! direct pushes off.
+
+use std::collections::HashSet;
+
+use github_core::{Error, Result, Unsupported};
+use review_protection::{Allowlist, BranchEditor, BranchSettings};
+use serde::Deserialize;
+
+use super::model::requires_reviews;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+#[expect(dead_code, reason = "unsupported fields act by being parsed")]
+pub(super) struct Protection {
+    required_status_checks: Option<Checks>,
+    required_pull_request_reviews: Option<Reviews>,
+    restrictions: Option<People>,
+    enforce_admins: bool,
+    required_linear_history: bool,
+    required_conversation_resolution: bool,
+    required_signatures: Option<bool>,
+    allow_force_pushes: bool,
+    allow_deletions: bool,
+    block_creations: Unsupported,
+    lock_branch: Unsupported,
+    allow_fork_syncing: Unsupported,
+}
+
+impl Protection {
+    pub(super) async fn apply(self, editor: &mut BranchEditor) -> Result<()> {
+        let settings = &mut editor.settings;
+        settings.block_admin_merge_override = self.enforce_admins;
+        settings.require_linear_history = self.required_linear_history;
+        settings.require_resolved_threads = self.required_conversation_resolution;
+        settings.require_signed_commits = self
+            .required_signatures
+            .unwrap_or(settings.require_signed_commits);
+        settings.enable_force_push = self.allow_force_pushes;
+        settings.enable_deletion = self.allow_deletions;
+        remove_checks(settings);
+        remove_reviews(settings);
+        self.required_status_checks
+            .unwrap_or_default()
+            .apply(settings)?;
+        if let Some(reviews) = self.required_pull_request_reviews {
+            reviews.apply(editor).await?;
+        }
+        let list = match self.restrictions {
+            Some(people) => Some(
+                editor
+                    .resolve(
+                        &editor.settings.mergers,
+                        Some(people.users),
+                        Some(people.teams),
+                    )
+                    .await?,
+            ),
+            None => None,
+        };
+        restrict(&mut editor.settings, list);
+        Ok(())
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct People {
+    users: Vec<String>,
+    teams: Vec<String>,
+    #[serde(rename = "apps")]
+    _apps: Unsupported,
+}
+
+impl People {
+    fn is_empty(&self) -> bool {
+        self.users.is_empty() && self.teams.is_empty()
+    }
+}
+
+/// Sets who may push and merge; `None` allows every writer.
+pub(super) fn restrict(settings: &mut BranchSettings, list: Option<Allowlist>) {
+    settings.enable_push_whitelist = list.is_some();
+    settings.enable_merge_whitelist = list.is_some();
+    settings.pushers = list.unwrap_or_default();
+    settings.mergers = settings.pushers.clone();
+}
+
+#[derive(Default, Deserialize)]
+pub(super) struct Checks {
+    strict: Option<bool>,
+    contexts: Option<Vec<String>>,
+    checks: Option<Vec<Check>>,
+}
+
+#[derive(Deserialize)]
+struct Check {
+    context: String,
+    /// Only -1, which stands for any source, can be enforced.
+    app_id: Option<i64>,
+}
+
+impl Checks {
+    pub(super) fn apply(self, settings: &mut BranchSettings) -> Result<()> {
+        settings.block_on_outdated_branch =
+            self.strict.unwrap_or(settings.block_on_outdated_branch);
+        if self
+            .checks
+            .iter()
+            .flatten()
+            .any(|check| check.app_id.is_some_and(|id| id != -1))
+        {
+            return Err(Error::unsupported("app_id"));
+        }
+        if self.contexts.is_some() || self.checks.is_some() {
+            let mut names = self.contexts.unwrap_or_default();
+            names.extend(self.checks.into_iter().flatten().map(|check| check.context));
+            set_contexts(settings, names);
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn set_contexts(settings: &mut BranchSettings, mut names: Vec<String>) {
+    let (had_reviews, mut seen) = (requires_reviews(settings), HashSet::new());
+    names.retain(|name| !name.trim().is_empty() && seen.insert(name.clone()));
+    if settings.enable_status_check == names.is_empty() {
+        settings.enable_push = names.is_empty() && (settings.enable_push || !had_reviews);
+    }
+    settings.enable_status_check = !names.is_empty();
+    settings.status_check_job_names |= !names.is_empty();
+    settings.status_check_contexts = names;
+    // A rule that only turned pushes off must still do so once the checks are removed again.
+    settings.block_on_rejected_reviews |= had_reviews && !requires_reviews(settings);
+}
+
+pub(super) fn remove_checks(settings: &mut BranchSettings) {
+    settings.block_on_outdated_branch = false;
+    set_contexts(settings, Vec::new());
+}
+
+#[derive(Deserialize)]
+pub(super) struct Reviews {
+    dismiss_stale_reviews: Option<bool>,
+    require_code_owner_reviews: Option<bool>,
+    require_last_push_approval: Option<bool>,
+    required_approving_review_count: Option<u32>,
+    dismissal_restrictions: Option<People>,
+    bypass_pull_request_allowances: Option<People>,
+}
+
+impl Reviews {
+    pub(super) async fn apply(self, editor: &mut BranchEditor) -> Result<()> {
+        if self
+            .dismissal_restrictions
+            .is_some_and(|people| !people.is_empty())
+        {
+            return Err(Error::unsupported("dismissal_restrictions"));
+        }
+        if let Some(people) = self.bypass_pull_request_allowances {
+            if !people.is_empty() && editor.settings.enable_status_check {
+                let message =
+                    "bypass_pull_request_allowances would also bypass the required status checks";
+                return Err(Error::custom("ProtectedBranch", message));
+            }
+            editor.settings.enable_bypass_allowlist = !people.is_empty();
+            let list = editor
+                .resolve(
+                    &editor.settings.bypassers,
+                    Some(people.users),
+                    Some(people.teams),
+                )
+                .await?;
+            editor.settings.bypassers = list;
+        }
+        let settings = &mut editor.settings;
+        if !requires_reviews(settings) {
+            settings.required_approvals = 1;
+        }
+        (settings.enable_push, settings.block_on_rejected_reviews) = (false, true);
+        settings.required_approvals = self
+            .required_approving_review_count
+            .unwrap_or(settings.required_approvals);
+        for (setting, value) in [
+            (
+                &mut settings.dismiss_stale_approvals,
+                self.dismiss_stale_reviews,
+            ),
+            (
+                &mut settings.require_code_owner_approval,
+                self.require_code_owner_reviews,
+            ),
+            (
+                &mut settings.require_last_push_approval,
+                self.require_last_push_approval,
+            ),
+        ] {
+            *setting = value.unwrap_or(*setting);
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn remove_reviews(settings: &mut BranchSettings) {
+    settings.required_approvals = 0;
+    settings.block_on_rejected_reviews = false;
+    settings.dismiss_stale_approvals = false;
+    settings.require_code_owner_approval = false;
+    settings.require_last_push_approval = false;
+    settings.enable_bypass_allowlist = false;
+    settings.enable_push |= !settings.enable_status_check;
+}

@@ -1,0 +1,175 @@
+//! The request body that creates or changes a repository.
+
+use axum::http::StatusCode;
+use domain::Unit;
+use domain::permissions::Units;
+use domain::repositories::{Edit, MergeMethod, MergeOption, RepositoryVisibility};
+use frontend_repositories::FieldError;
+use github_core::{Error, Result, Unsupported};
+use serde::Deserialize;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+#[expect(dead_code, reason = "unsupported fields act by being parsed")]
+pub(super) struct Settings {
+    name: Option<String>,
+    description: Option<String>,
+    homepage: Option<String>,
+    private: Option<bool>,
+    visibility: Option<String>,
+    default_branch: Option<String>,
+    archived: Option<bool>,
+    is_template: Option<bool>,
+    has_issues: Option<bool>,
+    has_pull_requests: Option<bool>,
+    has_projects: Option<bool>,
+    has_wiki: Option<bool>,
+    has_downloads: Option<bool>,
+    allow_merge_commit: Option<bool>,
+    allow_squash_merge: Option<bool>,
+    allow_rebase_merge: Option<bool>,
+    delete_branch_on_merge: Option<bool>,
+
+    // Only for a new repository.
+    pub(super) auto_init: bool,
+    pub(super) gitignore_template: String,
+    pub(super) license_template: String,
+    pub(super) team_id: i64,
+
+    // Fixed here, so only the value that describes this server is accepted.
+    allow_auto_merge: Option<bool>,
+    allow_forking: Option<bool>,
+    allow_update_branch: Option<bool>,
+    use_squash_pr_title_as_default: Option<bool>,
+    squash_merge_commit_title: Option<String>,
+    merge_commit_title: Option<String>,
+    pull_request_creation_policy: Option<String>,
+    squash_merge_commit_message: Option<String>,
+    merge_commit_message: Option<String>,
+    has_discussions: Unsupported,
+    web_commit_signoff_required: Unsupported,
+    security_and_analysis: Unsupported,
+    custom_properties: Unsupported,
+}
+
+impl Settings {
+    /// Returns the changes to a repository of this visibility.
+    pub(super) fn to_edit(&self, present: RepositoryVisibility) -> Result<Edit<'_>> {
+        self.check_fixed()?;
+        // `gh` sends `private: false` beside `visibility: internal`, so the latter decides.
+        let visibility = match self.visibility.as_deref().filter(|name| !name.is_empty()) {
+            Some(name) => Some(
+                RepositoryVisibility::parse(&name.to_ascii_lowercase()).ok_or_else(|| {
+                    Error::invalid(
+                        "Repository",
+                        "visibility",
+                        "use public, internal or private",
+                    )
+                })?,
+            ),
+            None => self
+                .private
+                .filter(|private| *private != present.is_private())
+                .map(RepositoryVisibility::private_if),
+        };
+        let method = MergeOption::Method;
+        let options = [
+            (method(MergeMethod::Merge), self.allow_merge_commit),
+            (method(MergeMethod::Squash), self.allow_squash_merge),
+            (method(MergeMethod::Rebase), self.allow_rebase_merge),
+            // GitHub lacks these two methods. Left on, they would get around a method that is turned off.
+            (
+                method(MergeMethod::RebaseMerge),
+                self.allow_merge_commit.filter(|is_on| !is_on),
+            ),
+            (
+                method(MergeMethod::FastForward),
+                self.allow_rebase_merge.filter(|is_on| !is_on),
+            ),
+            (MergeOption::DeleteBranch, self.delete_branch_on_merge),
+        ];
+        Ok(Edit {
+            name: self.name.as_deref(),
+            description: self.description.as_deref(),
+            website: self.homepage.as_deref(),
+            visibility,
+            default_branch: self.default_branch.as_deref(),
+            is_archived: self.archived,
+            is_template: self.is_template,
+            enable: self.units(true),
+            disable: self.units(false),
+            merge_options: options
+                .into_iter()
+                .filter_map(|(option, is_on)| Some((option, is_on?)))
+                .collect(),
+            ..Edit::default()
+        })
+    }
+
+    fn units(&self, value: bool) -> Units {
+        let flags = [
+            (Unit::Issues, self.has_issues),
+            (Unit::Pulls, self.has_pull_requests),
+            (Unit::Projects, self.has_projects),
+            (Unit::Wiki, self.has_wiki),
+            (Unit::Releases, self.has_downloads),
+        ];
+        flags
+            .into_iter()
+            .filter(|(_, flag)| *flag == Some(value))
+            .map(|(unit, _)| unit)
+            .collect()
+    }
+
+    fn check_fixed(&self) -> Result<()> {
+        let is_not =
+            |text: &Option<String>, ours: &str| text.as_ref().is_some_and(|text| text != ours);
+        let differences = [
+            // On GitHub, turning this off leaves releases on.
+            ("has_downloads", self.has_downloads == Some(false)),
+            ("allow_auto_merge", self.allow_auto_merge == Some(false)),
+            ("allow_forking", self.allow_forking == Some(false)),
+            (
+                "allow_update_branch",
+                self.allow_update_branch == Some(false),
+            ),
+            (
+                "use_squash_pr_title_as_default",
+                self.use_squash_pr_title_as_default == Some(false),
+            ),
+            (
+                "squash_merge_commit_title",
+                is_not(&self.squash_merge_commit_title, "PR_TITLE"),
+            ),
+            (
+                "merge_commit_title",
+                is_not(&self.merge_commit_title, "MERGE_MESSAGE"),
+            ),
+            (
+                "squash_merge_commit_message",
+                is_not(&self.squash_merge_commit_message, "COMMIT_MESSAGES"),
+            ),
+            (
+                "merge_commit_message",
+                is_not(&self.merge_commit_message, "PR_TITLE"),
+            ),
+            (
+                "pull_request_creation_policy",
+                is_not(&self.pull_request_creation_policy, "all"),
+            ),
+        ];
+        let found = differences.into_iter().find(|(_, differs)| *differs);
+        found.map_or(Ok(()), |(field, _)| Err(Error::unsupported(field)))
+    }
+}
+
+/// Converts an error from creating or editing. GitHub reports a name that is taken as 422.
+pub(super) fn refusal(FieldError { field, error }: FieldError) -> Error {
+    match (field, error.status()) {
+        (Some("name"), StatusCode::CONFLICT) => {
+            Error::custom("Repository", "name already exists on this account")
+        }
+        (Some("default_branch"), _) => Error::custom("Repository", error.message()),
+        _ => error.into(),
+    }
+}

@@ -1,0 +1,10 @@
+//! Tests of the routes through HTTP and real git.
+
+#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
+
+mod branches;
+mod commits;
+mod contents;
+mod fixture;
+mod git;
+mod repositories;
