@@ -4,6 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use ci_actions::ActionsModule;
 use ci_artifacts::Artifacts;
+use ci_checks::Checks;
 use ci_deployments::Deployments;
 use ci_dispatch::Dispatch;
 use ci_engine::Engine;
@@ -107,7 +108,8 @@ pub(crate) fn features(
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     let integrations = integrations(&engine, &reviews, &findings, &registry, config, &http)?;
     let webhooks = WebhooksModule::new(&reviews, http.clone());
-    let github = github(state, &merger, &ci, &webhooks);
+    let releases = ReleasesModule::new(state);
+    let github = github(state, &merger, &ci, &webhooks, &releases);
     let mut modules: Modules = vec![
         Box::new(CodeModule),
         Box::new(HomeModule),
@@ -118,7 +120,7 @@ pub(crate) fn features(
         Box::new(OauthModule::new(state)),
         Box::new(PasskeysModule::new(state, config.passkeys)),
         Box::new(LicenseModule::new(state)),
-        Box::new(ReleasesModule::new(state)),
+        Box::new(releases),
         Box::new(WikiModule::new(state)),
         Box::new(admin.with_cluster(Arc::clone(&cluster))),
         Box::new(RegistryModule::new(&registry)),
@@ -136,7 +138,11 @@ pub(crate) fn features(
         Box::new(GiteaModule::new(&pulls, &protection)),
         Box::new(reviews.clone()),
         Box::new(merger.clone()),
-        Box::new(PullPagesModule::new(&merger).with_analysis(&analyzer)),
+        Box::new(
+            PullPagesModule::new(&merger)
+                .with_analysis(&analyzer)
+                .with_checks(&Checks::new(&engine)),
+        ),
         Box::new(webhooks),
         Box::new(imports.with_applications(config.read_import()?)),
         Box::new(mirrors),
@@ -178,6 +184,7 @@ fn ci(
         Box::new(Settings::new(engine)),
         Box::new(engine.clone()),
         Box::new(logs.clone()),
+        Box::new(Checks::new(engine)),
         Box::new(artifacts.clone()),
         Box::new(dispatch.clone()),
         Box::new(LogDownloads::new(engine, &logs)),
@@ -200,11 +207,14 @@ fn github(
     merger: &Merger,
     ci: &github_actions::Services,
     webhooks: &WebhooksModule,
+    releases: &ReleasesModule,
 ) -> GithubModule {
     let routes = github_accounts::routes()
         .merge(github_accounts::hook_routes(webhooks))
         .merge(github_issues::routes(merger))
-        .merge(github_actions::routes(ci));
+        .merge(github_actions::routes(ci))
+        .merge(github_actions::check_routes(&ci.engine))
+        .merge(github_repositories::release_routes(releases.store()));
     GithubModule::new(state, routes)
 }
 

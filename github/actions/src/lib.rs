@@ -2,6 +2,7 @@
 
 mod artifacts;
 mod caches;
+mod checks;
 mod code_scanning;
 mod deployments;
 mod request;
@@ -18,6 +19,8 @@ use ci_logs::Logs;
 use ci_triggers::Triggers;
 use github_core::Routes;
 use review_sarif::SarifModule;
+
+pub use checks::check_routes;
 
 /// The features that the routes call. Their modules must be mounted, and so must
 /// [`ci_deployments::Deployments`], [`ci_runs::LogDownloads`] and those of runners and CI settings.

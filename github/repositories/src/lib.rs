@@ -6,6 +6,7 @@ mod contents;
 mod git;
 mod limits;
 mod protection;
+mod releases;
 mod repositories;
 mod request;
 mod search;
@@ -13,6 +14,8 @@ mod search;
 use github_core::Routes;
 use review_protection::Protection;
 use review_pulls::Pulls;
+
+pub use releases::release_routes;
 
 /// Returns all routes but those of releases. Creating git objects needs the module `GitData`.
 pub fn routes(pulls: &Pulls, protection: &Protection) -> Routes {

@@ -117,6 +117,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "github-actions",
         &[
+            "ci-checks",
             "ci-artifacts",
             "ci-deployments",
             "ci-dispatch",
@@ -168,6 +169,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "github-repositories",
         &[
+            "frontend-releases",
             "frontend-git-data",
             "frontend-orgs",
             "frontend-releases",

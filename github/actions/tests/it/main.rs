@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 mod artifacts;
+mod checks;
 mod code_scanning;
 mod deployments;
 mod runs;

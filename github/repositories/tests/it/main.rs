@@ -7,4 +7,5 @@ mod commits;
 mod contents;
 mod fixture;
 mod git;
+mod releases;
 mod repositories;
