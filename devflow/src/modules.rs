@@ -211,6 +211,10 @@ fn github(
 ) -> GithubModule {
     let routes = github_accounts::routes()
         .merge(github_accounts::hook_routes(webhooks))
+        .merge(github_repositories::routes(
+            &merger.reviews.pulls,
+            &merger.protection,
+        ))
         .merge(github_issues::routes(merger))
         .merge(github_actions::routes(ci))
         .merge(github_actions::check_routes(&ci.engine))

@@ -11,6 +11,8 @@ export const UNDESCRIBED_ROUTES = [
   /\/actions\/runs\/\{run_id\}\/approve$/,
   // The action upload-sarif calls these.
   /\/code-scanning\/(analysis|analysis\/status|codeql-action\/features)$/,
+  // GitHub still serves these, and gh and PyGithub use them.
+  /^GET .*\/git\/refs(\/\{ref\})?$/,
   // The list of served routes.
   /^GET \/routes$/,
   // GitHub serves these without describing them, and gh and go-github use them.

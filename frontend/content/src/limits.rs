@@ -32,3 +32,6 @@ pub(crate) const MAX_REF_SEGMENTS: usize = 32;
 
 /// The most objects that the error about an ambiguous id names.
 pub(crate) const MAX_SHOWN_CANDIDATES: usize = 10;
+
+/// The largest series of patches that is sent, in bytes.
+pub(crate) const MAX_SERIES_BYTES: usize = 32 << 20;

@@ -6,6 +6,7 @@ use git_services::Services;
 use http::header;
 
 use crate::changes::{format_diff, parent_tree};
+use crate::limits::MAX_SERIES_BYTES;
 use crate::raw::text_type;
 use crate::text::read_decoded_commit;
 
@@ -55,6 +56,31 @@ impl CommitPatch {
             PatchFormat::Diff => diff,
             PatchFormat::Mail => format_mail(id, &commit, &diff),
         }))
+    }
+
+    /// Reads commits, given newest first, as mails in the order in which they apply. Like
+    /// git-format-patch(1), it leaves out merges. Returns `None` if the text exceeds the size limit.
+    pub fn series(
+        services: &dyn Services,
+        commits: &[ObjectId],
+    ) -> Result<Option<Vec<u8>>, ReadError> {
+        let mut series = Vec::new();
+        for id in commits.iter().rev() {
+            if services
+                .objects()
+                .commit(id)?
+                .is_some_and(|commit| commit.parents.len() > 1)
+            {
+                continue;
+            }
+            match Self::read(services, id, PatchFormat::Mail)? {
+                Self::Text(mail) if series.len() + mail.len() <= MAX_SERIES_BYTES => {
+                    series.extend(mail)
+                }
+                _ => return Ok(None),
+            }
+        }
+        Ok(Some(series))
     }
 
     /// Returns a patch as a plain-text response. Its lines keep their encoding, so that it applies.

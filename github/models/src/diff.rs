@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 use domain::{Page, Repository, Slice};
-use frontend_content::{CommitPatch, PatchFormat, decode_path, format_diff};
+use frontend_content::{CommitPatch, decode_path, format_diff};
 use frontend_markup::text::decode_lossy;
 use git_id::ObjectId;
 use git_pack::ReadError;
@@ -17,9 +17,6 @@ const FILE_PATCH_BYTES: usize = 1 << 20;
 
 /// The same for all files of one response.
 const PAGE_PATCH_BYTES: usize = 16 << 20;
-
-/// The largest series of patches, in bytes.
-const SERIES_BYTES: usize = 32 << 20;
 
 /// A changed file.
 #[derive(Clone, Debug, Serialize)]
@@ -215,23 +212,7 @@ fn read_text(
             &tree_of(services, head)?,
         );
     }
-    let mut series = Vec::new();
-    for id in services.compare(&base, &head)?.ahead.iter().rev() {
-        if services
-            .objects()
-            .commit(id)?
-            .is_some_and(|commit| commit.parents.len() > 1)
-        {
-            continue;
-        }
-        match CommitPatch::read(services, id, PatchFormat::Mail)? {
-            CommitPatch::Text(mail) if series.len() + mail.len() <= SERIES_BYTES => {
-                series.extend(mail)
-            }
-            _ => return Ok(None),
-        }
-    }
-    Ok(Some(series))
+    CommitPatch::series(services, &services.compare(&base, &head)?.ahead)
 }
 
 /// Returns the error for a diff that exceeds the size limit.

@@ -11,9 +11,6 @@ pub const COUNTED_FILES: usize = 10_000;
 /// The most commits of a `.patch`.
 pub const PATCH_COMMITS: usize = 1_000;
 
-/// The largest `.patch`, in bytes.
-pub const PATCH_BYTES: usize = 32 << 20;
-
 /// The most users and teams whose review is requested at once.
 pub const REVIEWERS: usize = 15;
 

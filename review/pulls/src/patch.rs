@@ -6,7 +6,7 @@ use git_store::View;
 
 use crate::analysis::read_commit;
 use crate::error::Result;
-use crate::limits::{PATCH_BYTES, PATCH_COMMITS};
+use crate::limits::PATCH_COMMITS;
 use crate::{Pull, PullError, Pulls};
 
 impl Pulls {
@@ -31,23 +31,11 @@ impl Pulls {
                     &read_commit(services, &analysis.head)?.tree,
                 );
             }
-            let (commits, mut series) = (analysis.commit_ids(services)?, Vec::new());
+            let commits = analysis.commit_ids(services)?;
             if commits.len() > PATCH_COMMITS {
                 return Ok(None);
             }
-            for id in commits.iter().rev() {
-                // Like git format-patch, leave out merges.
-                if read_commit(services, id)?.parents.len() > 1 {
-                    continue;
-                }
-                match CommitPatch::read(services, id, format)? {
-                    CommitPatch::Text(text) if series.len() + text.len() <= PATCH_BYTES => {
-                        series.extend(text)
-                    }
-                    _ => return Ok(None),
-                }
-            }
-            Ok(Some(series))
+            CommitPatch::series(services, &commits)
         });
         read.await?.ok_or(PullError::TooLarge)
     }

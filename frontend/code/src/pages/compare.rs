@@ -2,8 +2,8 @@
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use frontend_code_ui::{CodePage, render_comparison};
-use frontend_content::{Expected, Revision, RevisionError};
+use frontend_code_ui::{CodePage, patch_response, render_comparison};
+use frontend_content::{CommitPatch, Expected, PatchFormat, Revision, RevisionError};
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Button, EmptyState, Heading};
 use frontend_ui::error::PageError;
@@ -47,15 +47,13 @@ pub(super) async fn pick(page: CodePage) -> Result<Response, PageError> {
 }
 
 /// `GET /{owner}/{repo}/compare/{base}...{head}`: shows what `head` changed since their common
-/// ancestor. With two dots it compares the trees directly; with `.diff` it returns text.
+/// ancestor. With two dots it compares the trees directly; with `.diff` or `.patch` it returns text.
 pub(super) async fn show(
     Path((_, _, range)): Path<(String, String, String)>,
     page: CodePage,
 ) -> Result<Response, PageError> {
     let range = range.trim_end_matches('/');
-    let (is_text, range) = range
-        .strip_suffix(".diff")
-        .map_or((false, range), |range| (true, range));
+    let (format, range) = split_format(&page, range).await;
     let is_direct = !range.contains("...") && range.contains("..");
     let (base, head) = range
         .split_once(if is_direct { ".." } else { "..." })
@@ -78,8 +76,10 @@ pub(super) async fn show(
         .run(move |services| services.compare(&from, &to))
         .await?;
     let start = comparison.base.filter(|_| !is_direct).unwrap_or(from);
-    if is_text {
-        return page.diff_text(start, to).await;
+    match format {
+        Some(PatchFormat::Diff) => return page.diff_text(start, to).await,
+        Some(PatchFormat::Mail) => return patches(&page, comparison.ahead).await,
+        None => {}
     }
     let content = match start == to {
         true => {
@@ -154,4 +154,28 @@ async fn respond(
         format!("Comparing {base}...{head}")
     };
     Ok((errors.status(), page.render(&title, content).await?).into_response())
+}
+
+/// Responds with commits as `git format-patch` prints them.
+async fn patches(page: &CodePage, commits: Vec<ObjectId>) -> Result<Response, PageError> {
+    let read = page
+        .view
+        .run(move |services| CommitPatch::series(services, &commits));
+    patch_response(read.await?.map_or(CommitPatch::TooLarge, CommitPatch::Text))
+}
+
+/// Splits `.diff` or `.patch` off a range. The latter may also end the name of its head.
+async fn split_format<'a>(page: &CodePage, range: &'a str) -> (Option<PatchFormat>, &'a str) {
+    let Some((format, rest)) = PatchFormat::split_suffix(range) else {
+        return (None, range);
+    };
+    let head = range.rsplit("..").next().unwrap_or(range);
+    if format == PatchFormat::Mail
+        && Revision::resolve(&page.view, head, Expected::Commit)
+            .await
+            .is_ok()
+    {
+        return (None, range);
+    }
+    (Some(format), rest)
 }

@@ -15,6 +15,10 @@ pub(crate) fn routes() -> Routes {
         .get("/repos/{owner}/{repo}/commits", list::list)
         .get("/repos/{owner}/{repo}/commits/{*ref}", show::show)
         .get(
+            "/repos/{owner}/{repo}/commits/{commit_sha}/comments",
+            show::comments,
+        )
+        .get(
             "/repos/{owner}/{repo}/compare/{*basehead}",
             compare::compare,
         )

@@ -125,3 +125,17 @@ pub(super) async fn show(
         ok(&model)
     })
 }
+
+/// Serves every commit's `comments_url`. Commits cannot be commented on, so the list is empty.
+pub(super) async fn comments(
+    cx: Context,
+    repo: Repo<Read>,
+    Param(name): Param,
+    paging: Paging,
+) -> Result {
+    let view = View::open(&cx.state.git, &repo).await?;
+    find_commit(&view, &name)
+        .await?
+        .ok_or_else(|| no_commit(&name))?;
+    Ok(paging.respond(&[(); 0], 0))
+}

@@ -74,6 +74,8 @@ async fn commits_and_comparisons_have_files_and_patches() {
 -:sha GET ~/commits/heads/fix/a => 200; body = $two
 -:diff GET ~/commits/$root => 200; body has +# Project
 -:patch GET ~/commits/$one => 200; body has Subject: [PATCH] change a
+- GET ~/commits/$two/comments => 200; body = []
+bob POST ~/commits/$two/comments {"body":"x"} => 404
 - GET ~/commits/absent => 422; /message = No commit found for SHA: absent
 - GET ~/commits/$two/branches-where-head => 200; /*/name = fix/a
 - GET ~/compare/main...fix/a => 200; /status = diverged; /behind_by = 1; /commits/*/sha = $one $two;
