@@ -1,13 +1,13 @@
 //! Issues, and the fields that pull requests share with them.
 
 use domain::Repository;
-use github_core::models::{self, SimpleUser};
+use github_core::models::{self, SimpleUser, non_empty};
 use github_core::{Context, Error, NodeId, Result, Time, Urls};
 use serde::Serialize;
 use tracker_core::{Associations, IssueDetails, Tracker};
 
 use super::reactions::Reactions;
-use super::{Label, Milestone, non_empty};
+use super::{Label, Milestone};
 
 /// GitHub's reasons for locking a conversation.
 pub const LOCK_REASONS: [&str; 4] = ["off-topic", "too heated", "resolved", "spam"];

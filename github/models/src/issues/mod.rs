@@ -44,8 +44,3 @@ impl Link {
         }
     }
 }
-
-/// Returns a text as GitHub sends it: null if it is empty.
-fn non_empty(text: &str) -> Option<String> {
-    (!text.is_empty()).then(|| text.to_owned())
-}

@@ -1,11 +1,10 @@
 //! Labels and milestones.
 
 use domain::Repository;
+use github_core::models::non_empty;
 use github_core::{NodeId, Time, Urls, encode_segment};
 use serde::Serialize;
 use tracker_core::LABEL_SETS;
-
-use super::non_empty;
 
 /// A label.
 #[derive(Clone, Debug, Serialize)]
