@@ -28,7 +28,7 @@ async fn redirect(cx: Context, Path(path): Path<IdPath>, OriginalUri(uri): Origi
         &cx.state.forge.repositories,
         RepositoryKey(path.repository_id),
     );
-    let found = repositories.by_key_as((&cx.viewer).into(), key).await?;
+    let found = repositories.by_key_as(&cx.viewer, key).await?;
     Error::require(authorize_unit(
         &cx.viewer,
         Action::Read,
