@@ -216,6 +216,7 @@ fn github(
             &merger.protection,
         ))
         .merge(github_issues::routes(merger))
+        .merge(github_graphql::routes(merger, &Checks::new(&ci.engine)))
         .merge(github_actions::routes(ci))
         .merge(github_actions::check_routes(&ci.engine))
         .merge(github_repositories::release_routes(releases.store()));

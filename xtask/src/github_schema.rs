@@ -31,7 +31,21 @@ pub(crate) fn run() -> Result<(), String> {
         .arg("test")
         .args(REST_CRATES.iter().flat_map(|name| ["-p", name]));
     tools::install(tests.env("GITHUB_API_RECORD", &recordings))?;
-    script("check")
+    script("check")?;
+    check_graphql()
+}
+
+fn check_graphql() -> Result<(), String> {
+    let published = octokit_file("graphql-schema", "16.0.0", "schema.graphql")?;
+    let served = cargo::target_directory()?.join("github-graphql.json");
+    let mut test = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
+    test.args(["test", "-p", "github-graphql", "introspection"]);
+    tools::install(test.env("GITHUB_GRAPHQL_RECORD", &served))?;
+    let mut node = Command::new("node");
+    tools::install(
+        node.arg("e2e/github/graphql-subset.js")
+            .args([served, published]),
+    )
 }
 
 /// Downloads one file of an `@octokit` package, unless it is cached.

@@ -1,1 +1,35 @@
-//! GitHub's GraphQL API.
+//! GitHub's GraphQL API at `/api/graphql`: the part of its schema that `gh` and common bots use.
+//!
+//! `schema/*.graphql` declares the types, and each has a resolver that implements `engine::Object`. To add a
+//! field, declare it as GitHub does and add an arm to its resolver. The tests find it by introspection.
+//!
+//! A resolver refers to an account, a repository, an issue, a comment or a review by a `Link`. The loader of
+//! each kind of link checks permission, so no path through the graph can skip the check.
+
+mod context;
+mod endpoint;
+mod engine;
+mod git;
+mod limits;
+mod links;
+mod listing;
+mod mutations;
+mod nodes;
+mod objects;
+
+pub use endpoint::routes;
+
+const SCHEMA_FILES: &[&str] = &[
+    include_str!("../schema/accounts.graphql"),
+    include_str!("../schema/checks.graphql"),
+    include_str!("../schema/empty.graphql"),
+    include_str!("../schema/git.graphql"),
+    include_str!("../schema/introspection.graphql"),
+    include_str!("../schema/issues.graphql"),
+    include_str!("../schema/mutations.graphql"),
+    include_str!("../schema/pulls.graphql"),
+    include_str!("../schema/query.graphql"),
+    include_str!("../schema/releases.graphql"),
+    include_str!("../schema/repositories.graphql"),
+    include_str!("../schema/timeline.graphql"),
+];

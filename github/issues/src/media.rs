@@ -3,6 +3,7 @@
 use domain::{DbError, Repository};
 use futures_util::future::BoxFuture;
 use github_core::{Media, Result};
+use github_models::issues::plain_text;
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
@@ -14,25 +15,6 @@ pub(crate) type Json = Box<RawValue>;
 
 fn encode_error(error: serde_json::Error) -> DbError {
     DbError::Encode(error.to_string())
-}
-
-/// Returns the text of rendered Markdown, in which `<` and `>` occur only around tags.
-fn plain_text(html: &str) -> String {
-    let runs = html
-        .split('<')
-        .map(|part| part.split_once('>').map_or(part, |it| it.1));
-    let entities = [
-        ("&lt;", "<"),
-        ("&gt;", ">"),
-        ("&quot;", "\""),
-        ("&#39;", "'"),
-        ("&nbsp;", "\u{a0}"),
-        ("&amp;", "&"),
-    ];
-    let text = String::from_iter(runs).trim().to_owned();
-    entities
-        .iter()
-        .fold(text, |text, (entity, plain)| text.replace(entity, plain))
 }
 
 impl Api {

@@ -182,6 +182,24 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "github-graphql",
+        &[
+            "ci-checks",
+            "frontend-git-data",
+            "frontend-orgs",
+            "frontend-releases",
+            "frontend-repositories",
+            "github-core",
+            "github-models",
+            "review-merge",
+            "review-protection",
+            "review-pulls",
+            "review-reviews",
+            "tracker-core",
+            "tracker-templates",
+        ],
+    ),
+    (
         "github-issues",
         &[
             "github-core",

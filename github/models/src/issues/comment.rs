@@ -79,3 +79,22 @@ impl IssueComment {
         Ok(page.iter().map(model).collect())
     }
 }
+
+/// Returns the text of rendered Markdown, in which `<` and `>` occur only around tags.
+pub fn plain_text(html: &str) -> String {
+    let runs = html
+        .split('<')
+        .map(|part| part.split_once('>').map_or(part, |it| it.1));
+    let entities = [
+        ("&lt;", "<"),
+        ("&gt;", ">"),
+        ("&quot;", "\""),
+        ("&#39;", "'"),
+        ("&nbsp;", "\u{a0}"),
+        ("&amp;", "&"),
+    ];
+    let text = String::from_iter(runs).trim().to_owned();
+    entities
+        .iter()
+        .fold(text, |text, (entity, plain)| text.replace(entity, plain))
+}

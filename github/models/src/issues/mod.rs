@@ -15,7 +15,7 @@ use github_core::Context;
 use review_merge::Merger;
 use serde::Serialize;
 
-pub use comment::IssueComment;
+pub use comment::{IssueComment, plain_text};
 pub use errors::{merge_error, pull_error};
 pub use issue::{Issue, LOCK_REASONS, known_lock_reason, lock_reason};
 pub use planning::{Label, Milestone};

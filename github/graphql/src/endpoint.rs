@@ -1,0 +1,94 @@
+//! `POST /api/graphql`.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::response::IntoResponse;
+use ci_checks::Checks;
+use frontend_core::Committer;
+use frontend_core::limits::JSON_BYTES;
+use frontend_core::request::read_body;
+use github_core::{Error, Result, Routes};
+use http::{StatusCode, header};
+use review_merge::Merger;
+use serde::Deserialize;
+use serde_json::{Map, Value as Json};
+
+use crate::context::Context;
+use crate::engine::{Budget, Plan, Request, execute, refusal};
+use crate::limits::{INPUT_VALUES, REQUEST_BYTES};
+use crate::links::Cache;
+use crate::mutations::Mutation;
+use crate::objects::Query;
+
+/// Returns the route of the GraphQL API.
+pub fn routes(merger: &Merger, checks: &Checks) -> Routes {
+    Routes::new()
+        .post("/graphql", respond)
+        .with(merger.clone())
+        .with(checks.clone())
+}
+
+async fn respond(
+    github: github_core::Context,
+    committer: Committer,
+    Extension(merger): Extension<Merger>,
+    Extension(checks): Extension<Checks>,
+    request: axum::extract::Request,
+) -> Result {
+    github.user()?;
+    let (parts, body) = request.into_parts();
+    let request = decode(&read_body(body, &github.state.runtime, REQUEST_BYTES).await?)?;
+    let cx = Context {
+        merger: github_models::issues::services(&github, &merger),
+        budget: Budget::new(&github.state.forge.db),
+        cache: Cache::default(),
+        extensions: parts.extensions,
+        github,
+        checks,
+        committer,
+    };
+    let json = match Plan::new(request) {
+        Ok(plan) if plan.is_mutation => execute(&cx, &plan, Arc::new(Mutation)).await,
+        Ok(plan) => execute(&cx, &plan, Arc::new(Query { nodes: plan.nodes })).await,
+        Err(error) => refusal(&error),
+    };
+    Ok((
+        [(header::CONTENT_TYPE, "application/json; charset=utf-8")],
+        json,
+    )
+        .into_response())
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Body {
+    query: String,
+    operation_name: Option<String>,
+    variables: Json,
+}
+
+fn decode(bytes: &[u8]) -> Result<Request> {
+    // A large body is for files in Base64. Many small values would take far more memory than their text.
+    let mut separators = bytes.iter().filter(|it| matches!(it, b',' | b'[' | b'{'));
+    if bytes.len() > JSON_BYTES && separators.nth(INPUT_VALUES).is_some() {
+        let message = format!("the request has more than {INPUT_VALUES} values");
+        return Err(Error::new(StatusCode::PAYLOAD_TOO_LARGE, message));
+    }
+    let malformed = || Error::new(StatusCode::BAD_REQUEST, "Problems parsing JSON");
+    let body: Body = serde_json::from_slice(bytes).map_err(|_| malformed())?;
+    let variables = match body.variables {
+        Json::Object(variables) => variables,
+        Json::Null => Map::new(),
+        Json::String(text) if text.is_empty() => Map::new(),
+        Json::String(text) if text.len() <= JSON_BYTES => {
+            serde_json::from_str(&text).map_err(|_| malformed())?
+        }
+        _ => return Err(malformed()),
+    };
+    Ok(Request {
+        query: body.query,
+        operation: body.operation_name,
+        variables,
+    })
+}

@@ -1,0 +1,78 @@
+//! The errors of a request and of its fields.
+
+use std::sync::Arc;
+
+use async_graphql_parser::Pos;
+
+pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// An entry of a response's `errors`.
+#[derive(Clone, Debug)]
+pub(crate) struct Error {
+    /// GitHub's `type`, such as `NOT_FOUND`. An invalid query has none.
+    pub(crate) kind: Option<&'static str>,
+    pub(crate) message: Arc<str>,
+    pub(super) position: Option<Pos>,
+}
+
+impl Error {
+    pub(crate) fn new(kind: &'static str, message: impl AsRef<str>) -> Self {
+        Self {
+            kind: Some(kind),
+            message: message.as_ref().into(),
+            position: None,
+        }
+    }
+
+    /// Creates the error for something missing or hidden, such as `a User with the login of 'x'`.
+    pub(crate) fn not_found(subject: impl AsRef<str>) -> Self {
+        Self::new(
+            "NOT_FOUND",
+            format!("Could not resolve to {}.", subject.as_ref()),
+        )
+    }
+
+    pub(crate) fn unprocessable(message: impl AsRef<str>) -> Self {
+        Self::new("UNPROCESSABLE", message)
+    }
+
+    /// Logs a fault of a resolver, and creates its error.
+    pub(crate) fn internal(message: impl AsRef<str>) -> Self {
+        tracing::error!(error = message.as_ref(), "GraphQL resolver failed");
+        Self::new("INTERNAL", message)
+    }
+
+    /// Creates the error for a query that is not executed.
+    pub(super) fn invalid(message: impl AsRef<str>) -> Self {
+        Self {
+            kind: None,
+            message: message.as_ref().into(),
+            position: None,
+        }
+    }
+
+    /// Sets the place in the query, unless it is known.
+    pub(super) fn at(mut self, position: Pos) -> Self {
+        self.position.get_or_insert(position);
+        self
+    }
+
+    fn of_status(status: u16, message: &str) -> Self {
+        let kind = match status {
+            401 | 403 | 423 => "FORBIDDEN",
+            404 => "NOT_FOUND",
+            429 => "RATE_LIMITED",
+            503 => "SERVICE_UNAVAILABLE",
+            500.. => "INTERNAL",
+            _ => "UNPROCESSABLE",
+        };
+        Self::new(kind, message)
+    }
+}
+
+impl<E: Into<github_core::Error>> From<E> for Error {
+    fn from(error: E) -> Self {
+        let error: github_core::Error = error.into();
+        Self::of_status(error.status().as_u16(), &error.to_string())
+    }
+}

@@ -1,0 +1,213 @@
+//! Issues, and the conversations of pull requests.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use domain::accounts::USER_IS_AUTHOR;
+use domain::{Action, Repository};
+use github_core::NodeId;
+use github_models::issues::known_lock_reason;
+use platform_db::sql;
+use runtime::Timestamp;
+use tracker_core::query::concat;
+use tracker_core::{Issue, IssueId, Kind, Post, Relation, readable_condition};
+
+use super::text::{self, Text};
+use super::{
+    PullNode, RepositoryNode, address, closing, comment, each, label, milestone, reaction, timeline,
+};
+use crate::context::Context;
+use crate::engine::{Field, Object, Result, Value};
+use crate::links::{Link, Loaded};
+use crate::listing::{Listing, SortKey};
+
+pub(crate) struct IssueNode {
+    pub(crate) repository: Arc<Repository>,
+    pub(crate) issue: Issue,
+}
+
+impl IssueNode {
+    /// Returns the issue of a value, or the conversation of its pull request.
+    pub(crate) fn of(value: &Value) -> Option<Arc<Self>> {
+        value
+            .downcast()
+            .or_else(|| Some(Arc::clone(&value.downcast::<PullNode>()?.conversation)))
+    }
+
+    /// Loads issues and pull requests.
+    #[boxed::future]
+    pub(crate) async fn load_visible(cx: &Context, ids: &[i64]) -> Result<Loaded> {
+        let ids = Vec::from_iter(ids.iter().copied().map(IssueId));
+        let mut issues = cx.tracker().issues_by_ids(&ids).await?;
+        let keys = Vec::from_iter(issues.iter().map(|it| it.repository_id.0));
+        let repositories = cx
+            .objects::<RepositoryNode>(Link::Repository, &keys)
+            .await?;
+        issues.retain(|issue| {
+            let found = repositories.get(&issue.repository_id.0);
+            found.is_some_and(|it| {
+                issue
+                    .authorize(&cx.viewer, &it.repository, Action::Read)
+                    .is_ok()
+            })
+        });
+        cx.budget
+            .hold(0, issues.iter().map(|it| it.body.len()).sum())?;
+        let (pulls, issues): (Vec<_>, Vec<_>) = issues.into_iter().partition(|it| it.is_pull);
+        let mut loaded = Vec::new();
+        for pull in cx.pulls().of_issues(pulls).await? {
+            let repository = &repositories[&pull.issue.repository_id.0].repository;
+            loaded.push((pull.issue.id.0, PullNode::value(repository, pull)));
+        }
+        for issue in issues {
+            let repository = Arc::clone(&repositories[&issue.repository_id.0].repository);
+            loaded.push((issue.id.0, Value::object(Self { repository, issue })));
+        }
+        Ok(loaded)
+    }
+
+    pub(super) fn link(&self) -> Value {
+        Value::Link(Link::Issue, self.issue.id.0)
+    }
+
+    pub(super) fn url(&self, cx: &Context) -> String {
+        match self.issue.kind() {
+            Kind::Issue => cx.urls.issue_html(&self.repository, self.issue.number),
+            Kind::Pull => cx.urls.pull_html(&self.repository, self.issue.number),
+        }
+    }
+
+    fn text(&self) -> Text<'_> {
+        Text {
+            repository: &self.repository,
+            id: self.issue.id.0,
+            author: self.issue.author_id,
+            body: &self.issue.body,
+        }
+    }
+}
+
+/// Returns GitHub's name for the reason of a lock, which is free text here.
+pub(super) fn lock_reason(reason: &str) -> Option<String> {
+    Some(
+        known_lock_reason(reason)?
+            .to_ascii_uppercase()
+            .replace([' ', '-'], "_"),
+    )
+}
+
+#[async_trait]
+impl Object for IssueNode {
+    fn type_name(&self) -> &'static str {
+        "Issue"
+    }
+
+    fn get(&self, field: &Field<'_>) -> Option<Value> {
+        let Self { repository, issue } = self;
+        let permissions = || issue.permissions(&field.cx.viewer, repository);
+        Some(match field.name {
+            "id" if issue.is_pull => NodeId::PullRequest(repository.key, issue.number).into(),
+            "id" => NodeId::Issue(repository.key, issue.number).into(),
+            "number" => issue.number.into(),
+            "title" => issue.title.as_str().into(),
+            "url" | "resourcePath" | "permalink" => address(field, &self.url(field.cx)),
+            "state" => if issue.is_closed { "CLOSED" } else { "OPEN" }.into(),
+            "stateReason" if issue.is_closed => issue
+                .close_reason
+                .unwrap_or_default()
+                .as_str()
+                .to_ascii_uppercase()
+                .into(),
+            "closed" => issue.is_closed.into(),
+            "closedAt" => issue.closed.into(),
+            "createdAt" | "publishedAt" => issue.created.into(),
+            "updatedAt" => issue.updated.into(),
+            "lastEditedAt" if issue.content_version == 0 => Value::Null,
+            "includesCreatedEdit" => (issue.content_version > 0).into(),
+            "isPinned" => (issue.pin_order > 0).into(),
+            "locked" => issue.is_locked().into(),
+            "activeLockReason" => issue.lock_reason.as_deref().and_then(lock_reason).into(),
+            "viewerCanReact" => permissions().comment.into(),
+            "viewerCanUpdate" => permissions().edit.into(),
+            "viewerCanDelete" => permissions().delete.into(),
+            _ => return self.text().get(field),
+        })
+    }
+
+    async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
+        let (cx, ids) = (
+            field.cx,
+            Vec::from_iter(items.iter().map(|it| it.issue.id.0)),
+        );
+        if let Some((listing, link)) = listing(field) {
+            return listing
+                .links(field, ids.into_iter().map(Some).collect(), link)
+                .await;
+        }
+        let loading = match field.name {
+            "stateReason" => {
+                let ids = Vec::from_iter(ids.into_iter().map(IssueId));
+                let changed = cx.tracker().last_state_actors(&ids).await?;
+                return Ok(each(&ids, |id| {
+                    changed.contains_key(id).then_some("REOPENED")
+                }));
+            }
+            "lastEditedAt" => {
+                let rows = cx
+                    .rows(sql!("SELECT id, updated FROM issue_posts WHERE id"), &ids)
+                    .await?;
+                let times: HashMap<i64, Timestamp> = rows.into_iter().collect();
+                return Ok(each(&ids, |id| times.get(id).copied()));
+            }
+            "labels" => label::of_issues(items, field),
+            "milestone" => milestone::of_issues(items, cx),
+            "timelineItems" => timeline::load(items, Kind::Issue, field),
+            "closedByPullRequestsReferences" => closing::pulls_of(items, field),
+            "reactionGroups" | "reactions" => reaction::load(
+                items.iter().map(|it| Post::body(&it.issue)).collect(),
+                field,
+            ),
+            _ => text::load(items.iter().map(|it| it.text()).collect(), field),
+        };
+        loading.await
+    }
+}
+
+fn listing(field: &Field<'_>) -> Option<(Listing<'static>, Link)> {
+    Some(match field.name {
+        "comments" => (comment::listing(field), Link::Comment),
+        "assignees" => {
+            let from = format!(
+                "FROM issue_assignees a JOIN users u ON u.id = a.account_id WHERE {USER_IS_AUTHOR}"
+            );
+            (Listing::of_users(sql!(from), "a.issue_id"), Link::User)
+        }
+        "participants" => {
+            let from = format!(
+                "FROM issues i CROSS JOIN users u WHERE {USER_IS_AUTHOR} \
+                 AND u.id IN (SELECT p.author_id FROM issue_posts p WHERE p.issue_id = i.id UNION \
+                 SELECT v.reviewer_id FROM issue_reviewers v WHERE v.issue_id = i.id AND v.has_reviewed = 1)"
+            );
+            (Listing::of_users(sql!(from), "i.id"), Link::User)
+        }
+        "blockedBy" | "blocking" => {
+            let relation = if field.name == "blocking" {
+                Relation::Blocks
+            } else {
+                Relation::BlockedBy
+            };
+            let from = "FROM issue_relations x JOIN issues i ON i.id = x.other_id WHERE i.is_pull = 0 AND x.relation = $1 AND";
+            let listing = Listing {
+                from: concat([sql!(from, relation), readable_condition(&field.cx.viewer)]),
+                parent: "x.issue_id",
+                id: "i.id",
+                key: SortKey::Number("x.created"),
+                tie: "i.id",
+                is_descending: true,
+            };
+            (listing, Link::Issue)
+        }
+        _ => return None,
+    })
+}

@@ -1,0 +1,161 @@
+//! The root of queries.
+
+use async_trait::async_trait;
+use domain::tokens::Category;
+use github_core::{RATE_LIMIT, rate_limit_reset};
+use github_models::issues::IssueSearch;
+use runtime::Timestamp;
+
+use super::{AccountNode, Numbered, RepositoryNode, each, repository_list};
+use crate::context::Context;
+use crate::engine::{Error, Field, Object, Record, Result, Value, introspection};
+use crate::limits::{PAGE, SEARCH_LOADS};
+use crate::links::Link;
+
+pub(crate) struct Query {
+    /// The number of items that the query's pages could hold.
+    pub(crate) nodes: u64,
+}
+
+#[async_trait]
+impl Object for Query {
+    fn type_name(&self) -> &'static str {
+        "Query"
+    }
+
+    fn get(&self, field: &Field<'_>) -> Option<Value> {
+        Some(match field.name {
+            "__schema" => introspection::schema(),
+            "__type" => introspection::named_type(field.args.text("name")),
+            "viewer" => AccountNode::viewer(field.cx).into(),
+            "rateLimit" => Record::new()
+                .with("cost", 0)
+                .with("used", 0)
+                .with("limit", RATE_LIMIT)
+                .with("remaining", RATE_LIMIT)
+                .with("nodeCount", self.nodes)
+                .with(
+                    "resetAt",
+                    Timestamp(rate_limit_reset(&field.cx.state) * 1000),
+                )
+                .into(),
+            _ => return None,
+        })
+    }
+
+    async fn load(_: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
+        let (cx, args) = (field.cx, field.args);
+        let value = match field.name {
+            "user" | "organization" | "repositoryOwner" => account(field).await?,
+            "repository" => {
+                let (owner, name) = (args.text("owner"), args.text("name"));
+                let found = RepositoryNode::find(
+                    cx,
+                    owner,
+                    name,
+                    args.bool("followRenames") != Some(false),
+                )
+                .await?;
+                found
+                    .ok_or_else(|| {
+                        Error::not_found(format!("a Repository with the name '{owner}/{name}'"))
+                    })?
+                    .into()
+            }
+            "node" => cx.node(args.text("id")).await?,
+            "nodes" => {
+                let ids = args.strings("ids").unwrap_or_default();
+                if ids.len() > PAGE as usize {
+                    return Err(Error::new(
+                        "ARGUMENT_LIMIT",
+                        format!("`nodes` takes at most {PAGE} ids."),
+                    ));
+                }
+                Value::List(cx.nodes(&ids).await?)
+            }
+            "resource" => resource(cx, args.text("url")).await?,
+            "search" => search(field).await?.into(),
+            _ => return Err(field.unknown()),
+        };
+        Ok(vec![value])
+    }
+}
+
+#[boxed::future]
+async fn account(field: &Field<'_>) -> Result<Value> {
+    let (cx, login) = (field.cx, field.args.text("login"));
+    let missing = |noun| Error::not_found(format!("{noun} with the login of '{login}'"));
+    let found = AccountNode::find(cx, login).await?;
+    let is_organization = found.as_ref().map(|it| it.account.is_organization);
+    match (field.name, is_organization) {
+        ("user", None | Some(true)) => return Err(missing("a User")),
+        ("organization", None | Some(false)) => return Err(missing("an Organization")),
+        (_, Some(true)) => cx.require_scope(Category::Organization)?,
+        (_, Some(false)) => cx.require_scope(Category::User)?,
+        (_, None) => {}
+    }
+    Ok(found.map(Value::object).into())
+}
+
+/// Finds the repository, issue or pull request that a page shows.
+#[boxed::future]
+async fn resource(cx: &Context, url: &str) -> Result<Value> {
+    let path = url.strip_prefix(cx.base().as_str()).unwrap_or(url);
+    let path = path
+        .split(['#', '?'])
+        .next()
+        .unwrap_or_default()
+        .trim_end_matches('/');
+    let segments = Vec::from_iter(path.splitn(6, '/'));
+    let ["", owner, name, rest @ ..] = segments.as_slice() else {
+        return Ok(Value::Null);
+    };
+    Ok(
+        match (RepositoryNode::find(cx, owner, name, true).await?, rest) {
+            (found, []) => found.into(),
+            (Some(found), ["issues" | "pull" | "pulls", number, ..]) => {
+                let wanted = Numbered {
+                    repository: found.repository.clone(),
+                    number: number.parse().unwrap_or(0),
+                    kind: None,
+                };
+                Numbered::find_current(cx, &[wanted]).await?.pop().into()
+            }
+            _ => Value::Null,
+        },
+    )
+}
+
+#[boxed::future]
+async fn search(field: &Field<'_>) -> Result<Record> {
+    let (cx, query, mut paging) = (field.cx, field.args.text("query"), field.paging()?);
+    cx.budget.load(SEARCH_LOADS)?;
+    // As on GitHub, `last` without `before` also starts at the best match. `gh issue list` relies on that.
+    paging.is_backward &= !field.args.text("before").is_empty();
+    let slice = paging.slice(u64::MAX);
+    if field.args.text("type") == "REPOSITORY" {
+        cx.require_scope(Category::Repository)?;
+        let page = repository_list::search(cx, query, slice).await?;
+        let connection = paging.page(page.items, page.total);
+        return Ok(connection
+            .with("repositoryCount", page.total)
+            .with("issueCount", 0));
+    }
+    let search = IssueSearch::parse(cx, &cx.merger, query).await?;
+    let page = cx
+        .tracker()
+        .list(
+            &cx.viewer,
+            search.repository.as_ref(),
+            &search.filter,
+            slice,
+        )
+        .await?;
+    let connection = paging.page(
+        each(&page.items, |it| Value::Link(Link::Issue, it.issue.id.0)),
+        page.total,
+    );
+    Ok(connection
+        .with("issueCount", page.total)
+        .with("repositoryCount", 0))
+}

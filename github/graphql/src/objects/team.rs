@@ -1,0 +1,153 @@
+//! Teams, which exist only for the members of their organisation.
+
+use async_trait::async_trait;
+use domain::accounts::Owner;
+use domain::limits::TEAMS_PER_ORGANIZATION;
+use domain::organizations::{Team, TeamFilter};
+use domain::permissions::Audience;
+use domain::tokens::Category;
+use domain::{AccountId, Slice};
+use github_core::NodeId;
+use github_core::models::non_empty;
+use platform_db::sql;
+use tracker_core::query::{concat, is_in};
+
+use super::issue_list::name_keys;
+use crate::context::Context;
+use crate::engine::{Field, Object, Result, Value};
+use crate::links::{Link, Loaded};
+use crate::listing::{Listing, SortKey, matches_query};
+
+pub(crate) struct TeamNode {
+    pub(crate) organization: Owner,
+    pub(crate) team: Team,
+}
+
+impl TeamNode {
+    #[boxed::future]
+    pub(crate) async fn load_visible(cx: &Context, ids: &[i64]) -> Result<Loaded> {
+        let (organizations, mut loaded) = (&cx.state.forge.organizations, Vec::new());
+        let owners: Vec<AccountId> = cx
+            .rows(
+                sql!("SELECT DISTINCT organization_id FROM teams WHERE id"),
+                ids,
+            )
+            .await?;
+        for id in owners {
+            cx.budget.load(1)?;
+            let namespace = organizations.namespace_by_id(&cx.viewer, id).await?;
+            let Some(namespace) = namespace.filter(|it| it.includes(&cx.viewer, Audience::Members))
+            else {
+                continue;
+            };
+            let filter = TeamFilter {
+                organization: Some(id),
+                ..TeamFilter::default()
+            };
+            let slice = Slice {
+                limit: TEAMS_PER_ORGANIZATION,
+                offset: 0,
+            };
+            for team in organizations.teams(&filter, slice).await?.items {
+                if ids.contains(&team.id.0) {
+                    loaded.push((
+                        team.id.0,
+                        Value::object(Self {
+                            organization: namespace.owner.clone(),
+                            team,
+                        }),
+                    ));
+                }
+            }
+        }
+        Ok(loaded)
+    }
+}
+
+/// Resolves `team` or `teams` for a member of the organisation.
+pub(super) async fn of_organization(id: AccountId, field: &Field<'_>) -> Result<Value> {
+    if field.name == "team" {
+        let team = field
+            .cx
+            .state
+            .forge
+            .organizations
+            .team_by_name(id, field.args.text("slug"))
+            .await?;
+        return Ok(team.map(|it| Value::Link(Link::Team, it.id.0)).into());
+    }
+    let mut from = vec![
+        sql!("FROM teams t WHERE 1 = 1"),
+        matches_query(field, &["t.name_key"]),
+    ];
+    if field.args.bool("rootTeamsOnly") == Some(true) {
+        from.push(sql!("AND t.parent_id IS NULL"));
+    }
+    if let Some(logins) = name_keys(field.args, "userLogins")? {
+        let start = "AND t.id IN (SELECT c.ancestor_id FROM users u JOIN team_members m ON m.account_id = u.id \
+             JOIN team_ancestors c ON c.team_id = m.team_id WHERE u.name_key";
+        from.extend([is_in(sql!(start), logins), sql!(")")]);
+    }
+    let listing = Listing {
+        from: concat(from),
+        parent: "t.organization_id",
+        id: "t.id",
+        key: SortKey::Text("t.name_key"),
+        tie: "t.id",
+        is_descending: field.order().1,
+    };
+    Ok(listing
+        .links(field, vec![Some(id.0)], Link::Team)
+        .await?
+        .pop()
+        .into())
+}
+
+#[async_trait]
+impl Object for TeamNode {
+    fn type_name(&self) -> &'static str {
+        "Team"
+    }
+
+    fn get(&self, field: &Field<'_>) -> Option<Value> {
+        let (team, name) = (&self.team, &self.team.settings.name);
+        Some(match field.name {
+            "id" => NodeId::Team(team.organization, team.id).into(),
+            "databaseId" => team.id.0.into(),
+            "name" => name.into(),
+            "slug" => name.to_ascii_lowercase().into(),
+            "combinedSlug" => {
+                format!("{}/{}", self.organization.name, name.to_ascii_lowercase()).into()
+            }
+            "description" => non_empty(&team.settings.description).into(),
+            "organization" => Value::Link(Link::Account, team.organization.0),
+            "parentTeam" => team
+                .settings
+                .parent
+                .map(|it| Value::Link(Link::Team, it.0))
+                .into(),
+            _ => return None,
+        })
+    }
+
+    async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
+        if field.name != "members" {
+            return Err(field.unknown());
+        }
+        field.cx.require_scope(Category::Organization)?;
+        let membership = match field.args.text("membership") {
+            "IMMEDIATE" => "AND c.team_id = t.id",
+            "CHILD_TEAM" => "AND c.team_id <> t.id",
+            _ => "",
+        };
+        let from = format!(
+            "FROM teams t CROSS JOIN users u WHERE u.id IN (SELECT m.account_id FROM team_ancestors c \
+             JOIN team_members m ON m.team_id = c.team_id WHERE c.ancestor_id = t.id {membership})"
+        );
+        let from = concat([sql!(from), matches_query(field, &["u.name_key"])]);
+        let parents = items.iter().map(|it| Some(it.team.id.0)).collect();
+        Listing::of_users(from, "t.id")
+            .links(field, parents, Link::User)
+            .await
+    }
+}

@@ -1,0 +1,245 @@
+//! Review threads and their comments.
+//!
+//! Git locates the threads of a pull request together, so they are loaded once for each pull request that has any.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use github_core::NodeId;
+use platform_db::sql;
+use review_reviews::{Permissions, ReviewComment, Side, Span, Thread};
+
+use super::review::reviewable;
+use super::text::{self, Text};
+use super::{PullNode, address, each};
+use crate::context::Context;
+use crate::engine::{Field, Object, Result, Value};
+use crate::git;
+use crate::links::{Link, Loaded};
+
+pub(crate) struct ThreadNode {
+    pub(crate) parent: Arc<PullNode>,
+    pub(crate) thread: Thread,
+}
+
+pub(crate) struct ReviewCommentNode {
+    pub(crate) parent: Arc<ThreadNode>,
+    pub(crate) comment: ReviewComment,
+}
+
+fn items_of(list: &Value) -> &[Value] {
+    match list {
+        Value::List(items) => items,
+        _ => &[],
+    }
+}
+
+/// Loads all threads of the pull requests that a query selects for some ids.
+async fn threads_around(cx: &Context, select: &str, ids: &[i64]) -> Result<Vec<Arc<ThreadNode>>> {
+    let pulls: Vec<i64> = cx.rows(sql!(select), ids).await?;
+    let lists = cx.values(Link::Threads, &pulls).await?;
+    Ok(lists
+        .iter()
+        .flat_map(items_of)
+        .filter_map(Value::downcast)
+        .collect())
+}
+
+/// Resolves `reviewThreads`.
+#[boxed::future]
+pub(super) async fn of_pulls(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Value>> {
+    let (paging, ids) = (
+        field.paging()?,
+        Vec::from_iter(items.iter().map(|it| it.pull.issue.id.0)),
+    );
+    let lists = field.cx.values(Link::Threads, &ids).await?;
+    Ok(each(&lists, |it| paging.all(items_of(it).to_vec())))
+}
+
+impl ThreadNode {
+    #[boxed::future]
+    pub(crate) async fn load_lists(cx: &Context, pulls: &[i64]) -> Result<Loaded> {
+        let select = sql!("SELECT DISTINCT issue_id FROM review_threads WHERE issue_id");
+        let (pulls, mut loaded) = (cx.rows::<i64>(select, pulls).await?, Vec::new());
+        for (id, parent) in reviewable(cx, &pulls).await? {
+            cx.budget.load(1)?;
+            let threads = cx
+                .reviews()
+                .threads(
+                    &cx.viewer,
+                    &parent.repository,
+                    &parent.pull,
+                    Span::of(&parent.pull),
+                )
+                .await?;
+            for thread in &threads {
+                let bodies: usize = thread.comments.iter().map(|it| it.body.len()).sum();
+                cx.budget.hold(
+                    thread.comments.len(),
+                    bodies + thread.hunk.len() + thread.quoted.len(),
+                )?;
+            }
+            let nodes = threads.into_iter().map(|thread| {
+                Value::object(Self {
+                    parent: Arc::clone(&parent),
+                    thread,
+                })
+            });
+            loaded.push((id, Value::list(nodes)));
+        }
+        Ok(loaded)
+    }
+
+    #[boxed::future]
+    pub(crate) async fn load_visible(cx: &Context, ids: &[i64]) -> Result<Loaded> {
+        let threads = threads_around(
+            cx,
+            "SELECT DISTINCT issue_id FROM review_threads WHERE id",
+            ids,
+        )
+        .await?;
+        Ok(threads
+            .into_iter()
+            .map(|it| (it.thread.id.0, it.into()))
+            .collect())
+    }
+
+    fn permissions(&self, cx: &Context) -> Permissions {
+        Permissions::of(&cx.viewer, &self.parent.repository, &self.parent.pull)
+    }
+}
+
+impl Object for ThreadNode {
+    fn type_name(&self) -> &'static str {
+        "PullRequestReviewThread"
+    }
+
+    fn get(&self, field: &Field<'_>) -> Option<Value> {
+        let Self { parent, thread } = self;
+        let (position, is_resolved) = (thread.position.as_ref(), thread.resolver_id.is_some());
+        let is_range = thread.start_line < thread.end_line;
+        let side = if thread.side == Side::Old {
+            "LEFT"
+        } else {
+            "RIGHT"
+        };
+        Some(match field.name {
+            "id" => NodeId::ReviewThread(parent.repository.key, thread.id.0).into(),
+            "path" => thread.current_path().into(),
+            "line" => position.map(|it| it.end_line).into(),
+            "startLine" => position.filter(|_| is_range).map(|it| it.start_line).into(),
+            "originalLine" => thread.end_line.into(),
+            "originalStartLine" => is_range.then_some(thread.start_line).into(),
+            "diffSide" => side.into(),
+            "startDiffSide" => is_range.then_some(side).into(),
+            "subjectType" => "LINE".into(),
+            "isOutdated" => position.is_none().into(),
+            "isResolved" | "isCollapsed" => is_resolved.into(),
+            "resolvedBy" => thread
+                .resolver_id
+                .map(|it| Value::Link(Link::User, it.0))
+                .into(),
+            "comments" => {
+                let comments = each(&thread.comments, |it| {
+                    Value::Link(Link::ReviewComment, it.id.0)
+                });
+                field.paging().map(|it| it.all(comments)).into()
+            }
+            "pullRequest" => Arc::clone(parent).into(),
+            "repository" => Value::Link(Link::Repository, parent.repository.key.0),
+            "viewerCanReply" => self.permissions(field.cx).participant.is_some().into(),
+            "viewerCanResolve" => {
+                (!is_resolved && self.permissions(field.cx).may_resolve(thread)).into()
+            }
+            "viewerCanUnresolve" => {
+                (is_resolved && self.permissions(field.cx).may_resolve(thread)).into()
+            }
+            _ => return None,
+        })
+    }
+}
+
+impl ReviewCommentNode {
+    #[boxed::future]
+    pub(crate) async fn load_visible(cx: &Context, ids: &[i64]) -> Result<Loaded> {
+        let select = "SELECT DISTINCT r.issue_id FROM review_comments c JOIN reviews r ON r.id = c.review_id WHERE c.id";
+        let mut loaded = Vec::new();
+        for parent in threads_around(cx, select, ids).await? {
+            for comment in parent
+                .thread
+                .comments
+                .iter()
+                .filter(|it| ids.contains(&it.id.0))
+            {
+                loaded.push((
+                    comment.id.0,
+                    Value::object(Self {
+                        parent: Arc::clone(&parent),
+                        comment: comment.clone(),
+                    }),
+                ));
+            }
+        }
+        Ok(loaded)
+    }
+
+    fn text(&self) -> Text<'_> {
+        Text {
+            repository: &self.parent.parent.repository,
+            id: self.comment.id.0,
+            author: self.comment.author_id,
+            body: &self.comment.body,
+        }
+    }
+}
+
+#[async_trait]
+impl Object for ReviewCommentNode {
+    fn type_name(&self) -> &'static str {
+        "PullRequestReviewComment"
+    }
+
+    fn get(&self, field: &Field<'_>) -> Option<Value> {
+        let (comment, thread, pull) = (&self.comment, &self.parent.thread, &self.parent.parent);
+        Some(match field.name {
+            "id" => NodeId::ReviewComment(pull.repository.key, comment.id.0).into(),
+            "url" | "resourcePath" => address(
+                field,
+                &format!("{}#{}", pull.conversation.url(field.cx), comment.anchor()),
+            ),
+            "state" => if comment.is_pending {
+                "PENDING"
+            } else {
+                "SUBMITTED"
+            }
+            .into(),
+            "createdAt" => comment.created.into(),
+            "publishedAt" => (!comment.is_pending).then_some(comment.created).into(),
+            "updatedAt" => comment.edited.unwrap_or(comment.created).into(),
+            "lastEditedAt" => comment.edited.into(),
+            "includesCreatedEdit" => comment.edited.is_some().into(),
+            "diffHunk" => thread.hunk.as_str().into(),
+            "outdated" => thread.position.is_none().into(),
+            "commit" if thread.position.is_some() => {
+                git::pull_commit(&pull.repository, pull.pull.head())
+            }
+            "commit" | "originalCommit" => git::pull_commit(&pull.repository, thread.commit),
+            "replyTo" => {
+                let first = thread.comments.first().filter(|it| it.id != comment.id);
+                first
+                    .map(|it| Value::Link(Link::ReviewComment, it.id.0))
+                    .into()
+            }
+            "pullRequestReview" => Value::Link(Link::Review, comment.review_id.0),
+            "viewerCanUpdate" | "viewerCanDelete" => {
+                self.parent.permissions(field.cx).may_edit(comment).into()
+            }
+            _ => return self.text().get(field).or_else(|| self.parent.get(field)),
+        })
+    }
+
+    async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
+        let texts = items.iter().map(|it| it.text()).collect();
+        text::load(texts, field).await
+    }
+}
