@@ -2,9 +2,10 @@
 
 use domain::accounts::NAMED_OWNER;
 use domain::permissions::{
-    AccessLevel, Grant, Reason, Rights, granted_owners, granted_repositories, privileged_user,
+    AccessLevel, Grant, JobPermission, Reason, Rights, granted_owners, granted_repositories,
+    privileged_user,
 };
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, JobGrant, Level};
 use domain::{Access, AccountId, Action, RepositoryKey, Unit, User, Viewer};
 use platform_db::{SqlBuilder, Statement, sql};
 
@@ -41,13 +42,21 @@ impl Protection {
         }
     }
 
+    /// Returns whether a CI job reaches the package: one of its repository, or a new one of its owner.
+    fn is_of_job(&self, job: &JobGrant) -> bool {
+        self.owner == job.owner
+            && self
+                .repository
+                .map_or(self.is_new, |it| it == job.repository)
+    }
+
     /// Returns the level that a user was granted, without regard to the visibility.
     pub(crate) fn level_of(&self, user: &User) -> AccessLevel {
-        // A CI job reaches the packages of its repository, and may add to them.
         if let Some(job) = &user.job {
-            let repository = self.repository.or(self.is_new.then_some(job.repository));
-            let repository = repository.filter(|_| self.owner == job.owner);
-            return repository.map_or(AccessLevel::None, |it| job.level_on(it, Unit::Packages));
+            return match self.is_of_job(job) {
+                true => job.rights.level_on(Unit::Packages),
+                false => AccessLevel::None,
+            };
         }
         let rights = self.grant.rights_of(user.id);
         let is_linked = self.repository.is_some();
@@ -103,7 +112,14 @@ fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
         Action::Administer | Action::Own => AccessLevel::Admin,
     };
     if package.level_of(&account.user) < needed || action != Action::Read && !package.is_in_scope {
-        return Access::Forbidden(Reason::NotPermitted);
+        let is_own = account.user.job.is_some_and(|job| package.is_of_job(&job));
+        return Access::Forbidden(match is_own && action == Action::Write {
+            true => Reason::JobPermission {
+                permission: JobPermission::Packages,
+                level: Level::Write,
+            },
+            false => Reason::NotPermitted,
+        });
     }
     let extra = (needed == AccessLevel::Admin).then_some((Level::Write, Category::User));
     let mut scopes = [(action.scope_level(), Category::Package)]
