@@ -207,7 +207,7 @@ async fn pull_requests_and_reviews_have_githubs_payloads() {
 #[tokio::test]
 async fn the_form_converts_its_choices_to_githubs_events() {
     let world = World::start().await;
-    let browser = world.forge.browser_of("alice").await;
+    let browser = platform_testkit::Browser::sign_in(&world.forge, "alice").await;
     let fields = [
         ("type", "github"),
         ("url", &world.sink.url),
