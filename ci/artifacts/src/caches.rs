@@ -132,10 +132,8 @@ impl Artifacts {
     }
 
     /// Returns the number and the total size of a repository's caches.
-    pub(crate) async fn cache_usage(
-        &self,
-        repository: RepositoryKey,
-    ) -> Result<(u64, u64), DbError> {
+    #[boxed::future]
+    pub async fn cache_usage(&self, repository: RepositoryKey) -> Result<(u64, u64), DbError> {
         let query = "SELECT count(*) AS caches, CAST(coalesce(sum(size), 0) AS BIGINT) AS bytes FROM ci_archives \
                      WHERE repository_id = $1 AND kind = 'cache' AND state = 'stored'";
         self.db.fetch_one(sql!(query, repository)).await

@@ -116,14 +116,6 @@ impl Artifacts {
         Ok(self.db.fetch_page(query, slice).await?)
     }
 
-    /// Returns the number of a repository's caches, and their bytes.
-    #[boxed::future]
-    pub async fn cache_usage(&self, repository: RepositoryKey) -> Result<(u64, u64)> {
-        let query = "SELECT count(*) AS caches, CAST(coalesce(sum(size), 0) AS BIGINT) AS bytes \
-            FROM ci_archives WHERE repository_id = $1 AND kind = 'cache' AND state = 'stored'";
-        Ok(self.db.fetch_one(sql!(query, repository)).await?)
-    }
-
     /// Deletes the caches with a key, and returns them. There must be one.
     #[boxed::future]
     pub async fn delete_caches(
