@@ -7,7 +7,7 @@ use platform_db::{Batch, Guard, Statement, sql};
 
 use crate::edit::cut;
 use crate::limits::{ANNOTATIONS_PER_RUN, ATTEMPTS, LINE_BYTES, OUTPUT_BYTES};
-use crate::run::select_reported;
+use crate::run::{of_commit, select_reported};
 use crate::{CheckEdit, CheckError, CheckRun, CheckStatus, Checks, Scope};
 
 /// The batch of one change.
@@ -145,10 +145,10 @@ impl Change<'_> {
             &old.head_sha,
             old.id,
         ));
-        let rest = "AND c.head_sha = $1 AND c.is_latest = 0 AND c.name = $2 \
-                    ORDER BY c.created DESC, c.id LIMIT 1";
+        let rest = "AND c.is_latest = 0 AND c.name = $1 ORDER BY c.created DESC, c.id LIMIT 1";
         let query = select_reported(self.scope)
-            .push(sql!(rest, old.head_sha, old.name))
+            .push(of_commit(self.scope, "c", &old.head_sha))
+            .push(sql!(rest, old.name))
             .build();
         if let Some(mut previous) = self.checks.db.fetch_optional::<CheckRun>(query).await? {
             previous.is_latest = true;

@@ -189,6 +189,13 @@ pub(crate) const IS_SHOWN_JOB: &str =
 /// checks would wait forever.
 pub(crate) const IS_UNBLOCKED_JOB: &str = "j.status <> 'blocked'";
 
+/// Returns the condition that finds the rows of a commit by an index. The queries below check the
+/// repository with `+ 0`, because SQLite would otherwise prefer all its rows to a list of ids.
+pub(crate) fn of_commit(scope: Scope, table: &str, commit: &str) -> Statement {
+    let condition = format!("AND {table}.repository_id = $1 AND {table}.head_sha = $2");
+    sql!(condition, scope.repository, commit)
+}
+
 /// Selects reported check runs as `c`, with their suites as `s`.
 pub(crate) fn select_reported(scope: Scope) -> SqlBuilder {
     SqlBuilder::new(sql!(
@@ -199,7 +206,7 @@ pub(crate) fn select_reported(scope: Scope) -> SqlBuilder {
          CAST(NULL AS TEXT) AS event, CAST(NULL AS BIGINT) AS run_number, c.is_latest, c.version \
          FROM check_runs c JOIN check_suites s \
          ON s.repository_id = c.repository_id AND s.head_sha = c.head_sha \
-         WHERE c.repository_id = $1 AND coalesce(c.run_id, 0) = 0",
+         WHERE c.repository_id + 0 = $1 AND coalesce(c.run_id, 0) = 0",
         scope.repository
     ))
 }
@@ -218,7 +225,7 @@ pub(crate) fn select_jobs(scope: Scope) -> SqlBuilder {
          r.workflow_id, r.name AS workflow_name, r.event, r.number AS run_number, \
          CASE WHEN j.superseded IS NULL THEN 1 ELSE 0 END AS is_latest, j.version \
          FROM ci_runs r JOIN ci_jobs j ON j.run_id = r.id LEFT JOIN check_runs c ON c.id = j.id \
-         WHERE r.repository_id = $1",
+         WHERE r.repository_id + 0 = $1",
         scope.repository
     ))
 }

@@ -7,7 +7,7 @@ use runtime::Timestamp;
 use serde::Deserialize;
 
 use crate::limits::IDS_PER_QUERY;
-use crate::run::{IS_SHOWN_JOB, IS_UNBLOCKED_JOB, union};
+use crate::run::{IS_SHOWN_JOB, IS_UNBLOCKED_JOB, of_commit, union};
 use crate::{CheckConclusion, CheckError, CheckStatus, Checks, Scope};
 
 /// A group of check runs.
@@ -72,11 +72,11 @@ fn select(scope: Scope, condition: &Statement) -> [SqlBuilder; 2] {
         "SELECT s.id, s.head_sha, s.head_branch, 1 AS is_workflow_run, s.workflow_id, \
          s.name AS workflow_name, s.event, s.number AS run_number, s.status, s.conclusion, \
          (SELECT count(*) {JOBS} AND {IS_SHOWN_JOB} AND {IS_UNBLOCKED_JOB}) AS run_count, \
-         s.created, coalesce(s.completed, s.started) AS updated FROM ci_runs s"
+         s.created + 0 AS created, coalesce(s.completed, s.started) AS updated FROM ci_runs s"
     );
     [reported, ci].map(|select| {
         let mut query = SqlBuilder::new(sql!(
-            format!("{select} WHERE s.repository_id = $1"),
+            format!("{select} WHERE s.repository_id + 0 = $1"),
             scope.repository
         ));
         query.push(condition.clone());
@@ -165,7 +165,7 @@ impl Checks {
         self.db
             .execute(self.upsert_suite(scope, &commit, id))
             .await?;
-        let [reported, _] = select(scope, &sql!("AND s.head_sha = $1", commit));
+        let [reported, _] = select(scope, &of_commit(scope, "s", &commit));
         let suite: CheckSuite = self.db.fetch_one(reported.build()).await?;
         let is_new = suite.id == id;
         Ok((suite, is_new))
