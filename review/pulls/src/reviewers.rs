@@ -157,7 +157,7 @@ impl Pulls {
         {
             return Err(unfit());
         }
-        let teams = Vec::from_iter(teams.into_iter().map(|team| team.name));
+        let teams = Vec::from_iter(teams.into_iter().map(|team| team.settings.name));
         check_count(&users, &teams)?;
         if !users.is_empty() || !teams.is_empty() {
             match self
