@@ -5,8 +5,11 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use blake2::digest::consts::U24;
+use blake2::{Blake2b, Digest};
 use ci_engine::{Error, Result};
-use crypto_box::SecretKey;
+use crypto_box::aead::Aead;
+use crypto_box::{PublicKey, SalsaBox, SecretKey};
 use frontend_core::signed_token::{Purpose, SigningKey};
 
 use crate::ScopeSettings;
@@ -42,6 +45,14 @@ impl ScopeSettings {
 }
 
 impl SealingKey {
+    /// A sealed box is the sender's public key, followed by a box whose nonce is a hash of both keys.
+    fn unseal(&self, sealed: &[u8]) -> Option<Vec<u8>> {
+        let (sender, content) = sealed.split_first_chunk::<32>()?;
+        let nonce = Blake2b::<U24>::digest([*sender, self.secret.public_key().to_bytes()].concat());
+        let cipher = SalsaBox::new(&PublicKey::from_bytes(*sender), &self.secret);
+        cipher.decrypt(&nonce, content).ok()
+    }
+
     /// Decrypts a box in Base64 that was sealed for the key with this id.
     pub fn open(&self, id: &str, sealed: &str) -> Result<String> {
         let invalid = |problem: &str| Error::Invalid(problem.to_owned());
@@ -49,7 +60,7 @@ impl SealingKey {
             return Err(invalid("`key_id` is not that of this scope's public key"));
         }
         let bytes = STANDARD.decode(sealed.replace(['\r', '\n'], "")).ok();
-        let value = bytes.and_then(|bytes| self.secret.unseal(&bytes).ok());
+        let value = bytes.and_then(|bytes| self.unseal(&bytes));
         let value = value.ok_or_else(|| {
             invalid("`encrypted_value` must be a sealed box for the public key, in Base64")
         })?;

@@ -2,11 +2,13 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use blake2::digest::consts::U24;
+use blake2::{Blake2b, Digest};
 use ci_engine::Assignee;
 use ci_protocol::SERVICE_PATH;
 use ci_protocol::runner::{RegisterRequest, Task};
-use crypto_box::PublicKey;
-use crypto_box::aead::rand_core::{self, CryptoRng, RngCore};
+use crypto_box::aead::Aead;
+use crypto_box::{PublicKey, SalsaBox, SecretKey};
 use github_testkit::Client;
 use platform_db::Batch;
 use platform_testkit::{Request, api};
@@ -19,38 +21,15 @@ const REPOSITORY: &str = "/repos/acme/private/actions";
 const ORGANIZATION: &str = "/orgs/acme/actions";
 const ENVIRONMENT: &str = "/repos/acme/private/environments/eu%2Flive";
 
-/// The source of a sealed box's ephemeral key.
-struct Constant;
-
-impl CryptoRng for Constant {}
-
-impl RngCore for Constant {
-    fn next_u32(&mut self) -> u32 {
-        7
-    }
-
-    fn next_u64(&mut self) -> u64 {
-        7
-    }
-
-    fn fill_bytes(&mut self, bytes: &mut [u8]) {
-        bytes.fill(7);
-    }
-
-    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), rand_core::Error> {
-        bytes.fill(7);
-        Ok(())
-    }
-}
-
 /// Returns the body that stores a secret in the client's scope.
 async fn seal(client: &Client, value: &[u8]) -> Value {
     let key = client.get("~/secrets/public-key").await;
     let bytes = STANDARD.decode(key["key"].as_str().unwrap()).unwrap();
-    let sealed = PublicKey::from_slice(&bytes)
-        .unwrap()
-        .seal(&mut Constant, value)
-        .unwrap();
+    let sender = SecretKey::from_bytes([7; 32]);
+    let mut sealed = sender.public_key().to_bytes().to_vec();
+    let nonce = Blake2b::<U24>::digest([&sealed[..], &bytes].concat());
+    let cipher = SalsaBox::new(&PublicKey::from_slice(&bytes).unwrap(), &sender);
+    sealed.extend(cipher.encrypt(&nonce, value).unwrap());
     json!({ "key_id": key["key_id"], "encrypted_value": STANDARD.encode(sealed), "visibility": "private" })
 }
 
