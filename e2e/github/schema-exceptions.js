@@ -17,6 +17,8 @@ export const UNDESCRIBED_ROUTES = [
   /^GET \/routes$/,
   // GitHub serves these without describing them, and gh and go-github use them.
   / \/repositories\/\{repository_id\}\//,
+  // The older address of a commit's statuses, which `statuses_url` still names.
+  /^GET .*\/statuses\/\{sha\}$/,
 ];
 
 /**

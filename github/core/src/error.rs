@@ -148,10 +148,9 @@ impl Error {
             StatusCode::FORBIDDEN if message.starts_with(JOB_REFUSAL) => {
                 Self::forbidden(format!("Resource not accessible by integration: {message}"))
             }
+            StatusCode::BAD_REQUEST if is_invalid_path(&error) => Self::not_found(),
             StatusCode::LOCKED => Self::forbidden(message),
             StatusCode::UNPROCESSABLE_ENTITY => Self::from_invalid_input(&message),
-            // axum's rejection of a path parameter, such as an id that is no number.
-            StatusCode::BAD_REQUEST if message.starts_with("Invalid URL") => Self::not_found(),
             _ => Self {
                 redirect: status.is_redirection().then(|| Box::new(error)),
                 ..Self::new(status, message)
@@ -175,6 +174,11 @@ impl Error {
         };
         Self::validation("Request", field, code, message.to_owned())
     }
+}
+
+/// Returns whether an error is axum's rejection of a path parameter, such as an id that is no number.
+pub(crate) fn is_invalid_path(error: &ApiError) -> bool {
+    error.message().starts_with("Invalid URL")
 }
 
 impl<E: Into<ApiError>> From<E> for Error {

@@ -14,6 +14,7 @@ use frontend_core::api::ApiError;
 use http::{HeaderValue, StatusCode, header};
 use serde_json::json;
 
+use crate::error::is_invalid_path;
 use crate::module::{MatchedRoute, ROUTE_LIST};
 use crate::{ENTERPRISE_VERSION, Error, REST_PREFIX};
 
@@ -118,12 +119,14 @@ pub(crate) async fn translate(
     let (method, uri) = (request.method().clone(), request.uri().clone());
     let mut response = next.run(request).await;
     let status = response.status();
-    if route.is_none()
-        && matches!(
-            status,
-            StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED
-        )
-    {
+    let error = response.extensions_mut().remove::<ApiError>();
+    let is_unserved = match status {
+        StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED => route.is_none(),
+        // axum has rejected a parameter, as in `/user/gpg_keys` for `/user/{account_id}`.
+        StatusCode::BAD_REQUEST => error.as_ref().is_some_and(is_invalid_path),
+        _ => false,
+    };
+    if is_unserved {
         let message = format!(
             "Not Found: this server does not serve {method} {}; {REST_PREFIX}{ROUTE_LIST} lists its routes",
             uri.path()
@@ -132,7 +135,7 @@ pub(crate) async fn translate(
             &mut response,
             Error::new(StatusCode::NOT_FOUND, message).into_response(),
         );
-    } else if let Some(error) = response.extensions_mut().remove::<ApiError>() {
+    } else if let Some(error) = error {
         replace(&mut response, Error::from(error).into_response());
     } else if matches!(
         status,

@@ -85,7 +85,12 @@ async fn requests_find_their_route_and_media_type() {
     ] {
         assert_eq!(alice.get(path).await, expected, "{path}");
     }
-    for line in ["GET /gists", "DELETE /commits/a", "GET /commits/a/rename"] {
+    for line in [
+        "GET /gists",
+        "GET /numbers/x",
+        "DELETE /commits/a",
+        "GET /commits/a/rename",
+    ] {
         let message = alice.call(line, 404).await.message();
         assert!(
             message.contains(&format!("does not serve {line}")),
@@ -93,7 +98,7 @@ async fn requests_find_their_route_and_media_type() {
         );
     }
     assert_eq!(
-        alice.call("GET /numbers/x", 404).await.message(),
+        alice.call("GET /repos/alice/missing", 404).await.message(),
         "Not Found"
     );
     assert_eq!(alice.get("/routes").await[0], "GET /commits/{ref}");
