@@ -16,6 +16,7 @@ use tracker_core::query::{distinct, is_in};
 use tracker_core::{Kind, Tracker, TrackerError};
 
 use crate::engine::{Budget, Result};
+use crate::git::Views;
 use crate::limits::IDS_PER_QUERY;
 use crate::links::Cache;
 
@@ -25,9 +26,9 @@ pub(crate) struct Context {
     pub(crate) merger: Merger,
     pub(crate) checks: Checks,
     pub(crate) committer: Committer,
-    pub(crate) extensions: http::Extensions,
     pub(crate) budget: Budget,
     pub(crate) cache: Cache,
+    pub(crate) views: Views,
 }
 
 impl Deref for Context {

@@ -37,13 +37,13 @@ async fn respond(
     request: axum::extract::Request,
 ) -> Result {
     github.user()?;
-    let (parts, body) = request.into_parts();
+    let body = request.into_body();
     let request = decode(&read_body(body, &github.state.runtime, REQUEST_BYTES).await?)?;
     let cx = Context {
         merger: github_models::issues::services(&github, &merger),
         budget: Budget::new(&github.state.forge.db),
         cache: Cache::default(),
-        extensions: parts.extensions,
+        views: crate::git::Views::default(),
         github,
         checks,
         committer,

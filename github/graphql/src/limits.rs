@@ -36,3 +36,9 @@ pub(crate) const IDS_PER_QUERY: usize = 500;
 pub(crate) const ROWS_PER_QUERY: usize = 10_000;
 /// The loads that a search is charged.
 pub(crate) const SEARCH_LOADS: usize = 50;
+/// The most repositories whose git data a request keeps open.
+pub(crate) const OPEN_VIEWS: usize = 32;
+/// The most bytes of a blob's `text`.
+pub(crate) const BLOB_TEXT_BYTES: usize = 1 << 20;
+/// What a loaded git object, asset or check counts towards [`TEXT_BYTES`].
+pub(crate) const GIT_NODE_BYTES: usize = 512;

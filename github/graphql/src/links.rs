@@ -59,6 +59,7 @@ impl Cache {
 impl Context {
     pub(crate) fn clear_cache(&self) {
         self.cache.lock().clear();
+        self.views.clear();
     }
 
     /// Returns for each id its object, or null if that is missing or hidden.

@@ -12,7 +12,7 @@ use crate::git;
 use crate::links::Link;
 use crate::objects::{AccountNode, IssueNode, LabelNode, MilestoneNode, Numbered, find_event};
 
-fn not_found(id: &str) -> Error {
+pub(crate) fn not_found(id: &str) -> Error {
     Error::not_found(format!("a node with the global id of '{id:.200}'"))
 }
 

@@ -44,7 +44,7 @@ pub(crate) use timeline::find_event;
 use crate::engine::{Field, Value};
 
 /// Returns each repository of a list once, with the indexes at which it occurs.
-fn by_repository<'a>(
+pub(crate) fn by_repository<'a>(
     repositories: impl Iterator<Item = &'a Arc<Repository>>,
 ) -> Vec<(&'a Arc<Repository>, Vec<usize>)> {
     let mut groups = BTreeMap::new();
@@ -59,7 +59,7 @@ fn by_repository<'a>(
 }
 
 /// Resolves `url` or `resourcePath`.
-fn address(field: &Field<'_>, url: &str) -> Value {
+pub(crate) fn address(field: &Field<'_>, url: &str) -> Value {
     let path = url.strip_prefix(field.cx.base().origin());
     path.filter(|_| field.name == "resourcePath")
         .unwrap_or(url)

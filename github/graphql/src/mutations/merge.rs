@@ -1,0 +1,130 @@
+//! Merging and reverting pull requests, and auto-merge.
+
+use domain::repositories::MergeMethod;
+use domain::{Action, Unit};
+use github_models::issues::merge_error;
+use review_merge::{MergeError, MergeOptions, MergeRequest, Outcome, PendingMerge, Requirements};
+
+use super::link;
+use super::pull::{find, pull_payload};
+use crate::context::Context;
+use crate::engine::{Error, Input, Record, Result};
+use crate::objects::PullNode;
+
+async fn prepare(
+    cx: &Context,
+    node: &PullNode,
+    input: Input<'_>,
+) -> Result<(MergeRequest, Requirements)> {
+    cx.require(&node.repository, Action::Write, Unit::Code)?;
+    input.check_author_email(cx)?;
+    let method = match input.text("mergeMethod") {
+        "REBASE" => MergeMethod::Rebase,
+        "SQUASH" => MergeMethod::Squash,
+        _ => MergeMethod::Merge,
+    };
+    let request = MergeRequest {
+        options: MergeOptions {
+            method: Some(method),
+            title: input.string("commitHeadline"),
+            message: input.string("commitBody"),
+            delete_branch: None,
+        },
+        head: input.optional_oid("expectedHeadOid")?,
+        ..MergeRequest::default()
+    };
+    let requirements = cx
+        .merger
+        .requirements(&cx.viewer, &node.repository, &node.pull)
+        .await?;
+    Ok((request, requirements))
+}
+
+/// Merges at once. The input cannot ask for an override: `gh` refuses a blocked pull request itself unless it is
+/// given `--admin`, and expects the server to override the rules for those who may.
+#[boxed::future]
+pub(super) async fn merge(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let node = find(cx, input).await?;
+    let (mut request, found) = prepare(cx, &node, input).await?;
+    if found.uses_queue() && !found.may_override {
+        return Err(Error::unprocessable(
+            "Changes must be made through the merge queue",
+        ));
+    }
+    request.force = found.uses_queue() || !found.is_ready();
+    let outcome = cx
+        .merger
+        .merge(&cx.viewer, &node.repository, node.pull.number(), request)
+        .await;
+    match outcome.map_err(merge_error)? {
+        Outcome::Merged(_) => Ok(pull_payload(&node.pull)),
+        _ => Err(Error::unprocessable(
+            "The pull request joined the merge queue instead.",
+        )),
+    }
+}
+
+/// Enables auto-merge or changes its options, or joins the merge queue.
+#[boxed::future]
+pub(super) async fn enable_auto(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let node = find(cx, input).await?;
+    let (merger, viewer, repository, pull) = (&cx.merger, &cx.viewer, &node.repository, &node.pull);
+    let (mut request, found) = prepare(cx, &node, input).await?;
+    request.when_ready = true;
+    if found.uses_queue() {
+        // Clients send a method even where the queue prescribes another.
+        request
+            .options
+            .method
+            .take_if(|it| !found.methods.contains(it));
+    } else if found.is_ready() {
+        // Bots enable it right after opening, and rely on this not merging before any check has started.
+        let state = merger.merge_state(viewer, repository, pull).await?;
+        return Err(Error::unprocessable(format!(
+            "Pull request is in {} status",
+            state.as_str()
+        )));
+    }
+    let mut outcome = merger
+        .merge(viewer, repository, pull.number(), request.clone())
+        .await;
+    if matches!(outcome, Err(MergeError::AlreadyPending)) {
+        if let Some(PendingMerge::Queued(_)) = merger.pending(repository, pull).await? {
+            return Ok(pull_payload(pull));
+        }
+        merger.cancel(viewer, repository, pull.number()).await?;
+        outcome = merger
+            .merge(viewer, repository, pull.number(), request)
+            .await;
+    }
+    outcome.map_err(merge_error)?;
+    Ok(pull_payload(pull))
+}
+
+#[boxed::future]
+pub(super) async fn disable_auto(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let node = find(cx, input).await?;
+    match cx
+        .merger
+        .cancel(&cx.viewer, &node.repository, node.pull.number())
+        .await
+    {
+        Ok(()) | Err(MergeError::NotPending) => Ok(pull_payload(&node.pull)),
+        Err(error) => Err(error.into()),
+    }
+}
+
+#[boxed::future]
+pub(super) async fn revert(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let node = find(cx, input).await?;
+    let (title, body) = (
+        input.str("title").filter(|it| !it.is_empty()),
+        input.str("body"),
+    );
+    let (number, is_draft) = (node.pull.number(), input.flag("draft"));
+    let revert = cx
+        .merger
+        .revert_with(&cx.viewer, &node.repository, number, title, body, is_draft)
+        .await?;
+    Ok(pull_payload(&node.pull).with("revertPullRequest", link(&revert.issue)))
+}
