@@ -1,0 +1,269 @@
+//! Walks every field and mutation that introspection lists, so that a new one is tested without being named here.
+
+mod mutations;
+mod schema;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use domain::permissions::JobPermission;
+use domain::tokens::Level;
+use github_core::NodeId;
+use github_testkit::Client;
+use schema::{Schema, items, name};
+use serde_json::{Value, json};
+
+use crate::fixture::{Fixture, expect, leaves};
+use crate::sample::sample;
+
+/// Members of unions that exist only so that clients' fragments are valid.
+const WITHOUT_INSTANCES: [&str; 3] = ["ConnectedEvent", "DisconnectedEvent", "Mannequin"];
+
+/// All that a client can reach from the root and from some id.
+#[derive(Default)]
+struct Crawl {
+    /// The types of the nodes, by id.
+    nodes: BTreeMap<String, String>,
+    pending: Vec<(String, String)>,
+    /// The fields that were returned, as `Type.field`.
+    fields: BTreeSet<String>,
+    /// The messages and types of errors, by `Type.field`.
+    errors: BTreeSet<(String, String)>,
+    /// Every scalar that was returned, by `Type.field`.
+    values: BTreeSet<(String, String)>,
+}
+
+impl Crawl {
+    async fn run(schema: &Schema, client: &Client, start: &NodeId) -> Self {
+        let mut crawl = Self::default();
+        crawl.pending.push((start.to_string(), "Query".to_owned()));
+        while let Some((id, ty)) = crawl.pending.pop() {
+            // Each field has a root of its own, so that its failure hides no other.
+            let selections = schema.fields(&ty).iter().map(|field| match ty.as_str() {
+                "Query" => format!("__typename {}", schema.select(&ty, field)),
+                _ => format!(
+                    "{}: node(id: $id) {{ __typename ... on {ty} {{ {} }} }}",
+                    name(field),
+                    schema.select(&ty, field)
+                ),
+            });
+            for selections in Vec::from_iter(selections).chunks(if ty == "Query" { 1 } else { 200 })
+            {
+                let query = format!("query($id: ID!) {{ {} }}", selections.concat());
+                let response = client.graphql(&query, json!({ "id": id })).await;
+                assert!(response.get("data").is_some(), "{ty}: {response}");
+                crawl.note(schema, "", &response["data"]);
+                for error in items(&response["errors"]) {
+                    let field = format!("{ty}.{}", leaves(&error["path"][0]));
+                    crawl
+                        .errors
+                        .insert((field, leaves(&json!([error["type"], error["message"]]))));
+                }
+            }
+        }
+        crawl
+    }
+
+    fn note(&mut self, schema: &Schema, field: &str, value: &Value) {
+        match value {
+            Value::Array(list) => list.iter().for_each(|it| self.note(schema, field, it)),
+            Value::Object(fields) => {
+                let ty = leaves(&value["__typename"]);
+                if let Some(id) = value["id"].as_str().filter(|_| schema.is_node(&ty))
+                    && self.nodes.insert(id.to_owned(), ty.clone()).is_none()
+                {
+                    self.pending.push((id.to_owned(), ty.clone()));
+                }
+                for (name, value) in fields {
+                    let field = format!("{ty}.{name}");
+                    self.note(schema, &field, value);
+                    self.fields.insert(field);
+                }
+            }
+            scalar => drop(self.values.insert((field.to_owned(), leaves(scalar)))),
+        }
+    }
+}
+
+/// Returns the clients for whom `alice/project` must not exist.
+async fn outsiders(site: &Fixture) -> Vec<(&'static str, Client)> {
+    let repositories = &site.project.forge.forge.repositories;
+    let open = repositories.find("acme", "open").await.unwrap().unwrap();
+    let permissions = [
+        JobPermission::Contents,
+        JobPermission::Issues,
+        JobPermission::PullRequests,
+        JobPermission::Checks,
+    ];
+    vec![
+        ("an outsider", site.client("carol")),
+        (
+            "a public-only token",
+            site.token("alice", &["all", "public-only"]).await,
+        ),
+        (
+            "a token without the scopes",
+            site.token("alice", &["write:user"]).await,
+        ),
+        (
+            "another repository's job",
+            site.job(&open, &permissions.map(|it| (it, Level::Write)))
+                .await,
+        ),
+    ]
+}
+
+#[tokio::test]
+async fn every_field_resolves_for_the_owner_and_shows_outsiders_nothing_private() {
+    let site = sample().await;
+    let (schema, key) = (
+        Schema::read(&site.alice).await,
+        site.project.repository().await.key,
+    );
+    let (start, mut faults) = (NodeId::Repository(key), Vec::new());
+    let all = Crawl::run(&schema, &site.alice, &start).await;
+    // The other repositories have fewer issues.
+    faults.extend(
+        all.errors
+            .iter()
+            .filter(|it| !it.1.contains("with the number of"))
+            .map(|it| format!("{it:?}")),
+    );
+    let mut types = BTreeSet::new();
+    schema.reachable("Query", &mut types);
+    types.retain(|it| schema.0[*it]["kind"] == "OBJECT" && !WITHOUT_INSTANCES.contains(it));
+    for ty in types {
+        let fields = schema
+            .fields(ty)
+            .iter()
+            .map(|it| format!("{ty}.{}", name(it)));
+        faults.extend(
+            fields
+                .filter(|it| !all.fields.contains(it))
+                .map(|it| format!("the sample has no {it}")),
+        );
+    }
+
+    let is_private = |id: &str| NodeId::parse(id).and_then(|it| it.repository()) == Some(key);
+    let private = Vec::from_iter(all.nodes.keys().filter(|it| is_private(it)));
+    assert!(private.len() > 50, "{faults:#?}");
+    for (who, client) in outsiders(&site).await {
+        let seen = Crawl::run(&schema, &client, &start).await;
+        assert!(!seen.nodes.is_empty(), "{who}");
+        let leaks = seen
+            .values
+            .iter()
+            .filter(|(_, it)| is_private(it) || it.contains("secret") || it.contains("/project"));
+        let failures = seen
+            .errors
+            .iter()
+            .filter(|it| it.1.starts_with("INTERNAL") || it.1.contains("secret"));
+        faults.extend(leaks.chain(failures).map(|it| format!("{who}: {it:?}")));
+        for ids in private.chunks(100) {
+            let found = client
+                .graphql(
+                    "query($ids: [ID!]!) { nodes(ids: $ids) { __typename } }",
+                    json!({ "ids": ids }),
+                )
+                .await;
+            assert_eq!(found["data"]["nodes"], json!(vec![(); ids.len()]), "{who}");
+        }
+    }
+    assert!(faults.is_empty(), "{faults:#?}");
+    check_forged_ids(&site, &private).await;
+    check_edges(&site).await;
+    check_units(&site, &schema, &start).await;
+}
+
+/// An id that pairs a public repository with a private row finds nothing of that row.
+async fn check_forged_ids(site: &Fixture, private: &[&String]) {
+    use base64::Engine;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+    let open = site.alice.get("/repos/acme/open").await["id"].take();
+    for id in private {
+        let (prefix, fields) = id.split_once('_').unwrap();
+        let fields = String::from_utf8(URL_SAFE_NO_PAD.decode(fields).unwrap()).unwrap();
+        // Numbers and branch names exist in both repositories.
+        if let Some((_, row)) = fields
+            .split_once(':')
+            .filter(|_| !["I", "PR", "REF"].contains(&prefix))
+        {
+            let forged = URL_SAFE_NO_PAD.encode(format!("{open}:{row}"));
+            expect(
+                &site.client("carol"),
+                &format!(r#"{{ node(id: "{prefix}_{forged}") {{ id }} }} => null NOT_FOUND"#),
+            )
+            .await;
+        }
+    }
+}
+
+/// Counts and edges that lead from a readable repository to a hidden one.
+async fn check_edges(site: &Fixture) {
+    let query = r#"{ repository(owner: "acme", name: "open") { forkCount
+        issue(number: 1) { blockedBy { totalCount } timelineItems(itemTypes: CROSS_REFERENCED_EVENT) { totalCount } }
+        pullRequest(number: 2) { headRepository { name } headRepositoryOwner { login } reviewRequests { totalCount } }
+    } user(login: "alice") { issues { totalCount } } }"#.replace('\n', " ");
+    expect(
+        &site.alice,
+        &format!("{query} => 1 1 1 secret-fork alice 1 2"),
+    )
+    .await;
+    expect(
+        &site.client("carol"),
+        &format!("{query} => 0 0 0 null null 0 1"),
+    )
+    .await;
+    let fork = site
+        .project
+        .forge
+        .forge
+        .repositories
+        .find("bob", "project")
+        .await
+        .unwrap()
+        .unwrap();
+    let job = site
+        .job(&fork, &[(JobPermission::Contents, Level::Read)])
+        .await;
+    expect(
+        &job,
+        r#"{ repository(owner: "bob", name: "project") { isFork parent { name } } } => true null"#,
+    )
+    .await;
+}
+
+/// Within a repository, a permission for one unit reaches no object of another.
+async fn check_units(site: &Fixture, schema: &Schema, start: &NodeId) {
+    let repository = site.project.repository().await;
+    let issues = site
+        .job(&repository, &[(JobPermission::Issues, Level::Read)])
+        .await;
+    let pulls = site
+        .job(&repository, &[(JobPermission::PullRequests, Level::Read)])
+        .await;
+    for (client, shown, hidden) in [
+        (
+            issues,
+            "Issue",
+            "Blob CheckRun Commit PullRequest PullRequestReview Release Tree",
+        ),
+        (
+            pulls,
+            "PullRequestReview",
+            "Blob Issue IssueComment Release Tree",
+        ),
+        (
+            site.token("alice", &["read:issue"]).await,
+            "PullRequest",
+            "Blob CheckRun Commit PullRequestReview Ref Release Tree",
+        ),
+    ] {
+        let mut nodes = Crawl::run(schema, &client, start).await.nodes;
+        nodes.retain(|id, _| NodeId::parse(id).unwrap().repository() == Some(repository.key));
+        let types = BTreeSet::from_iter(nodes.into_values());
+        assert!(
+            types.contains(shown) && !hidden.split(' ').any(|it| types.contains(it)),
+            "{hidden}: {types:?}"
+        );
+    }
+}
