@@ -1,7 +1,5 @@
 //! GitHub's routes of issues and pull requests, on a forge in memory.
 
-#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
-
 mod access;
 mod issues;
 mod planning;
