@@ -1,5 +1,5 @@
-//! `./dev clients github-schema`: checks the REST responses and the GraphQL schema against GitHub's
-//! published descriptions.
+//! `./dev clients github-schema`: checks the REST responses, webhook payloads and the GraphQL schema
+//! against GitHub's published descriptions.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -28,10 +28,16 @@ pub(crate) fn run() -> Result<(), String> {
     script("prepare")?;
     let mut tests = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
     tests
-        .arg("test")
+        .args(["test", "-p", "integrations-webhooks"])
         .args(REST_CRATES.iter().flat_map(|name| ["-p", name]));
     tools::install(tests.env("GITHUB_API_RECORD", &recordings))?;
     script("check")?;
+    let webhooks = octokit_file("openapi-webhooks", "12.1.0", "generated/ghes-3.17.json")?;
+    let mut node = Command::new("node");
+    tools::install(
+        node.arg("e2e/github/payloads.js")
+            .args([&recordings, &webhooks]),
+    )?;
     check_graphql()
 }
 
