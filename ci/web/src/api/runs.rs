@@ -8,13 +8,13 @@ use frontend_core::api::{ApiError, Query, SiteAdmin};
 use frontend_core::permission::{Members, Org};
 use http::Uri;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 use super::model::ActionWorkflowRun;
 use super::{Reply, list_error};
 use crate::context::{Caller, Context};
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct RunFilter {
     /// The event that started the run, such as `push`.
