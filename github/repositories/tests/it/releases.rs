@@ -90,27 +90,6 @@ async fn drafts_may_lack_or_share_a_tag_until_one_is_published() {
         cause(&edit(&bob, &first, json!({"draft": false}), 422).await),
         "tag_name already_exists"
     );
-    for (new, expected) in [
-        (
-            json!({"tag_name": "refs/tags/app/v1"}),
-            "tag_name already_exists",
-        ),
-        (json!({}), "tag_name missing_field"),
-        (
-            json!({"tag_name": "a..b", "draft": true}),
-            "tag_name invalid",
-        ),
-        (
-            json!({"tag_name": "v2", "target_commitish": "gone"}),
-            "target_commitish invalid",
-        ),
-        (
-            json!({"tag_name": "v2", "make_latest": "yes"}),
-            "make_latest invalid",
-        ),
-    ] {
-        assert_eq!(cause(&create(&bob, new, 422).await), expected);
-    }
     bob.by("carol").call(&line("DELETE", &published), 403).await;
     bob.call(&line("DELETE", &published), 204).await;
     edit(&bob, &first, json!({"draft": false}), 200).await;
@@ -189,14 +168,9 @@ async fn assets_are_uploaded_raw_and_downloaded_by_the_accept_header() {
         .json()
     };
     let asset = upload(assets, "name=a.html&label=Manual", 201).await;
-    assert_eq!(
-        [
-            &asset["label"],
-            &asset["content_type"],
-            &asset["uploader"]["login"]
-        ],
-        ["Manual", "text/html", "bob"]
-    );
+    assert_eq!(asset["label"], "Manual");
+    assert_eq!(asset["content_type"], "text/html");
+    assert_eq!(asset["uploader"]["login"], "bob");
     let other = upload(&uploads, "name=b.html", 201).await;
     bob.call(&format!("GET {uploads}"), 404).await;
     assert_eq!(
@@ -221,14 +195,8 @@ async fn assets_are_uploaded_raw_and_downloaded_by_the_accept_header() {
         Some("application/octet-stream")
     );
     assert!(file.text() == content);
-    assert_eq!(
-        download
-            .header("Range", "bytes=1-2")
-            .call(&get, 206)
-            .await
-            .text(),
-        "p>"
-    );
+    let resumed = download.header("Range", "bytes=1-2");
+    assert_eq!(resumed.call(&get, 206).await.text(), "p>");
     assert_eq!(bob.call(&get, 200).await.json()["download_count"], 1);
 
     assert_eq!(
@@ -248,4 +216,31 @@ async fn assets_are_uploaded_raw_and_downloaded_by_the_accept_header() {
         pluck(&bob.get("~/releases/latest").await["assets"], "label"),
         "Guide"
     );
+}
+
+#[tokio::test]
+async fn a_refusal_names_its_field_and_code() {
+    let (_project, bob) = start().await;
+    create(&bob, json!({"tag_name": "app/v1"}), 201).await;
+    for (new, expected) in [
+        (
+            json!({"tag_name": "refs/tags/app/v1"}),
+            "tag_name already_exists",
+        ),
+        (json!({}), "tag_name missing_field"),
+        (
+            json!({"tag_name": "a..b", "draft": true}),
+            "tag_name invalid",
+        ),
+        (
+            json!({"tag_name": "v2", "target_commitish": "gone"}),
+            "target_commitish invalid",
+        ),
+        (
+            json!({"tag_name": "v2", "make_latest": "yes"}),
+            "make_latest invalid",
+        ),
+    ] {
+        assert_eq!(cause(&create(&bob, new, 422).await), expected);
+    }
 }

@@ -13,18 +13,6 @@ use super::{Site, annotate, annotation, assert_in_order};
 #[tokio::test]
 async fn the_latest_check_run_of_each_name_counts_in_the_suite() {
     let site = Site::start().await;
-    let (alice, head) = (&site.alice, json!({"head_sha": site.head}));
-    let suite = alice
-        .send("POST ~/check-suites", head.clone(), 201)
-        .await
-        .json();
-    assert_eq!(suite["status"], "queued");
-    assert_eq!(
-        alice.send("POST ~/check-suites", head, 200).await.json()["id"],
-        suite["id"]
-    );
-    let url = suite["url"].as_str().unwrap();
-
     let old = site
         .report(json!({"name": "lint", "status": "in_progress", "external_id": "7"}))
         .await;
@@ -43,7 +31,8 @@ async fn the_latest_check_run_of_each_name_counts_in_the_suite() {
         [&run["status"], &run["completed_at"], &run["external_id"]],
         ["completed", "2024-01-02T03:04:05Z", "7"]
     );
-    assert_eq!(run["check_suite"]["id"], suite["id"]);
+    let alice = &site.alice;
+    let url = &format!("~/check-suites/{}", run["check_suite"]["id"]);
     assert_eq!(pluck(&run["pull_requests"], "number"), "1");
     for (query, expected) in [
         ("", "docs=queued lint=success"),
@@ -89,6 +78,24 @@ async fn the_latest_check_run_of_each_name_counts_in_the_suite() {
         alice.get(&format!("{url}/check-runs")).await["total_count"],
         3
     );
+}
+
+#[tokio::test]
+async fn a_commit_has_one_suite_for_reported_check_runs() {
+    let site = Site::start().await;
+    let (alice, head) = (&site.alice, json!({"head_sha": site.head}));
+    let suite = alice
+        .send("POST ~/check-suites", head.clone(), 201)
+        .await
+        .json();
+    assert_eq!(suite["status"], "queued");
+    assert_eq!(
+        alice.send("POST ~/check-suites", head, 200).await.json()["id"],
+        suite["id"]
+    );
+    let url = suite["url"].as_str().unwrap();
+
+    site.report(json!({"name": "lint"})).await;
     for (query, count) in [
         ("check_name=lint&per_page=1", 1),
         ("check_name=docs", 0),
