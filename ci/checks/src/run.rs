@@ -265,11 +265,11 @@ impl Checks {
         filter: &RunFilter,
         slice: Slice,
     ) -> Result<Page<CheckRun>, DbError> {
-        let (column, test) = match parent {
-            Parent::Commit(id) => ("head_sha", sql!("= $1", id.to_string())),
-            Parent::Suite(id) => ("id", sql!("= $1", id)),
-        };
-        self.runs_where(scope, column, test, filter, slice).await
+        let conditions = ["s", "r"].map(|suite| match parent {
+            Parent::Commit(id) => of_commit(scope, suite, &id.to_string()),
+            Parent::Suite(id) => sql!(format!("AND {suite}.id = $1"), id),
+        });
+        self.runs_where(scope, conditions, filter, slice).await
     }
 
     /// Like [`Self::runs`], as one list for a page of suites.
@@ -281,24 +281,21 @@ impl Checks {
         filter: &RunFilter,
         slice: Slice,
     ) -> Result<Page<CheckRun>, DbError> {
-        let test = SqlBuilder::new(sql!("")).push_in("", suites).build();
-        self.runs_where(scope, "id", test, filter, slice).await
+        let conditions =
+            ["s.id", "r.id"].map(|id| SqlBuilder::new(sql!("AND")).push_in(id, suites).build());
+        self.runs_where(scope, conditions, filter, slice).await
     }
 
-    /// Lists the check runs of the suites whose `column` passes a test.
+    /// Lists the check runs of the suites `s`, and of the CI runs `r`, that meet a condition.
     async fn runs_where(
         &self,
         scope: Scope,
-        column: &str,
-        test: Statement,
+        [of_suites, of_runs]: [Statement; 2],
         filter: &RunFilter,
         slice: Slice,
     ) -> Result<Page<CheckRun>, DbError> {
         let (mut reported, mut jobs) = (select_reported(scope), select_jobs(scope));
-        for (query, run, suite) in [(&mut reported, "c", "s"), (&mut jobs, "j", "r")] {
-            query
-                .push(sql!(format!("AND {suite}.{column}")))
-                .push(test.clone());
+        for (query, run) in [(reported.push(of_suites), "c"), (jobs.push(of_runs), "j")] {
             if let Some(name) = &filter.name {
                 query.push(sql!(
                     format!("AND {run}.name = $1"),

@@ -134,8 +134,8 @@ impl Checks {
         slice: Slice,
     ) -> Result<Page<CheckSuite>, DbError> {
         let commits: Vec<String> = commits.iter().map(ObjectId::to_string).collect();
-        let condition = SqlBuilder::new(sql!("AND"))
-            .push_in("s.head_sha", &commits)
+        let condition = SqlBuilder::new(sql!("AND s.repository_id = $1", scope.repository))
+            .push_in("AND s.head_sha", &commits)
             .build();
         let [mut reported, mut ci] = select(scope, &condition);
         if let Some(name) = &filter.check_name {
