@@ -72,7 +72,15 @@ async fn teams_pass_their_repositories_on_to_their_children() {
         .send("PATCH ~/teams/web", json!({ "parent_team_id": null }), 200)
         .await;
     app.call("GET ~/collaborators/bob", 404).await;
+}
 
+#[tokio::test]
+async fn a_team_gains_and_loses_repositories_and_members() {
+    let (_project, alice) = start().await;
+    alice
+        .send("POST ~/teams", json!({ "name": "web" }), 201)
+        .await;
+    alice.call("PUT ~/teams/web/memberships/alice", 200).await;
     let web = alice.under("/orgs/acme/teams/web");
     web.send(
         "PUT ~/repos/acme/app",
@@ -88,7 +96,7 @@ async fn teams_pass_their_repositories_on_to_their_children() {
         false
     );
     assert_eq!(pluck(&web.get("~/repos").await, "name"), "app");
-    for path in ["~/repos/acme/app", "~/memberships/bob", "~"] {
+    for path in ["~/repos/acme/app", "~/memberships/alice", "~"] {
         web.call(&format!("DELETE {path}"), 204).await;
         web.call(&format!("GET {path}"), 404).await;
     }
