@@ -2,6 +2,7 @@
 
 use domain::quotas::QuotaError;
 use domain::{DbError, Failure};
+use frontend_core::admission::AdmissionError;
 use frontend_core::error::ToFailure;
 use git_id::ObjectId;
 use git_pack::{DraftError, Kind, ReadError};
@@ -46,6 +47,8 @@ pub enum GitDataError {
     )]
     Full,
     #[error(transparent)]
+    Admission(#[from] AdmissionError),
+    #[error(transparent)]
     Write(#[from] CommitWriteError),
     #[error(transparent)]
     View(#[from] ViewError),
@@ -78,6 +81,7 @@ impl ToFailure for GitDataError {
                 failure => failure,
             },
             Self::View(error) => error.failure(),
+            Self::Admission(error) => error.failure(),
             Self::Quota(error) => error.failure(),
             Self::Blob(error) => error.failure(),
             Self::Db(error) => error.failure(),

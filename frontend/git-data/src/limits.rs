@@ -19,3 +19,6 @@ pub const MAX_ENTRIES: usize = 20_000;
 
 /// The longest chain of pending objects that is followed. Each link costs a query.
 pub const MAX_DEPTH: usize = 2_000;
+
+/// The most bytes of pending objects that a request loads without a permit for downloads.
+pub const SMALL_OVERLAY_BYTES: u64 = 4 << 20;

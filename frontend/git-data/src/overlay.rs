@@ -3,13 +3,15 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use domain::Repository;
+use domain::{Repository, Viewer};
+use frontend_core::admission::{Cost, Permit, Tenant};
+use frontend_core::request::Peer;
 use git_id::ObjectId;
 use git_pack::{Draft, Header, Kind, Object, Objects, ReadError};
 use git_services::Mode;
 use git_store::View;
 
-use crate::limits::{MAX_DEPTH, MAX_PENDING_BYTES};
+use crate::limits::{MAX_DEPTH, MAX_PENDING_BYTES, SMALL_OVERLAY_BYTES};
 use crate::{GitData, GitDataError};
 
 /// How much of the pending objects is loaded.
@@ -30,6 +32,8 @@ pub enum Depth {
 pub struct Overlay {
     pub(crate) draft: Arc<Draft>,
     pub(crate) pending: HashMap<ObjectId, Header>,
+    /// Held while much content is in memory.
+    _permit: Option<Permit>,
 }
 
 impl Overlay {
@@ -67,6 +71,7 @@ impl GitData {
     ) -> Result<Overlay, GitDataError> {
         let draft = Arc::new(Draft::new(&view.objects().await?, MAX_PENDING_BYTES));
         let (mut pending, mut contents) = (HashMap::new(), Vec::new());
+        let (mut bytes, mut permit) = (0, None);
         for level in 0..MAX_DEPTH {
             let (shared, named) = (Arc::clone(&draft), std::mem::take(&mut roots));
             let mut wanted = view
@@ -74,7 +79,11 @@ impl GitData {
                 .await??;
             wanted.retain(|id| !pending.contains_key(id));
             if wanted.is_empty() || (level > 0 && depth == Depth::Objects) {
-                return Ok(Overlay { draft, pending });
+                return Ok(Overlay {
+                    draft,
+                    pending,
+                    _permit: permit,
+                });
             }
             let mut found = self.store.find(repository.key, &wanted).await?;
             if level > 0
@@ -88,6 +97,13 @@ impl GitData {
                 Depth::Trees => location.header.kind != Kind::Blob,
                 Depth::Objects | Depth::Everything => true,
             });
+            bytes += found.values().map(|it| it.header.size).sum::<u64>();
+            if bytes > SMALL_OVERLAY_BYTES && permit.is_none() {
+                // All large overlays share one tenant, which bounds their memory together.
+                let tenant = Tenant::of(&Viewer::Anonymous, Peer::of(&Default::default()));
+                let cost = Cost::of_fetch(Some(MAX_PENDING_BYTES));
+                permit = Some(self.state.fetches.enter(tenant, cost).await?);
+            }
             contents = self.store.read(found).await?;
         }
         Err(GitDataError::TooDeep)

@@ -15,7 +15,7 @@ pub(crate) const MAX_COMPARED_COMMITS: usize = 1_000;
 pub(crate) const MAX_SORTED_REPOSITORIES: u32 = 1_000;
 
 /// The most file operations in one request.
-pub(crate) const MAX_FILE_OPERATIONS: usize = 1_000;
+pub const MAX_FILE_OPERATIONS: usize = 1_000;
 
 /// The most matching lines that a code search returns.
 pub const MAX_SEARCH_MATCHES: usize = 1_000;

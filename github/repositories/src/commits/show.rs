@@ -3,9 +3,9 @@
 use domain::{Repository, Slice};
 use frontend_content::{CommitPatch, PatchFormat};
 use frontend_core::permission::{Read, Repo};
-use frontend_git_data::{Depth, GitData};
+use frontend_git_data::{Depth, GitData, Overlay};
 use git_id::ObjectId;
-use git_pack::{Kind, Objects};
+use git_pack::Kind;
 use git_services::CachedServices;
 use git_store::View;
 use github_core::{Context, Error, Media, Paging, Query, Result, ok};
@@ -40,17 +40,19 @@ async fn find(
     repo: &Repository,
     view: &View,
     name: &str,
-) -> Result<(ObjectId, Objects)> {
-    if let Some(revision) = find_commit(view, name).await? {
-        return Ok((revision.tip, view.objects().await?));
-    }
-    let id = name.parse().map_err(|_| no_commit(name))?;
+) -> Result<(ObjectId, Overlay)> {
+    let id = match find_commit(view, name).await? {
+        Some(revision) => revision.tip,
+        None => name.parse().map_err(|_| no_commit(name))?,
+    };
     let overlay = GitData::new(&cx.state)
         .overlay(repo, view, vec![id], Depth::Everything)
         .await?;
-    let objects = overlay.objects().clone();
-    match view.read(move |_| overlay.header(&id)).await? {
-        Some(header) if header.kind == Kind::Commit => Ok((id, objects)),
+    match view
+        .read(move |_| Ok((overlay.header(&id)?, overlay)))
+        .await?
+    {
+        (Some(header), overlay) if header.kind == Kind::Commit => Ok((id, overlay)),
         _ => Err(no_commit(name)),
     }
 }
@@ -64,7 +66,7 @@ pub(super) async fn show(
     media: Media,
 ) -> Result {
     let view = open_nonempty(&cx, &repo).await?;
-    let (id, objects) = find(&cx, &repo, &view, &name).await?;
+    let (id, overlay) = find(&cx, &repo, &view, &name).await?;
     if media == Media::Sha {
         return Ok(media.respond(id.to_string()));
     }
@@ -77,7 +79,7 @@ pub(super) async fn show(
         let read = view.run(move |services| {
             CommitPatch::read(
                 &CachedServices {
-                    objects: &objects,
+                    objects: overlay.objects(),
                     ..*services
                 },
                 &id,
@@ -98,10 +100,10 @@ pub(super) async fn show(
     let (urls, repository) = (cx.urls.clone(), Repository::clone(&repo));
     let read = view.run(move |services| {
         let services = CachedServices {
-            objects: &objects,
+            objects: overlay.objects(),
             ..*services
         };
-        let raw = RawCommit::read(&objects, &[id])?;
+        let raw = RawCommit::read(overlay.objects(), &[id])?;
         let parent = raw
             .first()
             .and_then(|commit| commit.parents.first().copied());

@@ -5,20 +5,19 @@
 
 use std::collections::HashSet;
 
-use github_core::{Error, Result, Unsupported};
+use github_core::{Error, Nulls, Result, Unsupported};
 use review_protection::{Allowlist, BranchEditor, BranchSettings};
 use serde::Deserialize;
 
-use super::model::requires_reviews;
+use super::model::{ADMINS, CHECKS, RESTRICTIONS, REVIEWS, requires_reviews};
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-#[expect(dead_code, reason = "unsupported fields act by being parsed")]
 pub(super) struct Protection {
     required_status_checks: Option<Checks>,
     required_pull_request_reviews: Option<Reviews>,
     restrictions: Option<People>,
-    enforce_admins: bool,
+    enforce_admins: Option<bool>,
     required_linear_history: bool,
     required_conversation_resolution: bool,
     required_signatures: Option<bool>,
@@ -30,9 +29,24 @@ pub(super) struct Protection {
 }
 
 impl Protection {
+    /// Requires each main part, if only as null, so that a partial request removes no requirement.
+    pub(super) fn check_complete(&self, nulls: &Nulls) -> Result<()> {
+        for (name, is_set) in [
+            (CHECKS, self.required_status_checks.is_some()),
+            (REVIEWS, self.required_pull_request_reviews.is_some()),
+            (RESTRICTIONS, self.restrictions.is_some()),
+            (ADMINS, self.enforce_admins.is_some()),
+        ] {
+            if !is_set && !nulls.contains(name) {
+                return Err(Error::missing_field("ProtectedBranch", name));
+            }
+        }
+        Ok(())
+    }
+
     pub(super) async fn apply(self, editor: &mut BranchEditor) -> Result<()> {
         let settings = &mut editor.settings;
-        settings.block_admin_merge_override = self.enforce_admins;
+        settings.block_admin_merge_override = self.enforce_admins.unwrap_or_default();
         settings.require_linear_history = self.required_linear_history;
         settings.require_resolved_threads = self.required_conversation_resolution;
         settings.require_signed_commits = self

@@ -12,7 +12,7 @@ use domain::Repository;
 use frontend_core::AppState;
 use frontend_core::permission::{Administer, Repo};
 use git_store::View;
-use github_core::{Body, Context, Error, Result, Routes, no_content, ok};
+use github_core::{Context, Error, Patch, Result, Routes, no_content, ok};
 use review_protection::BranchEditor;
 use review_pulls::Pulls;
 
@@ -91,7 +91,11 @@ async fn show(Protected(rule): Protected) -> Result {
     Ok(ok(&rule.model().await?))
 }
 
-async fn replace(AnyBranch(mut rule): AnyBranch, Body(body): Body<input::Protection>) -> Result {
+async fn replace(
+    AnyBranch(mut rule): AnyBranch,
+    Patch(body, nulls): Patch<input::Protection>,
+) -> Result {
+    body.check_complete(&nulls)?;
     body.apply(&mut rule.editor).await?;
     rule.editor.save().await?;
     Ok(ok(&rule.model().await?))

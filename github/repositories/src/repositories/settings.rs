@@ -10,7 +10,6 @@ use serde::Deserialize;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-#[expect(dead_code, reason = "unsupported fields act by being parsed")]
 pub(super) struct Settings {
     name: Option<String>,
     description: Option<String>,

@@ -7,17 +7,17 @@ async fn protection_is_enforced_as_it_is_described() {
     let mut fixture = Fixture::new().await;
     fixture.set("$rule", "~/branches/main/protection".to_owned());
     fixture.set("$file", r#"{"message":"Add","content":""}"#.to_owned());
-    fixture.run(r#"
+    let requests = r#"
 alice GET $rule => 404; /message = Branch not protected
 bob PUT $rule {} => 403
-alice PUT $rule {"lock_branch":true} => 422
-alice PUT $rule {"required_status_checks":{"checks":[{"context":"a","app_id":7}]}} => 422
+alice PUT $rule {"lock_branch":true} => 422; body has lock_branch
+alice PUT $rule {"enforce_admins":true} => 422; /errors/0/code = missing_field
 alice PUT $rule {"required_status_checks":null,"enforce_admins":null,"required_pull_request_reviews":null,"restrictions":null}
   => 200; /required_pull_request_reviews = null; /allow_force_pushes/enabled = false
 bob PUT ~/contents/a $file => 201
 bob PATCH ~/git/refs/heads/main {"sha":"$root","force":true} => 422; /message has force-push
 alice PUT $rule {"required_status_checks":{"strict":true,"contexts":["test"]},"enforce_admins":true,"required_linear_history":true,
-  "required_pull_request_reviews":{"required_approving_review_count":2,"dismissal_restrictions":{}}} => 200
+  "required_pull_request_reviews":{"required_approving_review_count":2,"dismissal_restrictions":{}},"restrictions":null} => 200
 alice GET $rule => 200; /required_linear_history/enabled = true; /restrictions = null
 alice GET /api/v1/repos/alice/project/branch_protections/main
   => 200; /required_approvals = 2; /block_on_outdated_branch = true; /status_check_job_names = true
@@ -35,6 +35,7 @@ alice GET $rule/required_pull_request_reviews => 200; /dismiss_stale_reviews = t
 alice DELETE $rule/required_pull_request_reviews => 204
 bob PUT ~/contents/b $file => 409
 alice PATCH $rule/required_status_checks {"checks":[{"context":"a","app_id":-1}]} => 200; /strict = true
+alice PATCH $rule/required_status_checks {"checks":[{"context":"a","app_id":7}]} => 422
 alice POST $rule/required_status_checks/contexts ["a","b"] => 200; body = ["a","b"]
 alice DELETE $rule/required_status_checks/contexts {"contexts":["a"]} => 200; body = ["b"]
 alice PUT $rule/required_status_checks/contexts {"contexts":["c"]} => 200
@@ -48,21 +49,24 @@ alice PATCH $rule/required_pull_request_reviews {"bypass_pull_request_allowances
 bob PUT ~/contents/c $file => 409
 alice DELETE $rule => 204
 bob PUT ~/contents/c $file => 201
-"#).await;
+"#;
+    fixture.run(requests).await;
 }
 
 #[tokio::test]
 async fn pushes_are_restricted_to_users_and_teams() {
     let mut fixture = Fixture::new().await;
-    fixture.run(r#"
+    let requests = r#"
 alice POST /api/v1/orgs {"username":"acme"} => 201
 alice POST /api/v1/orgs/acme/teams {"name":"dev","permission":"write","units":["repo.code"]} => 201; /id as $team
 alice POST /orgs/acme/repos {"name":"app","team_id":1} => 422
 alice POST /orgs/acme/repos {"name":"app","auto_init":true,"team_id":$team} => 201; /url as $app
 alice GET /api/v1/teams/$team/repos => 200; /*/name = app
 alice GET $app/branches/main => 200; /protection_url as $rule
-alice PUT $rule {"restrictions":{"users":["nobody"],"teams":[]}} => 422
-alice PUT $rule {"restrictions":{"users":[],"teams":["dev"],"apps":[]}} => 200; /restrictions/url as $list
+alice PUT $rule {"required_status_checks":null,"enforce_admins":null,"required_pull_request_reviews":null,
+  "restrictions":{"users":["nobody"],"teams":[]}} => 422
+alice PUT $rule {"required_status_checks":null,"enforce_admins":null,"required_pull_request_reviews":null,
+  "restrictions":{"users":[],"teams":["dev"],"apps":[]}} => 200; /restrictions/url as $list
 alice PUT $app/contents/a {"message":"Add","content":""} => 409
 alice POST $list/users {"users":["alice"]} => 200; /*/login = alice
 alice PUT $app/contents/a {"message":"Add","content":""} => 201
@@ -77,15 +81,14 @@ alice DELETE $list/teams ["dev"] => 200; body = []
 alice GET $list/apps => 200; body = []
 alice DELETE $list => 204
 alice GET $list => 404
-"#).await;
+"#;
+    fixture.run(requests).await;
 }
 
 #[tokio::test]
 async fn a_branch_is_edited_and_renamed_without_changing_its_siblings() {
     let mut fixture = Fixture::new().await;
-    fixture
-        .run(
-            r#"
+    let requests = r#"
 bob POST ~/git/refs {"ref":"refs/heads/v/1","sha":"$root"} => 201
 bob POST ~/git/refs {"ref":"refs/heads/v/2","sha":"$root"} => 201
 alice POST /api/v1/repos/alice/project/branch_protections {"rule_name":"v/*"} => 201
@@ -103,7 +106,6 @@ bob PUT ~/contents/a {"message":"Add","content":"","branch":"v/1"} => 409
 bob POST ~/branches/main/rename {"new_name":"trunk"} => 403
 alice POST ~/branches/main/rename {"new_name":"trunk"} => 201; /name = trunk
 - GET ~ => 200; /default_branch = trunk
-"#,
-        )
-        .await;
+"#;
+    fixture.run(requests).await;
 }

@@ -10,7 +10,7 @@ async fn history_is_filtered_and_searched() {
         ("notes.txt", "launch\n"),
     ];
     fixture.set("$code", fixture.project.commit("main", &files).await);
-    fixture.run(r#"
+    let requests = r#"
 bob PUT ~/contents/a {"message":"Add the Letter","content":"YQ=="} => 201; /commit/sha as $last
 - GET ~/commits => 200; /*/sha = $last $code $root; /*/author/login = bob null null
 - GET ~/commits?per_page=1&page=2 => 200; /*/sha = $code
@@ -38,7 +38,8 @@ carol GET /search/code?q=repo:alice/project+launch+size:5 => 422
 alice PATCH ~ {"private":true} => 200
 carol GET /search/code?q=repo:alice/project+launch => 422
 carol GET /search/commits?q=repo:alice/project => 422
-"#).await;
+"#;
+    fixture.run(requests).await;
 }
 
 #[tokio::test]
@@ -65,7 +66,7 @@ async fn commits_and_comparisons_have_files_and_patches() {
         "$main",
         fixture.project.commit("main", &[("e", "e\n")]).await,
     );
-    fixture.run(r#"
+    let requests = r#"
 - GET ~/commits/fix/a => 200; /files/*/status = modified removed renamed added; /stats/total = 3;
   /files/0/patch = @@ -1 +1 @@\n-1\n+2\n\ No newline at end of file; /files/2/previous_filename = README.md;
   /files/3/patch = null; /files/1/contents_url as $removed
@@ -86,7 +87,8 @@ bob POST ~/commits/$two/comments {"body":"x"} => 404
 - GET ~/compare/main...absent => 404
 -:diff GET ~/compare/main...fix/a => 200; body has rename to c
 -:patch GET ~/compare/main...fix/a => 200; body has From $one; body has From $two
-"#).await;
+"#;
+    fixture.run(requests).await;
     let comparison = fixture.alice().get("~/compare/main...fix/a").await;
     for field in ["html_url", "permalink_url", "diff_url", "patch_url"] {
         fixture.alice().assert_opens(&comparison[field]).await;
@@ -103,7 +105,7 @@ async fn branches_and_forks_are_merged() {
         "$topic",
         fixture.project.commit("topic", &[("a", "1")]).await,
     );
-    fixture.run(r#"
+    let requests = r#"
 bob POST ~/merges {"base":"main","head":"topic","commit_message":"Land"}
   => 201; /commit/message = Land; /parents/*/sha = $root $topic
 bob POST ~/merges {"base":"main","head":"topic"} => 204
@@ -116,5 +118,6 @@ carol POST /repos/carol/project/merge-upstream {"branch":"main"} => 200; /merge_
 carol POST /repos/carol/project/merge-upstream {"branch":"idea"} => 200; /merge_type = merge; /base_branch = alice:main
 carol PATCH /repos/carol/project {"private":true} => 200
 bob GET ~/compare/main...carol:idea => 404
-"#).await;
+"#;
+    fixture.run(requests).await;
 }

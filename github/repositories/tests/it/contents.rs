@@ -17,7 +17,7 @@ async fn paths_are_read_in_each_media_type() {
             ],
         )
         .await;
-    fixture.run(r#"
+    let requests = r#"
 - GET ~/contents => 200; /*/name = README.md; /0/content = null
 - GET ~/contents/?ref=a/b => 200; /*/type = file symlink dir symlink
 - GET ~/contents/README.md => 200; /content = IyBQcm9qZWN0Cg==\n; /size = 10; /git_url as $blob
@@ -38,7 +38,8 @@ async fn paths_are_read_in_each_media_type() {
 - GET /licenses/mit => 200; /body has Permission is hereby granted
 - GET /gitignore/templates => 200; body has Rust
 - GET /gitignore/templates/Rust => 200; /source has target
-"#).await;
+"#;
+    fixture.run(requests).await;
     let alice = fixture.alice();
     let file = alice.get(&fixture.expand("$url")).await;
     alice.assert_opens(&file["html_url"]).await;
@@ -61,7 +62,7 @@ async fn paths_are_read_in_each_media_type() {
 #[tokio::test]
 async fn a_file_changes_only_from_the_version_that_the_client_knows() {
     let mut fixture = Fixture::new().await;
-    fixture.run(r#"
+    let requests = r#"
 carol PUT ~/contents/a/b {"message":"Add","content":"YQ=="} => 403
 bob PUT ~/contents/a/b {"content":"YQ=="} => 422
 bob PUT ~/contents/a/b {"message":"Add","content":"YQ==","branch":"x"} => 404; /message = Branch x not found
@@ -81,5 +82,6 @@ bob GET $empty/contributors => 204
 bob GET $empty/languages => 200; body = {}
 bob GET $empty/branches => 200; body = []
 bob PUT $empty/contents/a {"message":"First","content":""} => 201; /commit/parents = []
-"#).await;
+"#;
+    fixture.run(requests).await;
 }

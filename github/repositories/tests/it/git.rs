@@ -1,7 +1,7 @@
 //! Git data: objects that wait for a ref, and refs.
 
 use frontend_git_data::limits::{LIFETIME, MAX_NEW_OBJECTS, MAX_PENDING_BYTES};
-use platform_db::sql;
+use platform_db::{Db, sql};
 use platform_testkit::{TestForge, manual_clock};
 use serde_json::json;
 
@@ -10,7 +10,7 @@ use crate::fixture::{Fixture, modules};
 #[tokio::test]
 async fn objects_are_readable_on_any_frontend_and_reach_git_with_a_ref() {
     let mut fixture = Fixture::new().await;
-    fixture.run(r#"
+    let requests = r#"
 bob POST ~/git/blobs {"content":"AP8=","encoding":"base64"} => 201; /sha as $blob
 bob POST ~/git/blobs {"content":""} => 201; /sha as $empty
 bob POST ~/git/trees {"base_tree":"$root","tree":[{"path":"bin/run","mode":"100755","type":"blob","sha":"$blob"},
@@ -18,9 +18,10 @@ bob POST ~/git/trees {"base_tree":"$root","tree":[{"path":"bin/run","mode":"1007
   => 201; /tree/*/path = README.md bin docs empty; /tree/1/sha as $bin; /sha as $tree
 bob POST ~/git/commits {"message":"One","tree":"$tree","parents":["$root"]}
   => 201; /author/name = bob; /parents/*/sha = $root; /verification/reason = valid; /sha as $one
-"#).await;
+"#;
+    fixture.run(requests).await;
     fixture.project.forge.restart("another cache").await;
-    fixture.run(r#"
+    let requests = r#"
 - GET ~/git/blobs/$blob => 200; /content = AP8=\n; /size = 2
 - GET ~/git/trees/$one?recursive=1 => 200; /sha = $tree; /tree/*/size = 10 null 2 null 2 0
 - GET ~/git/commits/$one => 200; /message = One
@@ -45,7 +46,8 @@ bob POST ~/git/refs {"ref":"refs/heads/pages","sha":"$orphan"} => 201
 - GET ~/compare/main...pages => 404; /message has No common ancestor
 - GET ~/git/trees/main:docs => 200; /tree/*/mode = 120000 100755
 - GET ~/tags => 200; /*/name = v1; /*/commit/sha = $two
-"#).await;
+"#;
+    fixture.run(requests).await;
     let raw = fixture.alice().accept("application/vnd.github.raw");
     assert_eq!(
         raw.call(&fixture.expand("GET ~/git/blobs/$blob"), 200)
@@ -65,9 +67,23 @@ bob POST ~/git/refs {"ref":"refs/heads/pages","sha":"$orphan"} => 201
 }
 
 #[tokio::test]
+async fn a_large_file_is_committed_whole() {
+    let mut fixture = Fixture::new().await;
+    fixture.set("$text", (0..1_000_000).map(|n| n.to_string()).collect());
+    let requests = r#"
+bob POST ~/git/trees {"tree":[{"path":"a","mode":"100644","content":"$text"}]} => 201; /sha as $tree
+bob POST ~/git/commits {"message":"x","tree":"$tree"} => 201; /sha as $commit
+bob GET ~/commits/$commit => 200; /files/0/additions = 1; /files/0/patch = null
+bob POST ~/git/refs {"ref":"refs/heads/large","sha":"$commit"} => 201
+bob:raw GET ~/contents/a?ref=large => 200; body = $text
+"#;
+    fixture.run(requests).await;
+}
+
+#[tokio::test]
 async fn bad_objects_are_refused_and_a_ref_update_passes_the_push_checks() {
     let mut fixture = Fixture::new().await;
-    fixture.run(r#"
+    let requests = r#"
 carol POST ~/git/blobs {"content":"x"} => 403
 bob POST ~/git/blobs {"content":"x","encoding":"hex"} => 422
 bob POST ~/git/blobs {"content":"x"} => 201; /sha as $blob
@@ -94,7 +110,8 @@ bob PATCH ~/git/refs/heads/main {"sha":"$commit"} => 422; /message has protects 
 bob POST ~/git/refs {"ref":"refs/pull/1/head","sha":"$commit"} => 422
 bob GET /api/v1/repos/alice/project/git/commits/$commit => 404
 bob POST ~/git/refs {"ref":"refs/heads/topic","sha":"$commit"} => 201
-"#).await;
+"#;
+    fixture.run(requests).await;
 }
 
 #[tokio::test]
@@ -105,7 +122,7 @@ async fn refs_are_found_by_any_spelling_and_refused_in_githubs_words() {
         fixture.project.commit("fix/a", &[("a", "a")]).await,
     );
     fixture.set("$unknown", "1".repeat(40));
-    fixture.run(r#"
+    let requests = r#"
 bob POST ~/git/refs {"ref":"refs/heads/fix/b","sha":"$root"} => 201; /url as $url
 bob POST ~/git/refs {"ref":"refs/heads/fix/b","sha":"$root"} => 422; /message = Reference already exists
 bob POST ~/git/refs {"ref":"refs/heads/x","sha":"$unknown"} => 422; /message = Object does not exist
@@ -126,81 +143,55 @@ carol DELETE ~/git/refs/heads/fix/a => 403
 bob DELETE ~/git/refs/heads%2Ffix%2Fa => 204
 bob DELETE ~/git/refs/heads/fix/a => 422; /message = Reference does not exist
 bob DELETE ~/git/refs/heads/main => 422
-"#).await;
+"#;
+    fixture.run(requests).await;
 }
 
 #[tokio::test]
 async fn pending_objects_are_limited_and_expire() {
     let (runtime, clock) = manual_clock();
-    let mut fixture = Fixture::on(
-        TestForge::builder()
-            .runtime(runtime)
-            .modules(modules)
-            .start()
-            .await,
-    )
-    .await;
+    let builder = TestForge::builder().runtime(runtime).modules(modules);
+    let mut fixture = Fixture::on(builder.start().await).await;
     fixture.project.forge.run_jobs().await;
     let db = fixture.project.forge.forge.db.clone();
-    let count = async |rows: &str| {
-        db.fetch_one::<u64>(sql!(format!("SELECT count(*) FROM {rows}")))
-            .await
-            .unwrap()
-    };
     for (name, files) in [("$excess", MAX_NEW_OBJECTS), ("$most", MAX_NEW_OBJECTS - 1)] {
         let entries = (0..files)
             .map(|n| json!({ "path": n.to_string(), "mode": "100644", "content": n.to_string() }));
         fixture.set(name, json!({ "tree": Vec::from_iter(entries) }).to_string());
     }
-    fixture
-        .run(
-            r#"
+    let requests = r#"
 bob POST ~/git/trees $excess => 422; body has in steps
 bob POST ~/git/trees $most => 201; /sha as $tree
 bob POST ~/git/commits {"message":"x","tree":"$tree"} => 201; /sha as $commit
 bob POST ~/git/refs {"ref":"refs/heads/many","sha":"$commit"} => 201
 bob POST ~/git/blobs {"content":"early"} => 201; /sha as $blob
-"#,
-        )
-        .await;
-    assert_eq!(count("pending_objects WHERE is_pushed = 0").await, 1);
+"#;
+    fixture.run(requests).await;
+    assert_eq!(stored(&db).await, (1, 3));
     clock.advance(LIFETIME / 2);
-    fixture
-        .run(
-            r#"
+    let requests = r#"
 bob POST ~/git/tags {"tag":"v1","message":"x","object":"$blob","type":"blob"} => 201; /sha as $tag
-"#,
-        )
-        .await;
+"#;
+    fixture.run(requests).await;
     let grow = sql!(
         "UPDATE pending_objects SET size = $1 WHERE oid = $2",
         MAX_PENDING_BYTES,
         fixture.expand("$blob")
     );
     db.execute(grow).await.unwrap();
-    fixture
-        .run(r#"bob POST ~/git/blobs {"content":"late"} => 422; body has 128 MiB"#)
-        .await;
+    let requests = r#"bob POST ~/git/blobs {"content":"late"} => 422; body has 128 MiB"#;
+    fixture.run(requests).await;
     clock.advance(LIFETIME / 2);
-    fixture
-        .run(
-            r#"
+    let requests = r#"
 bob GET ~/git/blobs/$blob => 404
 bob POST ~/git/refs {"ref":"refs/tags/v1","sha":"$tag"} => 422; /message has expired
 bob POST ~/git/blobs {"content":"early"} => 201
 bob POST ~/git/refs {"ref":"refs/tags/v1","sha":"$tag"} => 201
-"#,
-        )
-        .await;
+"#;
+    fixture.run(requests).await;
     clock.advance(LIFETIME / 4);
     fixture.project.forge.run_jobs().await;
-    assert_eq!(
-        (
-            count("pending_objects").await,
-            count("blob_references").await
-        ),
-        (2, 2)
-    );
+    assert_eq!(stored(&db).await, (0, 2));
     fixture
         .run("-:raw GET ~/contents/7?ref=many => 200; body = 7")
         .await;
@@ -213,11 +204,12 @@ bob POST ~/git/refs {"ref":"refs/tags/v1","sha":"$tag"} => 201
         .await
         .unwrap();
     forge.run_jobs().await;
-    assert_eq!(
-        (
-            count("pending_objects").await,
-            count("blob_references").await
-        ),
-        (0, 0)
-    );
+    assert_eq!(stored(&db).await, (0, 0));
+}
+
+/// Returns the number of objects that count against the limits, and that of the blobs that are kept.
+async fn stored(db: &Db) -> (u64, u64) {
+    let query = "SELECT (SELECT count(*) FROM pending_objects WHERE is_pushed = 0) AS objects, \
+                 (SELECT count(*) FROM blob_references) AS kept";
+    db.fetch_one(sql!(query)).await.unwrap()
 }

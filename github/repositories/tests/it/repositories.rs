@@ -5,7 +5,7 @@ use crate::fixture::Fixture;
 #[tokio::test]
 async fn a_repository_is_created_edited_copied_and_deleted() {
     let mut fixture = Fixture::new().await;
-    fixture.run(r#"
+    let requests = r#"
 alice POST /user/repos {"name":"project"} => 422; /errors/0/message = name already exists on this account
 alice POST /user/repos {"name":"app","has_discussions":true} => 422
 alice POST /user/repos {"name":"app","homepage":"no address"} => 422
@@ -40,13 +40,14 @@ alice POST ~/git/blobs {"content":"x"} => 403
 bob DELETE ~ => 403
 alice DELETE ~ => 204
 alice GET ~ => 404
-"#).await;
+"#;
+    fixture.run(requests).await;
 }
 
 #[tokio::test]
 async fn lists_and_searches_obey_their_filters() {
     let mut fixture = Fixture::new().await;
-    fixture.run(r#"
+    let requests = r#"
 bob POST /api/v1/orgs {"username":"acme"} => 201
 bob POST /orgs/acme/repos {"name":"tools","private":false,"visibility":"internal","license_template":"mit"} => 201; /visibility = internal
 bob POST /user/repos {"name":"diary","private":true,"description":"Notes on a project"} => 201
@@ -73,15 +74,14 @@ bob GET /search/repositories?q=org:acme+user:alice+fork:true+-topic:rust+-licens
 bob GET /search/repositories?q=repo:alice/project+archived:false+created:>2020-01-01+stars:0 => 200; /total_count = 1
 bob GET /search/repositories?q=language:rust => 422
 - GET /search/topics?q=ru => 200; /items/*/name = rust
-"#).await;
+"#;
+    fixture.run(requests).await;
 }
 
 #[tokio::test]
 async fn repositories_are_starred_and_watched() {
     let mut fixture = Fixture::new().await;
-    fixture
-        .run(
-            r#"
+    let requests = r#"
 carol PUT /user/starred/alice/project => 204
 carol GET /user/starred/alice/project => 204
 carol GET /user/starred => 200; /*/stargazers_count = 1
@@ -98,7 +98,6 @@ carol GET /user/subscriptions => 200; /*/name = project
 - GET /users/carol/subscriptions => 200; /*/name = project
 carol DELETE ~/subscription => 204
 carol GET ~/subscription => 404
-"#,
-        )
-        .await;
+"#;
+    fixture.run(requests).await;
 }
