@@ -4,7 +4,11 @@
 
 mod engine;
 mod fixture;
+mod git;
 mod lists;
+mod mutations;
 mod objects;
+mod pull_mutations;
 mod sample;
+mod script;
 mod walk;
