@@ -2,7 +2,7 @@
 //!
 //! An `Err` in this file is an exhausted budget, which ends the top-level field. Other errors are values.
 
-use std::any::{Any, TypeId};
+use std::any::Any;
 use std::sync::Arc;
 
 use async_graphql_parser::types::{BaseType, FieldDefinition, Type};
@@ -64,7 +64,7 @@ async fn run_objects<'a>(
     selections: &[&'a Selection],
 ) -> Result<Vec<Output<'a>>> {
     let mut entries: Vec<Vec<Entry<'a>>> = objects.iter().map(|_| Vec::new()).collect();
-    let mut groups: IndexMap<(&str, TypeId), (Vec<usize>, Vec<Shared>)> = IndexMap::new();
+    let mut groups: IndexMap<_, (Vec<usize>, Vec<Shared>)> = IndexMap::new();
     for (index, object) in objects.into_iter().enumerate() {
         let resolver: &dyn Any = &*object;
         let group = groups

@@ -95,7 +95,7 @@ impl<T: Object> From<Arc<T>> for Value {
 /// The resolver of one or more object types. Holding one proves that the viewer may know of it.
 #[async_trait]
 pub(crate) trait Object: Send + Sync + Sized + 'static {
-    /// Returns its type in the schema.
+    /// Returns its type in the schema, or an empty name for the object type that its field declares.
     fn type_name(&self) -> &'static str;
 
     /// Refuses a field that needs more than the permission to know of the object.
@@ -161,7 +161,6 @@ impl<T: Object> AnyObject for T {
 /// An object whose fields are all known in advance, such as a connection or a mutation's payload.
 #[derive(Clone, Default)]
 pub(crate) struct Record {
-    type_name: &'static str,
     fields: Vec<(&'static str, Value)>,
 }
 
@@ -169,14 +168,6 @@ impl Record {
     /// Creates a record of the object type that its field declares.
     pub(crate) fn new() -> Self {
         Self::default()
-    }
-
-    /// Creates a record for a field that declares an interface or a union.
-    pub(crate) fn of(type_name: &'static str) -> Self {
-        Self {
-            type_name,
-            fields: Vec::new(),
-        }
     }
 
     /// Adds or replaces a field.
@@ -188,7 +179,7 @@ impl Record {
 
 impl Object for Record {
     fn type_name(&self) -> &'static str {
-        self.type_name
+        ""
     }
 
     fn get(&self, field: &Field<'_>) -> Option<Value> {

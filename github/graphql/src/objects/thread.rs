@@ -104,6 +104,14 @@ impl ThreadNode {
             .collect())
     }
 
+    fn comments(&self, field: &Field<'_>) -> Result<Value> {
+        field.cx.budget.hold(self.thread.comments.len(), 0)?;
+        let links = each(&self.thread.comments, |it| {
+            Value::Link(Link::ReviewComment, it.id.0)
+        });
+        Ok(field.paging()?.all(links).into())
+    }
+
     fn permissions(&self, cx: &Context) -> Permissions {
         Permissions::of(&cx.viewer, &self.parent.repository, &self.parent.pull)
     }
@@ -139,12 +147,7 @@ impl Object for ThreadNode {
                 .resolver_id
                 .map(|it| Value::Link(Link::User, it.0))
                 .into(),
-            "comments" => {
-                let comments = each(&thread.comments, |it| {
-                    Value::Link(Link::ReviewComment, it.id.0)
-                });
-                field.paging().map(|it| it.all(comments)).into()
-            }
+            "comments" => self.comments(field).into(),
             "pullRequest" => Arc::clone(parent).into(),
             "repository" => Value::Link(Link::Repository, parent.repository.key.0),
             "viewerCanReply" => self.permissions(field.cx).participant.is_some().into(),

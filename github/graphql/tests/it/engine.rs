@@ -80,15 +80,8 @@ async fn assert_refused(site: &Fixture, query: &str, variables: Value, reason: &
 }
 
 #[tokio::test]
-async fn invalid_and_excessive_queries_are_refused() {
+async fn invalid_queries_are_refused() {
     let site = Fixture::new().await;
-    let doubling = String::from_iter(
-        (0..30).map(|n| format!("fragment f{n} on Query {{ ...f{0} ...f{0} }}", n + 1)),
-    );
-    let chain =
-        String::from_iter((0..99).map(|n| format!("fragment f{n} on Query {{ ...f{} }}", n + 1)));
-    let brackets = "[".repeat(50_000);
-    let star = r#"addComment(input: {subjectId: "x", body: "x"}) { clientMutationId } "#;
     for (query, reason) in [
         ("", "Parse error"),
         ("{ viewer {", "Parse error"),
@@ -125,6 +118,22 @@ async fn invalid_and_excessive_queries_are_refused() {
             &in_project("issues(states: MERGED) { totalCount }"),
             "[IssueState!]",
         ),
+    ] {
+        assert_refused(&site, query, Value::Null, reason).await;
+    }
+}
+
+#[tokio::test]
+async fn excessive_queries_are_refused() {
+    let site = Fixture::new().await;
+    let doubling = String::from_iter(
+        (0..30).map(|n| format!("fragment f{n} on Query {{ ...f{0} ...f{0} }}", n + 1)),
+    );
+    let chain =
+        String::from_iter((0..99).map(|n| format!("fragment f{n} on Query {{ ...f{} }}", n + 1)));
+    let brackets = "[".repeat(50_000);
+    let star = r#"addComment(input: {subjectId: "x", body: "x"}) { clientMutationId } "#;
+    for (query, reason) in [
         (
             &in_project("issues(first: 101) { totalCount }"),
             "EXCESSIVE_PAGINATION",
