@@ -434,3 +434,27 @@ async fn archiving_and_a_disabled_unit_are_obeyed() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_hidden_comment_is_collapsed_until_a_writer_restores_it() {
+    let Site { forge, alice, bob } = start().await;
+    open(&bob, "project", &[("title", "Crash")]).await;
+    let page = follow(&bob, &comment(&bob, &[("body", "Buy now")]).await).await;
+    let action = format!(
+        "posts/{}/minimize",
+        between(&page, "id=\"issuecomment-", "\"")
+    );
+    check(
+        &act(&alice, &action, &[("hidden_as", "spam")]).await,
+        &["Unhide"],
+    );
+    check(
+        &forge.get(FIRST).await.text(),
+        &["hidden as spam.</summary>", "Buy now", "!Unhide"],
+    );
+    assert_eq!(
+        bob.post(&format!("{FIRST}/{action}"), &[]).await.status,
+        403
+    );
+    check(&act(&alice, &action, &[]).await, &["!hidden as spam"]);
+}
