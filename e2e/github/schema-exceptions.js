@@ -25,4 +25,7 @@ export const UNDESCRIBED_ROUTES = [
  * Accepted findings, matched against the lines that `schema.js check` prints.
  * @type {RegExp[]}
  */
-export const ACCEPTED_FINDINGS = [];
+export const ACCEPTED_FINDINGS = [
+  // GitHub redirects to another host, which serves ranges.
+  /assets\/\{asset_id\}: 206 is not/,
+];

@@ -6,7 +6,7 @@ mod reported;
 mod statuses;
 
 use ci_checks::Checks;
-use ci_engine::{Engine, NewRun, Run};
+use ci_engine::{Engine, JobApi, NewRun, Run};
 use ci_logs::Logs;
 use ci_testkit::Harness;
 use github_core::GithubModule;
@@ -125,7 +125,7 @@ impl Site {
     }
 
     async fn start_run(&self, workflow: &str) -> Run {
-        let new = NewRun {
+        let new = NewRun { api: JobApi::,
             sha: self.head.clone(),
             head_sha: self.head.clone(),
             ..self.ci.new_run(workflow)
