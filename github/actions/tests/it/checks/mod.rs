@@ -125,7 +125,8 @@ impl Site {
     }
 
     async fn start_run(&self, workflow: &str) -> Run {
-        let new = NewRun { api: JobApi::,
+        let new = NewRun {
+            api: JobApi::Github,
             sha: self.head.clone(),
             head_sha: self.head.clone(),
             ..self.ci.new_run(workflow)

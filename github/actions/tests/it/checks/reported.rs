@@ -237,8 +237,7 @@ async fn annotations_are_bounded_and_removed_with_age_or_their_repository() {
     site.update(recent, fifty, 200).await;
     site.ci.clock.advance(most_of_a_day);
     assert_eq!(site.rows().await, (1, 1, 50));
-    let repositories = &site.ci.engine.state.forge.repositories; repositories.delete(&site.ci.repository)
-        .await
-        .unwrap();
+    let repositories = &site.ci.engine.state.forge.repositories;
+    repositories.delete(&site.ci.repository).await.unwrap();
     assert_eq!(site.rows().await, (0, 0, 0));
 }
