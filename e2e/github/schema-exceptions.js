@@ -13,6 +13,8 @@ export const UNDESCRIBED_ROUTES = [
   /\/code-scanning\/(analysis|analysis\/status|codeql-action\/features)$/,
   // GitHub still serves these, and gh and PyGithub use them.
   /^GET .*\/git\/refs(\/\{ref\})?$/,
+  // It is described with other names for the owner and the repository.
+  /\{repo\}\/generate$/,
   // The list of served routes.
   /^GET \/routes$/,
   // GitHub serves these without describing them, and gh and go-github use them.
@@ -28,4 +30,6 @@ export const UNDESCRIBED_ROUTES = [
 export const ACCEPTED_FINDINGS = [
   // GitHub redirects to another host, which serves ranges.
   /assets\/\{asset_id\}: 206 is not/,
+  // The redirect of an archive leads back to its route.
+  /(tar|zip)ball\/\{ref\}: 200 is not/,
 ];

@@ -106,7 +106,10 @@ function validate(ajv, operation, { status, type, body }) {
     if (!operation.responses[status]) return ['is not a described status'];
     // Other media types, such as diffs and raw files, have no schema.
     if (type && !type.startsWith('application/json')) return [];
-    schema = resolve(operation.responses[status]).content?.['application/json']?.schema;
+    const content = resolve(operation.responses[status]).content;
+    // A directory that was requested as an object has a schema of its own.
+    const directory = Object(body).type === 'dir' ? content?.['application/vnd.github.object'] : undefined;
+    schema = (directory ?? content?.['application/json'])?.schema;
   }
   if (!schema || ajv.validate(schema, body)) return [];
   const errors = (ajv.errors ?? []).filter((error) => error.keyword !== 'if');

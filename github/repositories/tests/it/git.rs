@@ -107,10 +107,13 @@ alice POST /api/v1/repos/alice/project/branch_protections
 bob POST ~/git/trees {"base_tree":"main","tree":[{"path":"keep","mode":"100644","sha":"$blob"}]} => 201; /sha as $tree
 bob POST ~/git/commits {"message":"x","tree":"$tree","parents":["$root"]} => 201; /sha as $commit
 bob PATCH ~/git/refs/heads/main {"sha":"$commit"} => 422; /message has protects keep
-bob POST ~/git/refs {"ref":"refs/pull/1/head","sha":"$commit"} => 422
 bob GET /api/v1/repos/alice/project/git/commits/$commit => 404
 bob POST ~/git/refs {"ref":"refs/heads/topic","sha":"$commit"} => 201
+bob POST /api/v1/repos/alice/project/pulls {"title":"x","head":"topic","base":"main"} => 201
 "#;
+    fixture.run(requests).await;
+    fixture.project.forge.run_jobs().await;
+    let requests = "bob DELETE ~/git/refs/pull/1/head => 422; /message has read-only";
     fixture.run(requests).await;
 }
 
@@ -151,8 +154,14 @@ bob DELETE ~/git/refs/heads/main => 422
 async fn pending_objects_are_limited_and_expire() {
     let (runtime, clock) = manual_clock();
     let builder = TestForge::builder().runtime(runtime).modules(modules);
-    let mut fixture = Fixture::on(builder.start().await).await;
-    fixture.project.forge.run_jobs().await;
+    let forge = builder.start_with(|config| config.undelete_hours = 0);
+    let mut fixture = Fixture::on(forge.await).await;
+    // A job that is running when the clock jumps would time out.
+    let advance = async |fixture: &Fixture, time| {
+        fixture.project.forge.run_jobs().await;
+        clock.advance(time);
+        fixture.project.forge.run_jobs().await;
+    };
     let db = fixture.project.forge.forge.db.clone();
     for (name, files) in [("$excess", MAX_NEW_OBJECTS), ("$most", MAX_NEW_OBJECTS - 1)] {
         let entries = (0..files)
@@ -168,7 +177,7 @@ bob POST ~/git/blobs {"content":"early"} => 201; /sha as $blob
 "#;
     fixture.run(requests).await;
     assert_eq!(stored(&db).await, (1, 3));
-    clock.advance(LIFETIME / 2);
+    advance(&fixture, LIFETIME / 2).await;
     let requests = r#"
 bob POST ~/git/tags {"tag":"v1","message":"x","object":"$blob","type":"blob"} => 201; /sha as $tag
 "#;
@@ -181,7 +190,7 @@ bob POST ~/git/tags {"tag":"v1","message":"x","object":"$blob","type":"blob"} =>
     db.execute(grow).await.unwrap();
     let requests = r#"bob POST ~/git/blobs {"content":"late"} => 422; body has 128 MiB"#;
     fixture.run(requests).await;
-    clock.advance(LIFETIME / 2);
+    advance(&fixture, LIFETIME / 2).await;
     let requests = r#"
 bob GET ~/git/blobs/$blob => 404
 bob POST ~/git/refs {"ref":"refs/tags/v1","sha":"$tag"} => 422; /message has expired
@@ -189,21 +198,13 @@ bob POST ~/git/blobs {"content":"early"} => 201
 bob POST ~/git/refs {"ref":"refs/tags/v1","sha":"$tag"} => 201
 "#;
     fixture.run(requests).await;
-    clock.advance(LIFETIME / 4);
-    fixture.project.forge.run_jobs().await;
+    advance(&fixture, LIFETIME / 4).await;
     assert_eq!(stored(&db).await, (0, 2));
     fixture
         .run("-:raw GET ~/contents/7?ref=many => 200; body = 7")
         .await;
-    let forge = &fixture.project.forge;
-    let repository = fixture.project.repository().await;
-    forge
-        .forge
-        .repositories
-        .remove(&repository, std::time::Duration::ZERO)
-        .await
-        .unwrap();
-    forge.run_jobs().await;
+    fixture.run("alice DELETE ~ => 204").await;
+    fixture.project.forge.run_jobs().await;
     assert_eq!(stored(&db).await, (0, 0));
 }
 
