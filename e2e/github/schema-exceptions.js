@@ -28,6 +28,10 @@ export const UNDESCRIBED_ROUTES = [
  * @type {RegExp[]}
  */
 export const ACCEPTED_FINDINGS = [
+  // The described default of these addresses is the empty string.
+  /\{deployment_id\}\/statuses.*\/(environment|log|target)_url must match format/,
+  // A hidden fork is `{"fork": true}`.
+  /actions\/runs.*\/head_repository must have/,
   // GitHub redirects to another host, which serves ranges.
   /assets\/\{asset_id\}: 206 is not/,
   // The redirect of an archive leads back to its route.

@@ -12,7 +12,7 @@ async fn a_client_creates_deployments_and_reports_on_them() {
     site.push("alice/app", "old", &[]).await;
     let sha = site.push("alice/app", "main", &[]).await;
     let client = site.below("deployments".to_owned());
-    let script = r#"POST ~ {"ref":"gone"} -> 422; message = No ref found for: gone
+    let script = r#"POST ~ {"ref":"gone"} -> 422; errors/0/message = No ref found for: gone
         POST ~ {"ref":"old"} -> 422
         POST ~ {"ref":"main","payload":[]} -> 422
         POST ~ {"ref":"main","environment":"a\u0000"} -> 422

@@ -93,14 +93,22 @@ async fn a_run_is_cancelled_run_again_and_deleted() {
 #[tokio::test]
 async fn the_run_of_a_fork_never_names_the_base_as_its_source() {
     let site = Site::start().await;
-    let file = workflow("pull_request", "");
+    let file = workflow("pull_request_target", "");
     site.push("alice/app", "main", &[(".github/workflows/ci.yml", &file)])
         .await;
     let (of_fork, own) = (site.open_pull("bob").await, site.open_pull("alice").await);
+    let unapproved = NewRun {
+        event: "pull_request".to_owned(),
+        pull_number: Some(1),
+        is_fork: true,
+        needs_approval: true,
+        ..site.new_run(&file)
+    };
+    site.start_run(unapproved).await;
     let script = "GET ~/actions/runs?head_sha=OWN -> 200; workflow_runs/0/pull_requests/*/head/ref = topic
         GET ~/actions/runs?head_sha=OWN&exclude_pull_requests=true -> 200; workflow_runs/0/pull_requests = []
         GET ~/actions/runs?head_sha=FORK -> 200; workflow_runs/*/head_repository/full_name = bob/app
-        GET ~/actions/runs?status=action_required -> 200; workflow_runs/*/head_sha = FORK";
+        GET ~/actions/runs?status=action_required -> 200; workflow_runs/*/event = pull_request";
     let runs = site
         .check(
             &site.reader,

@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::time::Duration;
 
 use ci_artifacts::Artifacts;
-use ci_engine::Engine;
+use ci_engine::{Engine, JobApi, NewRun};
 use ci_logs::Logs;
 use ci_testkit::{Harness, context};
 use ci_triggers::Triggers;
@@ -143,12 +143,12 @@ impl Site {
     /// Returns the client of a running job with these permissions.
     #[boxed::future]
     pub(crate) async fn job_client(&self, permissions: &str) -> Client {
-        let run = self
-            .run(&workflow(
-                "push",
-                &format!("permissions: {{{permissions}}}"),
-            ))
-            .await;
+        let file = workflow("push", &format!("permissions: {{{permissions}}}"));
+        let new = NewRun {
+            api: JobApi::Github,
+            ..self.new_run(&file)
+        };
+        let run = self.start_run(new).await;
         self.owner
             .token(context(&self.take(&run, "build").await, "token"))
     }
