@@ -4,7 +4,7 @@ use std::slice::from_ref;
 
 use axum::extract::Path;
 use axum::response::Response;
-use domain::organizations::{InvitationFilter, Team};
+use domain::organizations::{InvitationFilter, Role, Team};
 use domain::permissions::{AccessLevel, Audience};
 use domain::repositories::Filter;
 use domain::{Namespace, Page, Unit, User};
@@ -87,7 +87,10 @@ async fn show_membership(
     let invitation = organizations
         .invitation(InvitationFilter::between(org.owner.id, user.id))
         .await?;
-    let is_invited = invitation.is_some_and(|it| it.teams.contains(&team.settings.name));
+    let is_invited = invitation.is_some_and(|it| match team.is_owners {
+        true => it.role == Role::Owner,
+        false => it.teams.contains(&team.settings.name),
+    });
     match is_invited && org.includes(&cx.viewer, Audience::Owners) {
         true => Ok(membership(&cx, &org, &team, &user, State::Pending)),
         false => Err(Error::not_found()),

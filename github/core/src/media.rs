@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use http::request::Parts;
-use http::{HeaderMap, header};
+use http::{HeaderMap, HeaderValue, header};
 
 /// A media type such as `application/vnd.github.v3.raw+json`. Previews count as JSON.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -82,6 +82,28 @@ impl Media {
             }
         };
         ([(header::CONTENT_TYPE, content_type)], body.into()).into_response()
+    }
+}
+
+/// Returns whether a request names the version in its media type, as Octokit does.
+pub(crate) fn asks_for_v3(headers: &HeaderMap) -> bool {
+    let mut values = headers.get_all(header::ACCEPT).into_iter();
+    values.any(|value| {
+        value
+            .to_str()
+            .is_ok_and(|text| text.contains("vnd.github.v3."))
+    })
+}
+
+/// Adds the version to a response's media type. Some clients compare it with the one they asked for.
+pub(crate) fn add_version(headers: &mut HeaderMap) {
+    let present = headers
+        .get(header::CONTENT_TYPE)
+        .and_then(|value| value.to_str().ok());
+    if let Some(format) = present.and_then(|text| text.strip_prefix("application/vnd.github."))
+        && let Ok(value) = HeaderValue::try_from(format!("application/vnd.github.v3.{format}"))
+    {
+        headers.insert(header::CONTENT_TYPE, value);
     }
 }
 

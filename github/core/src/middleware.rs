@@ -15,6 +15,7 @@ use http::{HeaderValue, StatusCode, header};
 use serde_json::json;
 
 use crate::error::is_invalid_path;
+use crate::media::{add_version, asks_for_v3};
 use crate::module::{MatchedRoute, ROUTE_LIST};
 use crate::{ENTERPRISE_VERSION, Error, REST_PREFIX};
 
@@ -44,12 +45,16 @@ pub fn rate_limit_reset(state: &AppState) -> u64 {
     (state.forge.db.now().seconds() + 1).next_multiple_of(3600)
 }
 
-/// Adds the token's scopes and the entity tag. It runs after authentication.
+/// Adds the token's scopes, the media type's version and the entity tag. It runs after authentication.
 pub(crate) async fn annotate(request: Request, next: Next) -> Response {
     let scopes = request.extensions().get().and_then(oauth_scopes);
     let known_tags = request.headers().get(header::IF_NONE_MATCH).cloned();
     let is_read = request.method().is_safe();
+    let asks_v3 = asks_for_v3(request.headers());
     let mut response = next.run(request).await;
+    if asks_v3 {
+        add_version(response.headers_mut());
+    }
     if is_read && response.status() == StatusCode::OK {
         response = tag(response, known_tags).await;
     }

@@ -114,6 +114,13 @@ async fn requests_find_their_route_and_media_type() {
             assert_eq!(alice.accept(accept).call(line, 200).await.text(), expected);
         }
     }
+    for accept in [
+        "application/vnd.github.raw",
+        "application/vnd.github.v3.raw",
+    ] {
+        let response = alice.accept(accept).call("POST /graphql", 200).await;
+        assert!(response.header("content-type").unwrap().starts_with(accept));
+    }
     alice.by("").call("POST /api/graphql", 401).await;
 }
 

@@ -147,6 +147,9 @@ async fn edit(
 async fn delete(request: InPull, Path(path): Path<ReviewPath>) -> Result {
     let (reviews, (viewer, repo, pull)) = (request.api.reviews(), request.scope());
     let review = request.review(path.review_id).await?;
+    if viewer.account() != Some(review.author_id) {
+        return Err(Error::forbidden("only its author can delete a review"));
+    }
     if review.verdict.is_some() {
         return Err(Error::custom(
             RESOURCE,

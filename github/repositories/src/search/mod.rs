@@ -109,6 +109,7 @@ async fn topics(cx: Context, Query(query): Query<SearchQuery>, paging: Paging) -
 /// Returns the repositories that a query names, whose code the viewer may read, and its other terms.
 #[boxed::future]
 async fn split_scope(cx: &Context, query: &str) -> Result<(Vec<Repository>, Vec<Term>)> {
+    Error::require(authorize_browsing(&cx.viewer, Category::Repository))?;
     let is_scope = |term: &Term| !term.is_negated && term.qualifier.as_deref() == Some("repo");
     let (named, others): (Vec<_>, Vec<_>) = parse(query)?.into_iter().partition(is_scope);
     if !(1..=MAX_SEARCHED_REPOSITORIES).contains(&named.len()) {

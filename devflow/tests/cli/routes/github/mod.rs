@@ -136,6 +136,8 @@ async fn every_route_checks_its_permission_and_its_token_scope() {
     let served = walk(&fixture, &routes, Caller::Outsider, token).await;
     for path in [
         "/orgs/{org}/teams/{team_slug}",
+        "/search/code",
+        "/search/commits",
         "/search/issues",
         "/search/repositories",
         "/search/users",

@@ -63,6 +63,8 @@ impl Route {
         // A search for this finds the private names, but is no secret if it is echoed.
         let query = match self.path.as_str() {
             "/search/issues" => "?q=is:open".to_owned(),
+            "/search/code" => format!("?q=class+repo:{SECRET}/{SECRET}-app"),
+            "/search/commits" => format!("?q=repo:{SECRET}/{SECRET}-app"),
             "/search/labels" => format!("?q=class&repository_id={}", fixture.id("/repositories/")),
             path if path.starts_with("/search/") => "?q=class".to_owned(),
             _ => String::new(),
