@@ -19,7 +19,7 @@ async fn objects_and_history_agree_with_git() {
     project.git(&["tag", "-a", "v1", "-m", "First"]).await;
     let message = "Subject\n\nBody\n\nCo-authored-by: Other <other@example.org>";
     let (author, date) = (
-        "--author=Author <author@example.org>",
+        "--author=Author <writer@example.org>",
         "--date=2020-01-02T03:00:00+02:00",
     );
     project
@@ -42,7 +42,7 @@ async fn objects_and_history_agree_with_git() {
         carol ? refs(refPrefix: "refs/", direction: DESC) { nodes { name } } => tags/v1 heads/main
         carol ? refs(refPrefix: "refs/", query: "MAI") { totalCount } => 1
         carol { node(id: $tip) { ... on Commit { history(path: "./src/") { nodes { oid } } } } } => $second
-        carol { node(id: $tip) { ... on Commit { history(author: {emails: ["AUTHOR@example.org"]}) { nodes { oid } totalCount } } } } => $third 1
+        carol { node(id: $tip) { ... on Commit { history(author: {emails: ["WRITER@example.org"]}) { nodes { oid } totalCount } } } } => $third 1
         carol { node(id: $tip) { ... on Commit { a: history(since: "2999-01-01T00:00:00Z") { totalCount } b: history(until: "2999-01-01T00:00:00Z") { totalCount } } } } => 0 3
         carol { node(id: $tip) { ... on Commit { history(last: 2) { nodes { oid } pageInfo { hasPreviousPage } } } } } => $second $main true
         carol { node(id: $tip) { ... on Commit { history(first: 1) { pageInfo { endCursor hasNextPage } } } } } => $cursor true"#;

@@ -50,7 +50,7 @@ async fn refs_and_commits_pass_the_checks_of_a_push() {
         bob createCommitOnBranch(branch: {id: $ref}, expectedHeadOid: $main, message: {headline: "Late"}, fileChanges: {additions: [{path: "g", contents: ""}]}) => !STALE_DATA
         bob createCommitOnBranch(branch: {id: $ref}, expectedHeadOid: $new, message: {headline: "x"}, fileChanges: {additions: [{path: "../g", contents: ""}]}) => !UNPROCESSABLE
         bob createCommitOnBranch(branch: {id: $ref}, expectedHeadOid: $new, message: {headline: "x"}, fileChanges: {additions: [{path: "d/f", contents: ""}], deletions: [{path: "d/f"}]}) => !UNPROCESSABLE twice
-        bob createCommitOnBranch(branch: {repositoryNameWithOwner: "alice/project", branchName: "main"}, expectedHeadOid: $main, message: {headline: "x"}, fileChanges: {additions: [{path: "g", contents: ""}]}) => !FORBIDDEN protect
+        bob createCommitOnBranch(branch: {repositoryNameWithOwner: "alice/project", branchName: "main"}, expectedHeadOid: $main, message: {headline: "x"}, fileChanges: {additions: [{path: "g", contents: ""}]}) => !FORBIDDEN branch rule
         bob createRef(repositoryId: $repo, name: "refs/heads/c", oid: $main) => null
         bob mergeBranch(repositoryId: $repo, base: "c", head: "a/b", authorEmail: "other@example.org") => !UNPROCESSABLE authorEmail
         bob mergeBranch(repositoryId: $repo, base: "c", head: "a/b") { mergeCommit { parents { nodes { oid } } } } => $main $new
