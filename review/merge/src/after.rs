@@ -1,6 +1,8 @@
 //! Work after a merge: closing issues, deleting the branch and retargeting pull requests.
 
-use domain::{AccountId, Repository, RepositoryKey};
+use domain::permissions::{AccessLevel, JobPermission};
+use domain::tokens::{ACTIONS_ACCOUNT, ACTIONS_NAME, JobGrant, Level};
+use domain::{AccountId, Repository, RepositoryKey, Unit, User, Viewer};
 use git_id::{ObjectId, RefName};
 use platform_db::sql;
 use platform_jobs::{Job, JobError, Progress};
@@ -13,6 +15,38 @@ use crate::error::Result;
 use crate::intent::Intent;
 use crate::limits::PULLS_PER_QUERY;
 
+/// What a CI job that merges may write besides code. Its account has no rights, and its token may
+/// end before the work after the merge.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct JobRights {
+    issues: bool,
+    pulls: bool,
+}
+
+impl JobRights {
+    pub(crate) fn of(user: &User) -> Option<Self> {
+        let grant = user.job?;
+        let writes = |unit| grant.level_on(grant.repository, unit) >= AccessLevel::Write;
+        Some(Self {
+            issues: writes(Unit::Issues),
+            pulls: writes(Unit::Pulls),
+        })
+    }
+
+    fn viewer(self, repository: &Repository) -> Viewer {
+        let mut permissions = vec![(JobPermission::Contents, Level::Write)];
+        permissions.extend(self.issues.then_some((JobPermission::Issues, Level::Write)));
+        permissions.extend(
+            self.pulls
+                .then_some((JobPermission::PullRequests, Level::Write)),
+        );
+        let mut user = User::new(ACTIONS_ACCOUNT, ACTIONS_NAME.to_owned(), repository.created);
+        user.job = Some(JobGrant::new(repository, &permissions));
+        user.is_restricted = true;
+        Viewer::with_password(user)
+    }
+}
+
 /// The job that follows every merge.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct AfterMerge {
@@ -20,6 +54,7 @@ pub(crate) struct AfterMerge {
     number: u64,
     actor: AccountId,
     delete_branch: bool,
+    job_rights: Option<JobRights>,
 }
 
 impl Job for AfterMerge {
@@ -33,6 +68,7 @@ impl AfterMerge {
             number: intent.number,
             actor: intent.actor,
             delete_branch: intent.delete_branch,
+            job_rights: intent.job_rights,
         }
     }
 }
@@ -46,13 +82,18 @@ pub(crate) async fn run(merger: Merger, job: AfterMerge) -> Result<Progress, Job
     };
     let view = merger.view(&repository).await?;
     if view.refs().head_target().and_then(RefName::as_branch) == Some(&pull.base_branch) {
-        merger
-            .tracker()
-            .close_referenced(&pull.issue, job.actor)
-            .await?;
+        let (tracker, issue) = (merger.tracker(), &pull.issue);
+        match job.job_rights.map(|rights| rights.viewer(&repository)) {
+            Some(viewer) => {
+                tracker
+                    .close_referenced_as(&viewer, &repository, issue)
+                    .await?
+            }
+            None => tracker.close_referenced(issue, job.actor).await?,
+        }
     }
     if job.delete_branch {
-        unless_refused(Box::pin(merger.delete_head(&pull, job.actor)).await)?;
+        unless_refused(Box::pin(merger.delete_head(&pull, &job)).await)?;
     }
     Ok(Progress::Done)
 }
@@ -70,7 +111,7 @@ fn unless_refused(result: Result<()>) -> Result<()> {
 
 impl Merger {
     /// Deletes the head branch unless a rule covers it, even one that allows deleting it.
-    async fn delete_head(&self, pull: &Pull, actor: AccountId) -> Result<()> {
+    async fn delete_head(&self, pull: &Pull, job: &AfterMerge) -> Result<()> {
         let Some(source) = self.repository(pull.head_repository).await? else {
             return Ok(());
         };
@@ -80,7 +121,8 @@ impl Merger {
             .await?
             .is_empty()
         {
-            let (viewer, repository) = self.act_as(actor, pull.issue.repository_id).await?;
+            let (viewer, repository) = self.act_as(job.actor, job.repository).await?;
+            let viewer = job.job_rights.map_or(viewer, |it| it.viewer(&repository));
             self.pulls()
                 .delete_branch(&viewer, &repository, pull)
                 .await?;

@@ -20,7 +20,7 @@ use platform_jobs::{Job, JobError, Progress};
 use review_pulls::{Merged, Pull};
 use serde::{Deserialize, Serialize};
 
-use crate::after::AfterMerge;
+use crate::after::{AfterMerge, JobRights};
 use crate::commit::{Recipe, contains, tip};
 use crate::error::Result;
 use crate::limits::RECOVERY_DELAY;
@@ -43,6 +43,8 @@ pub(crate) struct Intent {
     /// How to build `commit`; `None` if the repository has it.
     pub(crate) recipe: Option<Recipe>,
     pub(crate) delete_branch: bool,
+    /// Set if a CI job asked for the merge.
+    pub(crate) job_rights: Option<JobRights>,
 }
 
 impl Job for Intent {
@@ -68,6 +70,7 @@ impl Intent {
             commit,
             recipe: None,
             delete_branch: false,
+            job_rights: None,
         }
     }
 

@@ -9,6 +9,7 @@ use git_pack::ReadError;
 use git_services::Services;
 use review_pulls::{By, Pull};
 
+use crate::after::JobRights;
 use crate::commit::{contains, tip};
 use crate::error::Result;
 use crate::intent::Intent;
@@ -79,6 +80,7 @@ impl Merger {
             .ok_or(MergeError::invalid("merge_commit_id", message))?;
         let intent = Intent {
             delete_branch: request.options.delete_branch == Some(true),
+            job_rights: JobRights::of(user),
             ..Intent::new(self.db().new_id(), pull, user.id, commits)
         };
         self.finish(repository, pull, &intent).await

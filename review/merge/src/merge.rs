@@ -11,6 +11,7 @@ use review_protection::EffectiveRules;
 use review_pulls::Pull;
 use tracker_core::{Kind, TrackerError};
 
+use crate::after::JobRights;
 use crate::commit::tip;
 use crate::error::Result;
 use crate::intent::Intent;
@@ -246,6 +247,7 @@ impl Merger {
         let intent = Intent {
             recipe: Some(recipe),
             delete_branch: request.options.deletes_branch(repository),
+            job_rights: JobRights::of(user),
             ..Intent::new(self.db().new_id(), pull, user.id, [base, commit])
         };
         let writer = self

@@ -4,11 +4,58 @@ use std::time::Duration;
 
 use domain::permissions::JobPermission;
 use domain::tokens::{JobGrant, Level};
-use github_testkit::pluck;
+use github_testkit::{Client, pluck};
 use platform_testkit::api;
+use platform_testkit::pulls::Project;
 use serde_json::json;
 
 use crate::{fields, start};
+
+/// Returns the client of a job that has these permissions for writing.
+async fn start_job(project: &Project, permissions: &[JobPermission]) -> Client {
+    let (forge, repository) = (&project.forge.forge, project.repository().await);
+    let levels = Vec::from_iter(permissions.iter().map(|it| (*it, Level::Write)));
+    let grant = JobGrant::new(&repository, &levels);
+    let expires = forge.db.now().plus(Duration::from_secs(3600));
+    let (token, statements) = forge
+        .tokens
+        .create_for_job(forge.db.new_id(), grant, expires);
+    forge
+        .db
+        .execute(statements.to_vec())
+        .await
+        .expect("the token is stored");
+    Client::new(&project.forge).token(token.reveal())
+}
+
+#[tokio::test]
+async fn a_merge_by_a_job_closes_issues_only_if_the_job_may_write_them() {
+    let (project, [alice, ..]) = start().await;
+    let settings = json!({"private": true, "default_delete_branch_after_merge": true});
+    project.send("alice", "PATCH ", settings, 200).await;
+    alice
+        .send("POST ~/issues", json!({"title": "x"}), 201)
+        .await;
+    let all = [
+        JobPermission::Contents,
+        JobPermission::PullRequests,
+        JobPermission::Issues,
+    ];
+    for (permissions, state) in [(&all[..2], "open"), (&all[..], "closed")] {
+        let job = start_job(&project, permissions).await;
+        project.commit(state, &[(state, "x")]).await;
+        let new = json!({"title": "x", "body": "Closes #1", "head": state, "base": "main"});
+        let pull = job.send("POST ~/pulls", new, 201).await.json();
+        job.call(&format!("PUT ~/pulls/{}/merge", pull["number"]), 200)
+            .await;
+        project.forge.run_jobs().await;
+        assert_eq!(alice.get("~/issues/1").await["state"], state);
+        assert_eq!(
+            project.tip("alice", &format!("refs/heads/{state}")).await,
+            None
+        );
+    }
+}
 
 #[tokio::test]
 async fn a_job_with_only_pull_requests_uses_the_issue_routes_on_pull_requests() {
@@ -21,12 +68,7 @@ async fn a_job_with_only_pull_requests_uses_the_issue_routes_on_pull_requests() 
     project
         .send("alice", "PATCH ", json!({"private": true}), 200)
         .await;
-    let (forge, repository) = (&project.forge.forge, project.repository().await);
-    let grant = JobGrant::new(&repository, &[(JobPermission::PullRequests, Level::Write)]);
-    let expires = forge.db.now().plus(Duration::from_secs(3600));
-    let (token, statements) = forge.tokens.create_for_job(1, grant, expires);
-    forge.db.execute(statements.to_vec()).await.unwrap();
-    let job = alice.token(token.reveal());
+    let job = start_job(&project, &[JobPermission::PullRequests]).await;
 
     let comment = job
         .send("POST ~/issues/1/comments", json!({"body": "x"}), 201)

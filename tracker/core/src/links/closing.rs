@@ -259,16 +259,27 @@ impl Tracker {
     /// `actor` may close them. It can be repeated.
     #[boxed::future]
     pub async fn close_referenced(&self, pull: &Issue, actor: AccountId) -> Result<()> {
+        let Some((viewer, repository)) = self.act_as(actor, pull.repository_id).await? else {
+            return Ok(());
+        };
+        self.close_referenced_as(&viewer, &repository, pull).await
+    }
+
+    /// Like [`Self::close_referenced`], with the rights of a viewer.
+    #[boxed::future]
+    pub async fn close_referenced_as(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Issue,
+    ) -> Result<()> {
         let mut addresses = addresses(&self.words(&pull.title, &[&pull.body]).await?, REFERENCES);
         addresses.retain(|(_, closes)| *closes);
         if addresses.is_empty() {
             return Ok(());
         }
-        let Some((viewer, repository)) = self.act_as(actor, pull.repository_id).await? else {
-            return Ok(());
-        };
         for (repository, target) in self
-            .targets(&viewer, &repository, &addresses)
+            .targets(viewer, repository, &addresses)
             .await?
             .into_values()
         {
@@ -279,7 +290,7 @@ impl Tracker {
                 issue: pull.id,
                 comment: None,
             };
-            Box::pin(self.close_by_keyword(&viewer, &repository, &target, source)).await?;
+            Box::pin(self.close_by_keyword(viewer, &repository, &target, source)).await?;
         }
         Ok(())
     }
