@@ -24,6 +24,7 @@ const PLATFORM: &[Schema] = &[
     platform_db::SCHEMA,
     platform_jobs::SCHEMA,
     platform_blobs::SCHEMA,
+    frontend_ui::form::SCHEMA,
 ];
 
 /// A failure to prepare the database.

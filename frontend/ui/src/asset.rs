@@ -1,6 +1,8 @@
 //! The style sheet, scripts and icon, addressed by the hash of their content.
+//!
+//! The scripts share one hash, and so one directory, in which they import each other by name.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use axum::extract::{Path, State};
@@ -8,8 +10,10 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use bytes::Bytes;
 use frontend_core::Asset;
-use http::{StatusCode, header};
+use http::{HeaderMap, StatusCode, header};
 use maud::{Markup, html};
+
+use crate::compression::{accepts_gzip, gzip};
 
 const STYLE: &str = concat!(
     include_str!("../assets/css/tokens.css"),
@@ -19,7 +23,25 @@ const STYLE: &str = concat!(
     include_str!("../assets/css/content.css"),
     include_str!("../assets/css/prose.css"),
 );
-const SCRIPT: &str = include_str!("../assets/ui.js");
+const SCRIPTS: &[(&str, &str)] = &[
+    ("ui.js", include_str!("../assets/ui.js")),
+    ("ui-copy.js", include_str!("../assets/ui-copy.js")),
+    ("ui-dom.js", include_str!("../assets/ui-dom.js")),
+    ("ui-drafts.js", include_str!("../assets/ui-drafts.js")),
+    ("ui-enhance.js", include_str!("../assets/ui-enhance.js")),
+    ("ui-feedback.js", include_str!("../assets/ui-feedback.js")),
+    ("ui-forms.js", include_str!("../assets/ui-forms.js")),
+    ("ui-frame.js", include_str!("../assets/ui-frame.js")),
+    ("ui-hotkeys.js", include_str!("../assets/ui-hotkeys.js")),
+    ("ui-menus.js", include_str!("../assets/ui-menus.js")),
+    ("ui-morph.js", include_str!("../assets/ui-morph.js")),
+    (
+        "ui-navigation.js",
+        include_str!("../assets/ui-navigation.js"),
+    ),
+    ("ui-request.js", include_str!("../assets/ui-request.js")),
+    ("ui-update.js", include_str!("../assets/ui-update.js")),
+];
 pub(crate) const LOGO: &str = include_str!("../assets/logo.svg");
 
 const STYLE_NAME: &str = "style.css";
@@ -31,6 +53,7 @@ struct File {
     content_type: &'static str,
     hash: String,
     content: Bytes,
+    compressed: OnceLock<Option<Bytes>>,
 }
 
 impl File {
@@ -39,14 +62,24 @@ impl File {
         Self {
             name,
             content_type,
-            hash: blake3::hash(&content).to_hex()[..12].to_owned(),
+            hash: short_hash(&content),
             content,
+            compressed: OnceLock::new(),
         }
+    }
+
+    fn compressed(&self) -> Option<Bytes> {
+        let compress = || gzip(str::from_utf8(&self.content).ok()?, None).map(Bytes::from);
+        self.compressed.get_or_init(compress).clone()
     }
 
     fn path(&self) -> String {
         format!("/-/assets/{}/{}", self.hash, self.name)
     }
+}
+
+fn short_hash(content: &[u8]) -> String {
+    blake3::hash(content).to_hex()[..12].to_owned()
 }
 
 /// The files of the design system and of all modules.
@@ -60,12 +93,20 @@ pub(crate) struct Assets {
 impl Assets {
     pub(crate) fn new(of_modules: Vec<Asset>) -> Self {
         let mut css = STYLE.to_owned();
-        let mut files = vec![File::new("ui.js", JAVASCRIPT, SCRIPT)];
+        let own = SCRIPTS
+            .iter()
+            .map(|&(name, source)| File::new(name, JAVASCRIPT, source));
+        let mut files: Vec<File> = own.collect();
         for asset in of_modules {
             match asset {
                 Asset::Style(text) => css.push_str(&text),
                 Asset::Script { name, source } => files.push(File::new(name, JAVASCRIPT, source)),
             }
+        }
+        let hashes: String = files.iter().map(|file| file.hash.as_str()).collect();
+        let shared = short_hash(hashes.as_bytes());
+        for file in &mut files {
+            file.hash.clone_from(&shared);
         }
         let style = File::new(STYLE_NAME, "text/css; charset=utf-8", css);
         let logo = File::new("logo.svg", "image/svg+xml", LOGO);
@@ -80,18 +121,20 @@ impl Assets {
 
     /// Returns the routes that serve the files. They need no session.
     pub(crate) fn routes<S: Clone + Send + Sync + 'static>(self: &Arc<Self>) -> Router<S> {
-        let by_hash = async |State(assets): State<Arc<Self>>,
-                             Path(path): Path<(String, String)>| {
-            assets.serve(&path.0, &path.1)
+        let by_hash =
+            async |State(assets): State<Arc<Self>>,
+                   Path(path): Path<(String, String)>,
+                   headers: HeaderMap| { assets.serve(&path.0, &path.1, &headers) };
+        let by_version = async |State(assets): State<Arc<Self>>, headers: HeaderMap| {
+            assets.serve("", STYLE_NAME, &headers)
         };
-        let by_version = async |State(assets): State<Arc<Self>>| assets.serve("", STYLE_NAME);
         Router::new()
             .route("/-/assets/{hash}/{name}", get(by_hash))
             .route("/-/0.1.0/style.css", get(by_version))
             .with_state(Arc::clone(self))
     }
 
-    fn serve(&self, hash: &str, name: &str) -> Response {
+    fn serve(&self, hash: &str, name: &str, request: &HeaderMap) -> Response {
         let Some(file) = self.files.iter().find(|file| file.name == name) else {
             return StatusCode::NOT_FOUND.into_response();
         };
@@ -103,7 +146,13 @@ impl Assets {
         let headers = [
             (header::CONTENT_TYPE, file.content_type),
             (header::CACHE_CONTROL, caching),
+            (header::VARY, "accept-encoding"),
         ];
+        if accepts_gzip(request)
+            && let Some(content) = file.compressed()
+        {
+            return (headers, [(header::CONTENT_ENCODING, "gzip")], content).into_response();
+        }
         (headers, file.content.clone()).into_response()
     }
 }

@@ -29,6 +29,7 @@
 //! * [`components`] and [`form`] have the building blocks, which are spliced into `html!`.
 //! * [`visitor`] has the extractors, and [`redirect`] has safe redirects with flash messages.
 //! * `Module::assets` adds a module's own CSS and scripts.
+//! * Scripts follow links and submit forms in place: see `docs/design/scripts.md` and [`fragment`].
 //!
 //! # Classes
 //!
@@ -53,10 +54,12 @@
 
 mod asset;
 pub mod components;
+mod compression;
 mod cookies;
 pub mod error;
 pub mod form;
 pub mod format;
+mod in_place;
 pub mod layout;
 pub mod limits;
 mod middleware;
@@ -70,4 +73,5 @@ pub mod visitor;
 pub use icondata_core::Icon;
 /// The Lucide icons, such as `icons::LuStar`.
 pub use icondata_lu as icons;
+pub use in_place::fragment;
 pub use middleware::with_middleware;

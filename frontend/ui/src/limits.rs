@@ -1,5 +1,7 @@
 //! Fixed limits. Those that an operator may change are settings.
 
+use std::time::Duration;
+
 /// The default size limit of a submitted form.
 pub const FORM_BYTES: usize = 16 << 10;
 
@@ -20,3 +22,18 @@ pub(crate) const FLASH_CHARS: usize = 300;
 
 /// The longest address to which a visitor is sent back.
 pub(crate) const RETURN_ADDRESS_BYTES: usize = 2048;
+
+/// The largest page that is compressed without moving to another thread.
+pub(crate) const INLINE_COMPRESSION_BYTES: usize = 64 << 10;
+
+/// How long a second submission of a form is recognised.
+pub(crate) const SUBMISSION_LIFE: Duration = Duration::from_secs(3600);
+
+/// How long a form stays blocked if the frontend that handles it crashes.
+pub(crate) const PENDING_SUBMISSION_LIFE: Duration = Duration::from_secs(120);
+
+/// The pause between two looks of a second submission for the result of the first.
+pub(crate) const SUBMISSION_POLL: Duration = Duration::from_millis(200);
+
+/// The most such looks.
+pub(crate) const SUBMISSION_POLLS: u32 = 100;

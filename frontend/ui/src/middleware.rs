@@ -16,8 +16,10 @@ use frontend_core::{AppState, Asset, NavigationEntry};
 use http::{StatusCode, Uri, header};
 
 use crate::asset::Assets;
+use crate::compression;
 use crate::error::PageError;
-use crate::layout::RenderedPage;
+use crate::form::submission::{self, RunToEnd};
+use crate::in_place::Rendered;
 use crate::redirect::{Flash, local_path};
 use crate::theme::{self, THEME_PATH};
 use crate::visitor::Visitor;
@@ -91,8 +93,16 @@ async fn visit(
     {
         return Redirect::to(required).into_response();
     }
-    let mut response = respond(&visitor, request, next).await;
+    let owned = visitor.clone();
+    let handler = RunToEnd {
+        visitor: &visitor,
+        handler: Some(Box::pin(
+            async move { respond(&owned, request, next).await },
+        )),
+    };
+    let mut response = handler.await;
     set_cookies(&visitor, &mut response);
+    visitor.context.in_place.adapt(&mut response);
     response
 }
 
@@ -115,7 +125,9 @@ async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Respons
     };
     request.extensions_mut().insert(visitor.viewer.clone());
     request.extensions_mut().insert(visitor.clone());
-    let mut response = actor.scope(next.run(request)).await;
+    let may_compress = compression::is_allowed(&request);
+    let response = actor.scope(next.run(request)).await;
+    let mut response = submission::finish(visitor, response).await;
     let extensions = response.extensions_mut();
     let rejection = extensions.remove::<ApiError>().map(PageError::from_api);
     match extensions.remove::<PageError>().or(rejection) {
@@ -130,6 +142,9 @@ async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Respons
             let message = "This is not an address of this site.";
             PageError::new(response.status(), message).page(visitor)
         }
+        None if may_compress => {
+            permit.hold_until_sent(compression::compress(visitor, response).await)
+        }
         None => permit.hold_until_sent(response),
     }
 }
@@ -140,7 +155,7 @@ fn set_cookies(visitor: &Visitor, response: &mut Response) {
         let cookie = set_form_cookie(value, is_secure);
         response.headers_mut().append(header::SET_COOKIE, cookie);
     }
-    let is_page = response.extensions().get::<RenderedPage>().is_some();
+    let is_page = Rendered::of(response) == Some(Rendered::Page);
     if let Some(flash) = response.extensions_mut().remove::<Flash>() {
         flash.store(response.headers_mut(), is_secure);
     } else if is_page && visitor.context.flash.is_some() {

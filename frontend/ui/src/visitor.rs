@@ -15,7 +15,9 @@ use runtime::Timestamp;
 
 use crate::error::PageError;
 use crate::form::check_own;
+use crate::form::submission::Submission;
 use crate::format::encode_query;
+use crate::in_place::InPlace;
 use crate::middleware::Site;
 use crate::redirect::{Flash, local_path, redirect};
 use crate::theme::Theme;
@@ -40,6 +42,9 @@ pub(crate) struct RequestContext {
     pub(crate) flash: Option<Flash>,
     /// The form cookie that the response must set, once a signed-out visitor is shown a form.
     pub(crate) issued_form_cookie: OnceLock<String>,
+    pub(crate) in_place: InPlace,
+    pub(crate) submission: Submission,
+    submission_id: OnceLock<String>,
     received_form_cookie: Option<String>,
     base: BaseUrl,
     is_safe_method: bool,
@@ -51,12 +56,16 @@ pub(crate) struct RequestContext {
 impl Visitor {
     pub(crate) fn anonymous(site: Arc<Site>, base: BaseUrl, request: &Request) -> Self {
         let headers = request.headers();
+        let in_place = InPlace::of(headers);
         let context = RequestContext {
             now: site.state.runtime.clock.now(),
             site,
             uri: request.uri().clone(),
             theme: Theme::of(headers),
-            flash: Flash::of(headers),
+            flash: Flash::of(headers).filter(|_| !in_place.is_background),
+            in_place,
+            submission: Submission::default(),
+            submission_id: OnceLock::new(),
             issued_form_cookie: OnceLock::new(),
             received_form_cookie: form_cookie(headers).map(str::to_owned),
             base,
@@ -95,6 +104,11 @@ impl Visitor {
     /// Returns the request's path, without the sub-path.
     pub fn path(&self) -> &str {
         self.context.uri.path()
+    }
+
+    /// Returns whether a script sent the request and accepts a [`fragment`](crate::fragment).
+    pub fn wants_fragment(&self) -> bool {
+        self.context.in_place.wants_fragment
     }
 
     /// Returns the first value of a query parameter.
@@ -154,6 +168,19 @@ impl Visitor {
                 .unwrap_or_else(generate)
         };
         form_token(context.issued_form_cookie.get_or_init(choose))
+    }
+
+    /// Returns the CSRF token that the rendered page may contain.
+    pub(crate) fn shown_csrf_token(&self) -> Option<String> {
+        let issued = self.context.issued_form_cookie.get();
+        let of_cookie = || issued.map(String::as_str).map(form_token);
+        self.form_token.clone().or_else(of_cookie)
+    }
+
+    /// Returns the random value that the forms of this page share.
+    pub(crate) fn submission_id(&self) -> &str {
+        let generate = || format!("{:032x}", self.state().runtime.random.id128());
+        self.context.submission_id.get_or_init(generate)
     }
 
     pub(crate) fn check_csrf_token(&self, given: &str) -> Result<(), PageError> {

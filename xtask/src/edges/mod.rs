@@ -106,7 +106,10 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("frontend-markup", &[]),
     ("frontend-ssh", &["runtime"]),
-    ("frontend-ui", &["domain", "frontend-core", "runtime"]),
+    (
+        "frontend-ui",
+        &["domain", "frontend-core", "platform-db", "runtime"],
+    ),
     (
         "git-client",
         &[

@@ -16,6 +16,7 @@ pub struct Button {
     value: Option<(String, String)>,
     description: Option<String>,
     popover: Option<String>,
+    hotkey: Option<&'static str>,
     is_pressed: Option<bool>,
     is_submit: bool,
     is_icon_only: bool,
@@ -110,6 +111,12 @@ impl Button {
         self
     }
 
+    /// Sets the keys that press it, such as `c` or `g p`.
+    pub fn hotkey(mut self, keys: &'static str) -> Self {
+        self.hotkey = Some(keys);
+        self
+    }
+
     /// Disables it if the condition holds.
     pub fn disabled(mut self, is_disabled: bool) -> Self {
         self.is_disabled = is_disabled;
@@ -135,12 +142,12 @@ impl Render for Button {
         let value = self.value.as_ref();
         html! {
             @if let Some(href) = self.href.as_ref().filter(|_| !self.is_disabled) {
-                a class=(self.classes) href=(href) title=[tooltip] aria-label=[name]
+                a class=(self.classes) href=(href) title=[tooltip] aria-label=[name] data-hotkey=[self.hotkey]
                     aria-current=[self.is_pressed.filter(|is_pressed| *is_pressed).map(|_| "true")] { (content) }
             } @else {
                 button class=(self.classes) type=(if self.is_submit { "submit" } else { "button" })
                     name=[value.map(|value| &value.0)] value=[value.map(|value| &value.1)]
-                    popovertarget=[&self.popover] title=[tooltip] aria-label=[name]
+                    popovertarget=[&self.popover] title=[tooltip] aria-label=[name] data-hotkey=[self.hotkey]
                     aria-pressed=[self.is_pressed.map(|is_pressed| is_pressed.to_string())]
                     disabled[self.is_disabled] { (content) }
             }

@@ -3,8 +3,18 @@ use std::fmt::Display;
 use maud::{Markup, Render, html};
 
 use crate::components::{Alert, Button};
-use crate::form::{Errors, Field, TOKEN_FIELD};
+use crate::form::{Errors, Field, SUBMISSION_FIELD, TOKEN_FIELD};
 use crate::visitor::Visitor;
+
+/// Renders the hidden fields that a form needs if it is not built with [`Form`].
+pub fn token_fields(visitor: &Visitor) -> Markup {
+    html! {
+        input type="hidden" name=(TOKEN_FIELD) value=(visitor.csrf_token());
+        @if visitor.user().is_some() {
+            input type="hidden" name=(SUBMISSION_FIELD) value=(visitor.submission_id());
+        }
+    }
+}
 
 /// A form that is posted with its CSRF token.
 #[derive(Clone, Debug)]
@@ -16,7 +26,13 @@ pub struct Form {
     items: Vec<Item>,
     buttons: Vec<Markup>,
     errors: Errors,
+    tokens: Markup,
+    element_id: Option<String>,
+    draft: Option<String>,
     is_multipart: bool,
+    wants_fragment: bool,
+    is_full_load: bool,
+    stays_open: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -31,12 +47,48 @@ impl Form {
         Self {
             id: visitor.next_id(),
             action: action.into(),
-            hidden: vec![(TOKEN_FIELD.to_owned(), visitor.csrf_token())],
+            hidden: Vec::new(),
             items: Vec::new(),
             buttons: Vec::new(),
             errors: Errors::new(),
+            tokens: token_fields(visitor),
+            element_id: None,
+            draft: None,
             is_multipart: false,
+            wants_fragment: false,
+            is_full_load: false,
+            stays_open: false,
         }
+    }
+
+    /// Sets the element's id, by which an update of the page recognises the form.
+    pub fn id(mut self, id: impl Into<String>) -> Self {
+        self.element_id = Some(id.into());
+        self
+    }
+
+    /// Keeps drafts under a key that is unique on the site, instead of the action and hidden fields.
+    pub fn draft(mut self, key: impl Into<String>) -> Self {
+        self.draft = Some(key.into());
+        self
+    }
+
+    /// Lets the handler respond with a [`fragment`](crate::fragment).
+    pub fn fragment(mut self) -> Self {
+        self.wants_fragment = true;
+        self
+    }
+
+    /// Submits the form with a page load.
+    pub fn full_load(mut self) -> Self {
+        self.is_full_load = true;
+        self
+    }
+
+    /// Leaves the menu or dialog around the form open after a success.
+    pub fn stay_open(mut self) -> Self {
+        self.stays_open = true;
+        self
     }
 
     /// Shows the errors of the last submission.
@@ -77,7 +129,7 @@ impl Form {
 
     /// Adds a link that leaves the form.
     pub fn cancel(self, href: impl Into<String>) -> Self {
-        self.button(Button::link("Cancel", href))
+        self.button(Button::link("Cancel", href).class("discard-draft"))
     }
 
     /// Adds a button to the row at the end.
@@ -89,12 +141,19 @@ impl Form {
     /// Renders only the hidden fields and `content`, such as one button in a row or a menu.
     pub fn inline(self, content: impl Render) -> Markup {
         html! {
-            form.inline method="post" action=(self.action) { (self.hidden_fields()) (content) }
+            form.inline method="post" action=(self.action) id=[&self.element_id]
+                data-draft=[&self.draft] data-fragment[self.wants_fragment]
+                data-full-load[self.is_full_load] data-stay-open[self.stays_open] {
+                (self.hidden_fields()) (content)
+            }
         }
     }
 
     fn hidden_fields(&self) -> Markup {
-        html! { @for (name, value) in &self.hidden { input type="hidden" name=(name) value=(value); } }
+        html! {
+            (self.tokens)
+            @for (name, value) in &self.hidden { input type="hidden" name=(name) value=(value); }
+        }
     }
 
     fn has_field(&self, name: &str) -> bool {
@@ -107,7 +166,9 @@ impl Render for Form {
     fn render(&self) -> Markup {
         let encoding = self.is_multipart.then_some("multipart/form-data");
         html! {
-            form.fields method="post" action=(self.action) enctype=[encoding] {
+            form.fields method="post" action=(self.action) enctype=[encoding] id=[&self.element_id]
+                data-draft=[&self.draft] data-fragment[self.wants_fragment]
+                data-full-load[self.is_full_load] data-stay-open[self.stays_open] {
                 (self.hidden_fields())
                 @for (name, message) in &self.errors.messages {
                     @if !self.has_field(name) { (Alert::error(message)) }

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use subtle::ConstantTimeEq;
 
 use crate::error::PageError;
-use crate::form::TOKEN_FIELD;
+use crate::form::{TOKEN_FIELD, submission};
 use crate::limits::FORM_BYTES;
 use crate::visitor::Visitor;
 use frontend_core::AppState;
@@ -36,7 +36,9 @@ impl<T: DeserializeOwned, const LIMIT: usize> FromRequest<Arc<AppState>> for Csr
         let body = read_body(body, &state.runtime, LIMIT).await?;
         let token = form_urlencoded::parse(&body).find(|(name, _)| name == TOKEN_FIELD);
         let token = token.map(|(_, token)| token).unwrap_or_default();
-        Visitor::of(&parts.extensions)?.check_csrf_token(&token)?;
+        let visitor = Visitor::of(&parts.extensions)?;
+        visitor.check_csrf_token(&token)?;
+        Box::pin(submission::claim(visitor, &body)).await?;
         decode(&body).map(Self)
     }
 }

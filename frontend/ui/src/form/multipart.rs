@@ -14,8 +14,8 @@ use http::{StatusCode, header};
 use serde::de::DeserializeOwned;
 
 use crate::error::PageError;
-use crate::form::TOKEN_FIELD;
 use crate::form::extract::decode;
+use crate::form::{TOKEN_FIELD, submission};
 use crate::format::{byte_size, encode_query};
 use crate::limits::{MULTIPART_BUFFER_BYTES, MULTIPART_PARTS, MULTIPART_TEXT_BYTES};
 use crate::visitor::Visitor;
@@ -36,6 +36,8 @@ pub struct MultipartForm {
     /// The bytes received since the parser last returned something.
     buffered: Arc<AtomicUsize>,
     fault: Fault,
+    /// The sender of a page's form, until its submission is recorded.
+    sender: Option<Box<Visitor>>,
 }
 
 /// A file that is being uploaded.
@@ -61,6 +63,7 @@ impl FromRequest<Arc<AppState>> for MultipartForm {
             token = form.read_text(part).await?;
         }
         visitor.check_csrf_token(&token)?;
+        form.sender = Some(Box::new(visitor));
         Ok(form)
     }
 }
@@ -83,6 +86,7 @@ impl MultipartForm {
             text_bytes: 0,
             buffered,
             fault,
+            sender: None,
         })
     }
 
@@ -99,6 +103,7 @@ impl MultipartForm {
             };
             self.current = Some((part, limit, 0));
             if !file_name.is_empty() {
+                self.claim(&file_name).await?;
                 return Ok(Some(Upload {
                     field,
                     file_name,
@@ -106,7 +111,17 @@ impl MultipartForm {
                 }));
             }
         }
+        self.claim("").await?;
         Ok(None)
+    }
+
+    /// Records the submission, which is known by all that precedes the content of its first file.
+    async fn claim(&mut self, file_name: &str) -> Result<(), PageError> {
+        let Some(visitor) = self.sender.take() else {
+            return Ok(());
+        };
+        let fields = format!("{}&={}", self.text, encode_query(file_name));
+        submission::claim(&visitor, fields.as_bytes()).await
     }
 
     /// Decodes the text fields that were read so far, like [`CsrfForm`](super::CsrfForm).

@@ -1,12 +1,10 @@
-use axum::response::{Html, IntoResponse, Response};
+use axum::response::Response;
 use frontend_core::NavigationArea;
-use http::{HeaderValue, header};
 use maud::{DOCTYPE, Markup, html};
 
 use crate::components::Alert;
-use crate::layout::{RenderedPage, top_bar};
-use crate::policy::PAGE_POLICY;
-use crate::sub_path::prefix_links;
+use crate::in_place::Rendered;
+use crate::layout::top_bar;
 use crate::theme::THEME_PATH;
 use crate::visitor::Visitor;
 
@@ -20,7 +18,7 @@ pub(super) fn render(
     let context = &visitor.context;
     let page = html! {
         (DOCTYPE)
-        html lang="en" data-theme=(context.theme.as_str()) {
+        html lang="en" data-theme=(context.theme.as_str()) data-user=[visitor.user().map(|user| user.id.to_string())] {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -31,27 +29,17 @@ pub(super) fn render(
                 a.skip href="#content" { "Skip to the content" }
                 header.site-header { (top_bar::render(visitor)) (banner) }
                 main #content .container {
-                    @if let Some(flash) = &context.flash { (Alert::new(flash.tone, &flash.message)) }
+                    @if let Some(flash) = &context.flash { div #flash { (Alert::new(flash.tone, &flash.message)) } }
                     (content)
                 }
                 footer.site-footer.container {
                     span { "DevFlow Code " (env!("CARGO_PKG_VERSION")) }
                     @for link in visitor.site_links(NavigationArea::Footer) { (link) }
                     a href=(THEME_PATH) { "Theme" }
+                    button #show-hotkeys .needs-script type="button" { "Keyboard shortcuts" }
                 }
             }
         }
     };
-    let page = prefix_links(page.into_string(), visitor.base().sub_path());
-    let mut response = Html(page).into_response();
-    for (name, value) in [
-        (header::CONTENT_SECURITY_POLICY, PAGE_POLICY),
-        (header::CACHE_CONTROL, "private, no-store"),
-    ] {
-        response
-            .headers_mut()
-            .insert(name, HeaderValue::from_static(value));
-    }
-    response.extensions_mut().insert(RenderedPage);
-    response
+    Rendered::Page.respond(visitor, page)
 }

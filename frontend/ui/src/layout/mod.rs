@@ -21,10 +21,6 @@ pub struct Page<'a> {
     pub content: Markup,
 }
 
-/// The extension of a response that is a page, and so has shown the flash message.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct RenderedPage;
-
 impl Page<'_> {
     /// Renders the page below the top bar.
     pub fn render(self, visitor: &Visitor) -> Response {

@@ -75,5 +75,5 @@ fn account_menu(visitor: &Visitor, user: &User) -> Menu {
         .links(user.is_admin.then(administration).flatten())
         .item(html! { div.inside { (theme::switch(visitor)) } })
         .divider()
-        .item(Form::post(visitor, "/logout").inline(sign_out))
+        .item(Form::post(visitor, "/logout").full_load().inline(sign_out))
 }
