@@ -18,13 +18,39 @@ export async function launch(t, baseURL, count, args = []) {
   return { people, errors };
 }
 
+/** Waits until a link or a form that is handled in place has shown its result. */
+export async function settled(page) {
+  await page.locator('html:not([data-loading])').waitFor({ state: 'attached' });
+  await page.waitForLoadState();
+}
+
+const adapted = new WeakSet();
+
+/** Makes clicks and keys wait for a navigation in place, as they do for a page load, unless `noWaitAfter` is set. */
+function waitAfterActions(page) {
+  const locators = Object.getPrototypeOf(page.locator('html'));
+  if (adapted.has(locators)) return;
+  adapted.add(locators);
+  for (const name of ['click', 'press']) {
+    const act = locators[name];
+    locators[name] = async function (...args) {
+      await act.apply(this, args);
+      if (!args.at(-1)?.noWaitAfter) await settled(this.page());
+    };
+  }
+}
+
 /** Opens a browser profile. Script errors, policy violations and alerts go to `errors`. */
 async function open(browser, baseURL, errors) {
   const page = await browser.newPage({ baseURL, viewport: { width: 1280, height: 800 }, reducedMotion: 'reduce' });
+  waitAfterActions(page);
+  const fetchedPages = new Set();
+  page.on('request', (request) => request.headers()['x-devflow-in-place'] === '1' && fetchedPages.add(request.url()));
   page.on('pageerror', (error) => errors.push(`${page.url()}: ${error}`));
   page.on('dialog', (dialog) => (errors.push(`${page.url()}: an injected script ran`), dialog.dismiss()));
   page.on('console', (message) => {
-    const isPageStatus = message.location().url === page.url() && message.text().includes('status of 4');
+    const { url } = message.location();
+    const isPageStatus = (url === page.url() || fetchedPages.has(url.split('#')[0])) && message.text().includes('status of 4');
     if (message.type() === 'error' && !isPageStatus) errors.push(`${page.url()}: ${message.text()}`);
   });
   const visible = (locator) => locator.filter({ visible: true }).first();
@@ -43,7 +69,6 @@ async function open(browser, baseURL, errors) {
     async submit(button, values = {}) {
       for (const [label, value] of Object.entries(values)) await field(new RegExp(`^${label}`)).fill(value);
       await visible(page.getByRole('main').getByRole('button', { name: button, exact: true })).click();
-      await page.waitForLoadState();
     },
   };
 }

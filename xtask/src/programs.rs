@@ -94,6 +94,7 @@ fn web_clients(names: &[String]) -> Result<(), String> {
         "identity",
         "collaboration",
         "boards",
+        "forms",
         "security",
         "sdk",
         "schema",

@@ -1,5 +1,7 @@
 // Keeps the pages of runs current, and replaces a job's page of log rows by the whole log.
 
+import { all, enhance, visit } from "./ui.js";
+
 /** The time between two updates of a page, with and without something that runs. */
 const [REFRESH_MS, IDLE_MS] = [3000, 15000];
 /** The shortest time between two reads of a log, and the longest pause if the server does not wait. */
@@ -10,9 +12,6 @@ const RENDERED_ROWS = 3000;
 
 /** @param {number} ms */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
-
-/** @param {ParentNode} parent @param {string} selector */
-const all = (parent, selector) => Array.from(/** @type {NodeListOf<HTMLElement>} */ (parent.querySelectorAll(selector)));
 
 /** @param {string} tag @param {object} properties @param {...(Node | string)} children */
 function create(tag, properties, ...children) {
@@ -25,17 +24,21 @@ async function untilVisible() {
   while (document.hidden) await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
 }
 
-const live = document.getElementById("ci-live");
-const steps = document.getElementById("ci-steps");
-/** The HTML that the server last sent for each live element. */
-const sources = new Map(all(document, "[data-live]").map((region) => [region.id, region.outerHTML]));
+/** @type {HTMLElement | null} */
+let live = null;
+/** @type {HTMLElement | null} */
+let steps = null;
+/** @type {Map<string, string>} The HTML that the server last sent for each live element. */
+let sources = new Map();
 let refreshing = Promise.resolve();
 
-/** Loads the page again and adopts what has changed. Calls do not overlap. */
-const refresh = () => (refreshing = refreshing.then(adoptChanges, adoptChanges));
+/** Loads the page again and adopts what has changed. Calls do not overlap. @param {AbortSignal} signal */
+const refresh = (signal) => (refreshing = Promise.allSettled([refreshing]).then(() => adoptChanges(signal)));
 
-async function adoptChanges() {
-  const response = await fetch(location.href, { headers: { "X-Known-State": live?.dataset.state ?? "" } });
+/** @param {AbortSignal} signal */
+async function adoptChanges(signal) {
+  const headers = { "X-Known-State": live?.dataset.state ?? "", "X-DevFlow-In-Place": "background" };
+  const response = await fetch(location.href, { headers, signal });
   if (live && response.status === 404) live.dataset.active = "false";
   if (!response.ok) throw new Error(`status ${response.status}`);
   if (!live || response.status === 204) return;
@@ -80,12 +83,14 @@ function countSeconds() {
   }
 }
 
-async function keepCurrent() {
-  setInterval(countSeconds, 1000);
-  while (live?.dataset.active === "true") {
+/** @param {AbortSignal} signal */
+async function keepCurrent(signal) {
+  const timer = setInterval(countSeconds, 1000);
+  signal.addEventListener("abort", () => clearInterval(timer));
+  while (!signal.aborted && live?.dataset.active === "true") {
     await sleep(document.querySelector("[data-ci-seconds]") ? REFRESH_MS : IDLE_MS);
     await untilVisible();
-    await Promise.allSettled([refresh()]);
+    await Promise.allSettled([refresh(signal)]);
   }
 }
 
@@ -285,19 +290,19 @@ function search(text) {
   moveToMatch(1);
 }
 
-/** Reads new rows and lays them out. Returns whether more can follow. @param {string} url @param {number} limit */
-async function readRows(url, limit) {
+/** Reads new rows and lays them out. Returns whether more can follow. @param {string} url @param {number} limit @param {AbortSignal} signal */
+async function readRows(url, limit, signal) {
   for (;;) {
-    const response = await fetch(`${url}/rows?from=${lines.length}`);
+    const response = await fetch(`${url}/rows?from=${lines.length}`, { signal });
     if (response.status === 404) return false;
     /** @type {{lines: Line[], total: number, state: string, is_completed: boolean}} */
     const reply = await response.json();
-    if (reply.total > limit) return (location.reload(), false);
+    if (reply.total > limit) return (void visit(location.href), false);
     lines.push(...reply.lines);
     findMatches(lines.length - reply.lines.length);
     if (reply.lines.length > 0 && lines.length < reply.total) continue;
     if (steps && steps.dataset.state !== reply.state) {
-      await refresh();
+      await refresh(signal);
       steps.dataset.state = reply.state;
     }
     layOut();
@@ -305,15 +310,15 @@ async function readRows(url, limit) {
   }
 }
 
-/** @param {string} url Waits until the log has new rows, or for a moment. */
-async function waitForRows(url) {
-  const waiting = fetch(`${url}/wait?from=${lines.length}`).then((response) => response.text());
+/** Waits until the log has new rows, or for a moment. @param {string} url @param {AbortSignal} signal */
+async function waitForRows(url, signal) {
+  const waiting = fetch(`${url}/wait?from=${lines.length}`, { signal }).then((response) => response.text());
   await Promise.allSettled([waiting, sleep(FASTEST_MS)]);
   await untilVisible();
 }
 
-/** @param {HTMLAnchorElement} link The link to the log's download. */
-async function followLog(link) {
+/** @param {HTMLAnchorElement} link The link to the log's download. @param {AbortSignal} signal */
+async function followLog(link, signal) {
   const [form, input] = [document.getElementById("ci-search"), document.querySelector("#ci-search input")];
   let timer = 0;
   input?.addEventListener("input", () => {
@@ -323,19 +328,32 @@ async function followLog(link) {
   form?.addEventListener("submit", (event) => (event.preventDefault(), moveToMatch(1)));
   for (const button of form?.querySelectorAll("button") ?? []) button.addEventListener("click", () => moveToMatch(Number(button.value)));
   steps?.addEventListener("click", handleClick);
-  addEventListener("hashchange", revealAnchor);
-  addEventListener("scroll", follows, { passive: true });
-  const read = () => readRows(link.href, Number(link.dataset.limit)).catch(() => sleep(POLL_MS).then(() => true));
+  addEventListener("hashchange", revealAnchor, { signal });
+  addEventListener("scroll", follows, { passive: true, signal });
+  const read = () => readRows(link.href, Number(link.dataset.limit), signal).catch(() => sleep(POLL_MS).then(() => true));
   let hasMore = await read();
-  revealAnchor();
-  for (let pause = 0; hasMore; await sleep(pause)) {
+  if (!signal.aborted) revealAnchor();
+  for (let pause = 0; hasMore && !signal.aborted; await sleep(pause)) {
     const [count, since] = [lines.length, Date.now()];
-    await waitForRows(link.href);
+    await waitForRows(link.href, signal);
     hasMore = await read();
     pause = lines.length === count && Date.now() - since < POLL_MS ? Math.min(pause + FASTEST_MS, POLL_MS) : 0;
   }
 }
 
-const log = document.getElementById("ci-log");
-if (live) void keepCurrent();
-if (log instanceof HTMLAnchorElement) void followLog(log);
+/** Releases the state of a page that the reader has left. */
+function forgetPage() {
+  nearby.disconnect();
+  lines.length = blockOfRow.length = 0;
+  [live, steps, pattern, tail, matches, currentRow, lastScroll] = [null, null, null, undefined, [], -1, 0];
+}
+
+enhance("#ci-live", (element, signal) => {
+  element.toggleAttribute("data-no-morph", true);
+  [live, steps, isFollowing] = [element, document.getElementById("ci-steps"), !location.hash];
+  sources = new Map(all(document, "[data-live]").map((region) => [region.id, region.outerHTML]));
+  signal.addEventListener("abort", forgetPage);
+  void keepCurrent(signal);
+  const log = document.getElementById("ci-log");
+  if (log instanceof HTMLAnchorElement) void followLog(log, signal);
+});

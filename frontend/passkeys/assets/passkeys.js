@@ -1,5 +1,7 @@
 // Asks the browser for a passkey, and submits the form with the response.
 
+import { enhance } from './ui.js';
+
 /** @type {Record<string, string>} */
 const MESSAGES = {
   NotAllowedError: 'The request was cancelled or has timed out.',
@@ -30,7 +32,7 @@ async function requestCredential({ passkey: method, options = '' }) {
 }
 
 /** @param {HTMLElement} container */
-function enhance(container) {
+function setUp(container) {
   const form = /** @type {HTMLFormElement} */ (container.querySelector('form'));
   const field = /** @type {HTMLInputElement} */ (form.querySelector('[name=credential]'));
   const button = /** @type {HTMLButtonElement} */ (form.querySelector('button'));
@@ -43,6 +45,7 @@ function enhance(container) {
     try {
       if (!window.PublicKeyCredential) throw new Error('This browser does not support passkeys.');
       field.value = await requestCredential(container.dataset);
+      // A page load, because the response starts a session or brings a new challenge.
       form.submit();
     } catch (error) {
       const { name, message } = /** @type {Error} */ (error);
@@ -60,5 +63,4 @@ function enhance(container) {
   if (!wasRefused) start();
 }
 
-const container = document.querySelector('[data-passkey]');
-if (container instanceof HTMLElement) enhance(container);
+enhance('[data-passkey] form', (form) => setUp(/** @type {HTMLElement} */ (form.closest('[data-passkey]'))));
