@@ -5,5 +5,6 @@
 mod activity;
 mod design_system;
 mod harness;
+mod in_place;
 mod pages;
 mod social;

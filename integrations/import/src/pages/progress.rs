@@ -41,7 +41,8 @@ fn status_badge(report: &Report) -> Markup {
     }
 }
 
-/// Makes the browser load the page again every few seconds, if the condition holds.
+/// Makes the browser load the page again every few seconds, if the condition holds. The page needs
+/// `data-full-load="page"`, because only a page load stops the timer.
 fn refreshing(mut response: Response, condition: bool) -> Response {
     if condition {
         response
@@ -61,6 +62,7 @@ pub(super) async fn list(
     let page = module.list(&visitor.viewer, &user, pager.slice()).await?;
     let title = "Your imports";
     let content = html! {
+        div hidden data-full-load="page" {}
         (Heading::page(title).action(Button::link("Import repositories", WIZARD).primary()))
         @if page.items.is_empty() {
             (EmptyState::new(icons::LuImport, "No imports", "The imports that you start are listed here."))
@@ -109,7 +111,7 @@ pub(super) async fn show(
         let cancel = Form::post(&visitor, format!("{}/cancel", import.path()));
         heading.action(cancel.inline(Button::submit("Cancel import").danger()))
     };
-    let content = html! { div.medium.stack {
+    let content = html! { div.medium.stack data-full-load="page" {
         (heading)
         (state(&visitor, &import, &report))
         (counts(&report))
