@@ -19,7 +19,7 @@ test('links and forms work in place', NEEDS_BROWSER, async (t) => {
   const context = page.context();
   await api('POST', '/user/repos', { name: 'rocket', auto_init: true });
   await api('POST', `/repos${REPO}/labels`, { name: 'engine', color: '#aa0000' });
-  await api('POST', `/repos${REPO}/issues`, { title: 'Burns are long', body: `\`\`\`\nmake burn\n\`\`\`\n${'A line.\n\n'.repeat(30)}` });
+  await api('POST', `/repos${REPO}/issues`, { title: 'Burns are long', body: `\`\`\`\nmake burn\n\`\`\`\n${'A line.\n\n'.repeat(15)}` });
   await api('POST', `/repos${REPO}/contents/a.txt`, { content: btoa('a\n'), new_branch: 'topic' });
   await api('POST', `/repos${REPO}/pulls`, { title: 'Add a file', base: 'main', head: 'topic' });
   await page.goto('/login');

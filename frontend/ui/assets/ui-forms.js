@@ -147,7 +147,8 @@ async function download(response) {
 
 /** Posts a form, shows the outcome, and returns whether it was accepted. @param {HTMLFormElement} form @param {HTMLElement | null} button @param {URL} url */
 async function post(form, button, url) {
-  const [hasLeft, sent] = [watchDeparture(), new Map(fieldsOf(form).map((field) => [field, valueOf(field)]))];
+  const editable = fieldsOf(form).filter((field) => field.type !== "hidden");
+  const [hasLeft, sent] = [watchDeparture(), new Map(editable.map((field) => [field, valueOf(field)]))];
   const first = await send(form, button, url).catch(() => undefined);
   const number = ++lastRequested;
   const reply = first?.redirect && isPageAddress(first.redirect) ? await get(first.redirect).catch(() => undefined) : first;
