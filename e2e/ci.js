@@ -55,6 +55,12 @@ test('a log and a run are followed without a reload', { timeout: 1_200_000 }, as
   await page.locator('#step-3 .ci-block').waitFor({ state: 'attached' });
   await alice.sees('Re-run failed jobs');
   await inView('L50008');
+
+  // The log is read again after a visit to another page.
+  await alice.follow('Actions');
+  await page.goBack();
+  await alice.field('Search the log').fill('case_5000');
+  await alice.sees(/^[01] of 11$/);
   assert.equal(loads, 0);
 
   await page.goto('/alice/app/actions');
