@@ -45,6 +45,7 @@ pub(crate) fn logs(engine: &Engine) -> Logs {
 fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
     let (state, tracker) = (&engine.state, Tracker::new(&engine.state));
     let reviews = Reviews::new(&Pulls::new(&tracker));
+    let protection = review_protection::Protection::new(state);
     let findings = Findings::new(state, review_findings::Config::default());
     let services = Services {
         engine: engine.clone(),
@@ -59,7 +60,9 @@ fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
         Box::new(tracker),
         Box::new(reviews.pulls.clone()),
         Box::new(ScanModule::new(&findings, &reviews.pulls, Vec::new())),
-        Box::new(reviews),
+        Box::new(reviews.clone()),
+        Box::new(protection.clone()),
+        Box::new(review_merge::Merger::new(&reviews, &protection)),
         Box::new(ci_dispatch::Dispatch::new(engine, &services.logs)),
         Box::new(ci_runs::LogDownloads::new(engine, &services.logs)),
         Box::new(ci_deployments::Deployments::new(engine)),
