@@ -1,23 +1,23 @@
 //! The variables that point GitHub's command line, `gh`, at the server.
 //!
 //! `gh` sends `GH_TOKEN` only to github.com, and knows other servers only as `https://HOST`. For any
-//! other form of address, its requests go through a [`Relay`].
+//! other form of address, its requests go through a [`Relay`]. A wrapper script completes the
+//! variables at each call.
 
-use std::path::Path;
+use std::io::Write;
+use std::sync::atomic::{AtomicBool, Ordering};
 
+use ci_executors::Command;
 use ci_workflow::Value;
 use reqwest::Url;
 
-use super::directory::{JobDirectory, normalize};
+use super::directory::JobDirectory;
 use super::gh_relay::Relay;
 use super::step::StepRun;
-use super::{Result, Setup, Strings};
+use super::{Result, Setup, Strings, event_links};
 
 /// The configuration of `gh`, below the job's directory.
 const CONFIG_DIRECTORY: &str = "runner/gh";
-
-/// The largest `.git/config` that is searched for a remote.
-const MAX_GIT_CONFIG_BYTES: usize = 1 << 20;
 
 /// The variables that can hold a token, in the order of their precedence.
 const TOKEN_NAMES: [&str; 4] = [
@@ -27,16 +27,14 @@ const TOKEN_NAMES: [&str; 4] = [
     "GITHUB_TOKEN",
 ];
 
-const CREDENTIAL_HELPER: &str =
-    r#"!f() { echo username=x-access-token; echo "password=$GH_ENTERPRISE_TOKEN"; }; f"#;
+const WRAPPER: &[u8] = include_bytes!("gh_wrapper.sh");
 
 /// A job's settings for `gh`.
 pub(super) struct GhSetup {
     server_url: String,
     /// The server's name without a port, which is how `gh` reads it from a git remote.
     host: String,
-    has_sub_path: bool,
-    repository: String,
+    is_installed: AtomicBool,
     config_directory: String,
     relay: Option<Relay>,
 }
@@ -46,20 +44,15 @@ impl GhSetup {
     pub(super) fn start(setup: &Setup, directory: &JobDirectory, github: &Value) -> Result<Self> {
         let url = Url::parse(&setup.server_url)?;
         let host = url.host_str().unwrap_or_default().to_owned();
-        let repository = github.get("repository").to_text();
         let config = directory.path().join(CONFIG_DIRECTORY);
+        directory
+            .confined
+            .create(config.join("bin/gh"), 0o755)?
+            .write_all(WRAPPER)?;
         let mut relay = None;
         if url.as_str() != format!("https://{host}/") {
             // Links in events and responses have the public address, which may not be the runner's.
-            let page = github
-                .get("event")
-                .get("repository")
-                .get("html_url")
-                .to_text();
-            let public = page
-                .rsplitn(3, '/')
-                .nth(2)
-                .and_then(|it| Url::parse(it).ok());
+            let public = event_links::base(github).and_then(|it| Url::parse(&it).ok());
             let addresses = public.into_iter().chain([url.clone()]).collect();
             let started = Relay::start(setup, addresses, &directory.path().join("gh.sock"))?;
             let socket = serde_json::to_string(&started.address)?;
@@ -70,8 +63,7 @@ impl GhSetup {
         Ok(Self {
             server_url: setup.server_url.clone(),
             host,
-            has_sub_path: url.path() != "/",
-            repository,
+            is_installed: AtomicBool::new(false),
             config_directory: config.display().to_string(),
             relay,
         })
@@ -92,13 +84,20 @@ impl GhSetup {
         }
         let mut tokens = TOKEN_NAMES.iter().filter_map(|name| env.get(*name));
         let token = tokens.find(|token| !token.is_empty()).cloned();
-        if self.relay.is_some() && token.is_some() {
-            self.configure_git(env);
-        }
+        let copied = token
+            .clone()
+            .filter(|_| env.get(TOKEN_NAMES[0]).is_none_or(String::is_empty));
+        let host = env
+            .get("GH_HOST")
+            .filter(|it| !it.is_empty())
+            .unwrap_or(&self.host)
+            .clone();
         let config = self.relay.as_ref().map(|_| self.config_directory.clone());
         for (name, value) in [
             ("GH_HOST", Some(self.host.clone())),
+            ("DEVFLOW_GH_HOST", Some(host)),
             ("GH_ENTERPRISE_TOKEN", token),
+            ("DEVFLOW_GH_TOKEN", copied),
             ("GH_CONFIG_DIR", config),
             ("GH_NO_UPDATE_NOTIFIER", Some("1".to_owned())),
             ("GH_TELEMETRY", Some("false".to_owned())),
@@ -109,54 +108,24 @@ impl GhSetup {
         }
     }
 
-    /// Leads git from the URLs that `gh repo clone` makes to the server, with the step's token.
-    fn configure_git(&self, env: &mut Strings) {
-        let (server, count) = (&self.server_url, env.get("GIT_CONFIG_COUNT"));
-        let mut count = u32::from(count.and_then(|it| it.parse::<u16>().ok()).unwrap_or(0));
-        let rewrite = format!("url.{server}/.insteadOf");
-        for (key, value) in [
-            (rewrite.clone(), format!("https://{}/", self.host)),
-            // The longest match wins, so a URL that has the sub-path does not get it twice.
-            (rewrite, format!("{server}/")),
-            (
-                format!("credential.{server}.helper"),
-                CREDENTIAL_HELPER.to_owned(),
-            ),
-        ] {
-            env.insert(format!("GIT_CONFIG_KEY_{count}"), key);
-            env.insert(format!("GIT_CONFIG_VALUE_{count}"), value);
-            count += 1;
-        }
-        env.insert("GIT_CONFIG_COUNT".to_owned(), count.to_string());
-    }
-
-    /// Returns `GH_REPO` for a script in which `gh` could not find the repository by itself.
-    pub(super) fn script_env(&self, step: &StepRun<'_>, script: &str, start: &Path) -> Strings {
-        let env = step.scope.env();
-        let words = || script.split(|c: char| !c.is_ascii_alphanumeric());
-        // The variable overrides every checkout, so the script must not enter another one.
-        let may_move = words().any(|word| ["cd", "pushd", "chdir", "clone"].contains(&word));
-        let is_wanted = words().any(|word| word == "gh") && !may_move;
-        if !is_wanted || env.contains_key("GH_REPO") || !self.applies(&env) {
-            return Strings::new();
-        }
-        let name = self.repository_at(&step.job.directory, &normalize(start));
-        Strings::from_iter(name.map(|name| ("GH_REPO".to_owned(), name)))
-    }
-
-    /// Returns the job's repository outside a checkout, and the checkout's below a sub-path.
-    fn repository_at(&self, directory: &JobDirectory, start: &Path) -> Option<String> {
-        let ancestors = start.strip_prefix(directory.path()).ok()?.ancestors();
-        let mut candidates = ancestors.map(|it| directory.path().join(it).join(".git"));
-        let Some(git) = candidates.find(|it| !directory.is_missing(it)) else {
-            return Some(self.repository.clone());
+    /// Puts the wrapper first on `PATH`, but only once `gh` is there: scripts test for it to install it.
+    pub(super) async fn wrap(&self, step: &StepRun<'_>, env: &mut Strings) {
+        let Some(path) = env.get_mut("PATH") else {
+            return;
         };
-        let path = self.has_sub_path.then(|| git.join("config"))?;
-        let config = directory.read_text(&path, MAX_GIT_CONFIG_BYTES).ok()?;
-        let prefix = format!("url = {}/", self.server_url);
-        let name = config
-            .lines()
-            .find_map(|line| line.trim().strip_prefix(&prefix))?;
-        Some(name.trim_end_matches(".git").to_owned())
+        if !self.is_installed.load(Ordering::Relaxed) {
+            let command = Command {
+                program: "/bin/sh".to_owned(),
+                args: vec!["-c".to_owned(), "command -v gh".to_owned()],
+                env: vec![("PATH".to_owned(), path.clone())],
+                directory: step.job.directory.path().to_owned(),
+            };
+            let probe = |output| step.job.executor.run(command, output, step.stop.clone());
+            if !matches!(step.scope.log.read(probe, |_| {}).await, Ok(0)) {
+                return;
+            }
+            self.is_installed.store(true, Ordering::Relaxed);
+        }
+        *path = format!("{}/bin:{path}", self.config_directory);
     }
 }

@@ -19,7 +19,7 @@ use super::gh::GhSetup;
 use super::log::Log;
 use super::matchers::Matchers;
 use super::step::{Scope, Setting};
-use super::{Error, Outcome, Result, Setup, Strings, hash, sequence, token_warning};
+use super::{Error, Outcome, Result, Setup, Strings, event_links, hash, sequence, token_warning};
 
 /// The time that steps with `always()` or `cancelled()` have after a cancellation.
 const CANCEL_GRACE: Duration = Duration::from_secs(300);
@@ -246,6 +246,9 @@ async fn start(
     let (mut github, runtime_token) = (context.github, context.runtime_token);
     if github.get("job").is_null() {
         github.set("job", workflow.jobs[0].id.as_str());
+    }
+    if details.has_github_api {
+        event_links::rebase(&mut github);
     }
     let (directory, workspace) = JobDirectory::create(&setup.directory, &github)?;
     let token = github.get("token").to_text();

@@ -6,6 +6,7 @@ mod commands;
 mod contexts;
 mod directory;
 mod download;
+mod event_links;
 mod gh;
 mod gh_relay;
 mod hash;

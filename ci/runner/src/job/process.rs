@@ -80,6 +80,9 @@ impl StepRun<'_> {
         variables.extend(env);
         if let Some(gh) = &self.job.gh {
             gh.configure(&mut variables);
+            if image.is_none() {
+                gh.wrap(self, &mut variables).await;
+            }
         }
         let command = Command {
             program,

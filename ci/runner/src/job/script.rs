@@ -3,7 +3,7 @@
 use ci_workflow::Node;
 
 use super::step::StepRun;
-use super::{Error, Result};
+use super::{Error, Result, Strings};
 
 /// The default shell in an image, which may lack bash.
 const IMAGE_SHELL: &str = r#"sh -c 'if command -v bash >/dev/null; then exec bash -e "$0"; else exec sh -e "$0"; fi' {0}"#;
@@ -74,11 +74,7 @@ impl StepRun<'_> {
         job.directory.write(&file, script.as_bytes())?;
         let fill = |word: &String| word.replace("{0}", &file.to_string_lossy());
         let command = (fill(program), args.iter().map(fill).collect());
-        let env = job
-            .gh
-            .as_ref()
-            .map(|gh| gh.script_env(self, &script, &directory));
-        self.run_process(None, command, env.unwrap_or_default(), &directory)
+        self.run_process(None, command, Strings::new(), &directory)
             .await
     }
 }

@@ -15,13 +15,15 @@ fn job(steps: &str) -> Job {
 async fn gh_is_pointed_at_the_server_unless_the_workflow_names_a_host() {
     let steps = r#"
 - run: echo "$GITHUB_API_URL $GITHUB_GRAPHQL_URL $DEVFLOW_API_URL"
-- run: &show echo "gh:$GH_HOST:$GH_ENTERPRISE_TOKEN:$GH_REPO:${GH_CONFIG_DIR##*/}"
+- run: |
+    echo '#!/bin/sh
+    echo "gh:$GH_HOST:$GH_TOKEN$GITHUB_TOKEN:$GH_ENTERPRISE_TOKEN:$GH_REPO:${GH_CONFIG_DIR##*/}"
+    git ls-remote --get-url https://127.0.0.1/bob/lib.git' >"$RUNNER_TEMP/gh"
+    chmod +x "$RUNNER_TEMP/gh"; echo "$RUNNER_TEMP" >>"$GITHUB_PATH"
+- run: gh; GH_TOKEN=inline gh; GH_HOST=other.example GITHUB_TOKEN= gh
   env: {GITHUB_TOKEN: second, GH_TOKEN: first}
-- {run: *show, env: {GH_TOKEN: first, GH_HOST: other.example}}
-- run: git init -q && cd . && git remote add origin "$GITHUB_SERVER_URL/bob/lib.git" && echo "gh moved:$GH_REPO"
-- run: *show
-- run: git ls-remote --get-url https://127.0.0.1/bob/lib.git
-  env: {GH_TOKEN: first}"#;
+- {run: gh, env: {GH_TOKEN: first, GH_HOST: other.example}}
+- run: git init -q lib && cd lib && git remote add origin "$GITHUB_SERVER_URL/bob/lib.git" && gh"#;
     for (sub_path, repository) in [("", ""), ("/git", "bob/lib")] {
         let run = Job {
             sub_path,
@@ -30,12 +32,13 @@ async fn gh_is_pointed_at_the_server_unless_the_workflow_names_a_host() {
         .run()
         .await;
         let url = &run.server_url;
-        let lines: [&str; 6] = [
+        let lines: [&str; 7] = [
             &format!("{url}/api/v3 {url}/api/graphql {url}/api/v1"),
-            "gh:127.0.0.1:first:alice/app:gh",
-            "gh:other.example:::",
-            "gh moved:",
-            &format!("gh:127.0.0.1::{repository}:gh"),
+            "gh:127.0.0.1::first:alice/app:gh",
+            "gh:127.0.0.1::inline:alice/app:gh",
+            "gh:other.example:first:::",
+            "gh:other.example:first:::",
+            &format!("gh:127.0.0.1:::{repository}:gh"),
             &format!("{url}/bob/lib.git"),
         ];
         run.expect(Success, &lines);
@@ -43,7 +46,7 @@ async fn gh_is_pointed_at_the_server_unless_the_workflow_names_a_host() {
     Job::steps(steps)
         .run()
         .await
-        .expect(Success, &["…/api/v1  …/api/v1", "gh::::"]);
+        .expect(Success, &["…/api/v1  …/api/v1", "gh::firstsecond:::"]);
 }
 
 #[tokio::test]
