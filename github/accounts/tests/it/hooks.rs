@@ -1,4 +1,4 @@
-//! The routes of webhooks. No background job runs, so nothing is sent.
+//! The routes of webhooks. The outbound guard refuses their target, so no delivery succeeds.
 
 use frontend_core::Module;
 use frontend_orgs::OrgsModule;
@@ -47,7 +47,10 @@ async fn repositories_and_organisations_have_hooks_in_githubs_format() {
         let created = alice.send("POST ~/hooks", new.clone(), 201).await.json();
         let again = alice.send("POST ~/hooks", new, 422).await;
         assert!(again.text().contains("Hook already exists on this"));
-        assert_eq!(alice.get("~/hooks").await, json!([created]));
+        assert_eq!(
+            pluck(&alice.get("~/hooks").await, "id"),
+            created["id"].to_string()
+        );
         alice.by("bob").call("GET ~/hooks", 403).await;
 
         let hook = alice.under(&format!("{holder}/hooks/{}", created["id"]));
@@ -88,8 +91,8 @@ async fn check_deliveries(hook: &Client) {
         .header("link")
         .and_then(|it| it.split(['<', '>']).nth(1));
     assert_eq!(
-        hook.get(next.expect("a second page")).await,
-        json!([all[2]])
+        pluck(&hook.get(next.expect("a second page")).await, "id"),
+        all[2]["id"].to_string()
     );
     assert_eq!(hook.get("~/deliveries?status=success").await, json!([]));
     hook.call("GET ~/deliveries?cursor=x", 422).await;

@@ -64,6 +64,8 @@ impl Context {
             .await?
             .pop();
         let mut body = json!({ "release": release });
+        // A payload must have this field, but the time of an edit is not recorded.
+        body["release"]["updated_at"] = Value::Null;
         body["action"] = json!(release_actions(event, &body).first());
         if event.action == ReleaseAction::Updated {
             // The previous values are not recorded.
