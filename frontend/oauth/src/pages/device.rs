@@ -97,7 +97,6 @@ fn code_page(visitor: &Visitor, typed: &str, errors: &Errors) -> Response {
     let title = "Connect a device";
     let code = Field::text("user_code", "Code")
         .value(typed)
-        .placeholder("XXXX-XXXX")
         .hint(
             "Never enter a code that someone sent you: it would give them access to your account.",
         )
