@@ -31,6 +31,8 @@ async fn repositories_and_organisations_have_hooks_in_githubs_format() {
         201,
     )
     .await;
+    // The project's first push must not reach the new hooks.
+    project.forge.run_jobs().await;
     let url = format!("http://{}/receiver", project.forge.address);
     for holder in ["/repos/alice/project", "/orgs/acme"] {
         let alice = Client::new(&project.forge).by("alice").under(holder);
