@@ -4,15 +4,20 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 
 use frontend_content::{SizedCache, Weight, decode_path, read_text, sized_cache};
-use frontend_markup::diff::{self, Body, FileDiff, Hunk, Layout, LineKind, Links, TextDiff};
+use frontend_markup::diff::{
+    self, Annotations, Body, FileDiff, Hunk, Layout, LineKind, Links, RenderedFile, TextDiff,
+};
 use frontend_markup::highlight::Highlighter;
 use frontend_markup::media_type;
+use frontend_ui::Preference;
 use frontend_ui::components::{Button, Pager};
 use frontend_ui::error::PageError;
 use frontend_ui::format::plural;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
-use git_services::{DiffOptions, FileChange, LineOptions, Services, Side, Whitespace, diff_text};
+use git_services::{
+    DiffOptions, FileChange, LineOptions, Services, Side, Whitespace, diff_text, is_generated,
+};
 use maud::{Markup, html};
 
 use crate::context::CodePage;
@@ -71,8 +76,12 @@ pub async fn render_diff(
         url: page.url.clone(),
         old,
         new,
-        layout: diff_layout(page),
-        ignores_whitespace: page.query("whitespace") == "ignore-all",
+        layout: if page.visitor.prefers(Preference::SplitDiff) {
+            Layout::Split
+        } else {
+            Layout::Unified
+        },
+        ignores_whitespace: page.visitor.prefers(Preference::IgnoreWhitespace),
         offset: usize::try_from(pager.slice().offset).unwrap_or(usize::MAX),
     };
     let load = async {
@@ -133,6 +142,23 @@ pub fn load_file_diff(
     request.load(objects, index, change, options)
 }
 
+/// Notes in a file's header that its lines are generated, and returns whether they are.
+pub fn mark_generated(
+    objects: &Objects,
+    tree: &ObjectId,
+    change: &FileChange,
+    file: &mut FileDiff,
+) -> Result<bool, ReadError> {
+    let is_marked = file.added + file.removed > 0 && is_generated(objects, tree, change.path())?;
+    if is_marked {
+        file.note = Some(match &file.note {
+            Some(note) => format!("{note}, generated"),
+            None => "generated".to_owned(),
+        });
+    }
+    Ok(is_marked)
+}
+
 impl Request {
     fn load(
         &self,
@@ -154,9 +180,10 @@ impl Request {
             Ok::<_, ReadError>(objects.commit(commit)?.map(|commit| commit.tree))
         };
         let old_tree = self.old.as_ref().map(tree).transpose()?.flatten();
+        let new_tree = tree(&self.new)?;
         let changes = services.diff_trees(
             old_tree.as_ref(),
-            tree(&self.new)?.as_ref(),
+            new_tree.as_ref(),
             &DiffOptions::default(),
         )?;
         let mut options = LineOptions {
@@ -179,7 +206,17 @@ impl Request {
                 return Err(ReadError::Cancelled);
             }
             let mut file = self.load(objects, index, change, &mut options)?;
-            html.0 += &diff::render_file(&file, self.layout, &mut highlighter).0;
+            let is_collapsed = match &new_tree {
+                Some(tree) => mark_generated(objects, tree, change, &mut file)?,
+                None => false,
+            };
+            let rendered = RenderedFile::new(&file, self.layout, false, &mut highlighter);
+            html.0 += &rendered
+                .render(&Annotations {
+                    is_collapsed,
+                    ..Annotations::default()
+                })
+                .0;
             // The list needs no texts, and all of them together may be large.
             file.body = Body::Notice(String::new());
             files.push(file);

@@ -12,7 +12,7 @@ mod summary;
 
 pub use comparison::render_comparison;
 pub use context::{CodePage, WritePage};
-pub use diff::{diff_layout, diff_links, load_file_diff, render_diff};
+pub use diff::{diff_layout, diff_links, load_file_diff, mark_generated, render_diff};
 pub use location::{Location, commit_url, page_url, parent};
 pub use patch::patch_response;
 pub use status::{status_icon, status_link, status_rows};

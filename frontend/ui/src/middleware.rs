@@ -155,6 +155,10 @@ fn set_cookies(visitor: &Visitor, response: &mut Response) {
         let cookie = set_form_cookie(value, is_secure);
         response.headers_mut().append(header::SET_COOKIE, cookie);
     }
+    visitor
+        .context
+        .preferences
+        .store(response.headers_mut(), is_secure);
     let is_page = Rendered::of(response) == Some(Rendered::Page);
     if let Some(flash) = response.extensions_mut().remove::<Flash>() {
         flash.store(response.headers_mut(), is_secure);

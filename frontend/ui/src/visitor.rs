@@ -19,6 +19,7 @@ use crate::form::submission::Submission;
 use crate::format::encode_query;
 use crate::in_place::InPlace;
 use crate::middleware::Site;
+use crate::preference::Preferences;
 use crate::redirect::{Flash, local_path, redirect};
 use crate::theme::Theme;
 
@@ -39,6 +40,7 @@ pub(crate) struct RequestContext {
     pub(crate) site: Arc<Site>,
     pub(crate) uri: Uri,
     pub(crate) theme: Theme,
+    pub(crate) preferences: Preferences,
     pub(crate) flash: Option<Flash>,
     /// The form cookie that the response must set, once a signed-out visitor is shown a form.
     pub(crate) issued_form_cookie: OnceLock<String>,
@@ -62,6 +64,7 @@ impl Visitor {
             site,
             uri: request.uri().clone(),
             theme: Theme::of(headers),
+            preferences: Preferences::of(headers),
             flash: Flash::of(headers).filter(|_| !in_place.is_background),
             in_place,
             submission: Submission::default(),

@@ -50,7 +50,7 @@ pub use history::{
     Comparison, LastChange, LogOptions, LogPage, compare, count, last_changes, log, merge_bases,
     walk_log,
 };
-pub use languages::{LanguageSize, languages};
+pub use languages::{LanguageSize, is_generated, languages};
 pub use merge::{
     Conflict, ConflictKind, ConflictStyle, Labels, MergeOptions, MergedText, MergedTree,
     TextOptions, Unmerged, Version, merge_commits, merge_text, merge_trees,

@@ -22,6 +22,10 @@ pub struct Annotations {
     pub controls: Markup,
     /// Whether only the header is shown at first.
     pub is_collapsed: bool,
+    /// Content above the lines.
+    pub preface: Markup,
+    /// Content instead of the lines, which are loaded later.
+    pub placeholder: Option<Markup>,
     /// Content below lines, which are counted from 1. It goes to the end of the file if the diff
     /// does not show the line.
     pub below_lines: Vec<(Side, usize, Markup)>,
@@ -41,7 +45,7 @@ pub struct RenderedFile {
 impl RenderedFile {
     /// Highlights and renders a file.
     ///
-    /// A comment button submits the form with the id `{anchor}-comment`, which the caller provides.
+    /// Without scripts, a comment button submits the caller's form with the id `{anchor}-comment`.
     /// It adds the field `line`, such as `L7` for an old line or `R7` for a new one.
     pub fn new(
         file: &FileDiff,
@@ -69,6 +73,21 @@ impl RenderedFile {
         self.summary.0.len() + self.body.len()
     }
 
+    /// Returns the number of table rows.
+    pub fn row_count(&self) -> usize {
+        self.body.matches("</tr>").count()
+    }
+
+    /// Returns the lines with which a script replaces a placeholder.
+    pub fn lines(&self) -> Markup {
+        let parts = self.body.split("</noscript>");
+        PreEscaped(
+            parts
+                .filter_map(|part| part.split("<noscript>").next())
+                .collect(),
+        )
+    }
+
     /// Returns whether the diff has a row for a line.
     pub fn shows(&self, side: Side, number: usize) -> bool {
         self.row_end(side, number).is_some()
@@ -86,7 +105,10 @@ impl RenderedFile {
     pub fn render(&self, annotations: &Annotations) -> Markup {
         let (mut rows, mut others) = (Vec::new(), Vec::new());
         for (side, number, content) in &annotations.below_lines {
-            match self.row_end(*side, *number) {
+            match self
+                .row_end(*side, *number)
+                .filter(|_| annotations.placeholder.is_none())
+            {
                 Some(end) => rows.push((end, self.row(*side, content))),
                 None => others.push(content),
             }
@@ -98,8 +120,9 @@ impl RenderedFile {
             section.diff-file id=(self.links.anchor) {
                 details open[!annotations.is_collapsed] {
                     summary { (self.summary) }
+                    (annotations.preface)
                     @for (start, (end, row)) in starts.zip(&rows) { (PreEscaped(&self.body[start..*end])) (row) }
-                    (PreEscaped(&self.body[last..]))
+                    @if let Some(placeholder) = &annotations.placeholder { (placeholder) } @else { (PreEscaped(&self.body[last..])) }
                     @for content in others { (content) }
                     (annotations.footer)
                 }

@@ -1,5 +1,7 @@
 // Loads the hidden lines of a diff in place. If that fails, the link opens the file instead.
 
+import { visit } from "./ui.js";
+
 /** @param {HTMLAnchorElement} link */
 async function expand(link) {
   const row = link.closest("tr");
@@ -9,7 +11,7 @@ async function expand(link) {
   const response = await fetch(source.href).catch(() => null);
   if (!response?.ok || response.redirected) {
     row.ariaBusy = null;
-    location.assign(link.href);
+    await visit(link.href);
     return;
   }
   const rows = document.createElement("template");

@@ -84,8 +84,11 @@ impl Rows<'_> {
     fn button(&self, side: char, number: usize) -> Markup {
         html! {
             @if self.has_comment_buttons {
-                button.diff-comment form={ (self.anchor) "-comment" } name="line" value={ (side) (number) }
-                    aria-label={ "Comment on " @if side == 'L' { "old " } "line " (number) } {}
+                // Thousands of these cost a browser many seconds, so a script moves one button instead.
+                noscript {
+                    button.diff-comment form={ (self.anchor) "-comment" } name="line" value={ (side) (number) }
+                        aria-label={ "Comment on " @if side == 'L' { "old " } "line " (number) } {}
+                }
             }
         }
     }

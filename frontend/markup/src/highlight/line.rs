@@ -84,15 +84,57 @@ impl Render for Line<'_> {
 
 /// Escapes text, and reveals the characters that make code read differently from how it runs.
 fn escape(text: &str, output: &mut String) {
-    let is_bidi = |found: char| matches!(found, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    for piece in text.split_inclusive(is_bidi) {
-        match piece.chars().next_back().filter(|last| is_bidi(*last)) {
-            Some(control) => {
-                piece[..piece.len() - control.len_utf8()].render_to(output);
-                let code = u32::from(control);
-                let _ = write!(output, "<span class=\"hl-control\">U+{code:04X}</span>");
-            }
-            None => piece.render_to(output),
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~' | b'\t')) {
+        return text.render_to(output);
+    }
+    let (mut written, mut follows_letter) = (0, false);
+    for (at, found) in text.char_indices() {
+        let visibility = Visibility::of(found, follows_letter);
+        follows_letter = !found.is_ascii() && visibility == Visibility::Visible;
+        if visibility == Visibility::Visible {
+            continue;
+        }
+        text[written..at].render_to(output);
+        written = at + found.len_utf8();
+        let code = format!("U+{:04X}", u32::from(found));
+        let _ = match visibility {
+            Visibility::Reordering => write!(output, "<span class=\"hl-control\">{code}</span>"),
+            Visibility::Space => write!(
+                output,
+                "<span class=\"hl-space\" title=\"{code}\">{found}</span>"
+            ),
+            _ => write!(
+                output,
+                "<span class=\"hl-control\" data-code=\"{code}\">{found}</span>"
+            ),
+        };
+    }
+    text[written..].render_to(output);
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Visibility {
+    Visible,
+    /// Changes the order of its neighbours, so its code replaces it.
+    Reordering,
+    /// Gets a label, and stays in text that is copied.
+    Invisible,
+    /// Looks like an ordinary space.
+    Space,
+}
+
+impl Visibility {
+    /// Joiners and variation selectors are ordinary after an emoji or a letter outside ASCII.
+    fn of(found: char, follows_letter: bool) -> Self {
+        match u32::from(found) {
+            0x61c | 0x200e | 0x200f | 0x202a..=0x202e | 0x2066..=0x2069 => Self::Reordering,
+            0x200c | 0x200d | 0xfe0e | 0xfe0f if follows_letter => Self::Visible,
+            0x1..=0x8 | 0xb | 0xc | 0xe..=0x1f | 0x7f..=0x9f | 0xad | 0x34f => Self::Invisible,
+            0x115f | 0x1160 | 0x180e | 0x200b..=0x200d | 0x2028 | 0x2029 => Self::Invisible,
+            0x2060..=0x2064 | 0x206a..=0x206f | 0x3164 | 0xfe00..=0xfe0f => Self::Invisible,
+            0xfeff | 0xffa0 | 0xfff9..=0xfffb | 0xe0000..=0xe01ef => Self::Invisible,
+            0xa0 | 0x2000..=0x200a | 0x202f | 0x205f => Self::Space,
+            _ => Self::Visible,
         }
     }
 }

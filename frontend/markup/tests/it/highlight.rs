@@ -107,3 +107,20 @@ fn the_licences_of_the_syntaxes_are_available() {
         notices.contains("TypeScript/LICENSE") && notices.contains("Permission is hereby granted")
     );
 }
+
+#[test]
+fn invisible_characters_are_revealed_except_within_emoji_and_words() {
+    let html = render_file("a.txt", "ad\u{200b}m\u{200d}in\u{a0}<\u{e0041}\n").into_string();
+    assert_contains(
+        &html,
+        &[
+            "U+200B\">\u{200b}</span>m",
+            "U+200D",
+            "U+00A0",
+            "&lt;",
+            "U+E0041",
+        ],
+    );
+    let ordinary = "\t❤\u{fe0f}\u{200d}🔥 \u{6cc}\u{200c}\u{62e}";
+    assert_contains(&render_file("a.txt", ordinary).into_string(), &[ordinary]);
+}

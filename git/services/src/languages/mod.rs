@@ -3,6 +3,7 @@
 //! Languages are told by the names of files and, where `.gitattributes` has them, by `linguist-language`,
 //! `linguist-vendored`, `linguist-generated` and `linguist-documentation`. Content is not looked at.
 
+mod generated;
 mod table;
 
 use std::collections::HashMap;
@@ -17,6 +18,7 @@ use crate::cancel;
 use crate::limits::TREE_DEPTH;
 use crate::mode::Mode;
 use crate::tree::{Unfolding, expect_tree};
+pub use generated::is_generated;
 use table::{DOCUMENTATION, GENERATED, LANGUAGES, VENDORED};
 
 /// How many bytes of a tree's files are in a language.
