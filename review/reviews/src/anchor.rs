@@ -91,6 +91,7 @@ pub(crate) fn start_thread(
     };
     Ok(Ok(Thread {
         id,
+        is_on_file: false,
         side,
         path,
         start_line,
@@ -105,6 +106,36 @@ pub(crate) fn start_thread(
         anchor_path: decode_path(&own.path),
         anchor_line: start_line,
     }))
+}
+
+/// Builds a thread without comments on a whole file of a diff, which need not be text.
+pub(crate) fn start_file_thread(
+    (span, files): (Span, &[FileChange]),
+    id: CommentId,
+    path: String,
+) -> Result<Thread> {
+    let Some(change) = files.iter().find(|it| decode_path(it.path()) == path) else {
+        let message = format!("`path`: the pull request does not change {path:?}");
+        return Err(ReviewError::invalid("path", message));
+    };
+    let side = change.after.as_ref().map_or(Side::Old, |_| Side::New);
+    Ok(Thread {
+        id,
+        is_on_file: true,
+        side,
+        path: path.clone(),
+        start_line: 1,
+        end_line: 1,
+        commit: span.head,
+        hunk: String::new(),
+        quoted: String::new(),
+        resolver_id: None,
+        position: None,
+        comments: Vec::new(),
+        anchor_commit: span.commit(side),
+        anchor_path: path,
+        anchor_line: 1,
+    })
 }
 
 /// Finds the lines of threads in other commits, and compares each pair of files or trees once.
@@ -152,6 +183,7 @@ impl<'a> Locator<'a> {
         };
         let Some(new) = new else { return Ok(None) };
         let start = match old {
+            _ if thread.is_on_file => Some(start),
             Some(old) if old.id == new.id => Some(start),
             Some(old) if services.objects().contains(&old.id) => {
                 let changes = self.compare(&old, &new)?;

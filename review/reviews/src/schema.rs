@@ -11,8 +11,15 @@ use crate::Reviews;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "reviews",
-    migrations: &[("reviews, threads and viewed files", TABLES)],
+    migrations: &[
+        ("reviews, threads and viewed files", TABLES),
+        ("threads on whole files", FILE_THREADS),
+    ],
 };
+
+/// Such a thread is stored on line 1, where older frontends show it.
+const FILE_THREADS: &str =
+    "ALTER TABLE review_threads ADD COLUMN is_on_file BIGINT NOT NULL DEFAULT 0";
 
 /// A review's `sequence` orders the submitted reviews of a pull request. It is 0 while the review is
 /// pending, so an author has one pending review. `is_latest` marks each author's last verdict.

@@ -41,7 +41,7 @@ pub(crate) fn insert_review(pull: &Pull, id: ReviewId, author: AccountId) -> Sta
 
 fn insert_threads(pull: &Pull, threads: &[&Thread]) -> Statement {
     let rows = threads.iter().map(|it| {
-        let row: [&dyn ToValue; 13] = [
+        let row: [&dyn ToValue; 14] = [
             &it.id,
             &pull.issue.repository_id,
             &pull.issue.id,
@@ -55,12 +55,13 @@ fn insert_threads(pull: &Pull, threads: &[&Thread]) -> Statement {
             &it.anchor_line,
             &it.hunk,
             &it.quoted,
+            &it.is_on_file,
         ];
         row.map(ToValue::to_value)
     });
     let mut insert = SqlBuilder::new(sql!(
         "INSERT INTO review_threads (id, repository_id, issue_id, side, path, start_line, end_line, \
-         commit_id, anchor_commit, anchor_path, anchor_line, hunk, quoted)"
+         commit_id, anchor_commit, anchor_path, anchor_line, hunk, quoted, is_on_file)"
     ));
     insert.push_values(rows).build()
 }

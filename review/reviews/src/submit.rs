@@ -8,7 +8,7 @@ use review_pulls::Pull;
 use tracker_core::limits::BODY_CHARS;
 use tracker_core::{Change, Verdict, validate_text};
 
-use crate::anchor::start_thread;
+use crate::anchor::{start_file_thread, start_thread};
 use crate::error::{Result, ReviewError};
 use crate::limits::{COMMENT_BYTES_PER_REQUEST, COMMENTS_PER_REQUEST, REVISIONS};
 use crate::span::changed_files;
@@ -323,7 +323,7 @@ impl Reviews {
         if comments.len() > COMMENTS_PER_REQUEST {
             return Err(too_many());
         }
-        let (mut prepared, mut places) = (Vec::new(), Vec::new());
+        let (mut prepared, mut places, mut paths) = (Vec::new(), Vec::new(), Vec::new());
         for NewComment { target, body } in comments {
             let (id, body) = (CommentId(self.db().new_id()), check_comment(&body)?);
             let thread_id = match target {
@@ -332,8 +332,12 @@ impl Reviews {
                     let thread = thread.filter(|it| it.comments.iter().any(|it| it.id == parent));
                     thread.ok_or(ReviewError::NOT_FOUND)?.id
                 }
+                Target::File(path) => {
+                    paths.push((prepared.len(), id, path));
+                    id
+                }
                 Target::Lines(side, position) => {
-                    places.push((prepared.len(), side, position));
+                    places.push((prepared.len(), id, side, position));
                     id
                 }
             };
@@ -344,24 +348,21 @@ impl Reviews {
                 body,
             });
         }
-        if !places.is_empty() {
-            let anchored = self.read_git(repository, move |services| {
-                let files = changed_files(services, span)?;
-                for (index, side, position) in places {
-                    match start_thread(
-                        services,
-                        (span, &files),
-                        prepared[index].id,
-                        side,
-                        position,
-                    )? {
-                        Ok(thread) => prepared[index].thread = Some(thread),
-                        Err(refusal) => return Ok(Err(refusal)),
-                    }
+        if !places.is_empty() || !paths.is_empty() {
+            let started = self.read_git(repository, move |services| {
+                let (files, mut threads) = (changed_files(services, span)?, Vec::new());
+                for (index, id, side, position) in places {
+                    let thread = start_thread(services, (span, &files), id, side, position)?;
+                    threads.push((index, thread));
                 }
-                Ok(Ok(prepared))
+                for (index, id, path) in paths {
+                    threads.push((index, start_file_thread((span, &files), id, path)));
+                }
+                Ok(threads)
             });
-            prepared = anchored.await??;
+            for (index, thread) in started.await? {
+                prepared[index].thread = Some(thread?);
+            }
         }
         let size: usize = prepared
             .iter()

@@ -162,7 +162,7 @@ fn plan(chosen: &[(&Thread, &ReviewComment)]) -> Result<BTreeMap<String, Vec<Rep
     let mut files: BTreeMap<String, Vec<Replacement>> = BTreeMap::new();
     for (thread, comment) in chosen {
         let suggestion = Suggestion::parse(&comment.body)
-            .filter(|_| thread.side == Side::New && !comment.is_pending);
+            .filter(|_| thread.side == Side::New && !thread.is_on_file && !comment.is_pending);
         let Some(suggestion) = suggestion else {
             let rule = format!(
                 "`comments`: {} is not a submitted suggestion for new lines",

@@ -23,7 +23,7 @@ pub(crate) const SELECT_COMMENTS: &str = "SELECT c.id, c.thread_id, c.review_id,
 
 /// A query for threads, up to a condition on their id.
 pub(crate) const SELECT_THREADS: &str = "SELECT id, side, path, start_line, end_line, commit_id, hunk, quoted, \
-    resolver_id, anchor_commit, anchor_path, anchor_line FROM review_threads WHERE id";
+    is_on_file, resolver_id, anchor_commit, anchor_path, anchor_line FROM review_threads WHERE id";
 
 /// Returns a statement that deletes the threads without comments.
 pub(crate) fn delete_empty(pull: &Pull) -> Statement {
@@ -142,7 +142,8 @@ impl Reviews {
     }
 
     /// Sets the positions that threads have in `span`.
-    pub(crate) async fn locate(
+    #[boxed::future]
+    pub async fn locate(
         &self,
         repository: &Repository,
         mut threads: Vec<Thread>,

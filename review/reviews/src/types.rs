@@ -112,11 +112,14 @@ pub struct Position {
     pub end_line: u32,
 }
 
-/// A conversation about lines of a file.
+/// A conversation about a file or some of its lines.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Thread {
     /// Its id.
     pub id: CommentId,
+    /// Whether it is about the whole file. Its line is then 1, and it quotes nothing.
+    #[serde(default)]
+    pub is_on_file: bool,
     /// The side that has its lines.
     pub side: Side,
     /// The path of the file in the diff on which it was started.
@@ -216,6 +219,8 @@ impl ReviewComment {
 pub enum Target {
     /// A new thread. The path is the file's new one, or the old one of a deleted file.
     Lines(Side, Position),
+    /// A new thread on the whole file with such a path.
+    File(String),
     /// The thread that has this comment.
     Reply(CommentId),
 }

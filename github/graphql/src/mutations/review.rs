@@ -6,7 +6,6 @@ use review_reviews::limits::COMMENTS_PER_REQUEST;
 use review_reviews::{NewComment, Position, Review, ReviewId, ReviewInput, Side, Target};
 use tracker_core::Verdict;
 
-use super::input::unsupported;
 use super::{payload, pull};
 use crate::context::Context;
 use crate::engine::{Error, Input, Record, Result, Value};
@@ -48,7 +47,7 @@ fn comment(input: Input<'_>, target: Target) -> NewComment {
 /// Reads the first comment of a thread.
 fn new_thread(input: Input<'_>) -> Result<NewComment> {
     if input.text("subjectType") == "FILE" {
-        return Err(unsupported("subjectType: FILE"));
+        return Ok(comment(input, Target::File(input.text("path").to_owned())));
     }
     let side = |name| {
         if input.text(name) == "LEFT" {

@@ -140,6 +140,7 @@ impl Object for ThreadNode {
             "originalStartLine" => is_range.then_some(thread.start_line).into(),
             "diffSide" => side.into(),
             "startDiffSide" => is_range.then_some(side).into(),
+            "subjectType" if thread.is_on_file => "FILE".into(),
             "subjectType" => "LINE".into(),
             "isOutdated" => position.is_none().into(),
             "isResolved" | "isCollapsed" => is_resolved.into(),

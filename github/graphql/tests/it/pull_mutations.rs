@@ -102,7 +102,8 @@ async fn reviews_are_requested_drafted_submitted_and_resolved() {
         alice addPullRequestReview(pullRequestId: $pull, comments: [{path: "a", position: 2, body: "x"}], threads: [{path: "a", line: 2, body: "y"}]) { pullRequestReview { comments { nodes { line } } id state } } => 2 2 $review PENDING
         alice addPullRequestReview(pullRequestId: $pull, event: APPROVE) => !UNPROCESSABLE one pending review
         alice addPullRequestReviewThread(pullRequestReviewId: $review, path: "a", startLine: 1, line: 3, body: "z") { thread { id line startLine } } => $thread 3 1
-        alice addPullRequestReviewThread(pullRequestId: $pull, path: "a", subjectType: FILE, body: "z") => !UNPROCESSABLE FILE
+        alice addPullRequestReviewThread(pullRequestId: $pull, path: "a", subjectType: FILE, body: "z") { thread { subjectType } } => FILE
+        alice addPullRequestReviewThread(pullRequestId: $pull, path: "b", subjectType: FILE, body: "z") => !UNPROCESSABLE does not change
         bob addPullRequestReviewThreadReply(pullRequestReviewThreadId: $thread, body: "Early") => !NOT_FOUND
         bob submitPullRequestReview(pullRequestReviewId: $review, event: COMMENT) => !NOT_FOUND
         alice submitPullRequestReview(pullRequestId: $pull, event: REQUEST_CHANGES) { pullRequestReview { id state } } => $review CHANGES_REQUESTED

@@ -76,7 +76,7 @@ impl CommentInput {
             return Ok(Some(Target::Reply(parent)));
         }
         if self.subject_type == Some(Subject::File) {
-            return Err(Error::unsupported("subject_type"));
+            return Ok(Some(Target::File(self.path.clone())));
         }
         if self.start_line.is_some() && self.start_side.is_some_and(|side| side != self.side) {
             return Err(Error::custom(RESOURCE, "`start_side` must equal `side`"));

@@ -132,7 +132,7 @@ async fn comments_convert_between_lines_and_positions() {
         json!({}),
         json!({"position": 7}),
         json!({"line": 21}),
-        json!({"subject_type": "file"}),
+        json!({"subject_type": "line"}),
         json!({"line": 3, "start_line": 2, "start_side": "LEFT"}),
     ] {
         post(place, 422).await;
@@ -180,4 +180,19 @@ async fn comments_convert_between_lines_and_positions() {
     carol.call(&format!("DELETE {url}"), 403).await;
     bob.call(&format!("DELETE {url}"), 204).await;
     bob.call(&format!("GET {url}"), 404).await;
+}
+
+#[tokio::test]
+async fn a_comment_on_a_whole_file_outlasts_changes_of_its_lines() {
+    let (project, [_, bob, _]) = start().await;
+    open(&project).await;
+    let on = |path: &str| json!({"path": path, "body": "x", "subject_type": "file"});
+    bob.send("POST ~/pulls/1/comments", on("other"), 422).await;
+    let made: Value = bob
+        .send("POST ~/pulls/1/comments", on("f"), 201)
+        .await
+        .json();
+    project.commit("topic", &[("f", "rewritten\n")]).await;
+    let read = bob.get(made["url"].as_str().unwrap()).await;
+    assert_eq!(fields(&read, "subject_type path line"), "file f 1");
 }

@@ -149,7 +149,7 @@ impl Place {
         // A line that the file's diff does not show has a position only in `diff_hunk`.
         let in_hunk = thread.hunk.matches('\n').count();
         Self {
-            subject_type: "line",
+            subject_type: if thread.is_on_file { "file" } else { "line" },
             path: thread.current_path().to_owned(),
             diff_hunk: thread.hunk.clone(),
             commit_id: current
