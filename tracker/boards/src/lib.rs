@@ -22,6 +22,7 @@ mod limits;
 mod owner;
 mod pages;
 mod placement;
+mod transfer;
 
 use std::sync::Arc;
 
@@ -53,6 +54,7 @@ pub struct BoardsModule(Tracker);
 impl BoardsModule {
     /// Creates the module, and adds its section to the side bar of issues and pull requests.
     pub fn new(tracker: &Tracker) -> Self {
+        tracker.add_transfer_step(transfer::move_rows);
         tracker.add_extension(Planning(Arc::new(pages::SideBar)));
         Self(tracker.clone())
     }

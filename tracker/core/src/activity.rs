@@ -30,15 +30,21 @@ fn kind_of(event: &IssueChanged) -> Option<ActivityKind> {
 /// Records a change in the feeds, and keeps the titles there current.
 pub(crate) async fn record(tracker: Tracker, event: IssueChanged) -> Result<Progress, JobError> {
     let (social, kind) = (tracker.state.forge.social(), kind_of(&event));
-    if let Change::Deleted { issue } = &event.change {
+    let vacated = match &event.change {
+        Change::Deleted { issue } => Some((event.repository, issue.number)),
+        Change::Transferred { repository, number } => Some((*repository, *number)),
+        _ => None,
+    };
+    if let Some((repository, number)) = vacated {
         social
-            .retitle_issue(event.repository, &issue.number.to_string(), None)
+            .retitle_issue(repository, &number.to_string(), None)
             .await?;
     }
     if kind.is_none() && !matches!(event.change, Change::TitleChanged { .. }) {
         return Ok(Progress::Done);
     }
-    let Some(issue) = tracker.issue_by_id(event.issue).await? else {
+    let issue = tracker.issue_by_id(event.issue).await?;
+    let Some(issue) = issue.filter(|it| it.repository_id == event.repository) else {
         return Ok(Progress::Done);
     };
     let (number, title) = (issue.number.to_string(), issue.title);

@@ -149,6 +149,19 @@ pub enum Change {
     RelationAdded { relation: Relation, other: IssueId },
     /// It lost a relation to another issue.
     RelationRemoved { relation: Relation, other: IssueId },
+    /// It got a sub-issue.
+    SubIssueAdded { other: IssueId },
+    /// It lost a sub-issue.
+    SubIssueRemoved { other: IssueId },
+    /// It became a sub-issue.
+    ParentAdded { other: IssueId },
+    /// It is no longer a sub-issue.
+    ParentRemoved { other: IssueId },
+    /// It came from another repository, which may be private, where it had this number.
+    Transferred {
+        repository: RepositoryKey,
+        number: u64,
+    },
     /// The head of a pull request moved. `commits` are the new ones, oldest first, or some of them.
     HeadPushed {
         old: String,
@@ -215,12 +228,15 @@ impl Change {
         match self {
             Self::Closed { source, .. } => source.clone(),
             Self::Referenced { source, .. } => Some(source.clone()),
-            Self::RelationAdded { other, .. } | Self::RelationRemoved { other, .. } => {
-                Some(Source::Issue {
-                    issue: *other,
-                    comment: None,
-                })
-            }
+            Self::RelationAdded { other, .. }
+            | Self::RelationRemoved { other, .. }
+            | Self::SubIssueAdded { other }
+            | Self::SubIssueRemoved { other }
+            | Self::ParentAdded { other }
+            | Self::ParentRemoved { other } => Some(Source::Issue {
+                issue: *other,
+                comment: None,
+            }),
             _ => None,
         }
     }

@@ -22,7 +22,7 @@ const REACTION_KEY: &str = "issue_id, post_id, content, account_id";
 const RELATION_KEY: &str = "issue_id, relation, other_id";
 
 /// The tables with rows of an issue: each with the column that names the issue, and its primary key.
-const ISSUE_TABLES: [(&str, &str, &str); 11] = [
+const ISSUE_TABLES: [(&str, &str, &str); 14] = [
     ("issue_posts", "issue_id", "id"),
     (
         "issue_post_versions",
@@ -38,6 +38,9 @@ const ISSUE_TABLES: [(&str, &str, &str); 11] = [
     ("issue_reactions", "issue_id", REACTION_KEY),
     ("issue_relations", "issue_id", RELATION_KEY),
     ("issue_relations", "other_id", RELATION_KEY),
+    ("sub_issues", "issue_id", "child_id"),
+    ("sub_issues", "child_id", "child_id"),
+    ("issue_redirects", "issue_id", "repository_id, number"),
 ];
 
 /// An organisation's labels, and a user's part in issues. They never prevent deleting the account.
@@ -215,6 +218,11 @@ impl PurgeStep for Purge {
                 sql!("owner_id = $1 AND is_organization = 0", key),
             ),
             delete_some("milestones", "id", sql!("repository_id = $1", key)),
+            delete_some(
+                "issue_redirects",
+                "repository_id, number",
+                sql!("repository_id = $1", key),
+            ),
             numbers(repository).delete(),
             crate::milestone_numbers::counter(repository).delete(),
         ]);

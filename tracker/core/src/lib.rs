@@ -24,6 +24,7 @@ mod attachments;
 mod change;
 mod cleanup;
 mod comments;
+mod completion;
 mod condition;
 mod download;
 mod error;
@@ -46,7 +47,9 @@ mod record;
 mod relations;
 mod review_requests;
 mod search;
+mod sub_issues;
 mod subscriptions;
+mod tasks;
 mod timeline;
 mod types;
 
@@ -75,6 +78,7 @@ pub use association::{Association, Associations};
 pub use attachments::{REFERENCE_KIND as ATTACHMENT_REFERENCE_KIND, format_uuid};
 pub use change::{Change, IssueChanged, MilestoneRef, Reviewer, Source, Verdict};
 pub use cleanup::{delete_some, run_round};
+pub use completion::Completion;
 pub use condition::{Condition, Measure, TextField};
 pub use error::TrackerError;
 pub use filter::{
@@ -83,13 +87,16 @@ pub use filter::{
 pub use input::{
     line as validate_line, name_key, required as validate_required, text as validate_text,
 };
+pub use issues::transfer::TransferStep;
 pub use issues::{PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
 pub use labels::{LABEL_SETS, LabelSet, label_set};
 pub use minimize::MinimizedReason;
 pub use reactions::ReactionTotal;
 pub use record::{Recorded, clear_review_request};
 pub use search::reindex;
+pub use sub_issues::{SubIssueProgress, readable_sub_issues};
 pub use subscriptions::Subscription;
+pub use tasks::TaskEdit;
 pub use timeline::{EntryScope, has_readable_source};
 pub use types::{
     Attachment, AttachmentId, CloseReason, Comment, CommentDetails, EntryId, Issue, IssueDetails,
@@ -107,6 +114,8 @@ const SCHEMA: Schema = Schema {
         ("issues", include_str!("schema.sql")),
         ("milestone numbers", milestone_numbers::MIGRATION),
         ("minimized comments", minimize::MIGRATION),
+        ("sub-issues", sub_issues::MIGRATION),
+        ("issue redirects", issues::transfer::MIGRATION),
     ],
 };
 
@@ -212,6 +221,7 @@ impl Module for Tracker {
         registry.subscribe("activity", self.clone(), activity::record);
         registry.register(self.clone(), cleanup::clean_up);
         registry.register(self.clone(), adoption::relabel);
+        registry.register(self.clone(), links::qualify_comments);
         registry.schedule(
             Schedule::every(limits::SWEEP_INTERVAL),
             self.clone(),

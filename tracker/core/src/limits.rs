@@ -22,6 +22,10 @@ pub const ASSIGNEES: usize = 10;
 pub const PINS: usize = 3;
 /// The most relations of one kind that are added to an issue. Those added to the others do not count.
 pub const RELATIONS: usize = 200;
+/// The most sub-issues of an issue.
+pub const SUB_ISSUES: usize = 100;
+/// The most levels of a tree of issues, with its root.
+pub const SUB_ISSUE_LEVELS: usize = 8;
 /// The most versions of a text that are kept besides the original.
 pub const VERSIONS: u64 = 100;
 /// The most bytes of an attachment.
@@ -51,6 +55,12 @@ pub const INDEXED_COMMENT_BYTES: u64 = 2 << 20;
 /// The most participants that are listed.
 pub const PARTICIPANTS: usize = 100;
 
+/// The most completions that the editor is offered.
+pub(crate) const COMPLETIONS: usize = 8;
+/// The newest issues whose titles and authors the editor completes.
+pub(crate) const COMPLETED_ISSUES: usize = 2000;
+/// The most comments of a transferred issue whose references are rewritten.
+pub(crate) const QUALIFIED_POSTS: usize = 2500;
 /// The most attempts at an edit that others keep overtaking.
 pub(crate) const ATTEMPTS: usize = 32;
 /// The most rows in one query, if each may hold a whole body or many labels.

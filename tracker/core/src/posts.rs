@@ -35,9 +35,9 @@ pub(crate) fn insert_post(post: Post<'_>) -> Statement {
 
 /// Returns a guard that a post still exists.
 pub(crate) fn post_exists(post: Post<'_>) -> Statement {
-    let select =
-        "SELECT p.id FROM issue_posts p JOIN issues i ON i.id = p.issue_id WHERE p.id = $1";
-    sql!(select, post.id()).guarded(Guard::Rows(1))
+    let select = "SELECT p.id FROM issue_posts p JOIN issues i ON i.id = p.issue_id \
+         WHERE p.id = $1 AND i.repository_id + 0 = $2";
+    sql!(select, post.id(), post.issue.repository_id).guarded(Guard::Rows(1))
 }
 
 impl Tracker {

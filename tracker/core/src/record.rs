@@ -142,7 +142,13 @@ fn update_row(event: &IssueChanged) -> Statement {
         _ => (sql!(""), sql!("")),
     };
     let update = sql!("UPDATE issues SET updated = $1", event.time);
-    concat([update, set, sql!("WHERE id = $1", event.issue), condition])
+    // A change that was authorized before a transfer must not apply after it.
+    let row = sql!(
+        "WHERE id = $1 AND repository_id + 0 = $2",
+        event.issue,
+        event.repository
+    );
+    concat([update, set, row, condition])
 }
 
 fn reviewer_columns(reviewer: Reviewer) -> (i64, bool) {

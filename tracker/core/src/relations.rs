@@ -107,7 +107,11 @@ impl Tracker {
     }
 
     /// Commits a batch. `refusals` has the message for each guard that does not mean a missing row.
-    async fn commit_or_refuse(&self, batch: Batch, refusals: Vec<(usize, String)>) -> Result<()> {
+    pub(crate) async fn commit_or_refuse(
+        &self,
+        batch: Batch,
+        refusals: Vec<(usize, String)>,
+    ) -> Result<()> {
         let Err(error) = self.db.execute(batch).await else {
             return Ok(());
         };

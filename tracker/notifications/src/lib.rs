@@ -13,6 +13,7 @@ mod mail;
 mod notice;
 mod pages;
 mod schema;
+mod transfer;
 
 use std::sync::Arc;
 
@@ -36,6 +37,7 @@ pub struct NotificationsModule {
 impl NotificationsModule {
     /// Creates the module.
     pub fn new(tracker: &Tracker) -> Self {
+        tracker.add_transfer_step(transfer::move_rows);
         let tracker = tracker.clone();
         Self { tracker }
     }

@@ -8,6 +8,7 @@ mod limits;
 mod pages;
 mod stopwatch;
 mod times;
+mod transfer;
 
 use std::sync::Arc;
 
@@ -35,6 +36,7 @@ pub struct TimeModule(Tracker);
 impl TimeModule {
     /// Creates the module, and adds its section to the side bar of issues and pull requests.
     pub fn new(tracker: &Tracker) -> Self {
+        tracker.add_transfer_step(transfer::move_rows);
         tracker.add_extension(TimeTracking(Arc::new(pages::SideBar)));
         Self(tracker.clone())
     }

@@ -12,6 +12,7 @@
 //! Headings also get an `<a name>` without the prefix, which browsers consult only if no id matches.
 
 mod balance;
+mod editing;
 mod finish;
 mod front_matter;
 mod links;
@@ -23,6 +24,7 @@ use comrak::nodes::NodeValue;
 use comrak::{Arena, format_html, parse_document};
 use maud::{Markup, PreEscaped, html};
 
+pub use editing::{emoji, task_marks};
 pub use links::{Link, LinkKind, RepositoryLinks, Resolver};
 pub use words::{WordLink, WordLinker};
 

@@ -95,7 +95,8 @@ fn digest(issue: &Issue, edit: &IssueEdit) -> i64 {
 /// Returns the statement that counts up a task's revision, if that is still `revision`.
 fn advance(issue: &Issue, revision: u64, edit: &IssueEdit) -> Statement {
     let upsert = "INSERT INTO devflow_tasks (id, repository_id, revision, digest) VALUES ($1, $2, $3, $5) \
-                  ON CONFLICT (id) DO UPDATE SET revision = $3, digest = $5 WHERE devflow_tasks.revision = $4";
+                  ON CONFLICT (id) DO UPDATE SET repository_id = $2, revision = $3, digest = $5 \
+                  WHERE devflow_tasks.revision = $4";
     let digest = digest(issue, edit);
     sql!(
         upsert,
@@ -171,6 +172,7 @@ impl Platform {
     ) -> Result<()> {
         match &event.change {
             Change::Deleted { issue } => self.send_task(repository, issue.id, Some(issue)).await,
+            Change::Transferred { .. } => self.send_task(repository, event.issue, None).await,
             Change::Opened
             | Change::TitleChanged { .. }
             | Change::BodyEdited { .. }
@@ -218,7 +220,8 @@ impl Platform {
     ) -> Result<()> {
         for _ in 0..ATTEMPTS {
             let revision = self.revision(id).await?;
-            let Some(issue) = self.tracker().issue_by_id(id).await?.or(deleted.cloned()) else {
+            let issue = self.tracker().issue_by_id(id).await?.or(deleted.cloned());
+            let Some(issue) = issue.filter(|it| it.repository_id == repository.key) else {
                 return Ok(());
             };
             let mut batch = Batch::from(advance(&issue, revision, &IssueEdit::default()));

@@ -118,17 +118,18 @@ impl Tracker {
         self.require_unblocked(viewer, repository, kind, author)
             .await?;
         let issue = self.new_row(repository, kind, author, new)?;
+        Ok((issue, self.highest_mirrored_number(repository).await?))
+    }
+
+    pub(super) async fn highest_mirrored_number(&self, repository: &Repository) -> Result<u64> {
         let view = Box::pin(View::open(&self.state.git, repository)).await?;
         let numbers = view.refs().beginning_with("refs/pull/").iter();
         let numbers =
             numbers.filter_map(|it| it.name.as_str().split('/').nth(2)?.parse::<u64>().ok());
-        Ok((
-            issue,
-            numbers
-                .filter(|number| *number <= MIRRORED_NUMBER)
-                .max()
-                .unwrap_or(0),
-        ))
+        Ok(numbers
+            .filter(|number| *number <= MIRRORED_NUMBER)
+            .max()
+            .unwrap_or(0))
     }
 
     fn new_row(

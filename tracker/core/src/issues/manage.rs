@@ -21,7 +21,7 @@ fn is_pinned(repository: &Repository, kind: Kind) -> Statement {
 }
 
 /// Returns a statement that moves up the issues that are pinned after this one.
-fn close_gap(repository: &Repository, issue: &Issue) -> Statement {
+pub(super) fn close_gap(repository: &Repository, issue: &Issue) -> Statement {
     concat([
         sql!("UPDATE issues SET pin_order = pin_order - 1"),
         is_pinned(repository, issue.kind()),
@@ -163,7 +163,8 @@ impl Tracker {
         );
         batch.extend(count_open(issue, -1, false));
         batch.extend(reindex(id, Some(self.db.now())));
-        batch.push(sql!("DELETE FROM issues WHERE id = $1", issue.id).guarded(Guard::Rows(1)));
+        let delete = "DELETE FROM issues WHERE id = $1 AND repository_id + 0 = $2";
+        batch.push(sql!(delete, issue.id, repository.key).guarded(Guard::Rows(1)));
         self.start_clean_up(&mut batch, CleanUp::Issue(issue.id))?;
         let audit =
             Event::for_repository("issue.delete", repository).detail("number", issue.number);

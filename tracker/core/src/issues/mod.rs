@@ -6,6 +6,7 @@ mod list;
 mod manage;
 mod read;
 mod template;
+pub(crate) mod transfer;
 mod triage;
 
 pub(crate) use create::numbers;

@@ -12,11 +12,29 @@ use crate::query::{concat, is_in};
 use crate::{Change, Label, LabelId, MilestoneId, MilestoneRef, SetEdit, TrackerError};
 
 impl<T: Copy + PartialEq> SetEdit<T> {
+    /// Returns the additions and removals that lead from `old` to `new`.
+    pub fn between(old: &[T], new: &[T]) -> Self {
+        let without = |all: &[T], some: &[T]| {
+            all.iter()
+                .copied()
+                .filter(|it| !some.contains(it))
+                .collect()
+        };
+        Self::Update {
+            add: without(new, old),
+            remove: without(old, new),
+        }
+    }
+
     /// Returns the values that stay and those that are new, in their given order.
     fn split(&self, current: &[T], field: &'static str, limit: usize) -> Result<(Vec<T>, Vec<T>)> {
-        let (Self::Add(named) | Self::Remove(named) | Self::Replace(named)) = self;
+        let (Self::Add(named)
+        | Self::Remove(named)
+        | Self::Replace(named)
+        | Self::Update { add: named, .. }) = self;
         let stays = |value: &T| match self {
             Self::Add(_) => true,
+            Self::Update { remove, .. } => !remove.contains(value),
             Self::Remove(_) => !named.contains(value),
             Self::Replace(_) => named.contains(value),
         };
@@ -139,7 +157,13 @@ impl Editor<'_> {
             .try_for_each(|account| self.record(Change::Assigned { account }))
     }
 
-    fn replace_rows(&mut self, table: &str, column: &str, count_column: &str, values: Vec<Value>) {
+    pub(super) fn replace_rows(
+        &mut self,
+        table: &str,
+        column: &str,
+        count_column: &str,
+        values: Vec<Value>,
+    ) {
         let id = self.issue.id;
         self.set(count_column, values.len());
         self.batch

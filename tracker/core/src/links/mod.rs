@@ -5,8 +5,10 @@
 
 mod closing;
 mod parse;
+mod qualify;
 mod record;
 mod render;
 mod resolve;
 
 pub(crate) use closing::read_pushed_commits;
+pub(crate) use qualify::qualify_comments;

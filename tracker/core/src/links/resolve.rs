@@ -12,7 +12,7 @@ use crate::error::Result;
 use crate::issues::COLUMNS;
 use crate::limits::REFERENCED_REPOSITORIES;
 use crate::query::is_in;
-use crate::{Issue, Tracker, TrackerError};
+use crate::{Issue, IssueId, Tracker, TrackerError, authorize_any};
 
 /// The issues that a viewer may read, without their bodies, by the addresses that name them.
 pub(super) type Targets = HashMap<Address, (Arc<Repository>, Issue)>;
@@ -117,8 +117,43 @@ impl Tracker {
                     targets.insert(address, (Arc::clone(&found), issue));
                 }
             }
+            let missing = addresses.iter().map(|it| &it.0);
+            let missing = Vec::from_iter(
+                missing.filter(|it| it.repository == *name && !targets.contains_key(*it)),
+            );
+            targets.extend(self.transferred_targets(viewer, &found, &missing).await?);
         }
         Ok(targets)
+    }
+
+    /// Finds the issues that were transferred from some addresses in one repository.
+    async fn transferred_targets(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        addresses: &[&Address],
+    ) -> Result<Targets, DbError> {
+        if addresses.is_empty() || authorize_any(viewer, repository, Action::Read).is_err() {
+            return Ok(Targets::new());
+        }
+        let select =
+            "SELECT number, issue_id FROM issue_redirects WHERE repository_id = $1 AND number";
+        let query = is_in(
+            sql!(select, repository.key),
+            addresses.iter().map(|it| it.number),
+        );
+        let rows: Vec<(u64, IssueId)> = self.db.fetch_all(query).await?;
+        let ids = Vec::from_iter(rows.iter().map(|row| row.1));
+        let issues = self.readable_issues(viewer, &ids).await?;
+        let target = |address: &&Address| {
+            let (_, id) = rows.iter().find(|row| row.0 == address.number)?;
+            let found = issues.iter().find(|it| it.issue.id == *id)?;
+            Some((
+                (*address).clone(),
+                (Arc::clone(&found.repository), found.issue.clone()),
+            ))
+        };
+        Ok(addresses.iter().filter_map(target).collect())
     }
 
     /// Finds the issue that a user named as `12`, `#12`, `owner/name#12` or by its URL.

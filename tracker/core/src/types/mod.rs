@@ -238,6 +238,13 @@ pub enum SetEdit<T> {
     Remove(Vec<T>),
     /// Keeps exactly these.
     Replace(Vec<T>),
+    /// Adds some and removes others.
+    Update {
+        /// The additions.
+        add: Vec<T>,
+        /// The removals.
+        remove: Vec<T>,
+    },
 }
 
 /// Changes of an issue. `None` keeps a value. Its author may change the fields up to `uploads`.
