@@ -151,6 +151,54 @@ pub(super) async fn block(cx: &Context, input: Input<'_>, is_blocked: bool) -> R
     Ok(payload("issue", link(&blocked.issue)).with("blockingIssue", link(&blocking.issue)))
 }
 
+#[boxed::future]
+pub(super) async fn transfer(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let node = find(cx, input.text("issueId")).await?;
+    let target = find_repository(cx, input.text("repositoryId")).await?;
+    let creates_labels = input.flag("createLabelsIfMissing");
+    let moved = cx
+        .tracker()
+        .transfer_issue(
+            &cx.viewer,
+            &node.repository,
+            &node.issue,
+            &target,
+            creates_labels,
+        )
+        .await?;
+    Ok(payload("issue", link(&moved)))
+}
+
+#[boxed::future]
+pub(super) async fn set_sub_issue(
+    cx: &Context,
+    input: Input<'_>,
+    is_added: bool,
+) -> Result<Record> {
+    let (tracker, node) = (cx.tracker(), find(cx, input.text("issueId")).await?);
+    let (repository, issue) = match input.str("subIssueUrl") {
+        Some(url) => {
+            tracker
+                .find_reference(&cx.viewer, &node.repository, url)
+                .await?
+        }
+        None => {
+            let child = find(cx, input.text("subIssueId")).await?;
+            ((*child.repository).clone(), child.issue.clone())
+        }
+    };
+    let (parent, child) = ((&*node.repository, &node.issue), (&repository, &issue));
+    match is_added {
+        true => {
+            tracker
+                .add_sub_issue(&cx.viewer, parent, child, input.flag("replaceParent"))
+                .await?
+        }
+        false => tracker.remove_sub_issue(&cx.viewer, parent, child).await?,
+    }
+    Ok(payload("issue", link(&node.issue)).with("subIssue", link(&issue)))
+}
+
 /// Finds an issue or a pull request that the viewer may triage.
 pub(super) async fn find_writable(cx: &Context, id: &str) -> Result<Arc<IssueNode>> {
     let node = cx.issue(id).await?;

@@ -11,14 +11,14 @@ use github_models::issues::known_lock_reason;
 use platform_db::sql;
 use runtime::Timestamp;
 use tracker_core::query::concat;
-use tracker_core::{Issue, IssueId, Kind, Post, Relation, readable_condition};
+use tracker_core::{Issue, IssueId, Kind, Post, Relation, readable_condition, readable_sub_issues};
 
 use super::text::{self, Text};
 use super::{
     PullNode, RepositoryNode, address, closing, comment, each, label, milestone, reaction, timeline,
 };
 use crate::context::Context;
-use crate::engine::{Field, Object, Result, Value};
+use crate::engine::{Field, Object, Record, Result, Value};
 use crate::links::{Link, Loaded};
 use crate::listing::{Listing, SortKey};
 
@@ -160,6 +160,24 @@ impl Object for IssueNode {
                 let times: HashMap<i64, Timestamp> = rows.into_iter().collect();
                 return Ok(each(&ids, |id| times.get(id).copied()));
             }
+            "parent" => {
+                let select = sql!("SELECT child_id, issue_id FROM sub_issues WHERE child_id");
+                let parents: HashMap<i64, i64> = cx.rows(select, &ids).await?.into_iter().collect();
+                return Ok(each(&ids, |id| {
+                    parents.get(id).map(|it| Value::Link(Link::Issue, *it))
+                }));
+            }
+            "subIssuesSummary" => {
+                let ids = Vec::from_iter(ids.into_iter().map(IssueId));
+                let progress = cx.tracker().sub_issue_progress(&cx.viewer, &ids).await?;
+                return Ok(each(&ids, |id| {
+                    let it = progress.get(id).copied().unwrap_or_default();
+                    Record::new()
+                        .with("total", it.total)
+                        .with("completed", it.completed)
+                        .with("percentCompleted", it.percent())
+                }));
+            }
             "labels" => label::of_issues(items, field),
             "milestone" => milestone::of_issues(items, cx),
             "timelineItems" => timeline::load(items, Kind::Issue, field),
@@ -190,6 +208,17 @@ fn listing(field: &Field<'_>) -> Option<(Listing<'static>, Link)> {
                  SELECT v.reviewer_id FROM issue_reviewers v WHERE v.issue_id = i.id AND v.has_reviewed = 1)"
             );
             (Listing::of_users(sql!(from), "i.id"), Link::User)
+        }
+        "subIssues" => {
+            let listing = Listing {
+                from: readable_sub_issues(&field.cx.viewer),
+                parent: "s.issue_id",
+                id: "i.id",
+                key: SortKey::Number("s.sort_order"),
+                tie: "i.id",
+                is_descending: false,
+            };
+            (listing, Link::Issue)
         }
         "blockedBy" | "blocking" => {
             let relation = if field.name == "blocking" {

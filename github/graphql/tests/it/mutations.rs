@@ -129,3 +129,22 @@ async fn comments_are_edited_minimized_and_reacted_to() {
         carol deleteIssueComment(id: $comment) => !NOT_FOUND"#;
     Script::new(&fixture).await.run(lines).await;
 }
+
+#[tokio::test]
+async fn issues_nest_and_move_between_repositories() {
+    let fixture = Fixture::new().await;
+    let lines = r#"
+        alice createRepository(name: "inner", visibility: PRIVATE) { repository { id } } => $inner
+        alice createIssue(repositoryId: $repo, title: "a") { issue { id } } => $first
+        alice createIssue(repositoryId: $repo, title: "b") { issue { id } } => $second
+        alice addSubIssue(issueId: $first, subIssueId: $second) { subIssue { parent { title } } } => a
+        alice addSubIssue(issueId: $second, subIssueId: $first) => !UNPROCESSABLE itself
+        alice closeIssue(issueId: $second) { issue { parent { subIssuesSummary { completed percentCompleted total } } } } => 1 100 1
+        bob transferIssue(issueId: $second, repositoryId: $inner) => !NOT_FOUND
+        alice transferIssue(issueId: $second, repositoryId: $inner) { issue { id } } => $moved
+        alice ? issue(number: 1) { subIssues(first: 5) { nodes { number repository { name } } } } => 1 inner
+        bob ? issue(number: 1) { subIssues(first: 5) { totalCount } subIssuesSummary { total } } => 0 0
+        alice transferIssue(issueId: $moved, repositoryId: $repo) => !UNPROCESSABLE visible
+        alice removeSubIssue(issueId: $first, subIssueId: $moved) { subIssue { parent { title } } } => null"#;
+    Script::new(&fixture).await.run(lines).await;
+}

@@ -25,8 +25,7 @@ const OPEN_TO_READERS: [&str; 9] = [
 ];
 
 /// Optional inputs without which a mutation would have no target or no effect.
-const NEEDED: &str =
-    "actorIds assigneeIds body description id labelIds line ownerId path pullRequestId userIds";
+const NEEDED: &str = "actorIds assigneeIds body description id labelIds line ownerId path pullRequestId subIssueId userIds";
 
 const TARGETS: &str = r#"
     id owner { id } label(name: "old") { id } ref(qualifiedName: "done") { id target { oid } }
@@ -47,7 +46,7 @@ fn target(mutation: &str, input: &str) -> &'static str {
             _,
             "minimizeComment" | "unminimizeComment" | "updateIssueComment" | "deleteIssueComment",
         ) => "/issue/comments/nodes/0/id",
-        ("blockingIssueId", _) | (_, "deleteIssue") => "/other/id",
+        ("blockingIssueId" | "subIssueId", _) | (_, "deleteIssue") => "/other/id",
         ("issueId" | "subjectId" | "lockableId" | "labelableId" | "assignableId", _)
         | ("id", "updateIssue") => "/issue/id",
         (_, "revertPullRequest") => "/merged/id",
