@@ -28,6 +28,17 @@ pub(crate) async fn upload(_: CurrentUser, context: Context, mut body: Multipart
     Ok(Json(json!({"name": name, "path": format!("/attachments/{uuid}")})).into_response())
 }
 
+/// `GET /{owner}/{repo}/issues/completions?word=…&issue=…`
+pub(crate) async fn complete(_: CurrentUser, context: Context) -> Result {
+    let query = |name: &str| context.visitor.query(name).unwrap_or_default();
+    let (number, word) = (query("issue").parse().unwrap_or(0), query("word"));
+    let found = context
+        .tracker
+        .complete(context.viewer(), &context.repo, number, &word)
+        .await?;
+    Ok(([(http::header::CACHE_CONTROL, "no-store")], Json(found)).into_response())
+}
+
 #[derive(Deserialize)]
 pub(crate) struct Draft {
     text: String,

@@ -19,7 +19,7 @@ use frontend_ui::icons;
 use platform_db::Schema;
 use tracker_core::Tracker;
 
-use crate::conversation::{actions, posts};
+use crate::conversation::{actions, posts, transfer};
 
 /// Pages of issues, labels and milestones.
 #[derive(Clone, Debug)]
@@ -48,10 +48,15 @@ impl Module for IssuePagesModule {
             .route(&issues("/bulk"), post(bulk::apply))
             .route(&issues("/preview"), post(editor::preview))
             .route(&issues("/attachments"), post(editor::upload))
+            .route(&issues("/completions"), get(editor::complete))
             .route(&issues("/new"), get(new::show).post(new::submit))
             .route(&issues("/new/choose"), get(new::choose))
             .route(&issues("/{index}"), get(conversation::show))
             .route(&issues("/{index}/comments"), post(posts::comment))
+            .route(
+                &issues("/{index}/transfer"),
+                get(transfer::show).post(transfer::submit),
+            )
             .route(&issues("/{index}/{action}"), post(actions::apply))
             .route(&of_post("edit"), get(posts::show_edit).post(posts::edit))
             .route(
@@ -61,6 +66,7 @@ impl Module for IssuePagesModule {
             .route(&of_post("delete"), post(posts::delete))
             .route(&of_post("minimize"), post(posts::minimize))
             .route(&of_post("react"), post(posts::react))
+            .route(&of_post("task"), post(posts::set_task))
             .merge(labels::routes("/{owner}/{repo}/labels"))
             .merge(labels::routes("/org/{org}/settings/labels"))
             .merge(milestones::routes())
@@ -95,7 +101,21 @@ impl Module for IssuePagesModule {
         vec![
             Asset::style(include_str!("../assets/issues.css")),
             Asset::script("issues.js", include_str!("../assets/issues.js")),
-            Asset::script("issue-editor.js", include_str!("../assets/editor.js")),
+            Asset::script("editor.js", include_str!("../assets/editor.js")),
+            Asset::script(
+                "editor-completion.js",
+                include_str!("../assets/editor-completion.js"),
+            ),
+            Asset::script("editor-text.js", include_str!("../assets/editor-text.js")),
+            Asset::script(
+                "issue-comments.js",
+                include_str!("../assets/issue-comments.js"),
+            ),
+            Asset::script(
+                "issue-pickers.js",
+                include_str!("../assets/issue-pickers.js"),
+            ),
+            Asset::script("issue-quote.js", include_str!("../assets/issue-quote.js")),
         ]
     }
 }

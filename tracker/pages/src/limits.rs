@@ -5,3 +5,9 @@ pub(crate) const TEXT_FORM_BYTES: usize = 1 << 20;
 
 /// The versions of a text on one page.
 pub(crate) const VERSIONS_PER_PAGE: u32 = 10;
+
+/// The repositories that the form for a transfer suggests.
+pub(crate) const SUGGESTED_REPOSITORIES: domain::Slice = domain::Slice {
+    limit: 200,
+    offset: 0,
+};

@@ -13,22 +13,21 @@ use tracker_core::Post;
 
 use crate::context::{Context, Result};
 
-/// The formatting buttons, with their text before and after the selection. Without a text after it,
-/// the text before it begins each line.
-const FORMATS: [(&str, Icon, &str, &str); 8] = [
-    ("Heading", icons::LuHeading, "### ", ""),
-    ("Bold", icons::LuBold, "**", "**"),
-    ("Italic", icons::LuItalic, "_", "_"),
-    ("Code", icons::LuCode, "`", "`"),
-    ("Link", icons::LuLink, "[", "](https://)"),
-    ("Quote", icons::LuTextQuote, "> ", ""),
-    ("List", icons::LuList, "- ", ""),
-    ("Task list", icons::LuListTodo, "- [ ] ", ""),
+/// The formatting buttons, with the script's name for each.
+const FORMATS: [(&str, Icon, &str); 9] = [
+    ("Heading", icons::LuHeading, "heading"),
+    ("Bold", icons::LuBold, "bold"),
+    ("Italic", icons::LuItalic, "italic"),
+    ("Code", icons::LuCode, "code"),
+    ("Link", icons::LuLink, "link"),
+    ("Quote", icons::LuTextQuote, "quote"),
+    ("List", icons::LuList, "list"),
+    ("Numbered list", icons::LuListOrdered, "numbers"),
+    ("Task list", icons::LuListTodo, "tasks"),
 ];
 
 /// A text area for Markdown. With scripts it has formatting buttons and a preview,
-/// uploads pasted and dropped files,
-/// suggests the page's accounts after `@`, and submits its form on Ctrl+Enter.
+/// uploads pasted and dropped files, completes `@`, `#` and `:`, and submits its form on Ctrl+Enter.
 #[derive(Clone, Debug, Default)]
 #[must_use]
 pub struct Editor<'a> {
@@ -94,8 +93,8 @@ impl Render for Editor<'_> {
                         (Button::plain("Preview").small().pressed(false).class("issue-show-preview"))
                     }
                     div.issue-formats role="group" aria-label="Formatting" {
-                        @for (label, symbol, before, after) in FORMATS {
-                            button type="button" title=(label) aria-label=(label) data-before=(before) data-after=(after) { (icon(symbol)) }
+                        @for (label, symbol, format) in FORMATS {
+                            button type="button" title=(label) aria-label=(label) data-format=(format) { (icon(symbol)) }
                         }
                     }
                     span.faint.small.end { "Markdown. Paste or drop files." }
@@ -105,9 +104,6 @@ impl Render for Editor<'_> {
                     @if self.value.starts_with(['\r', '\n']) { "\n" }
                     (self.value)
                 }
-                div.issue-preview hidden {}
-                div.issue-mentions.row aria-live="polite" {}
-                p.faint.small role="status" {}
             }
         }
     }

@@ -106,7 +106,7 @@ pub(crate) fn avatars(accounts: &[Owner]) -> Markup {
         span.issue-avatars {
             @for account in accounts {
                 @if let Some(path) = profile(account) {
-                    a href=(path) title=(account.name) aria-label=(account.name) data-mention=(account.name) {
+                    a href=(path) title=(account.name) aria-label=(account.name) {
                         (Avatar::from(account))
                     }
                 } @else {
@@ -156,7 +156,8 @@ pub fn side_section(title: &str, editor: Option<Markup>, content: impl Render) -
             .right()
             .item(html! { div.inside { (form) } })
     });
-    html! { section { header { h2 { (title) } @if let Some(menu) = menu { (menu) } } (content) } }
+    let id = format!("side-{}", title.to_lowercase().replace(' ', "-"));
+    html! { section id=(id) { header { h2 { (title) } @if let Some(menu) = menu { (menu) } } (content) } }
 }
 
 /// Renders a scrolling list of checkboxes or radio buttons. An option is its value, whether it is
@@ -175,7 +176,7 @@ pub fn picker(
             }
             fieldset.issue-picker aria-label=(legend) {
                 @for (value, is_selected, label) in &options {
-                    label { input type=(input_type) name=(name) value=(value) checked[*is_selected]; (label) }
+                    label id={ "pick-" (name) "-" (encode_query(value)) } { input type=(input_type) name=(name) value=(value) checked[*is_selected]; (label) }
                 }
                 @if options.is_empty() { span.faint { "Nothing to choose from yet." } }
             }

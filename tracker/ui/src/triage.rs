@@ -126,7 +126,7 @@ impl Triage {
 
     pub(crate) fn assignee_picker(&self, selection: &Selection) -> Markup {
         let options = self.accounts.iter().map(|account| {
-            let label = html! { (Avatar::from(account)) span data-mention=(account.name) { (account.name) } };
+            let label = html! { (Avatar::from(account)) span { (account.name) " " span.faint { (account.full_name) } } };
             (account.id.to_string(), selection.assignee.contains(&account.id), label)
         });
         picker("Assignees", "checkbox", "assignee", options)

@@ -30,6 +30,19 @@ pub(crate) struct Input {
     reason: String,
     relation: Option<Relation>,
     other: String,
+    replace_parent: bool,
+    /// Whether a picker changes only what differs from `old`, the ids that it showed as selected.
+    relative: bool,
+    old: Vec<i64>,
+}
+
+impl Input {
+    fn set_edit<T: Copy + PartialEq>(&self, selected: &[T], id: fn(i64) -> T) -> SetEdit<T> {
+        match self.relative {
+            true => SetEdit::between(&Vec::from_iter(self.old.iter().copied().map(id)), selected),
+            false => SetEdit::Replace(selected.to_vec()),
+        }
+    }
 }
 
 /// `POST /{owner}/{repo}/issues/{index}/{action}`
@@ -61,6 +74,11 @@ pub(crate) async fn apply(
             page.due_form(&input.due),
             refusal(&error),
         ),
+        "add-sub-issue" => (
+            "Add a sub-issue",
+            page.sub_issue_form(&input.other),
+            Errors::from_failure("other", &error),
+        ),
         "relate" => {
             let form =
                 page.relation_form(input.relation.unwrap_or(Relation::Related), &input.other);
@@ -89,9 +107,11 @@ async fn run(
     let mut edit = IssueEdit::default();
     match action {
         "title" => edit.title = Some(input.title.clone()),
-        "assignees" => edit.assignees = Some(SetEdit::Replace(input.assignee.clone())),
+        "assignees" => edit.assignees = Some(input.set_edit(&input.assignee, AccountId)),
         "assign-self" => edit.assignees = Some(SetEdit::Add(vec![user])),
-        "labels" => edit.labels = Some(SetEdit::Replace(input.label.clone())),
+        "labels" => edit.labels = Some(input.set_edit(&input.label, LabelId)),
+        "milestone" if input.relative && input.old == input.milestone.map(|id| id.0).as_slice() => {
+        }
         "milestone" => edit.milestone = Some(input.milestone),
         "due" => edit.due = Some(parse_day(&input.due)?),
         "lock" | "unlock" => edit.lock = Some((action == "lock").then(|| input.reason.clone())),
@@ -103,6 +123,16 @@ async fn run(
                 .map(drop);
         }
         "delete" => return tracker.delete_issue(viewer, repo, issue).await,
+        "add-sub-issue" | "remove-sub-issue" | "remove-parent" => {
+            let found = tracker.find_reference(viewer, repo, &input.other).await?;
+            let (this, other) = ((repo, issue), (&found.0, &found.1));
+            let change = match action {
+                "add-sub-issue" => tracker.add_sub_issue(viewer, this, other, input.replace_parent),
+                "remove-sub-issue" => tracker.remove_sub_issue(viewer, this, other),
+                _ => tracker.remove_sub_issue(viewer, other, this),
+            };
+            return change.await;
+        }
         "relate" | "unrelate" => {
             let relation = input
                 .relation

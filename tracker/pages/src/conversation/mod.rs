@@ -2,6 +2,7 @@
 
 pub(crate) mod actions;
 pub(crate) mod posts;
+pub(crate) mod transfer;
 
 use axum::response::IntoResponse;
 use frontend_ui::components::relative_time;

@@ -11,7 +11,7 @@ use frontend_ui::visitor::CurrentUser;
 use maud::html;
 use serde::Deserialize;
 use tracker_core::{
-    AttachmentId, CloseReason, Comment, EntryId, IssueEdit, MinimizedReason, Post, State,
+    AttachmentId, CloseReason, Comment, EntryId, IssueEdit, MinimizedReason, Post, State, TaskEdit,
     TrackerError, authorize_participant,
 };
 use tracker_ui::{
@@ -67,6 +67,34 @@ fn post_of<'a>(page: &'a Conversation, comment: &'a Option<Comment>) -> Post<'a>
 
 fn back_to(page: &Conversation, post: Post<'_>) -> Redirect {
     redirect(format!("{}#{}", page.path(), post_anchor(post)))
+}
+
+/// Responds to a change of a post with its card, or without scripts with the way back to it.
+async fn changed(page: &Conversation, post: Post<'_>) -> Result {
+    let (tracker, viewer, repo, issue) = page.parts();
+    if !page.context.visitor.wants_fragment() {
+        return Ok(back_to(page, post).into_response());
+    }
+    let (issue, comment) = match post.comment {
+        Some(comment) => {
+            let (issue, comment) = tracker.comment(viewer, repo, comment.id).await?;
+            (issue, tracker.comment_details(vec![comment]).await?.pop())
+        }
+        None => (tracker.issue(viewer, repo, issue.number).await?, None),
+    };
+    let source = comment.as_ref().map_or(&issue.body, |it| &it.comment.body);
+    let text = tracker
+        .render(viewer, repo, &[source])
+        .await?
+        .pop()
+        .unwrap_or_default();
+    let id = post.comment.map(|it| it.id);
+    let reactions = tracker
+        .reaction_counts(viewer, &issue, id.as_slice())
+        .await?;
+    let page = Conversation::load(page.context.clone(), issue).await?;
+    let card = page.card(comment.as_ref(), &text, &reactions);
+    Ok(frontend_ui::fragment(&page.context.visitor, card))
 }
 
 /// Returns a post's text and its version.
@@ -149,19 +177,20 @@ async fn edit_page(page: &Conversation, post: Post<'_>, input: &Input, errors: &
     let detach = Field::checkboxes("detach", "Delete attachments", choices)
         .values(input.detach.iter().map(ToString::to_string));
     let (present, version) = content(post);
+    let conflict = html! {
+        @if input.version.is_some_and(|it| it != version) { h2 { "The text that saving replaces" } pre.box.wrap { (present) } }
+    };
     let form = page
         .form(&post_action(post, "edit"))
         .errors(errors)
         .hidden("version", version)
         .markup(Editor::new(repo, "body", "Text").value(&input.body).tall())
+        .markup(conflict)
         .field_if(!files.is_empty(), detach)
         .field(files_field())
         .submit("Save")
         .cancel(format!("{}#{}", page.path(), post_anchor(post)));
-    let content = html! {
-        div.issue-edit { (form) }
-        @if input.version.is_some_and(|it| it != version) { h2 { "The text that saving replaces" } pre.box.wrap { (present) } }
-    };
+    let content = html! { div.issue-edit { (form) } };
     page.sub_page(
         if post.comment.is_some() {
             "Edit the comment"
@@ -207,7 +236,7 @@ pub(crate) async fn edit(
     };
     if errors.is_empty() {
         errors = match Box::pin(save).await {
-            Ok(()) => return Ok(back_to(&page, post).into_response()),
+            Ok(()) => return Box::pin(changed(&page, post)).await,
             Err(error @ TrackerError::Changed) => {
                 let message = "Somebody changed this text meanwhile. Compare yours with it below, then save again.";
                 Errors::of("", message).with_status(frontend_core::error::status(error.failure()))
@@ -270,7 +299,21 @@ pub(crate) async fn react(
     tracker
         .react(viewer, repo, post, name, input.add.is_some())
         .await?;
-    Ok(back_to(&page, post).into_response())
+    Box::pin(changed(&page, post)).await
+}
+
+/// `POST …/posts/{post}/task`
+pub(crate) async fn set_task(
+    _: CurrentUser,
+    page: Conversation,
+    Path(path): Path<PostPath>,
+    CsrfForm(edit): CsrfForm<TaskEdit>,
+) -> Result {
+    let (tracker, viewer, repo, _) = page.parts();
+    let comment = find_comment(&page, &path).await?;
+    let post = post_of(&page, &comment);
+    tracker.set_task(viewer, repo, post, edit).await?;
+    Box::pin(changed(&page, post)).await
 }
 
 /// `GET …/posts/{post}/history`

@@ -5,15 +5,16 @@ mod fields;
 
 use axum::response::IntoResponse;
 use domain::Action;
+use frontend_core::error::public_message;
 use frontend_ui::components::{Alert, Button, Heading};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Errors, Field, MultipartForm};
-use frontend_ui::redirect::redirect;
+use frontend_ui::redirect::{Redirect, redirect};
 use frontend_ui::visitor::CurrentUser;
 use http::StatusCode;
 use maud::html;
 use serde::Deserialize;
-use tracker_core::{Kind, NewIssue, authorize, authorize_participant};
+use tracker_core::{Issue, Kind, NewIssue, authorize, authorize_participant};
 use tracker_templates::{IssueTemplate, IssueTemplates};
 use tracker_ui::{Context, Editor, Result, Selection, Uploads, files_field, refusal};
 
@@ -26,6 +27,8 @@ struct Draft {
     /// The template's path; empty for none.
     template: String,
     title: String,
+    /// The number of the issue whose sub-issue it becomes.
+    parent: Option<u64>,
     #[serde(deserialize_with = "crate::editor::lines")]
     body: String,
     #[serde(skip)]
@@ -98,6 +101,7 @@ pub(crate) async fn show(_: CurrentUser, context: Context) -> Result {
         title: query("title").unwrap_or_else(|| template.title.clone()),
         body: query("body").unwrap_or_else(|| template.content.clone()),
         answers: answers.collect(),
+        parent: query("parent").and_then(|it| it.parse().ok()),
         selection: select(
             &context,
             &names("labels", &template.labels),
@@ -160,12 +164,38 @@ pub(crate) async fn submit(_: CurrentUser, context: Context, mut body: Multipart
             .create_issue(context.viewer(), &context.repo, new)
             .await
         {
-            Ok(issue) => return Ok(redirect(issue.path(&context.repo)).into_response()),
+            Ok(issue) => {
+                return Ok(add_to_parent(&context, &issue, draft.parent)
+                    .await
+                    .into_response());
+            }
             Err(error) if error.field() == Some("title") => errors = refusal(&error),
             Err(error) => errors = Errors::from_failure("", &error),
         }
     }
     page(&context, template, &draft, &errors).await
+}
+
+/// Puts a new issue below its parent, if it has one, and returns the page to show next.
+async fn add_to_parent(context: &Context, issue: &Issue, parent: Option<u64>) -> Redirect {
+    let (tracker, viewer, repo) = (&context.tracker, context.viewer(), &context.repo);
+    let next = redirect(issue.path(repo));
+    let Some(number) = parent else { return next };
+    let added = match tracker.issue(viewer, repo, number).await {
+        Ok(parent) => {
+            tracker
+                .add_sub_issue(viewer, (repo, &parent), (repo, issue), false)
+                .await
+        }
+        Err(error) => Err(error),
+    };
+    match added {
+        Ok(()) => next,
+        Err(error) => next.info(format!(
+            "The issue was created without a parent: {}",
+            public_message(&error)
+        )),
+    }
 }
 
 async fn new_issue(
@@ -216,7 +246,11 @@ async fn page(
         (heading)
         form.columns.issue-form method="post" action=(context.path("issues/new")) enctype="multipart/form-data" {
             div.fields {
-                input type="hidden" name="token" value=(context.visitor.csrf_token());
+                (frontend_ui::form::token_fields(&context.visitor))
+                @if let Some(parent) = draft.parent {
+                    input type="hidden" name="parent" value=(parent);
+                    p.faint { "This will be a sub-issue of #" (parent) "." }
+                }
                 input type="hidden" name="template" value=(template.file_name);
                 @if let Some(message) = errors.get("") { (Alert::error(message)) }
                 (Field::text("title", "Title").value(&draft.title).required().autofocus().errors(errors))

@@ -35,16 +35,32 @@ pub struct CommentCard<'a> {
 impl CommentCard<'_> {
     /// Renders it.
     pub fn render(&self, visitor: &Visitor) -> Markup {
+        let menu = self.menu.clone().unwrap_or_else(|| {
+            Menu::icon_only(icons::LuEllipsis, "Share")
+                .class("quiet small needs-script")
+                .right()
+        });
+        let menu = menu
+            .item(
+                Button::plain("Copy link")
+                    .icon(icons::LuLink)
+                    .class("issue-copy-link needs-script"),
+            )
+            .item(
+                Button::plain("Quote reply")
+                    .icon(icons::LuTextQuote)
+                    .class("issue-quote needs-script"),
+            );
         html! {
             article.card.issue-comment id=(self.anchor) {
                 header {
                     (Avatar::from(self.author))
-                    span.grow data-mention=(self.author.name) {
+                    span.grow {
                         (user_link(self.author)) " commented "
                         a.issue-when href={ "#" (self.anchor) } { (relative_time(visitor, self.created)) }
                         " " (self.notes)
                     }
-                    @if let Some(menu) = &self.menu { (menu) }
+                    (menu)
                 }
                 div.inside { (self.body) }
                 (self.footer)
@@ -113,7 +129,9 @@ impl Conversation {
             },
             None => body,
         };
-        let (menu, footer) = (self.post_menu(post), self.reactions(post, reactions));
+        let menu = self.post_menu(post);
+        let has_tasks = menu.is_some() && text.0.contains("task-list-item");
+        let footer = html! { @if has_tasks { (self.task_form(post, version)) } (self.reactions(post, reactions)) };
         CommentCard {
             anchor: post_anchor(post),
             author,
@@ -124,6 +142,15 @@ impl Conversation {
             footer,
         }
         .render(&self.context.visitor)
+    }
+
+    /// Renders the form that the script submits when a task is ticked.
+    fn task_form(&self, post: Post<'_>, version: u64) -> Markup {
+        let form = self
+            .form(&post_action(post, "task"))
+            .fragment()
+            .hidden("version", version);
+        html! { div.issue-tasks { (form.inline("")) } }
     }
 
     fn post_menu(&self, post: Post<'_>) -> Option<Menu> {
@@ -198,6 +225,7 @@ impl Conversation {
         }
         let form = |buttons: &[Button]| {
             self.form(&post_action(post, "react"))
+                .fragment()
                 .inline(html! { @for button in buttons { (button) } })
         };
         html! {

@@ -20,6 +20,7 @@ pub fn event_row(visitor: &Visitor, entry: &TimelineEntry) -> Markup {
     let Some((symbol, class, text)) = of_state(entry)
         .or_else(|| of_fields(entry))
         .or_else(|| of_time(entry))
+        .or_else(|| of_hierarchy(entry))
         .or_else(|| of_review(entry))
         .or_else(|| of_pull(visitor, entry))
     else {
@@ -125,6 +126,21 @@ fn of_state(entry: &TimelineEntry) -> Option<Look> {
         ),
         _ => return None,
     })
+}
+
+fn of_hierarchy(entry: &TimelineEntry) -> Option<Look> {
+    let (symbol, text) = match entry.change {
+        Change::SubIssueAdded { .. } => (icons::LuListTree, "added a sub-issue"),
+        Change::SubIssueRemoved { .. } => (icons::LuListTree, "removed a sub-issue"),
+        Change::ParentAdded { .. } => (icons::LuListTree, "added a parent issue"),
+        Change::ParentRemoved { .. } => (icons::LuListTree, "removed a parent issue"),
+        Change::Transferred { .. } => (
+            icons::LuArrowRight,
+            "transferred this from another repository",
+        ),
+        _ => return None,
+    };
+    Some((symbol, "", html! { (text) }))
 }
 
 fn of_time(entry: &TimelineEntry) -> Option<Look> {

@@ -3,6 +3,7 @@
 mod card;
 mod events;
 mod side_bar;
+mod sub_issues;
 mod timeline;
 
 use std::sync::Arc;
@@ -16,10 +17,12 @@ use frontend_ui::components::{Alert, Button, Heading, Menu, icon};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Errors, Field, Form};
 use frontend_ui::icons;
+use frontend_ui::redirect::redirect;
+use http::StatusCode;
 use http::request::Parts;
 use maud::{Markup, Render, html};
 use serde::Deserialize;
-use tracker_core::{Issue, IssueDetails, IssuePermissions, Tracker};
+use tracker_core::{Issue, IssueDetails, IssuePermissions, Tracker, TrackerError};
 
 use crate::context::{Context, Result, extract, page_error};
 use crate::editor::{Editor, Uploads, files_field};
@@ -56,15 +59,35 @@ impl FromRequestParts<Arc<AppState>> for Conversation {
         let IssuePath { index } = path_parameters(parts)
             .await
             .map_err(IntoResponse::into_response)?;
-        let load = async move {
-            let number = index.parse().map_err(|_| PageError::not_found())?;
-            let issue = context
-                .tracker
-                .issue(context.viewer(), &context.repo, number)
-                .await;
-            Self::load(context, issue.map_err(page_error)?).await
+        let number = index
+            .parse()
+            .map_err(|_| PageError::not_found().into_response())?;
+        let (tracker, viewer, repo) = (&context.tracker, context.viewer(), &context.repo);
+        let error = match tracker.issue(viewer, repo, number).await {
+            Ok(issue) => {
+                return Self::load(context, issue)
+                    .await
+                    .map_err(IntoResponse::into_response);
+            }
+            Err(TrackerError::NotFound) => {
+                match tracker.transferred_issue(viewer, repo, number).await {
+                    Ok(moved) if parts.method.is_safe() => {
+                        return Err(redirect(moved.issue.path(&moved.repository)).into_response());
+                    }
+                    Ok(moved) => {
+                        let address =
+                            format!("{}#{}", moved.repository.full_name(), moved.issue.number);
+                        PageError::new(
+                            StatusCode::CONFLICT,
+                            format!("This issue was transferred to {address}."),
+                        )
+                    }
+                    Err(error) => page_error(error),
+                }
+            }
+            Err(error) => page_error(error),
         };
-        Box::pin(load).await.map_err(IntoResponse::into_response)
+        Err(error.into_response())
     }
 }
 
@@ -152,7 +175,7 @@ impl Conversation {
         }
         let (class, symbol, name) = IssueState::from(issue).look();
         html! {
-            div.issue-header {
+            div.issue-header id="issue-header" {
                 (heading)
                 div.row {
                     span class={ "issue-badge " (class) } { (icon(symbol)) (name) }
@@ -174,7 +197,10 @@ impl Conversation {
         let visitor = &self.context.visitor;
         html! {
             @if self.permissions.comment {
-                div.issue-reply { (self.comment_form("", &Uploads::default())) }
+                div.issue-reply id="issue-reply" {
+                    (self.comment_form("", &Uploads::default()))
+                    span.issue-quote-selection hidden data-hotkey="r" data-hotkey-label="Reply, quoting the selected text" {}
+                }
             } @else if self.context.repo.archived.is_some() {
                 (Alert::info("The repository is archived, so nobody can comment."))
             } @else if self.issue().is_locked() {

@@ -39,15 +39,17 @@ impl Conversation {
             Box::pin(self.planning_section()),
             Box::pin(self.time_section())
         );
+        let parent = Box::pin(self.parent_section()).await?;
         let related: Vec<_> = related?.into_iter().map(|page| page.items).collect();
         Ok(html! {
-            aside.issue-side aria-label="Details" {
+            aside.issue-side id="issue-side" aria-label="Details" {
                 (before)
                 (self.triage_sections(triage?))
                 (planning?)
                 (self.due_section())
                 (time?)
                 @if !issue.git_ref.is_empty() { (side_section("Branch or tag", None, html! { code { (issue.git_ref) } })) }
+                (parent)
                 (self.relations_section(&related))
                 (subscription?)
                 (side_section("Participants", None, avatars(&participants?)))
@@ -79,20 +81,32 @@ impl Conversation {
             ..
         } = &self.details;
         let list = self.context.list_path(issue.kind());
-        let save =
-            |action: &str, picker: Markup| self.form(action).markup(picker).submit("Save").render();
+        let save = |action: &str, old: Vec<i64>, picker: Markup| {
+            let form = self
+                .form(action)
+                .id(format!("issue-{action}-form"))
+                .hidden("relative", true);
+            let form = old.iter().fold(form, |form, id| form.hidden("old", id));
+            form.markup(picker).submit("Save").render()
+        };
         let [assign, label, plan] = triage.map_or([None, None, None], |mut triage| {
             let selection = triage.select(&self.details);
             let manage =
                 |page: &str| html! { a href=(self.context.path(page)) { "Manage " (page) } };
             [
-                Some(save("assignees", triage.assignee_picker(&selection))),
+                Some(save(
+                    "assignees",
+                    assignees.iter().map(|it| it.id.0).collect(),
+                    triage.assignee_picker(&selection),
+                )),
                 Some(save(
                     "labels",
+                    labels.iter().map(|it| it.id.0).collect(),
                     html! { (triage.label_picker(&selection)) (manage("labels")) },
                 )),
                 Some(save(
                     "milestone",
+                    milestone.iter().map(|it| it.id.0).collect(),
                     html! { (triage.milestone_picker(&selection)) (manage("milestones")) },
                 )),
             ]
@@ -237,6 +251,7 @@ impl Conversation {
                     }
                     @if issue.pin_order > 0 { (self.form("unpin").inline(button(&format!("Unpin {noun}"), icons::LuPinOff))) }
                     @else { (self.form("pin").inline(button(&format!("Pin {noun}"), icons::LuPin))) }
+                    @if !issue.is_pull { (Button::link("Transfer issue", self.action_path("transfer")).icon(icons::LuArrowRight).quiet().small()) }
                 }
                 @if self.permissions.delete {
                     (Confirm::new(visitor, self.action_path("delete"), "Delete issue")

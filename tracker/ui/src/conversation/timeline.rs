@@ -26,6 +26,7 @@ pub struct Timeline<'a> {
     /// The rendered comments, and the description under `None`.
     texts: HashMap<Option<EntryId>, Markup>,
     reactions: Vec<ReactionCount>,
+    sub_issues: Markup,
 }
 
 impl Conversation {
@@ -81,6 +82,7 @@ impl Conversation {
             hidden: last - end,
             texts,
             reactions,
+            sub_issues: Box::pin(self.sub_issues()).await?,
         })
     }
 }
@@ -119,8 +121,9 @@ impl Timeline<'_> {
         };
         let (first, last) = self.entries.split_at(self.first_piece);
         html! {
-            div.issue-timeline {
+            div.issue-timeline id="issue-timeline" {
                 (page.card(None, &text(None), &self.reactions))
+                (self.sub_issues)
                 (gap(self.from, self.from.saturating_sub(length), false))
                 (rows(first))
                 (gap(self.hidden, self.from + length, true))
