@@ -44,6 +44,11 @@ pub(crate) struct ActionForm {
     user: Vec<String>,
     #[serde(default)]
     team: Vec<String>,
+    /// The users and teams that the picker showed as requested.
+    #[serde(default)]
+    old_user: Vec<String>,
+    #[serde(default)]
+    old_team: Vec<String>,
     #[serde(default)]
     review: i64,
     #[serde(default)]
@@ -76,7 +81,30 @@ pub(crate) async fn apply(
     }
 }
 
-async fn perform(page: &PullPage, mut form: ActionForm) -> Result<Redirect, Refusal> {
+/// Requests reviews from those who were ticked or named, and withdraws the requests that were cleared.
+async fn pick_reviewers(page: &PullPage, form: &ActionForm) -> Result<(), Refusal> {
+    let (pulls, viewer, repo) = (page.pulls(), page.viewer(), page.repo());
+    let without = |all: &[String], some: &[String]| {
+        Vec::from_iter(all.iter().filter(|it| !some.contains(it)).cloned())
+    };
+    let mut users = without(&form.user, &form.old_user);
+    let teams = without(&form.team, &form.old_team);
+    let typed = form.name.trim().trim_start_matches('@');
+    users.extend((!typed.is_empty()).then(|| typed.to_owned()));
+    pulls
+        .request_reviews(viewer, repo, &page.pull, &users, &teams)
+        .await?;
+    let users = without(&form.old_user, &form.user);
+    let teams = without(&form.old_team, &form.team);
+    if !users.is_empty() || !teams.is_empty() {
+        pulls
+            .remove_review_requests(viewer, repo, &page.pull, &users, &teams)
+            .await?;
+    }
+    Ok(())
+}
+
+async fn perform(page: &PullPage, form: ActionForm) -> Result<Redirect, Refusal> {
     let (viewer, repo, pull) = (page.viewer(), page.repo(), &page.pull);
     let (pulls, merger, number) = (page.pulls(), &page.merger, pull.number());
     let (action, name) = (form.action, form.name.trim());
@@ -99,14 +127,7 @@ async fn perform(page: &PullPage, mut form: ActionForm) -> Result<Redirect, Refu
         Action::Resume => drop(pulls.resume(viewer, repo, pull.clone()).await?),
         Action::DeleteBranch => pulls.delete_branch(viewer, repo, pull).await?,
         Action::RestoreBranch => pulls.restore_branch(viewer, repo, pull).await?,
-        Action::Request => {
-            let typed = name.trim_start_matches('@');
-            form.user
-                .extend((!typed.is_empty()).then(|| typed.to_owned()));
-            pulls
-                .request_reviews(viewer, repo, pull, &form.user, &form.team)
-                .await?;
-        }
+        Action::Request => pick_reviewers(page, &form).await?,
         Action::RemoveRequest => {
             pulls
                 .remove_review_requests(viewer, repo, pull, &form.user, &form.team)

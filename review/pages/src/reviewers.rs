@@ -174,17 +174,19 @@ async fn request_form(page: &PullPage, requested: &[Reviewer]) -> Result<Markup,
         .await?
         .items;
     let users = users.iter().filter(|user| {
-        user.id != page.pull.issue.author_id
-            && !requested.contains(&Reviewer::User(user.id))
-            && may_see_account(viewer, &Owner::from(*user))
+        user.id != page.pull.issue.author_id && may_see_account(viewer, &Owner::from(*user))
     });
-    let users = users.map(|user| {
+    let users = Vec::from_iter(users.map(|user| {
         (
             user.name.clone(),
-            false,
+            requested.contains(&Reviewer::User(user.id)),
             html! { (Avatar::from(user)) (user.name) },
         )
-    });
+    }));
+    let mut form = page.form("request").id("pull-reviewers-form");
+    for (name, ..) in users.iter().filter(|option| option.1) {
+        form = form.hidden("old_user", name);
+    }
     let users = picker("Users", "checkbox", "user", users);
     let mut teams = Vec::new();
     if sees_teams(page) {
@@ -195,12 +197,23 @@ async fn request_form(page: &PullPage, requested: &[Reviewer]) -> Result<Markup,
         };
         let organizations = &page.visitor().state().forge.organizations;
         teams = organizations.teams(&filter, OFFERED_REVIEWERS).await?.items;
-        teams.retain(|team| !requested.contains(&Reviewer::Team(team.id)));
     }
-    let options = teams.iter().map(|team| &team.settings.name);
-    let options =
-        options.map(|name| (name.clone(), false, html! { (icon(icons::LuUsers)) (name) }));
-    let form = page.form("request").markup(
+    let mut options = Vec::new();
+    for team in &teams {
+        let (name, is_requested) = (
+            &team.settings.name,
+            requested.contains(&Reviewer::Team(team.id)),
+        );
+        if is_requested {
+            form = form.hidden("old_team", name);
+        }
+        options.push((
+            name.clone(),
+            is_requested,
+            html! { (icon(icons::LuUsers)) (name) },
+        ));
+    }
+    let form = form.markup(
         html! { (users) @if !teams.is_empty() { (picker("Teams", "checkbox", "team", options)) } },
     );
     let other = Field::text("name", "Another user").autocomplete("off");

@@ -121,6 +121,7 @@ pub(crate) async fn subject(
 ) -> Result<Option<(Repository, Issue)>, DbError> {
     let repository = tracker.state.forge.repositories.by_key(notice.repository);
     let (repository, issue) = tokio::try_join!(repository, tracker.issue_by_id(notice.issue))?;
+    let issue = issue.filter(|it| Some(it.repository_id) == repository.as_ref().map(|it| it.key));
     Ok(repository.zip(issue))
 }
 

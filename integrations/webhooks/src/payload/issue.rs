@@ -65,7 +65,10 @@ impl Context {
         let (pulls, tracker) = (&reviews.pulls, &reviews.pulls.tracker);
         let issue = match &event.change {
             Change::Deleted { issue } => Some((**issue).clone()),
-            _ => tracker.issue_by_id(event.issue).await?,
+            _ => tracker
+                .issue_by_id(event.issue)
+                .await?
+                .filter(|it| it.repository_id == event.repository),
         };
         let Some(((kind, action), issue)) = issue_event(event).zip(issue) else {
             return Ok(None);

@@ -2,10 +2,13 @@
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 mod conversation;
+mod editor;
 mod lists;
 mod planning;
 mod pulls;
+mod sub_issues;
 mod templates;
+mod transfer;
 
 use platform_testkit::api::send;
 use platform_testkit::{Browser, Response, TestForge};

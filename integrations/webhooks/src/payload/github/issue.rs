@@ -137,7 +137,11 @@ impl Context {
         if matches!(kind, EventType::Issues | EventType::IssueComment) {
             let issue = match &event.change {
                 Change::Deleted { issue } => Some((**issue).clone()),
-                _ => pulls.tracker.issue_by_id(event.issue).await?,
+                _ => pulls
+                    .tracker
+                    .issue_by_id(event.issue)
+                    .await?
+                    .filter(|it| it.repository_id == event.repository),
             };
             let issue = issue.ok_or_else(Error::not_found)?;
             let issue = Issue::load(&models, &pulls.tracker, repository, issue).await?;
