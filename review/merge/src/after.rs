@@ -93,7 +93,7 @@ pub(crate) async fn run(merger: Merger, job: AfterMerge) -> Result<Progress, Job
         }
     }
     if job.delete_branch {
-        unless_refused(Box::pin(merger.delete_head(&pull, &job)).await)?;
+        unless_refused(Box::pin(merger.delete_head(&pull, job.actor)).await)?;
     }
     Ok(Progress::Done)
 }
@@ -111,7 +111,7 @@ fn unless_refused(result: Result<()>) -> Result<()> {
 
 impl Merger {
     /// Deletes the head branch unless a rule covers it, even one that allows deleting it.
-    async fn delete_head(&self, pull: &Pull, job: &AfterMerge) -> Result<()> {
+    async fn delete_head(&self, pull: &Pull, actor: AccountId) -> Result<()> {
         let Some(source) = self.repository(pull.head_repository).await? else {
             return Ok(());
         };
@@ -121,8 +121,7 @@ impl Merger {
             .await?
             .is_empty()
         {
-            let (viewer, repository) = self.act_as(job.actor, job.repository).await?;
-            let viewer = job.job_rights.map_or(viewer, |it| it.viewer(&repository));
+            let (viewer, repository) = self.act_as(actor, pull.issue.repository_id).await?;
             self.pulls()
                 .delete_branch(&viewer, &repository, pull)
                 .await?;

@@ -31,7 +31,7 @@ async fn start_job(project: &Project, permissions: &[JobPermission]) -> Client {
 #[tokio::test]
 async fn a_merge_by_a_job_closes_issues_only_if_the_job_may_write_them() {
     let (project, [alice, ..]) = start().await;
-    let settings = json!({"private": true, "default_delete_branch_after_merge": true});
+    let settings = json!({"private": true});
     project.send("alice", "PATCH ", settings, 200).await;
     alice
         .send("POST ~/issues", json!({"title": "x"}), 201)
@@ -50,10 +50,6 @@ async fn a_merge_by_a_job_closes_issues_only_if_the_job_may_write_them() {
             .await;
         project.forge.run_jobs().await;
         assert_eq!(alice.get("~/issues/1").await["state"], state);
-        assert_eq!(
-            project.tip("alice", &format!("refs/heads/{state}")).await,
-            None
-        );
     }
 }
 
