@@ -54,11 +54,13 @@ impl Protection {
             .unwrap_or(settings.require_signed_commits);
         settings.enable_force_push = self.allow_force_pushes;
         settings.enable_deletion = self.allow_deletions;
+        let before = settings.clone();
         remove_checks(settings);
         remove_reviews(settings);
         self.required_status_checks
             .unwrap_or_default()
             .apply(settings)?;
+        choose_job_matching(settings, &before);
         if let Some(reviews) = self.required_pull_request_reviews {
             reviews.apply(editor).await?;
         }
@@ -131,20 +133,50 @@ impl Checks {
         if self.contexts.is_some() || self.checks.is_some() {
             let mut names = self.contexts.unwrap_or_default();
             names.extend(self.checks.into_iter().flatten().map(|check| check.context));
-            set_contexts(settings, names);
+            set_contexts(settings, names)?;
         }
         Ok(())
     }
 }
 
-pub(super) fn set_contexts(settings: &mut BranchSettings, mut names: Vec<String>) {
+/// Replaces the required contexts. The first one is refused while anyone could bypass it.
+pub(super) fn set_contexts(settings: &mut BranchSettings, names: Vec<String>) -> Result<()> {
+    let before = settings.clone();
+    replace_contexts(settings, names);
+    choose_job_matching(settings, &before);
+    let is_first = settings.enable_status_check && !before.enable_status_check;
+    match is_first && settings.enable_bypass_allowlist {
+        true => Err(bypass_conflict()),
+        false => Ok(()),
+    }
+}
+
+fn bypass_conflict() -> Error {
+    let message = "bypass_pull_request_allowances would also bypass the required status checks";
+    Error::custom("ProtectedBranch", message)
+}
+
+/// Lets the names of CI jobs match, unless a job could then pass a check that was required before.
+fn choose_job_matching(settings: &mut BranchSettings, before: &BranchSettings) {
+    let (old, new) = (
+        &before.status_check_contexts,
+        &settings.status_check_contexts,
+    );
+    let keeps_any = before.enable_status_check
+        && old
+            .iter()
+            .any(|name| new.iter().any(|it| it.trim() == name.as_str()));
+    settings.status_check_job_names =
+        before.status_check_job_names || (settings.enable_status_check && !keeps_any);
+}
+
+fn replace_contexts(settings: &mut BranchSettings, mut names: Vec<String>) {
     let (had_reviews, mut seen) = (requires_reviews(settings), HashSet::new());
     names.retain(|name| !name.trim().is_empty() && seen.insert(name.clone()));
     if settings.enable_status_check == names.is_empty() {
         settings.enable_push = names.is_empty() && (settings.enable_push || !had_reviews);
     }
     settings.enable_status_check = !names.is_empty();
-    settings.status_check_job_names |= !names.is_empty();
     settings.status_check_contexts = names;
     // A rule that only turned pushes off must still do so once the checks are removed again.
     settings.block_on_rejected_reviews |= had_reviews && !requires_reviews(settings);
@@ -152,7 +184,7 @@ pub(super) fn set_contexts(settings: &mut BranchSettings, mut names: Vec<String>
 
 pub(super) fn remove_checks(settings: &mut BranchSettings) {
     settings.block_on_outdated_branch = false;
-    set_contexts(settings, Vec::new());
+    replace_contexts(settings, Vec::new());
 }
 
 #[derive(Deserialize)]
@@ -175,9 +207,7 @@ impl Reviews {
         }
         if let Some(people) = self.bypass_pull_request_allowances {
             if !people.is_empty() && editor.settings.enable_status_check {
-                let message =
-                    "bypass_pull_request_allowances would also bypass the required status checks";
-                return Err(Error::custom("ProtectedBranch", message));
+                return Err(bypass_conflict());
             }
             editor.settings.enable_bypass_allowlist = !people.is_empty();
             let list = editor

@@ -46,9 +46,28 @@ alice GET $rule/required_status_checks => 404
 bob PUT ~/contents/b $file => 201
 alice PATCH $rule/required_pull_request_reviews {"bypass_pull_request_allowances":{"users":["bob"]}}
   => 200; /bypass_pull_request_allowances/users/*/login = bob
+alice PATCH $rule/required_status_checks {"contexts":["a"]} => 422; body has bypass_pull_request_allowances
+alice POST $rule/required_status_checks/contexts ["a"] => 422
+alice GET $rule/required_status_checks => 404
 bob PUT ~/contents/c $file => 409
 alice DELETE $rule => 204
 bob PUT ~/contents/c $file => 201
+"#;
+    fixture.run(requests).await;
+}
+
+#[tokio::test]
+async fn a_check_that_stays_required_is_not_opened_to_jobs() {
+    let mut fixture = Fixture::new().await;
+    let requests = r#"
+alice POST /api/v1/repos/alice/project/branch_protections
+  {"rule_name":"main","enable_status_check":true,"status_check_contexts":["audit","old"]} => 201
+alice DELETE ~/branches/main/protection/required_status_checks/contexts ["old"] => 200
+alice PUT ~/branches/main/protection {"required_status_checks":{"contexts":["audit"]},"enforce_admins":true,
+  "required_pull_request_reviews":null,"restrictions":null} => 200
+alice GET /api/v1/repos/alice/project/branch_protections/main => 200; /status_check_job_names = false
+alice PUT ~/branches/main/protection/required_status_checks/contexts ["test"] => 200
+alice GET /api/v1/repos/alice/project/branch_protections/main => 200; /status_check_job_names = true
 "#;
     fixture.run(requests).await;
 }
