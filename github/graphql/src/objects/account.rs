@@ -69,14 +69,25 @@ impl AccountNode {
 
     #[boxed::future]
     pub(crate) async fn load_visible(cx: &Context, ids: &[i64]) -> Result<Loaded> {
-        let users = visible_users(cx, ids).await?;
-        let node = |user: &User| {
+        let mut accounts = Vec::from_iter(visible_users(cx, ids).await?.iter().map(Owner::from));
+        // Bots and the ghost are in no directory, and known to everybody.
+        let mut others = Vec::from_iter(ids.iter().copied().map(AccountId));
+        others.retain(|id| accounts.iter().all(|it| it.id != *id));
+        let named = cx.tracker().accounts(others.clone()).await?;
+        accounts.extend(
+            others
+                .iter()
+                .map(|id| named.get(*id))
+                .filter(|it| AccountType::of(it) == AccountType::Bot),
+        );
+        accounts.push(tracker_core::ghost());
+        let node = |account| {
             Value::object(Self {
-                account: user.into(),
+                account,
                 is_user: false,
             })
         };
-        Ok(users.iter().map(|it| (it.id.0, node(it))).collect())
+        Ok(accounts.into_iter().map(|it| (it.id.0, node(it))).collect())
     }
 
     /// Resolves a field that is read for each account on its own.

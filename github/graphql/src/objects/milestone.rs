@@ -155,6 +155,8 @@ impl Object for MilestoneNode {
             "state" => milestone.state().as_str().to_ascii_uppercase().into(),
             "closed" => milestone.closed.is_some().into(),
             "closedAt" => milestone.closed.into(),
+            // It is not stored, and semantic-release fails on null.
+            "creator" => Value::Link(Link::Account, tracker_core::ghost().id.0),
             "dueOn" => milestone.due.into(),
             "createdAt" => milestone.created.into(),
             "updatedAt" => milestone.updated.into(),

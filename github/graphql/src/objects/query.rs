@@ -132,6 +132,10 @@ async fn search(field: &Field<'_>) -> Result<Record> {
     cx.budget.load(SEARCH_LOADS)?;
     // As on GitHub, `last` without `before` also starts at the best match. `gh issue list` relies on that.
     paging.is_backward &= !field.args.text("before").is_empty();
+    if field.args.text("type") == "DISCUSSION" {
+        let none = paging.all(Vec::new());
+        return Ok(none.with("issueCount", 0).with("repositoryCount", 0));
+    }
     let slice = paging.slice(u64::MAX);
     if field.args.text("type") == "REPOSITORY" {
         cx.require_scope(Category::Repository)?;

@@ -3,7 +3,7 @@
 mod mutations;
 mod schema;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use domain::permissions::JobPermission;
 use domain::tokens::Level;
@@ -16,17 +16,22 @@ use crate::fixture::{Fixture, expect, leaves};
 use crate::sample::sample;
 
 /// Members of unions that exist only so that clients' fragments are valid.
-const WITHOUT_INSTANCES: [&str; 3] = ["ConnectedEvent", "DisconnectedEvent", "Mannequin"];
+const WITHOUT_INSTANCES: [&str; 4] = [
+    "ConnectedEvent",
+    "DisconnectedEvent",
+    "Discussion",
+    "Mannequin",
+];
 
 /// All that a client can reach from the root and from some id.
 #[derive(Default)]
 struct Crawl {
-    /// The types of the nodes, by id.
-    nodes: BTreeMap<String, String>,
+    /// The ids and types of the nodes. A bot is also a `User`.
+    nodes: BTreeSet<(String, String)>,
     pending: Vec<(String, String)>,
     /// The fields that were returned, as `Type.field`.
     fields: BTreeSet<String>,
-    /// The messages and types of errors, by `Type.field`.
+    /// The types and messages of errors, by their place.
     errors: BTreeSet<(String, String)>,
     /// Every scalar that was returned, by `Type.field`.
     values: BTreeSet<(String, String)>,
@@ -37,30 +42,52 @@ impl Crawl {
         let mut crawl = Self::default();
         crawl.pending.push((start.to_string(), "Query".to_owned()));
         while let Some((id, ty)) = crawl.pending.pop() {
-            // Each field has a root of its own, so that its failure hides no other.
-            let selections = schema.fields(&ty).iter().map(|field| match ty.as_str() {
-                "Query" => format!("__typename {}", schema.select(&ty, field)),
-                _ => format!(
-                    "{}: node(id: $id) {{ __typename ... on {ty} {{ {} }} }}",
-                    name(field),
-                    schema.select(&ty, field)
-                ),
-            });
-            for selections in Vec::from_iter(selections).chunks(if ty == "Query" { 1 } else { 200 })
-            {
-                let query = format!("query($id: ID!) {{ {} }}", selections.concat());
-                let response = client.graphql(&query, json!({ "id": id })).await;
-                assert!(response.get("data").is_some(), "{ty}: {response}");
-                crawl.note(schema, "", &response["data"]);
-                for error in items(&response["errors"]) {
-                    let field = format!("{ty}.{}", leaves(&error["path"][0]));
-                    crawl
-                        .errors
-                        .insert((field, leaves(&json!([error["type"], error["message"]]))));
+            let fields = Vec::from_iter(schema.fields(&ty).iter().map(|it| schema.select(&ty, it)));
+            let mut groups = vec![fields.as_slice()];
+            while let Some(group) = groups.pop() {
+                // A failed field that cannot be null takes the others with it.
+                if !crawl
+                    .visit(schema, client, (&id, &ty), &group.concat())
+                    .await
+                    && group.len() > 1
+                {
+                    groups.extend(group.chunks(group.len().div_ceil(4)));
                 }
             }
         }
         crawl
+    }
+
+    /// Requests fields of a node. Returns false if one of them made it null.
+    async fn visit(
+        &mut self,
+        schema: &Schema,
+        client: &Client,
+        (id, ty): (&str, &str),
+        fields: &str,
+    ) -> bool {
+        let (selection, pointer) = match ty {
+            "Query" => (format!("__typename {fields}"), "/data"),
+            _ => (
+                format!("node(id: $id) {{ __typename ... on {ty} {{ {fields} }} }}"),
+                "/data/node",
+            ),
+        };
+        let response = client
+            .graphql(
+                &format!("query($id: ID!) {{ {selection} }}"),
+                json!({ "id": id }),
+            )
+            .await;
+        assert!(response.get("data").is_some(), "{ty}: {response}");
+        self.note(schema, "", &response["data"]);
+        for error in items(&response["errors"]) {
+            let text = leaves(&json!([error["type"], error["message"]]));
+            self.errors
+                .insert((format!("{ty} {}", leaves(&error["path"])), text));
+        }
+        let is_hidden = ty != "Query" && response["errors"][0]["path"] == json!(["node"]);
+        is_hidden || response.pointer(pointer).is_some_and(Value::is_object)
     }
 
     fn note(&mut self, schema: &Schema, field: &str, value: &Value) {
@@ -69,7 +96,7 @@ impl Crawl {
             Value::Object(fields) => {
                 let ty = leaves(&value["__typename"]);
                 if let Some(id) = value["id"].as_str().filter(|_| schema.is_node(&ty))
-                    && self.nodes.insert(id.to_owned(), ty.clone()).is_none()
+                    && self.nodes.insert((id.to_owned(), ty.clone()))
                 {
                     self.pending.push((id.to_owned(), ty.clone()));
                 }
@@ -144,7 +171,7 @@ async fn every_field_resolves_for_the_owner_and_shows_outsiders_nothing_private(
     }
 
     let is_private = |id: &str| NodeId::parse(id).and_then(|it| it.repository()) == Some(key);
-    let private = Vec::from_iter(all.nodes.keys().filter(|it| is_private(it)));
+    let private = Vec::from_iter(all.nodes.iter().map(|it| &it.0).filter(|it| is_private(it)));
     assert!(private.len() > 50, "{faults:#?}");
     for (who, client) in outsiders(&site).await {
         let seen = Crawl::run(&schema, &client, &start).await;
@@ -259,8 +286,8 @@ async fn check_units(site: &Fixture, schema: &Schema, start: &NodeId) {
         ),
     ] {
         let mut nodes = Crawl::run(schema, &client, start).await.nodes;
-        nodes.retain(|id, _| NodeId::parse(id).unwrap().repository() == Some(repository.key));
-        let types = BTreeSet::from_iter(nodes.into_values());
+        nodes.retain(|(id, _)| NodeId::parse(id).unwrap().repository() == Some(repository.key));
+        let types = BTreeSet::from_iter(nodes.into_iter().map(|it| it.1));
         assert!(
             types.contains(shown) && !hidden.split(' ').any(|it| types.contains(it)),
             "{hidden}: {types:?}"

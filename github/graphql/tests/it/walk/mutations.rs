@@ -52,6 +52,7 @@ fn target(mutation: &str, input: &str) -> &'static str {
         | ("id", "updateIssue") => "/issue/id",
         (_, "revertPullRequest") => "/merged/id",
         ("pullRequestId", _) => "/pullRequest/id",
+        (_, "deletePullRequestReview") => "/pullRequest/reviews/nodes/1/id",
         ("pullRequestReviewId", _) => "/pullRequest/reviews/nodes/0/id",
         ("threadId" | "pullRequestReviewThreadId", _) => "/pullRequest/reviewThreads/nodes/0/id",
         (_, "updatePullRequestReviewComment" | "deletePullRequestReviewComment") => {
