@@ -113,7 +113,12 @@ impl Variables {
         match value {
             Json::String(text) => self.used_bytes += text.len(),
             Json::Array(items) => items.iter().try_for_each(|it| self.charge(it))?,
-            Json::Object(fields) => fields.values().try_for_each(|it| self.charge(it))?,
+            Json::Object(fields) => {
+                for (name, value) in fields {
+                    self.used_bytes += name.len();
+                    self.charge(value)?;
+                }
+            }
             _ => {}
         }
         if self.used_values > INPUT_VALUES || self.used_bytes > REQUEST_BYTES {

@@ -172,6 +172,8 @@ async fn excessive_queries_are_refused() {
         "32 MiB",
     )
     .await;
+    let long_key = "a".repeat(500_000);
+    assert_refused(&site, &copies, json!({ "a": { long_key: 1 } }), "32 MiB").await;
 }
 
 #[tokio::test]
