@@ -148,6 +148,8 @@ impl World {
         let now = runtime::Clock::now(&self.clock).millis();
         let due = format!("webhook_deliveries WHERE next_attempt <= {now}");
         self.wait_until(async || self.count(&due).await == 0).await;
+        // Storing a result wakes the hook's job, which would time out if the clock jumped while it runs.
+        self.forge.run_jobs().await;
         assert_eq!(self.count("jobs WHERE last_error IS NOT NULL").await, 0);
         let mut received = std::mem::take(&mut *self.sink.received.lock().unwrap());
         received.sort_by_key(|it| (it.path.clone(), it.header("x-gitea-event-type").to_owned()));
