@@ -198,7 +198,7 @@ impl Settings {
             has_pull_requests: row.has_unit(Unit::Pulls),
             has_projects: row.has_unit(Unit::Projects),
             has_wiki: row.has_unit(Unit::Wiki),
-            has_downloads: row.has_unit(Unit::Releases),
+            has_downloads: true,
             has_pages: false,
             has_discussions: false,
             allow_forking: true,

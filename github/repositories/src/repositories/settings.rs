@@ -111,7 +111,6 @@ impl Settings {
             (Unit::Pulls, self.has_pull_requests),
             (Unit::Projects, self.has_projects),
             (Unit::Wiki, self.has_wiki),
-            (Unit::Releases, self.has_downloads),
         ];
         flags
             .into_iter()
