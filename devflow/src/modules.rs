@@ -59,6 +59,7 @@ use review_suggestions::Suggestions;
 use tracker_api::IssueApiModule;
 use tracker_boards::BoardsModule;
 use tracker_core::Tracker;
+use tracker_live::LiveModule;
 use tracker_notifications::NotificationsModule;
 use tracker_pages::IssuePagesModule;
 use tracker_time::TimeModule;
@@ -152,13 +153,14 @@ pub(crate) fn features(
     Ok((modules, dispatch))
 }
 
-/// Returns the modules of issues, boards, tracked time and notifications.
+/// Returns the modules of issues, boards, live pages, tracked time and notifications.
 fn issue_tracking(tracker: &Tracker) -> Modules {
     vec![
         Box::new(tracker.clone()),
         Box::new(IssueApiModule::new(tracker)),
         Box::new(IssuePagesModule::new(tracker)),
         Box::new(BoardsModule::new(tracker)),
+        Box::new(LiveModule::new(tracker)),
         Box::new(TimeModule::new(tracker)),
         Box::new(NotificationsModule::new(tracker)),
     ]

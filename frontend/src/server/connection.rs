@@ -175,7 +175,7 @@ impl Protocol {
             };
             tokio::select! {
                 () = close.cancelled() => {}
-                () = is_evicted => {}
+                () = is_evicted => close.cancel(),
             }
         };
         let service = service(
@@ -183,6 +183,7 @@ impl Protocol {
             (self.peer, scheme),
             self.ingress,
             responded.clone(),
+            close.clone(),
         );
         if !is_http2 {
             let connection = http1::Builder::new()
@@ -237,16 +238,20 @@ where
 }
 
 /// Returns the service for one connection. It cancels `responded` at the first response.
+///
+/// Requests get `close` as an extension, so that endless responses end when the connection should.
 fn service(
     router: Router,
     connection: (Peer, Scheme),
     ingress: Ingress,
     responded: CancellationToken,
+    close: CancellationToken,
 ) -> impl HttpService<Incoming, ResBody = ProgressBody, Error = h2::Error, Future: Send + 'static> {
     // A demand for HTTP/1.1 would stop at a proxy and not reach the client.
     let is_client = connection.1 == Scheme::Https && !ingress.is_proxy(connection.0.0);
     service_fn(move |mut request: Request<Incoming>| {
         let base = ingress.receive(connection, &mut request);
+        request.extensions_mut().insert(close.clone());
         let must_downgrade = is_client && needs_http1(&request);
         let responding = router.clone().oneshot(request.map(Body::new));
         let responded = responded.clone();

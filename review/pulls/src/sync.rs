@@ -11,7 +11,7 @@ use platform_db::{Batch, Guard, ReadPoint, sql};
 use platform_jobs::Job;
 use storage_node_api::event::Kind;
 use storage_node_api::order::{Answer, Query};
-use tracker_core::{Change, CloseReason};
+use tracker_core::{Change, CloseReason, Topic};
 
 use crate::error::Result;
 use crate::follow::Fork;
@@ -134,7 +134,8 @@ impl Pulls {
         if !old.is_open() || (!is_changed && new.analysis == old.analysis) {
             return Ok(Some(new));
         }
-        let batch = self.changes(repository, &branches, old, new, actor).await?;
+        let mut batch = self.changes(repository, &branches, old, new, actor).await?;
+        Topic::issue(&old.issue).touch(self.db(), &mut batch);
         match self.db().execute(batch).await {
             Ok(_) => Ok(Some(self.reload(old).await?)),
             Err(error) if error.failed_guard().is_some() => Ok(None),

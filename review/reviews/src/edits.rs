@@ -5,7 +5,7 @@ use platform_db::Batch;
 use platform_jobs::Event;
 use review_pulls::Pull;
 use serde::{Deserialize, Serialize};
-use tracker_core::{Change, EntryId, IssueChanged};
+use tracker_core::{Change, EntryId, IssueChanged, Topic};
 
 use crate::{ReviewComment, Reviews, Thread};
 
@@ -40,6 +40,7 @@ impl Reviews {
             change,
             mentioned: Vec::new(),
         };
+        Topic::issue(&pull.issue).touch(self.db(), batch);
         event.publish(self.db(), batch)
     }
 }

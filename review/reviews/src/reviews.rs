@@ -5,7 +5,7 @@ use domain::{AccountId, Action, DbError, Page, Repository, Slice, Viewer};
 use platform_db::{Batch, Guard, SqlBuilder, sql};
 use platform_jobs::Event as _;
 use review_pulls::Pull;
-use tracker_core::{Change, Kind, Verdict, authorize, authorize_participant};
+use tracker_core::{Change, Kind, Topic, Verdict, authorize, authorize_participant};
 
 use crate::error::{Result, ReviewError};
 use crate::limits::{MESSAGE_CHARS, REVIEWS_PER_QUERY};
@@ -321,6 +321,7 @@ impl Reviews {
     pub(crate) async fn commit_change(&self, mut batch: Batch, pull: &Pull) -> Result<()> {
         let (repository, issue) = (pull.issue.repository_id, pull.issue.id);
         batch.push(crate::threads::recount(pull));
+        Topic::Issue(issue).touch(self.db(), &mut batch);
         ReviewsChanged { repository, issue }.publish(self.db(), &mut batch)?;
         self.db().execute(batch).await?;
         Ok(())

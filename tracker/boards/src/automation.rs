@@ -18,6 +18,7 @@ use crate::day::Day;
 use crate::filter::Filter;
 use crate::layout::{Layout, PartId, Rule, Trigger, by_id};
 use crate::limits::{ATTEMPTS, REPLAYED_EVENTS};
+use crate::live::{touch_card, touch_cards};
 use crate::owner::boards_of;
 
 fn trigger(change: &Change) -> Option<Trigger> {
@@ -30,6 +31,22 @@ fn trigger(change: &Change) -> Option<Trigger> {
         Change::Reopened => Trigger::Reopened,
         _ => return None,
     })
+}
+
+fn shows_on_card(change: &Change) -> bool {
+    matches!(
+        change,
+        Change::TitleChanged { .. }
+            | Change::LabelsChanged { .. }
+            | Change::Assigned { .. }
+            | Change::Unassigned { .. }
+            | Change::MilestoneChanged { .. }
+            | Change::DueChanged { .. }
+            | Change::DraftChanged { .. }
+            | Change::Closed { .. }
+            | Change::Merged { .. }
+            | Change::Reopened
+    )
 }
 
 /// A timeline entry. The opening has none, and counts as the position 0.
@@ -63,6 +80,9 @@ pub(crate) async fn on_change(tracker: Tracker, event: IssueChanged) -> Result<P
         tracker.db.execute(delete).await?;
     } else if trigger(&event.change).is_some() {
         Box::pin(run_on_boards(&tracker, &event)).await?;
+    }
+    if shows_on_card(&event.change) {
+        touch_cards(&tracker.db, event.issue).await?;
     }
     Ok(Progress::Done)
 }
@@ -242,7 +262,8 @@ impl Run<'_> {
             if !stored.as_ref().map_or(outcome.is_wanted, is_behind) {
                 return Ok(());
             }
-            let batch = self.save(&board, stored.as_ref(), &outcome.card)?;
+            let mut batch = self.save(&board, stored.as_ref(), &outcome.card)?;
+            touch_card(self.db, &mut batch, board.id, self.card.issue);
             let Err(error) = self.db.execute(batch).await else {
                 return Ok(());
             };

@@ -6,7 +6,7 @@ use platform_db::{Batch, Db, Guard, SqlBuilder, Statement, ToValue, id_type, sql
 use runtime::Timestamp;
 use serde::Deserialize;
 use tracker_core::query::{concat, fetch_in, has_room};
-use tracker_core::{State, TrackerError, validate_line, validate_required};
+use tracker_core::{State, Topic, TrackerError, validate_line, validate_required};
 use utoipa::ToSchema;
 
 use crate::Result;
@@ -136,6 +136,7 @@ async fn update<T>(
                 batch.push(merge_columns(board.id, column.id, first));
             }
         }
+        Topic::Board(board.id.0).touch(db, &mut batch);
         match db.execute(batch).await {
             Ok(_) => {
                 board.version += 1;

@@ -19,6 +19,7 @@ mod extract;
 mod filter;
 mod layout;
 mod limits;
+mod live;
 mod owner;
 mod pages;
 mod placement;
@@ -37,6 +38,8 @@ use platform_jobs::{Registry, Schedule};
 use tracker_core::{Tracker, TrackerError};
 use tracker_ui::Planning;
 use utoipa_axum::router::OpenApiRouter;
+
+pub use live::may_read_board;
 
 type Result<T, E = TrackerError> = std::result::Result<T, E>;
 

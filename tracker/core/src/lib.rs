@@ -51,6 +51,7 @@ mod sub_issues;
 mod subscriptions;
 mod tasks;
 mod timeline;
+mod topic;
 mod types;
 
 use std::sync::{Arc, PoisonError, RwLock};
@@ -98,6 +99,7 @@ pub use sub_issues::{SubIssueProgress, readable_sub_issues};
 pub use subscriptions::Subscription;
 pub use tasks::TaskEdit;
 pub use timeline::{EntryScope, has_readable_source};
+pub use topic::{Topic, TopicChanges};
 pub use types::{
     Attachment, AttachmentId, CloseReason, Comment, CommentDetails, EntryId, Issue, IssueDetails,
     IssueEdit, IssueId, Kind, Label, LabelEdit, LabelId, LabelOwner, Milestone, MilestoneEdit,
@@ -116,6 +118,7 @@ const SCHEMA: Schema = Schema {
         ("minimized comments", minimize::MIGRATION),
         ("sub-issues", sub_issues::MIGRATION),
         ("issue redirects", issues::transfer::MIGRATION),
+        ("topic changes", topic::MIGRATION),
     ],
 };
 

@@ -2,11 +2,11 @@
 
 use domain::permissions::Reason;
 use domain::{Repository, Viewer};
-use platform_db::{sql, text_enum};
+use platform_db::{Batch, sql, text_enum};
 
 use crate::access::is_writer;
 use crate::error::Result;
-use crate::{Comment, Issue, Post, Tracker, TrackerError};
+use crate::{Comment, Issue, Post, Topic, Tracker, TrackerError};
 
 /// `is_moderated` is set while someone other than its author has minimized a comment.
 pub(crate) const MIGRATION: &str = "
@@ -69,7 +69,9 @@ impl Tracker {
             reason.is_some() && actor != comment.author_id,
             is_writer(viewer, repository, issue.kind()),
         );
-        let changed = self.db.execute(update).await?.changed(0);
+        let mut batch = Batch::from(update);
+        Topic::issue(issue).touch(&self.db, &mut batch);
+        let changed = self.db.execute(batch).await?.changed(0);
         match self.comment_by_id(comment.id).await? {
             None => Err(TrackerError::NotFound),
             Some(_) if changed == 0 => Err(TrackerError::Forbidden(Reason::NotPermitted)),

@@ -10,7 +10,7 @@ use crate::limits::{IDS_PER_QUERY, ROWS_PER_QUERY};
 use crate::posts::post_exists;
 use crate::query::{concat, distinct, is_in};
 use crate::{
-    EntryId, Issue, IssueId, Post, REACTIONS, Reaction, ReactionCount, Tracker, TrackerError,
+    EntryId, Issue, IssueId, Post, REACTIONS, Reaction, ReactionCount, Topic, Tracker, TrackerError,
 };
 
 const OF_POST: &str = "FROM issue_reactions WHERE issue_id = $1 AND post_id = $2";
@@ -85,6 +85,7 @@ impl Tracker {
             );
             batch.push(sql!(update, issue, id));
         }
+        Topic::Issue(issue).touch(&self.db, &mut batch);
         let before: Option<Timestamp> = match self.db.execute(batch).await {
             Err(error) if error.failed_guard().is_some() => return Err(TrackerError::NotFound),
             result => result?.optional(before)?,

@@ -7,7 +7,10 @@ use platform_jobs::Event;
 
 use crate::query::concat;
 use crate::subscriptions::subscribe_participants;
-use crate::{Change, EntryId, Issue, IssueChanged, Reviewer, Source, Tracker};
+use crate::{Change, EntryId, Issue, IssueChanged, Reviewer, Source, Topic, Tracker};
+
+/// The batch size from which repeated changes no longer tell open pages, so that all statements fit.
+const CROWDED_BATCH: usize = 100;
 
 /// A change that was added to a batch.
 #[derive(Clone, Copy, Debug)]
@@ -95,6 +98,15 @@ impl Tracker {
     pub(crate) fn append(&self, batch: &mut Batch, event: &IssueChanged) -> Result<(), DbError> {
         if event.change.has_entry() {
             batch.push(insert_entry(event)?);
+        }
+        let source = match event.change {
+            Change::Closed { .. } => None,
+            _ => event.change.source(),
+        };
+        let is_repeated =
+            source.is_some() || event.change.account().is_some() || event.change.team().is_some();
+        if event.change != Change::Opened && (!is_repeated || batch.len() < CROWDED_BATCH) {
+            Topic::Issue(event.issue).touch_from(&self.db, batch, source.as_ref());
         }
         event.publish(&self.db, batch)
     }

@@ -12,6 +12,7 @@ mod editor;
 mod extension;
 mod limits;
 mod list;
+mod live;
 mod parts;
 mod triage;
 
@@ -21,6 +22,7 @@ pub use editor::{Editor, Uploads, files_field};
 pub use extension::{Planning, PlanningPages, TimeTracking};
 pub use list::own_list;
 pub use list::query::{Query, Term};
+pub use live::{follow, follow_manually};
 pub use parts::{
     IssueState, due_date, format_day, label_chip, open_with, parse_day, percent_done, picker,
     progress, side_section, state_icon, user_link,

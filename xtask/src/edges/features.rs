@@ -395,6 +395,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("tracker-api", &["tracker-core", "tracker-templates"]),
     ("tracker-boards", &["tracker-core", "tracker-ui"]),
     ("tracker-core", &[]),
+    ("tracker-live", &["tracker-boards", "tracker-core"]),
     ("tracker-notifications", &["tracker-core"]),
     (
         "tracker-pages",

@@ -12,6 +12,7 @@ use crate::board::{Board, BoardId, reload, to_json};
 use crate::day::Day;
 use crate::layout::{Layout, PartId, Values, find};
 use crate::limits::{ATTEMPTS, CARDS, VALUES_BYTES};
+use crate::live::touch_card;
 use crate::owner::{BoardOwner, Scope};
 
 /// A place in a column. If the neighbour has left the column, the card goes to the bottom.
@@ -184,6 +185,7 @@ impl Scope {
                 column,
                 edit.place.unwrap_or(Place::Bottom),
             ));
+            touch_card(db, &mut batch, board.id, issue.id);
             let Err(error) = db.execute(batch).await else {
                 return Ok((id, true));
             };
@@ -225,7 +227,8 @@ impl Scope {
         self.require(Action::Write)?;
         let (db, mut board) = (&self.tracker.db, board.clone());
         for _ in 0..ATTEMPTS {
-            let batch = self.prepare_edit(&board, card.id, edit).await?;
+            let mut batch = self.prepare_edit(&board, card.id, edit).await?;
+            touch_card(db, &mut batch, board.id, card.issue);
             match db.execute(batch).await {
                 Err(error) if error.failed_guard().is_some() => {
                     board = reload(db, board.id).await?
@@ -273,10 +276,9 @@ impl Scope {
     pub(crate) async fn remove_card(&self, board: &Board, issue: IssueId) -> Result<()> {
         self.require(Action::Write)?;
         let delete = "DELETE FROM board_cards WHERE issue_id = $1 AND board_id = $2";
-        self.tracker
-            .db
-            .execute(sql!(delete, issue, board.id))
-            .await?;
+        let mut batch = Batch::from(sql!(delete, issue, board.id));
+        touch_card(&self.tracker.db, &mut batch, board.id, issue);
+        self.tracker.db.execute(batch).await?;
         Ok(())
     }
 }

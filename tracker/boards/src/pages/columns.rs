@@ -28,8 +28,8 @@ pub(super) fn render(shown: &Shown<'_>) -> Markup {
         @if shown.is_writer {
             div #board-mover hidden { (Form::post(shown.visitor, target.path("/cards")).inline("")) }
             p #board-help .board-help.needs-script { (HELP) }
-            p #board-status .visually-hidden role="status" {}
-            div #board-error .alert.danger role="alert" hidden {}
+            p #board-status .visually-hidden role="status" data-keep {}
+            div #board-error .alert.danger role="alert" hidden data-keep {}
         }
     }
 }
@@ -89,7 +89,7 @@ fn field_chip(field: &Field, card: &Card, today: Day) -> Markup {
 fn render_card(shown: &Shown<'_>, card: &Card) -> Markup {
     let (related, name) = (&shown.cards.related, reference(&shown.target.scope, card));
     html! {
-        li.board-card data-card=(card.id) {
+        li.board-card data-card=(card.id) id={ "card-" (card.id) } draggable=[shown.is_writer.then_some("true")] {
             div.board-card-head {
                 (card.state)
                 span.truncate { (name) }

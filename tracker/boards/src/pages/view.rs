@@ -6,7 +6,8 @@ use frontend_ui::format::{encode_query, plural};
 use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
-use tracker_core::TrackerError;
+use tracker_core::{Topic, TrackerError};
+use tracker_ui::follow;
 
 use super::list::badges;
 use super::parts::view_look;
@@ -190,6 +191,7 @@ pub(super) async fn show(visitor: Visitor, target: Target) -> Result {
                 Some(message) => (Alert::error(message)),
                 None => (shown.view()),
             }
+            (follow(&visitor, &[Topic::Board(board.id.0)], &[]))
         }
     };
     page((&visitor, scope), &board.name, content, &errors).await
