@@ -227,8 +227,9 @@ impl Frame {
                 .count(count)
                 .current(own == tab)
         });
+        let pending = crate::files::pending_notice(page).await?;
         let header = self.conversation.header(self.summary(page).await?);
-        let content = html! { (header) (tabs("Pull request", links)) (content) };
+        let content = html! { (header) (tabs("Pull request", links)) (pending) (content) };
         self.conversation
             .context
             .page(&self.conversation.title(), content, errors)

@@ -6,13 +6,15 @@ use frontend_content::short_id;
 use frontend_core::error::public_message;
 use frontend_ui::error::PageError;
 use frontend_ui::form::CsrfForm;
-use frontend_ui::redirect::{Redirect, redirect};
+use frontend_ui::fragment;
+use frontend_ui::redirect::redirect;
 use frontend_ui::visitor::CurrentUser;
-use http::StatusCode;
 use review_reviews::{CommentId, ReviewError, ReviewId};
 use serde::Deserialize;
 
+use super::file::viewed_button;
 use super::limits::FORM_BYTES;
+use super::updates::Origin;
 use super::{back_url, parse_commit};
 use crate::frame::PullPage;
 
@@ -40,6 +42,8 @@ pub(super) struct ChangeForm {
     #[serde(default)]
     message: String,
     back: String,
+    #[serde(default)]
+    view: String,
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/change`
@@ -47,14 +51,15 @@ pub(super) async fn change(
     _: CurrentUser,
     page: PullPage,
     CsrfForm(form): CsrfForm<ChangeForm, FORM_BYTES>,
-) -> Result<Redirect, PageError> {
+) -> Result<Response, PageError> {
     let (reviews, viewer, repo, pull) = (page.reviews(), page.viewer(), page.repo(), &page.pull);
     let (comment, review, back) = (
         CommentId(form.id),
         ReviewId(form.id),
         back_url(&page, &form.back),
     );
-    Ok(match form.change {
+    let origin = Origin::new(&form.back, &form.view);
+    let next = match form.change {
         Change::Resolve | Change::Unresolve => {
             reviews
                 .resolve(
@@ -65,7 +70,11 @@ pub(super) async fn change(
                     matches!(form.change, Change::Resolve),
                 )
                 .await?;
-            redirect(format!("{back}#thread-{comment}"))
+            if page.visitor().wants_fragment() {
+                return Box::pin(origin.update_thread(&page, comment)).await;
+            }
+            let (thread, _) = reviews.comment(viewer, repo, pull, comment).await?;
+            redirect(format!("{back}#thread-{}", thread.id))
         }
         Change::DeleteComment => {
             reviews.delete_comment(viewer, repo, pull, comment).await?;
@@ -86,7 +95,11 @@ pub(super) async fn change(
             );
             redirect(Box::pin(changed).await?.path(repo, pull))
         }
-    })
+    };
+    if page.visitor().wants_fragment() && origin.is_diff() {
+        return Box::pin(origin.update_all(&page)).await;
+    }
+    Ok(next.into_response())
 }
 
 #[derive(Debug, Deserialize)]
@@ -97,14 +110,16 @@ pub(super) struct SuggestionsForm {
     #[serde(default)]
     message: String,
     back: String,
+    #[serde(default)]
+    view: String,
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/suggestions`
 pub(super) async fn apply_suggestions(
     _: CurrentUser,
-    page: PullPage,
+    mut page: PullPage,
     CsrfForm(form): CsrfForm<SuggestionsForm, FORM_BYTES>,
-) -> Result<Redirect, PageError> {
+) -> Result<Response, PageError> {
     let parse = |choice: &String| {
         let (id, version) = choice.split_once(':')?;
         Some((CommentId(id.parse().ok()?), Some(version.to_owned())))
@@ -119,15 +134,26 @@ pub(super) async fn apply_suggestions(
         &form.message,
     );
     let back = redirect(back_url(&page, &form.back));
-    match Box::pin(applied).await {
-        Ok(commit) => Ok(back.success(format!(
-            "Committed {} to {}.",
-            short_id(&commit),
-            page.pull.head_branch
-        ))),
-        Err(error) if is_refusal(&error) => {
-            Ok(back.error(format!("Could not apply: {}", public_message(&error))))
-        }
+    let (applied, origin) = (Box::pin(applied).await, Origin::new(&form.back, &form.view));
+    if page.visitor().wants_fragment() && origin.is_diff() {
+        applied?;
+        page.pull = page
+            .pulls()
+            .get(page.viewer(), page.repo(), page.pull.number())
+            .await?;
+        return Box::pin(origin.update_all(&page)).await;
+    }
+    match applied {
+        Ok(commit) => Ok(back
+            .success(format!(
+                "Committed {} to {}.",
+                short_id(&commit),
+                page.pull.head_branch
+            ))
+            .into_response()),
+        Err(error) if is_refusal(&error) => Ok(back
+            .error(format!("Could not apply: {}", public_message(&error)))
+            .into_response()),
         Err(error) => Err(error.into()),
     }
 }
@@ -140,9 +166,6 @@ pub(super) struct ViewedForm {
     /// The file's position in the diff.
     file: usize,
     back: String,
-    /// Whether the script sent the form, and needs no page.
-    #[serde(default)]
-    script: bool,
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/viewed`
@@ -157,8 +180,8 @@ pub(super) async fn set_viewed(
             .set_viewed(page.viewer(), page.repo(), &page.pull, file, form.viewed),
     )
     .await?;
-    Ok(match form.script {
-        true => StatusCode::NO_CONTENT.into_response(),
+    Ok(match page.visitor().wants_fragment() {
+        true => fragment(page.visitor(), viewed_button(form.file, form.viewed)),
         false => redirect(format!(
             "{}#diff-{}",
             back_url(&page, &form.back),

@@ -3,8 +3,8 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 
-use frontend_code_ui::load_file_diff;
-use frontend_content::{SizedCache, Weight, read_decoded_commit, sized_cache};
+use frontend_code_ui::{load_file_diff, mark_generated};
+use frontend_content::{SizedCache, Weight, decode_path, read_decoded_commit, sized_cache};
 use frontend_markup::diff::{Body, FileDiff, Hunk, Layout, LineKind, RenderedFile};
 use frontend_markup::highlight::Highlighter;
 use frontend_ui::error::PageError;
@@ -22,7 +22,8 @@ use super::limits::{
 };
 use crate::frame::PullPage;
 
-const PRUNED: &str = "The earlier commits are no longer available, so all changes are shown.";
+pub(super) const PRUNED: &str =
+    "The earlier commits are no longer available, so all changes are shown.";
 const CONFLICTS: &str = "The earlier changes conflict with the new base. \
     The old side shows these conflicts between markers.";
 
@@ -51,8 +52,8 @@ pub(super) struct Request {
 /// One page of a diff.
 #[derive(Default)]
 pub(super) struct Diff {
-    /// The number of changed files on all pages.
-    pub(super) total: usize,
+    /// The changed files on all pages.
+    pub(super) paths: Vec<String>,
     /// The number of rows of the file that is shown in pieces.
     pub(super) rows: usize,
     pub(super) files: Vec<File>,
@@ -70,6 +71,8 @@ pub(super) struct File {
     pub(super) version: String,
     /// Whether it has lines that are shown only in pieces.
     pub(super) is_long: bool,
+    pub(super) is_generated: bool,
+    pub(super) row_count: usize,
     pub(super) rendered: RenderedFile,
 }
 
@@ -80,7 +83,11 @@ impl Weight for Diff {
             .files
             .iter()
             .map(|file| file.rendered.size() + 8 * file.header.links.file.len());
-        files.sum::<usize>() + self.commits.len() * 4 * SUBJECT_CHARS
+        let paths = self
+            .paths
+            .iter()
+            .map(|path| path.len() + size_of::<String>());
+        files.chain(paths).sum::<usize>() + self.commits.len() * 4 * SUBJECT_CHARS
     }
 }
 
@@ -142,6 +149,7 @@ impl Request {
             if self.file.is_some() {
                 diff.rows = keep_piece(&mut header, self.offset);
             }
+            let is_generated = mark_generated(objects, &new_tree, change, &mut header)?;
             let rendered = RenderedFile::new(
                 &header,
                 self.layout,
@@ -155,10 +163,12 @@ impl Request {
                 header,
                 version: file_version(change),
                 is_long,
+                is_generated,
+                row_count: rendered.row_count(),
                 rendered,
             });
         }
-        diff.total = changes.len();
+        diff.paths = changes.iter().map(|it| decode_path(it.path())).collect();
         diff.commits = list_commits(services, analysis)?;
         Ok(diff)
     }

@@ -2,6 +2,10 @@
 
 /// The most files on one page.
 pub(super) const FILES_PER_PAGE: u32 = 100;
+/// The most rows that come with the page. Further files load as the reader nears them.
+pub(super) const INITIAL_ROWS: usize = 500;
+/// The most levels of the file tree.
+pub(super) const TREE_DEPTH: usize = 12;
 /// The most bytes of changed lines on one page. Further files are shown on request.
 pub(super) const PAGE_BYTES: usize = 4 << 20;
 /// The most bytes of changed lines of one file on such a page.

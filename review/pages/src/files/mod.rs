@@ -1,16 +1,21 @@
 //! The tab with a pull request's changed files, the forms for reviews, and reviews in the timeline.
 //!
-//! Forms for comments are pages of their own, which the script loads into the diff. Each carries
-//! `back`, the part of the return address that follows the pull request's path.
+//! Without scripts, forms for comments are pages of their own. With them, the diff is rendered once:
+//! its remaining lines, forms and changed threads arrive as fragments, which the scripts put in place.
 
 mod actions;
 mod comment;
 mod diff;
+mod file;
 mod limits;
+mod pending;
+mod query;
 mod review;
 mod tab;
 mod threads;
 mod toolbar;
+mod tree;
+mod updates;
 
 use std::sync::Arc;
 
@@ -23,6 +28,7 @@ use http::StatusCode;
 
 use crate::frame::PullPage;
 
+pub(crate) use pending::pending_notice;
 pub(crate) use review::timeline_reviews;
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
@@ -30,7 +36,13 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route(&path(""), get(tab::show))
         .route(&path("/comment"), get(comment::show).post(comment::save))
-        .route(&path("/review"), post(review::submit))
+        .route(&path("/review"), get(review::show).post(review::submit))
+        .route(&path("/lines"), get(file::lines))
+        .route(&path("/threads"), get(updates::show))
+        .route(
+            "/{owner}/{repo}/pulls/{index}/commits/{sha}",
+            get(query::show_commit),
+        )
         .route(&path("/change"), post(actions::change))
         .route(&path("/suggestions"), post(actions::apply_suggestions))
         .route(&path("/viewed"), post(actions::set_viewed))
@@ -39,7 +51,11 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
 pub(crate) fn assets() -> Vec<Asset> {
     vec![
         Asset::style(include_str!("files.css")),
-        Asset::script("review-files.js", include_str!("files.js")),
+        Asset::script("review-files.js", include_str!("review-files.js")),
+        Asset::script("review-forms.js", include_str!("review-forms.js")),
+        Asset::script("review-lines.js", include_str!("review-lines.js")),
+        Asset::script("review-threads.js", include_str!("review-threads.js")),
+        Asset::script("review-tree.js", include_str!("review-tree.js")),
     ]
 }
 

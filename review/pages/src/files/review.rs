@@ -18,8 +18,9 @@ use tracker_ui::{CommentCard, Editor, event_row};
 
 use super::actions::is_refusal;
 use super::limits::FORM_BYTES;
-use super::threads::{Place, ThreadView, line_label};
-use super::{back_url, parse_commit};
+use super::threads::{ThreadView, line_label};
+use super::updates::Origin;
+use super::{back_url, parse_commit, pending};
 use crate::frame::{PullPage, Tab};
 
 const VERDICTS: [(Verdict, &str, &str); 3] = [
@@ -65,6 +66,8 @@ impl ReviewForm {
         let choices = VERDICTS
             .map(|(verdict, label, text)| Choice::new(verdict.as_str(), label).description(text));
         Form::post(page.visitor(), page.url("/files/review"))
+            .fragment()
+            .draft(page.url("/files/review"))
             .errors(errors)
             .hidden("commit", &self.commit)
             .hidden("base", &self.base)
@@ -80,6 +83,35 @@ impl ReviewForm {
             )
             .submit("Submit review")
     }
+}
+
+/// `GET /{owner}/{repo}/pulls/{index}/files/review`: the pending review, with the form that submits it.
+pub(super) async fn show(_: CurrentUser, page: PullPage) -> Result<Response, PageError> {
+    let (reviews, viewer, pull) = (page.reviews(), page.viewer(), &page.pull);
+    let [Some(review), _] = reviews.own(viewer, pull).await? else {
+        return Ok(redirect(page.url("")).into_response());
+    };
+    let mut threads = reviews
+        .threads(viewer, page.repo(), pull, Span::of(pull))
+        .await?;
+    threads.retain(|thread| thread.comments.iter().any(|it| it.is_pending));
+    let (shown, origin) = (Vec::from_iter(&threads), Origin::new("/files/review", ""));
+    let view = Box::pin(ThreadView::load(&page, &shown, origin)).await?;
+    let form = ReviewForm {
+        body: review.body.clone(),
+        commit: review.commit.to_string(),
+        base: review.span().base.to_string(),
+        ..ReviewForm::default()
+    };
+    let content = html! {
+        div.review-form-page.review-finishing {
+            (Heading::section("Submit your review"))
+            (form.render(&page, &Errors::new()))
+            (pending::tools(&page, &Origin::default(), Some(&review)))
+            @for thread in &threads { (view.thread(thread)) }
+        }
+    };
+    Box::pin(page.render(Tab::Files, content, &Errors::new())).await
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/files/review`
@@ -109,7 +141,7 @@ pub(super) async fn submit(
                 .info(notice)
                 .into_response())
         }
-        Err(error) if is_refusal(&error) => {
+        Err(error) if is_refusal(&error) && !page.visitor().wants_fragment() => {
             let errors = Errors::from_failure("form", &error);
             let form = form
                 .render(&page, &errors)
@@ -149,7 +181,7 @@ pub(crate) async fn timeline_reviews(
             .is_some_and(|first| submitted.contains_key(&first.review_id))
     };
     let shown: Vec<&Thread> = threads.iter().filter(is_shown).collect();
-    let view = Box::pin(ThreadView::load(page, &shown, String::new(), true)).await?;
+    let view = Box::pin(ThreadView::load(page, &shown, Origin::default())).await?;
     let bodies: Vec<&str> = reviews.iter().map(|review| review.body.as_str()).collect();
     let bodies = page.context.tracker.render(viewer, repo, &bodies).await?;
     // A deleted review leaves nothing.
@@ -212,7 +244,7 @@ fn render(
                 (menu(page, view, review, has_verdict))
             }
             @if has_body { (card.render(page.visitor())) }
-            @for thread in started { (view.thread(thread, Place::Apart)) }
+            @for thread in started { (view.thread(thread)) }
             @for (thread, anchor) in replies {
                 p.review-reply.small { a href={ "#" (anchor) } { "Replied on " (thread.current_path()) ", " (line_label(thread)) } }
             }

@@ -6,29 +6,23 @@ use frontend_markup::diff::changed_words;
 use frontend_markup::highlight::Line;
 use frontend_ui::components::{Button, Link, Menu, Tone, badge};
 use frontend_ui::error::PageError;
-use frontend_ui::form::{Confirm, Form};
-use frontend_ui::format::{encode_query, plural};
+use frontend_ui::form::Form;
+use frontend_ui::format::plural;
 use frontend_ui::icons;
 use maud::{Markup, html};
 use review_reviews::{CommentId, Permissions, ReviewComment, Side, Suggestion, Thread};
 use tracker_core::Accounts;
 use tracker_ui::CommentCard;
 
+use super::pending::finish_link;
+use super::query::append;
+use super::updates::Origin;
 use crate::frame::PullPage;
-
-/// Where a thread is shown.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
-    /// Below its lines.
-    Inline,
-    /// Away from them, with its path and its hunk.
-    Apart,
-}
 
 /// The data needed to show the threads of one page.
 pub(super) struct ThreadView<'a> {
     page: &'a PullPage,
-    pub(super) back: String,
+    pub(super) origin: Origin,
     pub(super) permissions: Permissions,
     /// Whether suggestions can be added to the page's form `review-batch`.
     pub(super) has_batch: bool,
@@ -39,7 +33,7 @@ pub(super) struct ThreadView<'a> {
 }
 
 fn suggestion<'a>(thread: &Thread, comment: &'a ReviewComment) -> Option<Suggestion<'a>> {
-    Suggestion::parse(&comment.body).filter(|_| thread.side == Side::New)
+    Suggestion::parse(&comment.body).filter(|_| thread.side == Side::New && !thread.is_on_file)
 }
 
 fn is_applicable(thread: &Thread, comment: &ReviewComment) -> bool {
@@ -52,6 +46,7 @@ fn is_applicable(thread: &Thread, comment: &ReviewComment) -> bool {
 pub(super) fn line_label(thread: &Thread) -> String {
     let side = if thread.side == Side::Old { "old " } else { "" };
     match thread.lines() {
+        _ if thread.is_on_file => "the whole file".to_owned(),
         (first, last) if first == last => format!("{side}line {last}"),
         (first, last) => format!("{side}lines {first}–{last}"),
     }
@@ -59,7 +54,9 @@ pub(super) fn line_label(thread: &Thread) -> String {
 
 /// Renders the part of the diff that a thread quotes.
 pub(super) fn hunk(thread: &Thread) -> Markup {
-    let (header, rows) = thread.hunk.split_once('\n').unwrap_or_default();
+    let Some((header, rows)) = thread.hunk.split_once('\n') else {
+        return html! {};
+    };
     let first = |sign: char| {
         header
             .split(sign)
@@ -98,12 +95,11 @@ fn table<'a>(rows: impl Iterator<Item = ([Option<u32>; 2], Line<'a>)>) -> Markup
 }
 
 impl<'a> ThreadView<'a> {
-    /// Loads the authors and renders the texts. `is_at_head` says that the threads' positions are current.
+    /// Loads the authors and renders the texts.
     pub(super) async fn load(
         page: &'a PullPage,
         threads: &[&Thread],
-        back: String,
-        is_at_head: bool,
+        origin: Origin,
     ) -> Result<Self, PageError> {
         let (tracker, viewer, repo, pull) = (
             &page.context.tracker,
@@ -124,7 +120,7 @@ impl<'a> ThreadView<'a> {
             }
         }
         may_commit = may_commit
-            && is_at_head
+            && origin.follows_head(page)
             && pull.is_open()
             && permissions.participant.is_some()
             && page
@@ -157,10 +153,10 @@ impl<'a> ThreadView<'a> {
             .flat_map(|thread| thread.accounts())
             .collect();
         let accounts = tracker.accounts(authors).await?;
-        let has_batch = may_commit && !back.is_empty();
+        let has_batch = may_commit && origin.is_diff();
         Ok(Self {
             page,
-            back,
+            origin,
             permissions,
             has_batch,
             may_commit,
@@ -169,30 +165,50 @@ impl<'a> ThreadView<'a> {
         })
     }
 
-    pub(super) fn thread(&self, thread: &Thread, place: Place) -> Markup {
+    /// Returns the address of a thread in the diff; for an outdated one, in the diff where it began.
+    fn diff_url(&self, thread: &Thread) -> String {
+        let mut url = append(&self.page.url("/files"), "path", thread.current_path());
+        if thread.position.is_none() {
+            url = append(&url, "to", &thread.commit.to_string());
+        }
+        format!("{url}#thread-{}", thread.id)
+    }
+
+    /// Renders a thread. Below its line, the styles hide its path and its hunk.
+    pub(super) fn thread(&self, thread: &Thread) -> Markup {
         let resolver = thread.resolver_id.map(|id| self.accounts.get(id));
         let has_pending = thread.comments.iter().any(|comment| comment.is_pending);
-        let last = thread.comments.last().map_or(thread.id, |last| last.id);
+        let first = thread.comments.first().map_or(thread.id, |first| first.id);
+        let side = if thread.side == Side::Old { 'L' } else { 'R' };
+        let line = thread
+            .position
+            .as_ref()
+            .filter(|_| !thread.is_on_file)
+            .map(|it| format!("{side}{}", it.end_line));
         let (change, label) = match resolver {
             Some(_) => ("unresolve", "Unresolve conversation"),
             None => ("resolve", "Resolve conversation"),
         };
         html! {
-            details.review-thread id={ "thread-" (last) } open[resolver.is_none() || has_pending] {
+            details.review-thread id={ "thread-" (thread.id) } open[resolver.is_none() || has_pending]
+                data-path=(thread.current_path()) data-line=[line] data-append="review-arrivals" data-quote-scope {
                 summary {
-                    @if place == Place::Apart { span.mono { (thread.current_path()) } " " }
+                    span.mono.review-folded-path { (thread.current_path()) " " }
                     span.faint { "on " (line_label(thread)) " · " (plural(thread.comments.len() as u64, "comment", "comments")) }
                     @if thread.position.is_none() { " " (badge(Tone::Warning, "Outdated")) }
                     @if let Some(resolver) = &resolver { " " (badge(Tone::Success, format!("Resolved by {}", resolver.name))) }
                 }
-                @if place == Place::Apart { (hunk(thread)) }
+                // A summary is a button, which must not contain a link.
+                a.mono.review-path href=(self.diff_url(thread)) { (thread.current_path()) }
+                (hunk(thread))
                 @for comment in &thread.comments { (self.comment(thread, comment)) }
                 @if self.permissions.participant.is_some() {
                     div.row.review-thread-actions {
-                        (Button::link("Reply", self.form_url("reply", last)).small().icon(icons::LuReply).class("review-open"))
+                        (Button::link("Reply", self.form_url("reply", first)).small().icon(icons::LuReply).class("review-open review-reply-link"))
                         @if self.permissions.may_resolve(thread) {
-                            (self.form("/files/change").hidden("id", last).inline(Button::submit(label).small().value("change", change)))
+                            (self.form("/files/change").hidden("id", first).inline(Button::submit(label).small().value("change", change)))
                         }
+                        @if has_pending { (finish_link(self.page)) }
                     }
                 }
             }
@@ -200,24 +216,23 @@ impl<'a> ThreadView<'a> {
     }
 
     fn form(&self, path: &str) -> Form {
-        Form::post(self.page.visitor(), self.page.url(path)).hidden("back", &self.back)
+        self.origin.form(self.page, path)
     }
 
     fn form_url(&self, parameter: &str, id: CommentId) -> String {
-        self.page.url(&format!(
-            "/files/comment?{parameter}={id}&back={}",
-            encode_query(&self.back)
-        ))
+        self.origin
+            .url(self.page, &format!("/files/comment?{parameter}={id}"))
     }
 
     fn comment(&self, thread: &Thread, comment: &ReviewComment) -> Markup {
         let visitor = self.page.visitor();
         let menu = self.permissions.may_edit(comment).then(|| {
-            let delete = Confirm::new(visitor, self.page.url("/files/change"), "Delete comment")
-                .trigger(Button::plain("Delete").danger().icon(icons::LuTrash2))
-                .hidden("change", "delete_comment")
-                .hidden("id", comment.id)
-                .hidden("back", &self.back);
+            let delete = self.origin.confirm(
+                self.page,
+                ("delete_comment", comment.id),
+                "Delete comment",
+                "This cannot be undone.",
+            );
             let edit = Button::link("Edit", self.form_url("edit", comment.id))
                 .icon(icons::LuPencil)
                 .class("review-open");

@@ -2,27 +2,43 @@
 
 use frontend_content::short_id;
 use frontend_markup::diff::Layout;
-use frontend_ui::components::{Button, Link, Menu, counter};
-use frontend_ui::form::{Confirm, Errors, Field};
+use frontend_ui::components::{Button, Link, Menu};
+use frontend_ui::form::{Errors, Field};
 use frontend_ui::format::plural;
 use frontend_ui::icons;
 use git_id::ObjectId;
 use maud::{Markup, html};
 
+use super::pending;
+use super::query::{address, append, url_with};
 use super::review::ReviewForm;
-use super::tab::{FilesTab, address};
+use super::tab::FilesTab;
+use super::threads::ThreadView;
+use crate::frame::PullPage;
+
+/// Renders the button and the dialog that commit several suggestions.
+pub(super) fn batch_tools(page: &PullPage, view: &ThreadView<'_>) -> Markup {
+    let message =
+        Field::text("message", "Commit message").placeholder("Apply suggestions from code review");
+    html! {
+        div #review-batch-tools {
+            @if view.has_batch {
+                button.button.small.review-batch type="button" popovertarget="review-batch-dialog" { "Commit suggestions" }
+                dialog #review-batch-dialog popover aria-label="Commit suggestions" {
+                    h2 { "Commit the suggestions in the batch" }
+                    // The checkboxes of the suggestions name this form by its id.
+                    (view.origin.form(page, "/files/suggestions").id("review-batch").markup(message).submit("Commit suggestions"))
+                }
+            }
+        }
+    }
+}
 
 impl FilesTab<'_> {
     pub(super) fn toolbar(&self) -> Markup {
         let (visitor, request, files) = (self.page.visitor(), &self.request, &self.diff.files);
         let option = |label: &str, name: &str, value: &str| {
-            let others = address(self.page, &[name]);
-            let separator = if others.contains('?') { '&' } else { '?' };
-            Button::link(
-                label,
-                self.page.url(&format!("{others}{separator}{name}={value}")),
-            )
-            .small()
+            Button::link(label, url_with(self.page, name, value)).small()
         };
         let is_split = request.layout == Layout::Split;
         let viewed = files.iter().filter(|file| self.is_viewed(file)).count();
@@ -33,11 +49,12 @@ impl FilesTab<'_> {
                     (Button::link("All files", self.page.url(&address(self.page, &["file", "page"]))).small().icon(icons::LuArrowLeft))
                 }
                 span.grow.small {
-                    strong { (plural(self.diff.total as u64, "changed file", "changed files")) }
+                    strong { (plural(self.diff.paths.len() as u64, "changed file", "changed files")) }
                     @if request.has_comment_buttons && !files.is_empty() {
-                        span.faint { " · " span.review-viewed-count { (viewed) } " of " (files.len()) " viewed" @if files.len() < self.diff.total { " on this page" } }
+                        span.faint { " · " span.review-viewed-count { (viewed) } " of " (files.len()) " viewed" @if files.len() < self.diff.paths.len() { " on this page" } }
                     }
                 }
+                span #review-behind role="status" {}
                 @match request.ignores_whitespace {
                     true => { (option("Show whitespace", "whitespace", "show-all")) }
                     false => { (option("Hide whitespace", "whitespace", "ignore-all")) }
@@ -46,7 +63,7 @@ impl FilesTab<'_> {
                     (option("Unified", "style", "unified").pressed(!is_split))
                     (option("Split", "style", "split").pressed(is_split))
                 }
-                @if self.view.has_batch { (self.batch_dialog()) }
+                (batch_tools(self.page, &self.view))
                 @if request.has_comment_buttons {
                     (self.review_dialog())
                 } @else if visitor.user().is_none() {
@@ -56,14 +73,54 @@ impl FilesTab<'_> {
         }
     }
 
+    fn all_commits_url(&self) -> String {
+        let without = ["since", "from", "to", "commit", "file", "page", "path"];
+        self.page.url(&address(self.page, &without))
+    }
+
+    fn commit_url(&self, id: &ObjectId) -> String {
+        append(&self.all_commits_url(), "commit", &id.to_string())
+    }
+
+    /// Returns the position of the one commit that is shown.
+    fn shown_commit(&self) -> Option<usize> {
+        let shown: ObjectId = self.page.visitor().query("commit")?.parse().ok()?;
+        self.diff.commits.iter().position(|(id, _)| *id == shown)
+    }
+
+    /// Names the one commit that is shown, with links to its neighbours.
+    pub(super) fn commit_steps(&self) -> Markup {
+        let (commits, Some(at)) = (&self.diff.commits, self.shown_commit()) else {
+            return html! {};
+        };
+        let step = |label: &str, key, to: Option<usize>| {
+            let url = to
+                .and_then(|to| commits.get(to))
+                .map(|(id, _)| self.commit_url(id));
+            Button::link(label, url.as_deref().unwrap_or_default())
+                .small()
+                .hotkey(key)
+                .disabled(url.is_none())
+        };
+        let (id, subject) = &commits[at];
+        html! {
+            div.row.review-commit {
+                strong.grow.wrap { (subject) }
+                a.commit-id href={ (self.request.url) "/commit/" (id) } { (short_id(id)) }
+                div.button-group { (step("Previous commit", "p", at.checked_sub(1))) (step("Next commit", "n", Some(at + 1))) }
+            }
+        }
+    }
+
     fn range_menu(&self) -> Menu {
         let (visitor, request) = (self.page.visitor(), &self.request);
-        let all = self.page.url(&address(
-            self.page,
-            &["since", "from", "to", "file", "page"],
-        ));
-        let is_all = request.since.is_none() && request.span == request.whole;
-        let is_since_review = request.since.is_some() && visitor.query("from").is_none();
+        let (all, shown, commits) = (
+            self.all_commits_url(),
+            self.shown_commit(),
+            &self.diff.commits,
+        );
+        let is_all = shown.is_none() && request.since.is_none() && request.span == request.whole;
+        let is_since_review = request.since.is_some() && visitor.query("since").is_some();
         let label = match request.since {
             _ if is_all => "All commits".to_owned(),
             _ if is_since_review => "Since your last review".to_owned(),
@@ -74,10 +131,14 @@ impl FilesTab<'_> {
             ),
             None => format!("Up to {}", short_id(&request.span.head)),
         };
-        let since = format!(
-            "{all}{}since=review",
-            if all.contains('?') { '&' } else { '?' }
-        );
+        let label = shown.map_or(label, |at| {
+            format!("Commit {} of {}", at + 1, commits.len())
+        });
+        let since = append(&all, "since", "review");
+        let each = commits.iter().enumerate().map(|(at, (id, subject))| {
+            Link::new(format!("{} {subject}", short_id(id)), self.commit_url(id))
+                .current(shown == Some(at))
+        });
         let select = |name: &str, label: &str, default: &str, chosen: Option<ObjectId>| {
             html! {
                 label { (label)
@@ -107,30 +168,13 @@ impl FilesTab<'_> {
                 Link::new("Changes since your last review", since).current(is_since_review)
             }))
             .divider()
+            .links(each)
+            .divider()
             .item(form)
-    }
-
-    fn batch_dialog(&self) -> Markup {
-        let message = Field::text("message", "Commit message")
-            .placeholder("Apply suggestions from code review");
-        html! {
-            button.button.small.review-batch type="button" popovertarget="review-batch-dialog" { "Commit suggestions" }
-            dialog #review-batch-dialog popover aria-label="Commit suggestions" {
-                h2 { "Commit the suggestions in the batch" }
-                // The checkboxes of the suggestions name this form by its id.
-                form.fields #review-batch method="post" action=(self.page.url("/files/suggestions")) {
-                    input type="hidden" name="token" value=(self.page.visitor().csrf_token());
-                    input type="hidden" name="back" value=(self.view.back);
-                    (message)
-                    div.row.actions { (Button::submit("Commit suggestions").primary()) }
-                }
-            }
-        }
     }
 
     fn review_dialog(&self) -> Markup {
         let (page, pending) = (self.page, self.pending.as_ref());
-        let count = pending.map_or(0, |pending| pending.comment_count);
         let form = ReviewForm {
             body: pending
                 .map(|pending| pending.body.clone())
@@ -138,26 +182,18 @@ impl FilesTab<'_> {
             verdict: String::new(),
             commit: self.request.span.head.to_string(),
             base: self.request.span.base.to_string(),
-            back: self.view.back.clone(),
+            back: self.view.origin.back.clone(),
         };
-        let discard = pending.map(|pending| {
-            Confirm::new(page.visitor(), page.url("/files/change"), "Discard review")
-                .trigger(Button::plain("Discard review").danger().small())
-                .message("Your pending comments are deleted.")
-                .hidden("change", "delete_review")
-                .hidden("id", pending.id)
-                .hidden("back", &self.view.back)
-        });
+        // Outside the form, closing the dialog keeps the draft.
         html! {
-            button.button.small.primary type="button" popovertarget="review-dialog" {
-                @if pending.is_some() { "Finish your review " (counter(count)) } @else { "Review changes" }
-            }
+            (pending::finish_button(pending))
             dialog.review-dialog #review-dialog popover aria-labelledby="review-dialog-title" {
-                h2 #review-dialog-title { "Submit your review" }
-                @if let Some(discard) = discard {
-                    div.row.tools { span.grow.faint { (plural(count, "pending comment", "pending comments")) } (discard) }
+                div.row {
+                    h2.grow #review-dialog-title { "Submit your review" }
+                    button.button.small type="button" popovertarget="review-dialog" { "Close" }
                 }
-                (form.render(page, &Errors::new()).button(html! { button.button type="button" popovertarget="review-dialog" { "Close" } }))
+                (pending::tools(page, &self.view.origin, pending))
+                (form.render(page, &Errors::new()))
             }
         }
     }

@@ -9,12 +9,12 @@ use crate::start;
 const PULL: &str = "/alice/project/pulls/1";
 const FILES: &str = "/alice/project/pulls/1/files";
 
-fn url(rest: &str) -> String {
+pub(crate) fn url(rest: &str) -> String {
     format!("{FILES}{rest}")
 }
 
 /// Opens bob's pull request 1, which changes line 2 of `a.txt`. Returns alice's browser too.
-async fn with_pull() -> (Project, Browser) {
+pub(crate) async fn with_pull() -> (Project, Browser) {
     let project = start().await;
     project
         .commit("main", &[("a.txt", "one\ntwo\nthree\n")])
@@ -29,7 +29,7 @@ async fn with_pull() -> (Project, Browser) {
 
 /// Asserts that HTML has these parts in this order.
 #[track_caller]
-fn assert_in_order(html: &str, parts: &[&str]) {
+pub(crate) fn assert_in_order(html: &str, parts: &[&str]) {
     parts
         .iter()
         .fold(html, |rest, part| match rest.split_once(part) {
@@ -38,7 +38,7 @@ fn assert_in_order(html: &str, parts: &[&str]) {
         });
 }
 
-async fn comment(
+pub(crate) async fn comment(
     browser: &Browser,
     query: &str,
     fields: &[(&str, &str)],

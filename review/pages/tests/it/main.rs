@@ -5,6 +5,7 @@ mod conversation;
 mod files;
 mod merging;
 mod new;
+mod reviewing;
 mod stopped;
 
 use frontend_core::Module;
