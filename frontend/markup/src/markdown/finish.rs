@@ -8,7 +8,6 @@ use maud::{Render, html};
 use super::Options;
 use super::links::{self, LinkKind};
 use super::tokens::{Tag, Token, tokenize, unescape};
-use super::words::{self, Verbatim};
 use crate::highlight::{Highlighter, Language};
 use crate::limits::{MAX_HTML_BYTES, MAX_IMAGE_SOURCES};
 
@@ -28,20 +27,13 @@ pub(super) fn finish(html: &str, options: &Options<'_>) -> Option<String> {
     };
     // The open headings, by the index of their tag, and whether a link is open.
     let (mut headings, mut is_in_link) = (Vec::new(), false);
-    let (mut index, mut verbatim) = (0, Verbatim::default());
+    let mut index = 0;
     while let Some(token) = tokens.get(index) {
-        verbatim.track(token);
         match token {
-            Token::Text(text) => match options.word_linker.filter(|_| !verbatim.is_open()) {
-                Some(linker) => words::write(text, linker, &mut writer.output),
-                None => writer.output.push_str(text),
-            },
+            Token::Text(text) => writer.output.push_str(text),
             Token::Open(tag) if tag.name == "pre" => {
                 let rest = &tokens[index + 1..];
-                for consumed in &rest[..writer.code_block(tag, rest)] {
-                    verbatim.track(consumed);
-                    index += 1;
-                }
+                index += writer.code_block(tag, rest);
             }
             Token::Open(tag) => {
                 is_in_link |= tag.name == "a";

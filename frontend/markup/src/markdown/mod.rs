@@ -8,6 +8,8 @@
 //! 3. ammonia sanitises it. Safety rests on this stage and on the next one escaping what it writes.
 //! 4. `finish` adds heading anchors, resolves relative links and highlights code.
 //!
+//! [`add_links`] then links references, which depend on the reader.
+//!
 //! Ids from a document get the prefix `user-content-`, so they cannot collide with the page's ids.
 //! Headings also get an `<a name>` without the prefix, which browsers consult only if no id matches.
 
@@ -16,6 +18,7 @@ mod editing;
 mod finish;
 mod front_matter;
 mod links;
+mod plain;
 mod sanitize;
 mod tokens;
 mod words;
@@ -26,7 +29,8 @@ use maud::{Markup, PreEscaped, html};
 
 pub use editing::{emoji, task_marks};
 pub use links::{Link, LinkKind, RepositoryLinks, Resolver};
-pub use words::{WordLink, WordLinker};
+pub use plain::{link_remainder, render_plain, render_title};
+pub use words::{BareUrl, Linkable, WordLink, WordLinker, add_links};
 
 use crate::limits::{MAX_HTML_BYTES, MAX_MARKDOWN_BYTES};
 
@@ -44,8 +48,6 @@ pub struct Options<'a> {
     pub wiki_links: bool,
     /// Whether every line ending is a line break, as in comments and release notes.
     pub hard_breaks: bool,
-    /// Links words outside code and links, such as mentions.
-    pub word_linker: Option<&'a WordLinker<'a>>,
 }
 
 impl<'a> Options<'a> {
@@ -56,7 +58,6 @@ impl<'a> Options<'a> {
             directory: "",
             wiki_links: false,
             hard_breaks: false,
-            word_linker: None,
         }
     }
 }
@@ -91,10 +92,10 @@ pub fn render_fragment(text: &str, options: &Options<'_>) -> Result<Markup, Mark
     html.map(PreEscaped).ok_or(MarkdownError::TooComplex)
 }
 
-/// Returns the runs of text that [`Options::word_linker`] would be called with, in order.
+/// Returns the runs of text outside code and links, in order.
 pub fn linkable_text(text: &str) -> Result<Vec<String>, MarkdownError> {
     let html = sanitized_html(text, &Options::new(&Link::encoded_path))?;
-    Ok(words::linkable_text(&html))
+    Ok(Linkable::find(&html).runs)
 }
 
 fn sanitized_html(text: &str, options: &Options<'_>) -> Result<String, MarkdownError> {

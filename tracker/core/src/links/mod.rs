@@ -9,6 +9,8 @@ mod qualify;
 mod record;
 mod render;
 mod resolve;
+mod snippet;
+mod urls;
 
 pub(crate) use closing::read_pushed_commits;
 pub(crate) use qualify::qualify_comments;

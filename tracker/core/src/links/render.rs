@@ -5,15 +5,19 @@ use std::collections::HashMap;
 use domain::accounts::USER_IS_LISTED;
 use domain::permissions::visible_accounts;
 use domain::{Action, DbError, Repository, Unit, Viewer};
-use frontend_markup::markdown::{self, Link, Options, RepositoryLinks, Resolver, WordLink};
+use frontend_markup::markdown::{
+    self, Link, Linkable, Options, RepositoryLinks, Resolver, WordLink,
+};
 use git_store::View;
 use maud::{Markup, html};
 use platform_db::sql;
 use runtime::run_blocking;
 
-use super::parse::{Word, find_words, markdown_words};
+use super::parse::{Word, find_words};
 use super::record::mentioned_names;
 use super::resolve::{Targets, addresses};
+use super::snippet::SNIPPETS_PER_PAGE;
+use super::urls::{LocalUrl, Target};
 use crate::Tracker;
 use crate::attachments::is_uuid;
 use crate::error::Result;
@@ -23,6 +27,43 @@ use crate::query::{concat, distinct, is_in};
 /// The digits of a commit id that a link shows.
 const SHORT_ID: usize = 10;
 
+/// The most HTML that is searched without moving to another thread, in bytes.
+const INLINE_BYTES: usize = 8 << 10;
+
+/// What the texts of a page refer to.
+#[derive(Default)]
+struct References {
+    words: Vec<Word>,
+    urls: HashMap<String, LocalUrl>,
+    /// The links to lines of code that stand alone, in order.
+    permalinks: Vec<(String, LocalUrl)>,
+}
+
+impl References {
+    fn find(texts: &[Markup], bases: &[String]) -> Self {
+        let mut found = Self::default();
+        for text in texts {
+            let Linkable { runs, urls } = Linkable::find(&text.0);
+            let words = runs.iter().flat_map(|run| find_words(run));
+            found.words.extend(words.map(|(_, word)| word));
+            for bare in urls {
+                let Some(local) = LocalUrl::parse(&bare.url, bases) else {
+                    continue;
+                };
+                found.words.extend(local.issue().map(|address| Word::Issue {
+                    address,
+                    closes: false,
+                }));
+                match local.target {
+                    Target::Lines(_) if bare.is_alone => found.permalinks.push((bare.url, local)),
+                    _ => _ = found.urls.insert(bare.url, local),
+                }
+            }
+        }
+        found
+    }
+}
+
 /// The targets of a page's mentions and references that its reader may see.
 struct Links {
     repository: Repository,
@@ -31,6 +72,8 @@ struct Links {
     mentions: HashMap<String, String>,
     /// Full commit ids by the digits that were written.
     commits: HashMap<String, String>,
+    urls: HashMap<String, LocalUrl>,
+    snippets: HashMap<String, Markup>,
 }
 
 impl Links {
@@ -77,15 +120,30 @@ impl Links {
         })
     }
 
-    fn render(&self, text: &str) -> Markup {
-        let files = RepositoryLinks {
-            repository: format!("/{}", self.repository.full_name()),
-            revision: "HEAD".to_owned(),
-        };
-        let resolver = |link: &Link| match link.path.strip_prefix("attachments/") {
-            Some(uuid) if is_uuid(uuid) => format!("/{}", link.path),
-            _ => files.resolve(link),
-        };
+    /// Renders the address of an issue as `#1`, and that of a commit as its abbreviated id.
+    fn shorten(&self, url: &str) -> Option<Markup> {
+        let local = self.urls.get(url)?;
+        match local.target {
+            Target::Issue(number, note) => {
+                let (repository, issue) = self.issues.get(&local.issue()?)?;
+                Some(html! {
+                    a.issue-reference href=(url) title=(issue.title) {
+                        @if repository.key != self.repository.key { (repository.full_name()) } "#" (number) (note)
+                    }
+                })
+            }
+            Target::Commit(id) => {
+                let name = format!("{}/{}", local.repository.0, local.repository.1);
+                let is_own = name.eq_ignore_ascii_case(&self.repository.full_name());
+                Some(
+                    html! { a.commit-reference href=(url) { @if !is_own { (name) "@" } (&id.to_string()[..SHORT_ID]) } },
+                )
+            }
+            Target::Lines(_) => None,
+        }
+    }
+
+    fn apply(&self, texts: &[Markup]) -> Vec<Markup> {
         let linker = |run: &str| -> Vec<WordLink> {
             let words = find_words(run).into_iter();
             words
@@ -97,13 +155,31 @@ impl Links {
                 })
                 .collect()
         };
-        let options = Options {
-            hard_breaks: true,
-            word_linker: Some(&linker),
-            ..Options::new(&resolver)
+        let mut expanded = 0;
+        let mut replace = |bare: &markdown::BareUrl| match self.snippets.get(&bare.url) {
+            Some(code) if bare.is_alone && expanded < SNIPPETS_PER_PAGE => {
+                expanded += 1;
+                Some(code.clone())
+            }
+            _ => self.shorten(&bare.url),
         };
-        markdown::render(text, &options).unwrap_or_else(|_| html! { div.prose { pre { (text) } } })
+        texts
+            .iter()
+            .map(|text| markdown::add_links(text, &linker, &mut replace))
+            .collect()
     }
+}
+
+fn render_markdown(files: &RepositoryLinks, text: &str) -> Markup {
+    let resolver = |link: &Link| match link.path.strip_prefix("attachments/") {
+        Some(uuid) if is_uuid(uuid) => format!("/{}", link.path),
+        _ => files.resolve(link),
+    };
+    let options = Options {
+        hard_breaks: true,
+        ..Options::new(&resolver)
+    };
+    markdown::render(text, &options).unwrap_or_else(|_| html! { div.prose { pre { (text) } } })
 }
 
 impl Tracker {
@@ -118,13 +194,54 @@ impl Tracker {
     ) -> Result<Vec<Markup>> {
         let tasks = &*self.state.runtime.tasks;
         let texts: Vec<String> = texts.iter().map(|text| (*text).to_owned()).collect();
-        let parse = move || {
-            (
-                Vec::from_iter(texts.iter().flat_map(|text| markdown_words(text, &[]))),
-                texts,
-            )
+        let files = RepositoryLinks {
+            repository: format!("/{}", repository.full_name()),
+            revision: "HEAD".to_owned(),
         };
-        let (words, texts) = run_blocking(tasks, "find references", parse).await?;
+        let render = move || Vec::from_iter(texts.iter().map(|text| render_markdown(&files, text)));
+        let texts = run_blocking(tasks, "render comments", render).await?;
+        self.link_references(viewer, repository, texts).await
+    }
+
+    /// Renders a title, with links for the references that the viewer may see.
+    #[boxed::future]
+    pub async fn render_title(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        title: &str,
+    ) -> Result<Markup> {
+        let titles = vec![markdown::render_title(title)];
+        Ok(self
+            .link_references(viewer, repository, titles)
+            .await?
+            .remove(0))
+    }
+
+    /// Links the references in texts that `frontend_markup` rendered, shortens this server's addresses
+    /// and shows the code of permalinks, as far as the viewer may see them.
+    #[boxed::future]
+    pub async fn link_references(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        texts: Vec<Markup>,
+    ) -> Result<Vec<Markup>> {
+        let (tasks, bases) = (&*self.state.runtime.tasks, self.bases());
+        let is_short = texts.iter().map(|text| text.0.len()).sum::<usize>() <= INLINE_BYTES;
+        let find = move || (References::find(&texts, &bases), texts);
+        let (found, texts) = match is_short {
+            true => find(),
+            false => run_blocking(tasks, "find references", find).await?,
+        };
+        let References {
+            words,
+            urls,
+            permalinks,
+        } = found;
+        if words.is_empty() && urls.is_empty() && permalinks.is_empty() {
+            return Ok(texts);
+        }
         let links = Links {
             issues: Box::pin(self.targets(viewer, repository, &addresses(&words, LINKS_PER_PAGE)))
                 .await?,
@@ -132,10 +249,11 @@ impl Tracker {
             commits: Box::pin(self.commit_ids(viewer, repository, &words))
                 .await
                 .unwrap_or_default(),
+            snippets: Box::pin(self.snippets(viewer, repository, permalinks)).await,
+            urls,
             repository: repository.clone(),
         };
-        let render = move || Vec::from_iter(texts.iter().map(|text| links.render(text)));
-        Ok(run_blocking(tasks, "render comments", render).await?)
+        Ok(run_blocking(tasks, "link references", move || links.apply(&texts)).await?)
     }
 
     async fn mention_paths(
