@@ -8,6 +8,7 @@ pub mod limits;
 mod location;
 mod patch;
 mod status;
+mod subjects;
 mod summary;
 
 pub use comparison::render_comparison;
@@ -16,4 +17,5 @@ pub use diff::{diff_layout, diff_links, load_file_diff, mark_generated, render_d
 pub use location::{Location, commit_url, page_url, parent};
 pub use patch::patch_response;
 pub use status::{status_icon, status_link, status_rows};
+pub use subjects::Subjects;
 pub use summary::{CommitSummary, Person, Summaries, commit_list, signature_badge};

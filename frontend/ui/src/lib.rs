@@ -56,6 +56,7 @@ mod asset;
 pub mod components;
 mod compression;
 mod cookies;
+mod cross_links;
 pub mod error;
 pub mod form;
 pub mod format;
@@ -71,6 +72,7 @@ mod sub_path;
 mod theme;
 pub mod visitor;
 
+pub use cross_links::{CrossLinks, LinkSource};
 pub use icondata_core::Icon;
 /// The Lucide icons, such as `icons::LuStar`.
 pub use icondata_lu as icons;

@@ -13,6 +13,7 @@ use http::request::Parts;
 use http::{HeaderValue, StatusCode, Uri, header};
 use runtime::Timestamp;
 
+use crate::CrossLinks;
 use crate::error::PageError;
 use crate::form::check_own;
 use crate::form::submission::Submission;
@@ -32,6 +33,7 @@ pub struct Visitor {
     pub form_token: Option<String>,
     /// The path that selects the current tab, if it is not the request's.
     pub(crate) tab: Option<String>,
+    pub(crate) cross_links: CrossLinks,
     pub(crate) context: Arc<RequestContext>,
 }
 
@@ -80,6 +82,7 @@ impl Visitor {
             viewer: Viewer::Anonymous,
             form_token: None,
             tab: None,
+            cross_links: CrossLinks::default(),
             context: Arc::new(context),
         }
     }
@@ -207,7 +210,10 @@ impl<S: Sync> FromRequestParts<S> for Visitor {
     type Rejection = PageError;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, PageError> {
-        Self::of(&parts.extensions).cloned()
+        Ok(Self {
+            cross_links: parts.extensions.get().cloned().unwrap_or_default(),
+            ..Self::of(&parts.extensions)?.clone()
+        })
     }
 }
 
