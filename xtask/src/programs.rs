@@ -93,6 +93,7 @@ fn web_clients(names: &[String]) -> Result<(), String> {
         "browser",
         "identity",
         "collaboration",
+        "review",
         "boards",
         "forms",
         "security",

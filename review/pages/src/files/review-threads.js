@@ -1,6 +1,6 @@
-// Moves the threads and forms that arrive as fragments to their lines.
+// Moves the threads and forms that arrive as fragments to their lines, and fetches what others have changed.
 
-import { all, create } from "./ui.js";
+import { all, create, refresh } from "./ui.js";
 
 /** Returns the section of a file. @param {string | undefined | null} path */
 export const fileAt = (path) => document.querySelector(`.review-file-notes[data-path="${CSS.escape(path ?? "")}"]`)?.closest(".diff-file");
@@ -44,4 +44,9 @@ document.addEventListener("ui:update", () => {
     const count = String(file?.getElementsByClassName("review-thread").length);
     if (counter.textContent !== count) Object.assign(counter, { textContent: count, hidden: count === "0" });
   }
+});
+
+document.addEventListener("live:change", () => {
+  const source = document.getElementById("review-updates")?.getAttribute("action");
+  if (source) void refresh(source);
 });
