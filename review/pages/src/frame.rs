@@ -24,7 +24,8 @@ use review_merge::Merger;
 use review_pulls::{HeadBranch, Pull, Pulls};
 use review_reviews::Reviews;
 use serde::Deserialize;
-use tracker_ui::{Context, Conversation, user_link};
+use tracker_core::Topic;
+use tracker_ui::{Context, Conversation, follow, follow_manually, user_link};
 
 /// A tab of a pull request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,6 +134,16 @@ impl PullPage {
         CodePage::open(self.visitor().clone(), self.repo().clone()).await
     }
 
+    /// Makes a tab live. The diff is too heavy to load again, so its script updates the threads.
+    fn follow(&self, tab: Tab) -> Markup {
+        let issue = Topic::issue(&self.pull.issue);
+        let statuses = Topic::Statuses(self.repo().key, self.pull.head().to_string());
+        match tab {
+            Tab::Files => follow_manually(self.visitor(), &[issue]),
+            _ => follow(self.visitor(), &[issue, statuses], &[]),
+        }
+    }
+
     /// Loads what the header and the tabs show.
     pub(crate) async fn frame(&self) -> Result<Frame, PageError> {
         let (head, statuses) = (self.pull.head(), &self.visitor().state().forge.statuses);
@@ -216,7 +227,13 @@ impl Frame {
         let review = match &page.analyzer {
             Some(analyzer) => {
                 let count = analyzer.open_count(&page.pull).await?;
-                Some((Tab::Review, "Review", "/review", icons::LuScanSearch, count))
+                Some((
+                    Tab::Review,
+                    "Automated review",
+                    "/review",
+                    icons::LuScanSearch,
+                    count,
+                ))
             }
             None => None,
         };
@@ -229,7 +246,8 @@ impl Frame {
         });
         let pending = crate::files::pending_notice(page).await?;
         let header = self.conversation.header(self.summary(page).await?);
-        let content = html! { (header) (tabs("Pull request", links)) (pending) (content) };
+        let content =
+            html! { (header) (tabs("Pull request", links)) (pending) (content) (page.follow(tab)) };
         self.conversation
             .context
             .page(&self.conversation.title(), content, errors)

@@ -6,6 +6,7 @@
 mod actions;
 mod analysis;
 mod check_runs;
+mod conflicts;
 mod conversation;
 mod files;
 mod frame;
@@ -77,6 +78,10 @@ impl Module for PullPagesModule {
                 &pulls("/{index}/review"),
                 get(analysis::show).post(analysis::run_again),
             )
+            .route(
+                &pulls("/{index}/conflicts"),
+                get(conflicts::show).post(conflicts::submit),
+            )
             .route(&pulls("/{index}/merge"), post(merge_form::submit))
             .route(&pulls("/{index}/actions"), post(actions::apply))
             .route("/{owner}/{repo}/pull/{*rest}", get(from_github))
@@ -100,6 +105,10 @@ impl Module for PullPagesModule {
     fn assets(&self) -> Vec<Asset> {
         let mut assets = files::assets();
         assets.push(Asset::style(include_str!("../assets/pulls.css")));
+        assets.push(Asset::script(
+            "merge.js",
+            include_str!("../assets/merge.js"),
+        ));
         assets
     }
 }

@@ -11,6 +11,7 @@ use frontend_ui::format::plural;
 use frontend_ui::{Icon, icons};
 use maud::{Markup, Render, html};
 use review_merge::{PendingMerge, Requirement, RequirementKind, Requirements};
+use tracker_core::Verdict;
 use tracker_ui::user_link;
 
 use crate::frame::{Frame, PullPage, branch_link};
@@ -109,12 +110,13 @@ impl<'a> MergeBox<'a> {
     ) -> Result<(bool, Markup), PageError> {
         let page = self.page;
         let (merger, repo, pull) = (&page.merger, page.repo(), &page.pull);
-        let (requirements, pending, checks) = tokio::join!(
+        let (requirements, pending, checks, objections) = tokio::join!(
             Box::pin(merger.requirements(page.viewer(), repo, pull)),
             Box::pin(merger.pending(repo, pull)),
-            Checks::load(page, &self.frame.statuses)
+            Checks::load(page, &self.frame.statuses),
+            Box::pin(self.requested_changes())
         );
-        let (requirements, checks) = (requirements?, checks?);
+        let (requirements, checks, objections) = (requirements?, checks?, objections?);
         let may_merge = requirements.may_merge();
         let action = match pending? {
             Some(pending) => self.pending(&pending, may_merge).await?,
@@ -134,6 +136,7 @@ impl<'a> MergeBox<'a> {
         let content = html! {
             (self.stopped(may_resume))
             (self.requirements(&requirements))
+            (objections)
             @if let Some(state) = checks.state() {
                 details.merge-checks open[state != StatusState::Success] {
                     summary { (checks.title()) }
@@ -146,6 +149,33 @@ impl<'a> MergeBox<'a> {
             (self.footer(may_merge))
         };
         Ok((requirements.is_ready(), content))
+    }
+
+    /// Names the reviewers who request changes, whether or not a rule enforces that.
+    async fn requested_changes(&self) -> Result<Markup, PageError> {
+        let page = self.page;
+        let mut verdicts = page
+            .reviews()
+            .summary(page.repo(), &page.pull)
+            .await?
+            .verdicts;
+        verdicts.retain(|it| it.verdict == Verdict::ChangesRequested);
+        let reviewers = Vec::from_iter(verdicts.iter().map(|it| it.reviewer));
+        if reviewers.is_empty() {
+            return Ok(html! {});
+        }
+        let accounts = page.context.tracker.accounts(reviewers.clone()).await?;
+        let text = html! {
+            @for (index, id) in reviewers.iter().enumerate() { @if index > 0 { ", " } (user_link(&accounts.get(*id))) }
+            " asked for changes before this is merged."
+        };
+        Ok(row(
+            Tone::Warning,
+            icons::LuFileDiff,
+            "Changes were requested",
+            text,
+            "",
+        ))
     }
 
     fn stopped(&self, may_resume: bool) -> Markup {
@@ -224,6 +254,10 @@ impl<'a> MergeBox<'a> {
 
     fn conflicts(&self) -> Markup {
         let analysis = &self.page.pull.analysis;
+        let may_resolve = analysis.has_text_conflicts_only()
+            && self.frame.branch.writer.is_some()
+            && self.frame.branch.tip.is_some();
+        let action = html! { @if may_resolve { (Button::link("Resolve conflicts", self.page.url("/conflicts"))) } };
         let hidden = analysis
             .conflict_count
             .saturating_sub(analysis.conflicts.len());
@@ -232,14 +266,14 @@ impl<'a> MergeBox<'a> {
                 @for conflict in &analysis.conflicts { li { span { code { (conflict.path) } " " (conflict.reason) } } }
                 @if hidden > 0 { li { "and " (hidden) " more" } }
             }
-            "Resolve them on the command line, as shown below."
+            @if !may_resolve { "Resolve them on the command line, as shown below." }
         };
         let title = plural(
             analysis.conflict_count as u64,
             "file has conflicts",
             "files have conflicts",
         );
-        html! { @if analysis.conflict_count > 0 { (row(Tone::Warning, icons::LuTriangleAlert, title, text, "")) } }
+        html! { @if analysis.conflict_count > 0 { (row(Tone::Warning, icons::LuTriangleAlert, title, text, action)) } }
     }
 
     fn behind(&self) -> Markup {

@@ -118,8 +118,10 @@ pub(crate) async fn render(
     let (label, confirm) = labels(method, requirements);
     let has_message = !matches!(method, MergeMethod::Rebase | MergeMethod::FastForward);
     let form = Form::post(visitor, page.url("/merge#merge"))
+        .draft(format!("merge {} {}", page.pull.issue.id, method.as_str()))
         .hidden("method", method.as_str())
         .hidden("head", requirements.head)
+        .markup(html! { p.faint { "Method: " (method.label()) } })
         .field_if(
             has_message,
             Field::text("title", "Commit title").value(title),
@@ -147,6 +149,7 @@ pub(crate) async fn render(
                 (form)
             }
             @if methods.len() > 1 { (method_menu(page, methods, method)) }
+            @if !is_ready && requirements.may_override { span.faint { "You can also bypass the rules in the next step." } }
         }
     })
 }
@@ -157,9 +160,6 @@ fn labels(method: MergeMethod, requirements: &Requirements) -> (&'static str, &'
         (true, false) if method == MergeMethod::Merge => ("Merge pull request", "Confirm merge"),
         (true, false) => (method.label(), "Confirm merge"),
         (true, true) => ("Add to the merge queue", "Confirm and queue"),
-        (false, _) if requirements.may_override => {
-            ("Merge when ready, or bypass", "Enable auto-merge")
-        }
         (false, _) => ("Merge when ready", "Enable auto-merge"),
     }
 }
@@ -169,8 +169,11 @@ fn method_menu(page: &PullPage, methods: &[MergeMethod], method: MergeMethod) ->
         let href = page.url(&format!("?method={}#merge", other.as_str()));
         Link::new(other.label(), href).current(*other == method)
     };
-    let menu = Menu::new(method.label()).aria_label(format!("Merge method: {}", method.label()));
-    menu.class("quiet").right().links(methods.iter().map(link))
+    let menu = Menu::icon_only(
+        icons::LuChevronDown,
+        format!("Merge method: {}", method.label()),
+    );
+    menu.right().links(methods.iter().map(link))
 }
 
 /// Adds the buttons that wait for optional checks, and that override the rule.

@@ -50,7 +50,7 @@ pub(crate) async fn checks(page: PullPage) -> Result<Response, PageError> {
             }
             (reports)
         } @else {
-            (EmptyState::new(icons::LuListChecks, "No checks yet", "A CI system reports them as check runs or commit statuses through the REST API. A webhook can tell it about new commits."))
+            (EmptyState::new(icons::LuListChecks, "No checks yet", "Workflows that run on pushes or pull requests report here: add one in .github/workflows. Other CI systems can report check runs or commit statuses through the API."))
         }
     };
     frame

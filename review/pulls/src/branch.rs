@@ -52,7 +52,7 @@ pub enum UpdateStyle {
     Rebase,
 }
 
-const MAY_NOT_PUSH: PullError =
+pub(crate) const MAY_NOT_PUSH: PullError =
     PullError::Forbidden("you may not push to the head branch of this pull request");
 
 const AUTHOR_MAY_NOT_READ: PullError = PullError::Forbidden(
@@ -61,7 +61,7 @@ const AUTHOR_MAY_NOT_READ: PullError = PullError::Forbidden(
 
 impl Pulls {
     /// Fails unless the base's history may be copied to the head's repository.
-    async fn check_update_flow(
+    pub(crate) async fn check_update_flow(
         &self,
         repository: &Repository,
         pull: &Pull,
@@ -346,7 +346,7 @@ impl Pulls {
     }
 }
 
-fn check_update(repository: &Repository, pull: &Pull, style: UpdateStyle) -> Result<()> {
+pub(crate) fn check_update(repository: &Repository, pull: &Pull, style: UpdateStyle) -> Result<()> {
     if !pull.is_open() {
         return Err(PullError::CLOSED);
     } else if style == UpdateStyle::Rebase

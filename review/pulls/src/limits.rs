@@ -70,3 +70,12 @@ pub(crate) const LFS_REPAIR_INTERVAL: Duration = Duration::from_secs(600);
 /// The most pull requests whose history is searched for a commit: so many of the recently updated
 /// ones, and so many of those merged next after the commit was made.
 pub const SEARCHED_FOR_COMMIT: usize = 100;
+
+/// The most files whose conflicts are resolved without git.
+pub const RESOLVED_FILES: usize = 20;
+
+/// The most conflicts in those files together.
+pub const RESOLVED_HUNKS: usize = 200;
+
+/// The largest of those files, with both sides of its conflicts.
+pub const RESOLVED_FILE_BYTES: u64 = 1 << 20;

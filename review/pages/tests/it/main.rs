@@ -1,6 +1,7 @@
 //! Tests of the pages of pull requests, used without scripts.
 
 mod analysis;
+mod conflicts;
 mod conversation;
 mod files;
 mod merging;

@@ -165,3 +165,19 @@ async fn a_merge_can_wait_for_checks_that_no_rule_requires() {
     assert_has(&page, &["Auto-merge is enabled"]);
     assert_has(&report("success").await, &["was merged"]);
 }
+
+#[tokio::test]
+async fn requested_changes_show_even_if_no_rule_enforces_them() {
+    let project = start().await;
+    let (_, _, bob) = with_topic(&project).await;
+    for (event, part) in [
+        ("REQUEST_CHANGES", "Changes were requested"),
+        ("APPROVED", "!Changes were requested"),
+    ] {
+        let review = json!({ "event": event, "body": "Read it." });
+        project
+            .send("alice", "POST /pulls/1/reviews", review, 200)
+            .await;
+        assert_has(&bob.page(PULL).await, &["can be merged", part]);
+    }
+}

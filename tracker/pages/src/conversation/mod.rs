@@ -10,7 +10,8 @@ use frontend_ui::form::Errors;
 use frontend_ui::format::plural;
 use frontend_ui::redirect::redirect;
 use maud::html;
-use tracker_ui::{Conversation, Result, user_link};
+use tracker_core::Topic;
+use tracker_ui::{Conversation, Result, follow, user_link};
 
 /// `GET /{owner}/{repo}/issues/{index}`
 pub(crate) async fn show(page: Conversation) -> Result {
@@ -26,6 +27,7 @@ pub(crate) async fn show(page: Conversation) -> Result {
     };
     let content = html! {
         (page.header(summary))
+        (follow(&page.context.visitor, &[Topic::issue(issue)], &[]))
         div.columns { div { (timeline.render(|_| None)) (page.reply_form()) } (side_bar) }
     };
     page.context
