@@ -76,8 +76,9 @@ test('an issue is fixed by a reviewed pull request', NEEDS_BROWSER, async (t) =>
     await description.fill('one\ntwo');
     await description.selectText();
     await alice.press('Task list');
+    await description.press('Control+End');
     await alice.press('Bold');
-    assert.equal(await description.inputValue(), '- [ ] one\n- [ ] two****');
+    assert.equal(await description.inputValue(), '- [ ] one\n- [ ] **two**');
     await alice.submit('Create issue', { Title: 'Burns are 2% too long', Description: 'Gravity is **rounded**. @bob?' });
     await alice.page.waitForURL(/issues\/1$/);
   });

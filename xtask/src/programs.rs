@@ -96,6 +96,7 @@ fn web_clients(names: &[String]) -> Result<(), String> {
         "review",
         "boards",
         "forms",
+        "editor",
         "security",
         "sdk",
         "schema",

@@ -1,37 +1,104 @@
-// The Markdown editor: formatting, preview, pasted and dropped files, suggestions after "@", and Ctrl+Enter.
+// The Markdown editor: its buttons and keys, the preview, and pasted and dropped files.
 
-const SUGGESTIONS = 6;
+import { Completion } from "./editor-completion.js";
+import { FORMATS, continueList, isUrl, replace } from "./editor-text.js";
+import { all, create, csrfToken, enhance } from "./ui.js";
+
+const IS_APPLE = /Mac|iPhone|iPad/.test(navigator.userAgent);
+
+/** @type {Record<string, string>} The key of each format, after Ctrl or Command. */
+const KEYS = { bold: "B", italic: "I", code: "E", link: "K", quote: "Shift+.", numbers: "Shift+7", list: "Shift+8", tasks: "Shift+L" };
+
+/** @param {string} html */
+const parse = (html) => new DOMParser().parseFromString(html, "text/html");
+
+/** Names a key as `KEYS` does. Any key but a Latin letter counts by its position. @param {KeyboardEvent} event */
+function keyName({ key, code, shiftKey }) {
+  const name = /^[a-z]$/i.test(key) ? key.toUpperCase() : code.replace(/^(Digit|Key)/, "").replace("Period", ".");
+  return shiftKey ? `Shift+${name}` : name;
+}
 
 class Editor {
-  /** @param {Element} root */
-  constructor(root) {
-    const part = (/** @type {string} */ selector) => /** @type {HTMLElement} */ (root.querySelector(selector));
+  preview = create("div", { class: "issue-preview", "data-keep": "" });
+  status = create("p", { class: "faint small", role: "status", "data-keep": "" });
+  uploads = 0;
+
+  /** @param {HTMLElement} root @param {AbortSignal} signal */
+  constructor(root, signal) {
     this.root = root;
-    this.area = /** @type {HTMLTextAreaElement} */ (part("textarea"));
-    this.base = /** @type {HTMLAnchorElement} */ (part(".issue-editor-base")).href;
-    this.write = part(".issue-write");
-    this.previewButton = part(".issue-show-preview");
-    this.preview = part(".issue-preview");
-    this.mentions = part(".issue-mentions");
-    this.status = part(":scope > [role=status]");
+    this.area = /** @type {HTMLTextAreaElement} */ (root.querySelector("textarea"));
+    this.base = root.querySelector(".issue-editor-base")?.getAttribute("href");
+    this.tabs = all(root, ".issue-write, .issue-show-preview");
+    this.completion = new Completion(this.area, `${this.base}/completions`, signal);
+    root.append(this.preview, this.status);
+    root.dataset.keepAttributes = "class";
+    signal.addEventListener("abort", () => [this.preview, this.status].forEach((part) => part.remove()));
+    this.setUpButtons(signal);
+    this.listen(signal);
   }
 
-  /** @param {Event} event */
-  static of(event) {
-    const root = event.target instanceof Element ? event.target.closest(".issue-editor") : null;
-    return root && new Editor(root);
+  /** @param {AbortSignal} signal */
+  setUpButtons(signal) {
+    this.tabs.forEach((tab, index) => {
+      tab.dataset.keepAttributes = "aria-pressed";
+      tab.addEventListener("click", () => (index ? this.showPreview() : this.write()), { signal });
+    });
+    for (const button of all(this.root, "[data-format]")) {
+      const name = button.dataset.format ?? "";
+      if (KEYS[name]) button.title = `${button.ariaLabel} (${IS_APPLE ? "⌘" : "Ctrl"}+${KEYS[name]})`;
+      button.dataset.keepAttributes = "title";
+      button.addEventListener("click", () => this.format(name), { signal });
+    }
   }
 
-  /**
-   * Posts one field with the form's token. A refusal is thrown with the server's message.
-   * @param {string} route
-   * @param {FormData | URLSearchParams} body
-   * @param {(body: any) => void} fill
-   */
-  async post(route, body, fill) {
-    const token = this.area.form?.querySelector('[name="token"]');
-    body.append("token", token instanceof HTMLInputElement ? token.value : "");
-    fill(body);
+  /** @param {AbortSignal} signal */
+  listen(signal) {
+    const [{ root, area }, options] = [this, { signal }];
+    const onKey = (/** @type {KeyboardEvent} */ event) => {
+      if (event.isComposing || event.altKey || !this.handleKey(event)) return;
+      event.preventDefault();
+      event.stopPropagation();
+    };
+    const onDrag = (/** @type {DragEvent} */ event) => {
+      if (root.classList.toggle("dropping", event.dataTransfer?.types.includes("Files") ?? false)) event.preventDefault();
+    };
+    root.addEventListener("keydown", onKey, options);
+    root.addEventListener("dragover", onDrag, options);
+    root.addEventListener("dragleave", () => root.classList.remove("dropping"), options);
+    root.addEventListener("drop", (event) => this.receive(event, event.dataTransfer), options);
+    area.addEventListener("paste", (event) => this.paste(event), options);
+    // A browser cannot point at an empty field that the preview hides.
+    area.addEventListener("invalid", () => this.write(), options);
+    area.form?.addEventListener("reset", () => this.setPreviewing(false), options);
+    // A text that is sent before its upload ends would lack the link.
+    area.form?.addEventListener("submit", (event) => this.uploads > 0 && event.preventDefault(), options);
+  }
+
+  /** Returns whether the editor took a key. @param {KeyboardEvent} event */
+  handleKey(event) {
+    if (!event.ctrlKey && !event.metaKey) {
+      if (event.target !== this.area || event.shiftKey) return false;
+      return this.completion.handleKey(event.key) || (event.key === "Enter" && continueList(this.area));
+    }
+    // On Apple's systems, Ctrl with a letter moves the cursor.
+    const key = event.metaKey === IS_APPLE ? keyName(event) : "";
+    const format = Object.keys(KEYS).find((name) => KEYS[name] === key);
+    if (event.key === "Enter") all(this.area.form ?? this.root, "button.primary")[0]?.click();
+    else if (key === "Shift+P") this.tabs.find((tab) => tab.ariaPressed === "false")?.click();
+    else if (format) this.format(format);
+    else return false;
+    return true;
+  }
+
+  /** @param {string} name */
+  format(name) {
+    this.write();
+    FORMATS[name](this.area);
+    this.completion.close();
+  }
+
+  /** Posts a form and returns the response. A refusal is thrown with its message. @param {string} route @param {FormData | URLSearchParams} body */
+  async post(route, body) {
     const response = await fetch(`${this.base}/${route}`, { method: "POST", body });
     if (response.redirected) throw new Error("You are signed out. Sign in again in another tab.");
     const text = await response.text();
@@ -40,140 +107,74 @@ class Editor {
   }
 
   /** @param {boolean} isShown */
-  async showPreview(isShown) {
-    this.write.ariaPressed = String(!isShown);
-    this.previewButton.ariaPressed = String(isShown);
-    [this.area.hidden, this.preview.hidden] = [isShown, !isShown];
-    if (!isShown) return this.area.focus();
-    this.preview.textContent = this.area.value.trim() ? "Loading…" : "Nothing to preview.";
-    if (!this.area.value.trim()) return;
+  setPreviewing(isShown) {
+    [this.tabs[0].ariaPressed, this.tabs[1].ariaPressed] = [String(!isShown), String(isShown)];
+    this.root.classList.toggle("previewing", isShown);
+    this.preview.replaceChildren();
+  }
+
+  write() {
+    this.setPreviewing(false);
+    this.area.focus();
+  }
+
+  async showPreview() {
+    const text = this.area.value;
+    this.tabs[1].focus();
+    this.setPreviewing(true);
+    // A late response finds its note gone, and has no effect.
+    const note = this.preview.appendChild(new Text(text.trim() ? "Loading…" : "Nothing to preview."));
+    if (!text.trim()) return;
     try {
-      const page = parse(await this.post("preview", new URLSearchParams(), (body) => body.append("text", this.area.value)));
-      this.preview.replaceChildren(...(page.querySelector(".issue-preview")?.childNodes ?? []));
+      const page = parse(await this.post("preview", new URLSearchParams({ token: csrfToken(), text })));
+      note.replaceWith(...(page.querySelector(".issue-preview")?.childNodes ?? []));
     } catch (error) {
-      this.preview.textContent = /** @type {Error} */ (error).message;
+      note.data = /** @type {Error} */ (error).message;
     }
   }
 
-  /**
-   * Puts text around the selection, or, if `after` is empty, before each of its lines.
-   * @param {string} before
-   * @param {string} after
-   */
-  format(before, after) {
-    const { value, selectionStart, selectionEnd: end } = this.area;
-    const start = after ? selectionStart : value.slice(0, selectionStart).lastIndexOf("\n") + 1;
-    const selected = value.slice(start, end);
-    if (before === "`" && selected.includes("\n")) [before, after] = ["\n```\n", "\n```\n"];
-    const text = after ? selected : selected.replace(/\n(?!$)/g, `\n${before}`);
-    void this.showPreview(false);
-    this.area.setRangeText(before + text + after, start, end);
-    const last = start + before.length + text.length;
-    this.area.setSelectionRange(after ? last - text.length : last, last);
+  /** Uploads pasted files, and links the selection to a pasted URL. @param {ClipboardEvent} event */
+  paste(event) {
+    const pasted = event.clipboardData?.getData("text/plain");
+    // Spreadsheets copy a picture along with the text.
+    if (!pasted) return this.receive(event, event.clipboardData);
+    const { value, selectionStart: start, selectionEnd: end } = this.area;
+    const label = value.slice(start, end);
+    if (!isUrl(pasted) || !label.trim() || /\n|:\/\//.test(label) || value.slice(0, start).endsWith("](")) return;
+    event.preventDefault();
+    replace(this.area, start, end, `[${label}](${pasted})`);
   }
 
-  /** @param {File[]} files Uploads them, and writes links to them at the cursor. */
+  /** @param {Event} event @param {DataTransfer | null} data */
+  receive(event, data) {
+    this.root.classList.remove("dropping");
+    if (!data?.files.length) return;
+    event.preventDefault();
+    this.write();
+    this.uploads += 1;
+    void this.upload(Array.from(data.files)).finally(() => (this.uploads -= 1));
+  }
+
+  /** Uploads files, and writes links to them at the cursor. @param {File[]} files */
   async upload(files) {
     for (const file of files) {
       this.status.textContent = `Uploading ${file.name}…`;
-      this.root.classList.add("uploading");
+      const body = new FormData();
+      body.append("token", csrfToken());
+      body.append("files", file);
       try {
-        const { name, path } = JSON.parse(await this.post("attachments", new FormData(), (body) => body.append("files", file)));
+        const { name, path } = JSON.parse(await this.post("attachments", body));
         const label = name.replace(/[\\[\]<>*_`]/g, "\\$&");
-        const link = `${file.type.startsWith("image/") ? "!" : ""}[${label}](${path})\n`;
-        this.area.setRangeText(link, this.area.selectionEnd, this.area.selectionEnd, "end");
+        const [focused, cursor] = [document.activeElement, this.area.selectionEnd];
+        replace(this.area, cursor, cursor, `${file.type.startsWith("image/") ? "!" : ""}[${label}](${path})\n`);
+        if (focused instanceof HTMLElement) focused.focus({ preventScroll: true });
         this.status.textContent = "";
       } catch (error) {
         this.status.textContent = `${file.name} was not uploaded: ${/** @type {Error} */ (error).message}`;
         return;
-      } finally {
-        this.root.classList.remove("uploading");
       }
     }
   }
-
-  /** Offers the accounts on the page whose names begin with the word after an "@" at the cursor. */
-  suggest() {
-    const end = this.area.selectionEnd;
-    const typed = /(?:^|[\s(])@([\w.-]*)$/.exec(this.area.value.slice(Math.max(end - 60, 0), end))?.[1];
-    const marked = typed === undefined ? [] : document.querySelectorAll("[data-mention]");
-    const names = [...new Set(Array.from(marked, (element) => element.getAttribute("data-mention") ?? ""))];
-    const matching = names.filter((name) => name.toLowerCase().startsWith(typed?.toLowerCase() ?? ""));
-    const buttons = matching.slice(0, SUGGESTIONS).map((name) => {
-      const button = Object.assign(document.createElement("button"), { type: "button", className: "button small" });
-      button.textContent = `@${name}`;
-      button.addEventListener("click", () => {
-        this.area.setRangeText(`${name} `, end - (typed?.length ?? 0), end, "end");
-        this.area.focus();
-        this.mentions.replaceChildren();
-      });
-      return button;
-    });
-    buttons[0]?.append(Object.assign(document.createElement("kbd"), { textContent: "Tab" }));
-    this.mentions.replaceChildren(...buttons);
-  }
 }
 
-/** @param {string} html */
-function parse(html) {
-  return new DOMParser().parseFromString(html, "text/html");
-}
-
-/**
- * @param {Event} event
- * @param {DataTransfer | null} data
- */
-function receive(event, data) {
-  const editor = Editor.of(event);
-  editor?.root.classList.remove("dropping");
-  // Spreadsheets copy a picture along with the text.
-  if (!editor || !data?.files.length || (event.type === "paste" && data.types.includes("text/plain"))) return;
-  event.preventDefault();
-  void editor.upload(Array.from(data.files));
-}
-
-document.addEventListener("paste", (event) => receive(event, event.clipboardData));
-document.addEventListener("drop", (event) => receive(event, event.dataTransfer));
-document.addEventListener("dragleave", (event) => Editor.of(event)?.root.classList.remove("dropping"));
-document.addEventListener("dragover", (event) => {
-  const editor = Editor.of(event);
-  if (!editor || !event.dataTransfer?.types.includes("Files")) return;
-  event.preventDefault();
-  editor.root.classList.add("dropping");
-});
-
-document.addEventListener("click", (event) => {
-  const editor = Editor.of(event);
-  if (editor && [editor.write, editor.previewButton].some((button) => button === event.target)) {
-    void editor.showPreview(event.target === editor.previewButton);
-  }
-  const button = event.target instanceof Element && event.target.closest(".issue-formats > button");
-  if (button instanceof HTMLElement) editor?.format(button.dataset.before ?? "", button.dataset.after ?? "");
-});
-
-document.addEventListener("input", (event) => Editor.of(event)?.suggest());
-
-// A browser cannot point at an empty field that the preview hides.
-document.addEventListener("invalid", (event) => void Editor.of(event)?.showPreview(false), true);
-
-// A text that is sent before its upload ends would lack the link.
-document.addEventListener("submit", (event) => {
-  if (event.target instanceof Element && event.target.querySelector(".issue-editor.uploading")) event.preventDefault();
-});
-
-document.addEventListener("keydown", (event) => {
-  const editor = Editor.of(event);
-  if (!editor || event.isComposing) return;
-  const suggestion = event.target === editor.area && editor.mentions.querySelector("button");
-  if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
-    const button = editor.area.form?.querySelector("button.primary");
-    if (button instanceof HTMLButtonElement) button.click();
-  } else if (event.key === "Tab" && !event.shiftKey && suggestion) {
-    suggestion.click();
-  } else if (event.key === "Escape" && suggestion) {
-    editor.mentions.replaceChildren();
-  } else {
-    return;
-  }
-  event.preventDefault();
-});
+enhance(".issue-editor", (root, signal) => new Editor(root, signal));

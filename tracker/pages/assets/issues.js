@@ -1,13 +1,9 @@
-// Enhancements for lists, pickers and the timeline. Every page works without them.
+// Loads the hidden part of a long timeline, and selects all rows of a list.
 
-/**
- * @param {ParentNode} parent
- * @param {string} selector
- * @returns {HTMLElement[]}
- */
-function all(parent, selector) {
-  return Array.from(/** @type {NodeListOf<HTMLElement>} */ (parent.querySelectorAll(selector)));
-}
+import { all, closest, enhance, morph, visit } from "./ui.js";
+
+/** The link of the gap that is still to be loaded. Earlier gaps stay, hidden, because updates would bring them back. */
+const MORE = ".issue-gap.issue-entry:not([hidden]) a";
 
 let loadedPages = 0;
 
@@ -16,7 +12,7 @@ let loadedPages = 0;
  * @param {string} url
  * @param {string} selector
  */
-async function load(url, selector) {
+export async function fetchParts(url, selector) {
   const response = await fetch(url);
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   const suffix = `-${++loadedPages}`;
@@ -32,70 +28,77 @@ async function load(url, selector) {
   return found;
 }
 
-/** @param {HTMLAnchorElement} link Replaces the gap around it by the next piece of the timeline. */
+/** Shows the next piece of the timeline in place of a link's gap. @param {HTMLAnchorElement} link */
 async function loadMore(link) {
-  const gap = link.closest(".issue-gap");
-  for (const entry of await load(link.href, ".issue-entry")) {
+  const gap = /** @type {HTMLElement} */ (link.closest(".issue-gap"));
+  const entries = await fetchParts(link.href, ".issue-entry");
+  if (gap.hidden) return;
+  gap.hidden = true;
+  gap.dataset.keepAttributes = "hidden";
+  let last = gap;
+  for (const entry of entries) {
     if (document.getElementById(entry.id)) break;
-    gap?.before(entry);
+    Object.assign(entry.dataset, { keep: "", source: link.href });
+    last.after(entry);
+    last = entry;
     if (entry.matches(".issue-gap")) break;
   }
-  gap?.remove();
 }
+
+// New entries push old ones into the server's gap. A reader who has them on the page keeps them.
+enhance(".issue-gap.issue-entry:not([data-keep])", (gap, signal) => {
+  const measure = () => ({
+    hidden: Number(gap.textContent?.replace(/\D/g, "")),
+    entries: all(document, ".issue-gap.issue-entry ~ .issue-entry:not([data-keep])"),
+  });
+  let before = measure();
+  const restore = () => {
+    const now = measure();
+    for (const entry of before.entries.slice(0, Math.max(now.hidden - before.hidden, 0))) {
+      if (entry.isConnected) continue;
+      entry.dataset.keep = "";
+      now.entries[0]?.before(entry);
+    }
+    before = now;
+  };
+  document.addEventListener("ui:update", restore, { signal });
+});
+
+// The page that follows a form lacks the entries that were loaded later.
+document.addEventListener("ui:success", async (event) => {
+  const entry = closest(event, "form:not([data-fragment])")?.closest(".issue-entry[data-keep]");
+  if (!entry) return;
+  if (closest(event, "form[action*='/posts/'][action$='/delete']")) return entry.remove();
+  const source = entry.getAttribute("data-source") ?? "";
+  const [next] = await fetchParts(source, `#${entry.id}`).catch(() => []);
+  next?.setAttribute("data-source", source);
+  if (next) morph(entry, next);
+});
 
 /** Loads pieces until the comment in the address is on the page. */
 async function revealTarget() {
   const id = location.hash.slice(1);
   if (!/^(issuecomment|event)-\d+$/.test(id) || document.getElementById(id)) return;
   let link;
-  while (!document.getElementById(id) && (link = document.querySelector(".issue-gap.issue-entry a"))) {
+  while (!document.getElementById(id) && (link = document.querySelector(MORE))) {
     await loadMore(/** @type {HTMLAnchorElement} */ (link));
   }
   // Navigating scrolls to the comment and marks it.
   if (document.getElementById(id)) location.replace(location.href);
 }
 
-/** @param {HTMLAnchorElement} link Shows the form of the page that it leads to in place of the comment's text. */
-async function editInPlace(link) {
-  const text = link.closest(".issue-comment")?.querySelector(":scope > .inside");
-  link.closest("details")?.removeAttribute("open");
-  if (!(text instanceof HTMLElement) || text.hidden) return;
-  const [form] = await load(link.href, ".issue-edit");
-  form.classList.add("inside");
-  form.querySelector(".actions a")?.addEventListener("click", (event) => {
-    event.preventDefault();
-    form.remove();
-    text.hidden = false;
-  });
-  text.hidden = true;
-  text.before(form);
-  form.querySelector("textarea")?.focus();
-}
-
 document.addEventListener("click", (event) => {
-  const link = event.target instanceof Element ? event.target.closest("a") : null;
-  if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
-  const isEdit = link.matches('.issue-comment > header a[href*="/posts/"][href$="/edit"]');
-  if (!isEdit && !link.matches(".issue-gap.issue-entry a")) return;
+  const link = closest(event, MORE);
+  if (!(link instanceof HTMLAnchorElement) || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
-  (isEdit ? editInPlace : loadMore)(link).catch(() => location.assign(link.href));
+  loadMore(link).catch(() => visit(link.href));
 });
 
 document.addEventListener("input", ({ target }) => {
-  if (!(target instanceof HTMLInputElement)) return;
-  if (target.matches(".issue-select-all")) {
-    for (const box of all(document, '.issue-row [name="issue"]')) Object.assign(box, { checked: target.checked });
-  } else if (target.matches(".issue-picker-filter") && target.parentElement) {
-    const text = target.value.trim().toLowerCase();
-    for (const label of all(target.parentElement, "label")) label.hidden = !label.textContent?.toLowerCase().includes(text);
-  }
+  if (!(target instanceof HTMLInputElement) || !target.matches(".issue-select-all")) return;
+  for (const box of all(document, '.issue-row [name="issue"]')) Object.assign(box, { checked: target.checked });
 });
 
-// Enter in a picker's filter must not submit the form around it.
-document.addEventListener("keydown", (event) => {
-  const isFilter = event.target instanceof Element && event.target.matches(".issue-picker-filter");
-  if (isFilter && event.key === "Enter") event.preventDefault();
-});
-
+document.addEventListener("ui:navigate", () => void revealTarget());
 addEventListener("hashchange", () => void revealTarget());
 void revealTarget();
