@@ -14,6 +14,7 @@ mod api;
 mod approvals;
 mod auto;
 mod commit;
+pub mod conditions;
 mod error;
 mod events;
 mod intent;

@@ -28,3 +28,6 @@ pub const RECOVERY_DELAY: Duration = Duration::from_secs(10);
 
 /// How often a pending merge is checked for changes that have no event, such as that of a rule.
 pub const RECHECK_INTERVAL: Duration = Duration::from_secs(120);
+
+/// The most base branches that a search with `review:required` covers.
+pub const BASE_BRANCHES: usize = 100;

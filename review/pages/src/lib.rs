@@ -11,6 +11,7 @@ mod conversation;
 mod files;
 mod frame;
 mod limits;
+mod list;
 mod merge_box;
 mod merge_form;
 mod new;
@@ -35,7 +36,7 @@ use platform_db::Schema;
 use review_analysis::Analyzer;
 use review_merge::Merger;
 use tracker_core::Kind;
-use tracker_ui::Context;
+use tracker_ui::{Context, PullLists};
 
 /// Pages of pull requests.
 #[derive(Clone, Debug)]
@@ -44,6 +45,12 @@ pub struct PullPagesModule(Merger, Option<Analyzer>, Option<Checks>);
 impl PullPagesModule {
     /// Creates the module.
     pub fn new(merger: &Merger) -> Self {
+        let source = Arc::new(list::ListSource(merger.protection.clone()));
+        merger
+            .reviews
+            .pulls
+            .tracker
+            .add_extension(PullLists(source));
         Self(merger.clone(), None, None)
     }
 

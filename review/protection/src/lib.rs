@@ -103,6 +103,24 @@ impl Protection {
         Ok(branches.iter().map(of).collect())
     }
 
+    /// Returns the number of approvals that each of some branches requires. It reads the rules once.
+    #[boxed::future]
+    pub async fn required_approvals(
+        &self,
+        repository: &Repository,
+        branches: &[String],
+    ) -> Result<Vec<u32>, DbError> {
+        let rules = self.store.rules(repository).await?;
+        let required = |branch: &String| {
+            let counts = rules
+                .for_branch(branch)
+                .into_iter()
+                .map(|it| it.settings.required_approvals);
+            counts.max().unwrap_or(0)
+        };
+        Ok(branches.iter().map(required).collect())
+    }
+
     /// Returns the rules that apply to a branch, which is named without `refs/heads/`.
     #[boxed::future]
     pub async fn branch_rules(

@@ -34,14 +34,12 @@ impl Pulls {
     /// Lists the base branches of a repository's open pull requests.
     #[boxed::future]
     pub async fn open_bases(
-        &self,
+        db: &platform_db::Db,
         repository: &Repository,
         limit: usize,
     ) -> Result<Vec<String>, DbError> {
         let select = format!("SELECT DISTINCT p.base_branch {OPEN} LIMIT $2");
-        self.db()
-            .fetch_all(sql!(select, repository.key, limit))
-            .await
+        db.fetch_all(sql!(select, repository.key, limit)).await
     }
 
     /// Returns the forks of some pull requests whose code the viewer may read, and the base repository.

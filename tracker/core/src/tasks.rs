@@ -1,4 +1,4 @@
-//! Ticking the tasks of a body or a comment.
+//! Counting and ticking the tasks of a body or a comment.
 
 use domain::{Repository, Viewer};
 use frontend_markup::markdown::task_marks;
@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::error::Result;
 use crate::limits::ATTEMPTS;
-use crate::{IssueEdit, Post, Tracker, TrackerError};
+use crate::{Issue, IssueEdit, Post, Tracker, TrackerError};
 
 /// The new state of one task.
 #[derive(Clone, Copy, Debug, Deserialize)]
@@ -42,6 +42,25 @@ fn without_ticks(text: &str) -> String {
 }
 
 impl Tracker {
+    /// Returns the numbers of ticked tasks and of all tasks in the body of each issue.
+    #[boxed::future]
+    pub async fn task_counts(&self, issues: &[&Issue]) -> Result<Vec<(usize, usize)>> {
+        let has_box = |body: &str| ["[ ]", "[x]", "[X]"].iter().any(|it| body.contains(it));
+        let bodies = Vec::from_iter(
+            issues
+                .iter()
+                .map(|it| has_box(&it.body).then(|| it.body.clone())),
+        );
+        let count = |body: String| {
+            let marks = task_marks(&body);
+            let ticked = marks.iter().filter(|at| body.as_bytes()[**at] != b' ');
+            (ticked.count(), marks.len())
+        };
+        let count_all =
+            move || Vec::from_iter(bodies.into_iter().map(|it| it.map_or((0, 0), count)));
+        Ok(run_blocking(&*self.state.runtime.tasks, "count tasks", count_all).await?)
+    }
+
     /// Ticks or clears a task. Ticks since the user's version are kept; any other edit refuses it.
     #[boxed::future]
     pub async fn set_task(

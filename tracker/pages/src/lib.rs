@@ -18,6 +18,7 @@ use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
 use tracker_core::Tracker;
+pub use tracker_ui::open_work;
 
 use crate::conversation::{actions, posts, transfer};
 
@@ -100,6 +101,8 @@ impl Module for IssuePagesModule {
     fn assets(&self) -> Vec<Asset> {
         vec![
             Asset::style(include_str!("../assets/issues.css")),
+            Asset::style(include_str!("../assets/lists.css")),
+            Asset::script("list-keys.js", include_str!("../assets/list-keys.js")),
             Asset::script("issues.js", include_str!("../assets/issues.js")),
             Asset::script("editor.js", include_str!("../assets/editor.js")),
             Asset::script(

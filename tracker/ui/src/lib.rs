@@ -20,7 +20,9 @@ pub use context::{Context, Result, extract, page_error, refusal};
 pub use conversation::{CommentCard, Conversation, Timeline, event_row, post_action, post_anchor};
 pub use editor::{Editor, Uploads, files_field};
 pub use extension::{Planning, PlanningPages, TimeTracking};
+pub use list::dashboard::open_work;
 pub use list::own_list;
+pub use list::pulls::{PullLists, PullSource, PullSummary};
 pub use list::query::{Query, Term};
 pub use live::{follow, follow_manually};
 pub use parts::{

@@ -19,3 +19,6 @@ pub(crate) const RELATED: Slice = Slice {
     limit: tracker_core::limits::RELATIONS as u32,
     offset: 0,
 };
+
+/// The most rows in each list of the dashboard.
+pub(crate) const DASHBOARD_ROWS: u32 = 5;

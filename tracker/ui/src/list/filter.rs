@@ -7,8 +7,9 @@ use frontend_ui::error::PageError;
 use frontend_ui::visitor::Visitor;
 use http::StatusCode;
 use tracker_core::limits::QUERY_CHARS;
-use tracker_core::{IssueFilter, Kind, LabelId, Match, Sort, State, Tracker};
+use tracker_core::{Condition, IssueFilter, Kind, LabelId, Match, Sort, State, Tracker};
 
+use super::pulls::PullLists;
 use super::query::{Query, Term};
 use crate::context::Result;
 use crate::limits::QUALIFIERS;
@@ -47,6 +48,9 @@ fn subject(term: &Term) -> Option<String> {
     let value = term.value.to_lowercase();
     let subject = match (term.name.trim_start_matches('-'), value.as_str()) {
         ("label", _) => return None,
+        ("author" | "review" | "status" | "base" | "head", _) if term.name.starts_with('-') => {
+            return None;
+        }
         ("is", "open" | "closed") => "state",
         ("is", "issue" | "pr") => "type",
         ("is" | "no", value) => value.trim_start_matches("un"),
@@ -167,9 +171,35 @@ impl<'a> Search<'a> {
                         .ok_or_else(missing)?,
                 );
             }
-            _ => return Err(unknown()),
+            _ => {
+                let condition = self.condition(term).await?.ok_or_else(unknown)?;
+                self.filter.conditions.push(condition);
+            }
         }
         Ok(())
+    }
+
+    /// Returns the condition of a qualifier that has no field in the filter.
+    async fn condition(&self, term: &Term) -> Result<Option<Condition>> {
+        let name = term.name.trim_start_matches('-');
+        let condition = match (name, term.value.to_lowercase().as_str()) {
+            ("archived", "true") => Some(Condition::archived()),
+            ("archived", "false") => Some(Condition::archived().negate()),
+            ("author", login) => Some(Condition::author(self.account(login).await?)),
+            ("review" | "status" | "base" | "head", _) => {
+                match self.tracker.extension::<PullLists>() {
+                    Some(source) => {
+                        source
+                            .0
+                            .condition(self.repo.as_ref(), name, &term.value)
+                            .await?
+                    }
+                    None => None,
+                }
+            }
+            _ => None,
+        };
+        Ok(condition.map(|it| if name == term.name { it } else { it.negate() }))
     }
 
     /// Finds the labels with this name, or with one of the names between its commas.

@@ -1,12 +1,16 @@
 //! The lists of issues and of pull requests: a repository's, and the signed-in user's own.
 
 mod bulk;
+pub(crate) mod dashboard;
 mod filter;
+pub(crate) mod pulls;
 pub(crate) mod query;
 mod rows;
 
+use std::collections::HashMap;
+
 use axum::response::IntoResponse;
-use domain::{Action, Repository};
+use domain::{Action, Repository, Slice};
 use frontend_ui::components::{
     Alert, Avatar, Button, EmptyState, Heading, Link, Menu, Pager, icon, tabs,
 };
@@ -17,9 +21,10 @@ use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use frontend_ui::{Icon, icons};
 use maud::{Markup, Render, html};
-use tracker_core::{IssueDetails, Kind, State, StateCounts, Tracker, authorize};
+use tracker_core::{IssueDetails, IssueId, Kind, State, StateCounts, Tracker, authorize};
 
 use self::filter::{SORTS, Search};
+use self::pulls::{PullLists, PullSummary};
 use self::query::{Query, Term};
 use crate::context::{Context, Result, page_error};
 use crate::parts::{label_chip, search_path};
@@ -37,9 +42,9 @@ const ROLES: [(&str, &str); 4] = [
 #[boxed::future]
 pub async fn own_list(visitor: &Visitor, tracker: &Tracker, kind: Kind) -> Result {
     let list = List::load(visitor, tracker, None, kind).await;
-    let others = list
-        .query
-        .without(|term| ROLES.iter().any(|(_, name)| term.is(name, "@me")));
+    let others = list.query.without(|term| {
+        term.is("-author", "@me") || ROLES.iter().any(|(_, name)| term.is(name, "@me"))
+    });
     let roles = ROLES[..3 + usize::from(kind == Kind::Pull)]
         .iter()
         .map(|(label, name)| {
@@ -105,7 +110,7 @@ impl Context {
                     (Button::link("Labels", self.path("labels")).icon(icons::LuTag))
                     (Button::link("Milestones", self.path("milestones")).icon(icons::LuMilestone))
                 }
-                @if repo.archived.is_none() { (new.primary()) }
+                @if repo.archived.is_none() { (new.primary().hotkey("c")) }
             }
             @if bulk.is_some() { (bulk::form(self, card)) } @else { (card) }
             (list.pager())
@@ -119,16 +124,38 @@ struct List<'a> {
     visitor: &'a Visitor,
     kind: Kind,
     is_site_wide: bool,
+    /// The page that its filter links lead to; empty for the current one.
+    path: &'static str,
     query: Query,
     state: Option<State>,
     counts: StateCounts,
     items: Vec<IssueDetails>,
+    /// The numbers of ticked tasks and of all tasks, for each item.
+    tasks: Vec<(usize, usize)>,
+    pulls: HashMap<IssueId, PullSummary>,
     total: u64,
     /// The reason why the search failed.
     errors: Errors,
 }
 
 impl<'a> List<'a> {
+    fn new(visitor: &'a Visitor, repo: Option<&Repository>, kind: Kind, query: &str) -> Self {
+        Self {
+            visitor,
+            kind,
+            is_site_wide: repo.is_none(),
+            path: "",
+            query: Query::parse(query),
+            state: None,
+            counts: StateCounts::default(),
+            items: Vec::new(),
+            tasks: Vec::new(),
+            pulls: HashMap::new(),
+            total: 0,
+            errors: Errors::new(),
+        }
+    }
+
     async fn load(
         visitor: &'a Visitor,
         tracker: &Tracker,
@@ -140,17 +167,12 @@ impl<'a> List<'a> {
         } else {
             "is:open author:@me"
         };
-        let mut list = Self {
+        let mut list = Self::new(
             visitor,
+            repo,
             kind,
-            is_site_wide: repo.is_none(),
-            query: Query::parse(visitor.query("q").as_deref().unwrap_or(default)),
-            state: None,
-            counts: StateCounts::default(),
-            items: Vec::new(),
-            total: 0,
-            errors: Errors::new(),
-        };
+            visitor.query("q").as_deref().unwrap_or(default),
+        );
         if let Err(error) = Box::pin(list.search(tracker, repo)).await {
             list.errors = Errors::from_page_error("q", error);
         }
@@ -162,15 +184,35 @@ impl<'a> List<'a> {
         tracker: &Tracker,
         repo: Option<&Repository>,
     ) -> Result<(), PageError> {
-        let Search { repo, filter, .. } =
-            Search::resolve(self.visitor, tracker, repo, self.kind, &self.query).await?;
-        let (viewer, slice) = (&self.visitor.viewer, Pager::new(self.visitor).slice());
-        let (page, counts) = tokio::try_join!(
-            tracker.list(viewer, repo.as_ref(), &filter, slice),
-            tracker.counts(viewer, repo.as_ref(), &filter)
-        )?;
-        (self.state, self.counts, self.items, self.total) =
-            (filter.state, counts, page.items, page.total);
+        let visitor = self.visitor;
+        let search = Search::resolve(visitor, tracker, repo, self.kind, &self.query).await?;
+        let slice = Pager::new(visitor).slice();
+        let (fetched, counts) = tokio::join!(
+            self.fetch_rows(tracker, &search, slice),
+            tracker.counts(&visitor.viewer, search.repo.as_ref(), &search.filter)
+        );
+        (self.state, self.counts) = (search.filter.state, counts?);
+        fetched
+    }
+
+    async fn fetch_rows(
+        &mut self,
+        tracker: &Tracker,
+        search: &Search<'_>,
+        slice: Slice,
+    ) -> Result<()> {
+        let viewer = &self.visitor.viewer;
+        let page = tracker
+            .list(viewer, search.repo.as_ref(), &search.filter, slice)
+            .await?;
+        let issues = Vec::from_iter(page.items.iter().map(|it| &it.issue));
+        self.tasks = tracker.task_counts(&issues).await?;
+        if issues.iter().any(|it| it.is_pull)
+            && let Some(source) = tracker.extension::<PullLists>()
+        {
+            self.pulls = source.0.summaries(viewer, &page.items).await?;
+        }
+        (self.items, self.total) = (page.items, page.total);
         Ok(())
     }
 
@@ -214,13 +256,13 @@ impl<'a> List<'a> {
                         (self.state_tab(State::Open, icons::LuCircleDot, self.counts.open, "Open"))
                         (self.state_tab(State::Closed, icons::LuCheck, self.counts.closed, "Closed"))
                     }
-                    div.row.issue-filters { (filters) (menu("Sort").links(sorts)) }
+                    div.row.issue-filters { (filters) @if self.kind == Kind::Pull { (pulls::filters(self)) } (menu("Sort").links(sorts)) }
                     @if let Some(bulk) = bulk { (bulk) }
                 }
                 @if self.items.is_empty() {
                     (self.empty())
                 } @else {
-                    ul.list { @for item in &self.items { (rows::row(self, item, bulk.is_some())) } }
+                    (rows::render(self, bulk.is_some()))
                 }
             }
         }
@@ -268,7 +310,7 @@ impl<'a> List<'a> {
 
     /// Renders a link that adds a qualifier to the search, or removes it again.
     fn toggle(&self, name: &str, value: &str, content: impl Render) -> Markup {
-        let href = search_path("", &self.query.toggled(name, value));
+        let href = search_path(self.path, &self.query.toggled(name, value));
         html! { a href=(href) aria-current=[self.query.has(name, value).then_some("true")] { (content) } }
     }
 

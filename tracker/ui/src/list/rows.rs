@@ -9,7 +9,20 @@ use tracker_core::IssueDetails;
 use super::List;
 use crate::parts::{avatars, due_date, label_chip, state_icon};
 
-pub(super) fn row(list: &List<'_>, details: &IssueDetails, is_selectable: bool) -> Markup {
+pub(super) fn render(list: &List<'_>, is_selectable: bool) -> Markup {
+    html! {
+        ul.list data-list-keys {
+            @for (item, tasks) in list.items.iter().zip(&list.tasks) { (row(list, item, *tasks, is_selectable)) }
+        }
+    }
+}
+
+fn row(
+    list: &List<'_>,
+    details: &IssueDetails,
+    (ticked, tasks): (usize, usize),
+    is_selectable: bool,
+) -> Markup {
     let IssueDetails {
         issue,
         repository,
@@ -17,8 +30,9 @@ pub(super) fn row(list: &List<'_>, details: &IssueDetails, is_selectable: bool) 
         ..
     } = details;
     let (visitor, name) = (list.visitor, repository.full_name());
+    let pull = list.pulls.get(&issue.id);
     html! {
-        li.entry.issue-row {
+        li.entry.issue-row id={ "row-" (issue.id) } {
             @if is_selectable { input type="checkbox" name="issue" value=(issue.number) aria-label={ "Select #" (issue.number) }; }
             span.entry-icon { (state_icon(issue)) }
             div.grow {
@@ -37,6 +51,12 @@ pub(super) fn row(list: &List<'_>, details: &IssueDetails, is_selectable: bool) 
                         (list.toggle("milestone", &milestone.title, html! { (icon(icons::LuMilestone)) (milestone.title) }))
                     }
                     @if let Some(due) = issue.due { (due_date(visitor, due, !issue.is_closed)) }
+                    @if tasks > 0 {
+                        span { (icon(icons::LuListChecks)) " " (ticked) " of " (tasks) @if tasks == 1 { " task" } @else { " tasks" } }
+                    }
+                }
+                @if let Some(pull) = pull {
+                    div.meta.issue-pull { (pull.branches(list)) (pull.checks_link(&issue.path(repository))) (pull.review_badge(issue)) }
                 }
             }
             div.issue-counts {

@@ -6,14 +6,12 @@ use domain::repositories::RepositoryVisibility;
 use domain::statuses::StatusState;
 use github_core::Result;
 use github_core::search::{Range, Term};
+use review_merge::conditions::{review, review_required};
+use review_merge::limits::BASE_BRANCHES;
 use review_pulls::conditions as pulls;
-use review_reviews::conditions::verdicts;
-use tracker_core::{CloseReason, Condition, Kind, Measure, Verdict};
+use tracker_core::{CloseReason, Condition, Kind, Measure};
 
 use super::{Translator, find_login, invalid};
-
-/// The most base branches whose rules `review:required` reads.
-const BASE_BRANCHES: usize = 100;
 
 /// GitHub's qualifiers for which there is no filter here.
 const UNSUPPORTED: [&str; 8] = [
@@ -31,13 +29,8 @@ fn pull_without(condition: Condition) -> Condition {
     Condition::kind(Kind::Pull).and(condition.negate())
 }
 
-fn changes_requested() -> Condition {
-    verdicts(Verdict::ChangesRequested, 1)
-}
-
 /// Returns the condition of a qualifier that has a fixed set of values.
 fn keyword(name: &str, value: &str) -> Option<Condition> {
-    let approved = || verdicts(Verdict::Approved, 1);
     Some(match (name, value) {
         ("is" | "type", "issue") => Condition::kind(Kind::Issue),
         ("is" | "type", "pr" | "pull_request") => Condition::kind(Kind::Pull),
@@ -63,9 +56,7 @@ fn keyword(name: &str, value: &str) -> Option<Condition> {
         ("reason", "not_planned") => Condition::close_reason(CloseReason::NotPlanned),
         ("reason", "duplicate") => Condition::close_reason(CloseReason::Duplicate),
         ("status", "pending" | "success" | "failure") => pulls::status(StatusState::parse(value)?),
-        ("review", "approved") => approved().and(changes_requested().negate()),
-        ("review", "changes_requested") => changes_requested(),
-        ("review", "none") => pull_without(Condition::any(vec![approved(), changes_requested()])),
+        ("review", _) => review(value)?,
         _ => return None,
     })
 }
@@ -157,27 +148,14 @@ impl Translator<'_> {
         }))
     }
 
-    /// Matches open pull requests with fewer approvals than their base branch requires, and no objection.
     async fn review_required(&self) -> Result<Condition> {
         let too_wide = || {
             invalid(format!(
                 "review:required needs one repo: with at most {BASE_BRANCHES} base branches"
             ))
         };
-        let repository = self.repository().ok_or_else(too_wide)?;
-        let (service, protection) = (&self.merger.reviews.pulls, &self.merger.protection);
-        let branches = service.open_bases(repository, BASE_BRANCHES + 1).await?;
-        if branches.len() > BASE_BRANCHES {
-            return Err(too_wide());
-        }
-        let mut lacking = Vec::new();
-        for branch in branches {
-            let rules = protection.branch_rules(repository, &branch).await?;
-            if let Some(count @ 1..) = rules.iter().map(|it| it.required_approvals).max() {
-                lacking.push(pulls::base(&branch).and(verdicts(Verdict::Approved, count).negate()));
-            }
-        }
-        let settled = Condition::any(vec![Condition::closed(), changes_requested()]);
-        Ok(settled.negate().and(Condition::any(lacking)))
+        review_required(&self.merger.protection, self.repository())
+            .await?
+            .ok_or_else(too_wide)
     }
 }

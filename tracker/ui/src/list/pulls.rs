@@ -1,0 +1,141 @@
+//! The branches, checks and reviews in lists, which the module of pull requests supplies.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use domain::statuses::StatusState;
+use domain::{Repository, Viewer};
+use frontend_ui::components::{Tone, badge, icon};
+use frontend_ui::icons;
+use maud::{Markup, html};
+use tracker_core::{Condition, Issue, IssueDetails, IssueId};
+
+use super::{List, menu};
+use crate::context::Result;
+
+const REVIEW_FILTERS: [(&str, &str); 4] = [
+    ("none", "No reviews"),
+    ("required", "Review required"),
+    ("approved", "Approved"),
+    ("changes_requested", "Changes requested"),
+];
+const STATUS_FILTERS: [(&str, &str); 3] = [
+    ("success", "Successful"),
+    ("pending", "Pending"),
+    ("failure", "Failing"),
+];
+
+/// Reads what the tracker does not know of pull requests.
+#[async_trait]
+pub trait PullSource: Send + Sync {
+    /// Returns the summaries of the pull requests among items that the viewer may read.
+    async fn summaries(
+        &self,
+        viewer: &Viewer,
+        items: &[IssueDetails],
+    ) -> Result<HashMap<IssueId, PullSummary>>;
+
+    /// Returns the condition of `review:`, `status:`, `base:` or `head:`, or `None` for an unknown value.
+    async fn condition(
+        &self,
+        repository: Option<&Repository>,
+        name: &str,
+        value: &str,
+    ) -> Result<Option<Condition>>;
+}
+
+/// An extension of the tracker. With it, lists show and filter by the state of pull requests.
+#[derive(Clone)]
+pub struct PullLists(pub Arc<dyn PullSource>);
+
+/// What a row shows of a pull request.
+#[derive(Clone, Debug, Default)]
+pub struct PullSummary {
+    /// The branch that it merges into.
+    pub base_branch: String,
+    /// The branch that it comes from.
+    pub head_branch: String,
+    /// The owner of the fork that has this branch, if the viewer may read the fork.
+    pub head_owner: Option<String>,
+    /// The number of the head's checks in each state.
+    pub checks: Vec<(StatusState, u64)>,
+    /// The number of writers who approve.
+    pub approvals: u32,
+    /// The number of approvals that the base branch requires.
+    pub required_approvals: u32,
+    /// Whether a writer requests changes.
+    pub has_requested_changes: bool,
+}
+
+impl PullSummary {
+    /// Renders the combined state of the checks, as a link to their tab.
+    pub(super) fn checks_link(&self, path: &str) -> Markup {
+        let count = |applies: fn(StatusState) -> bool| -> u64 {
+            self.checks
+                .iter()
+                .filter(|it| applies(it.0))
+                .map(|it| it.1)
+                .sum()
+        };
+        let (total, passed) = (count(|_| true), count(StatusState::has_passed));
+        let (tone, symbol, number, state) = match count(StatusState::has_failed) {
+            0 if total == 0 => return html! {},
+            0 if passed == total => (Tone::Success, icons::LuCheck, passed, "passed"),
+            0 => (Tone::Warning, icons::LuCircleDot, total - passed, "pending"),
+            failed => (Tone::Danger, icons::LuX, failed, "failed"),
+        };
+        let noun = if total == 1 { "check" } else { "checks" };
+        html! {
+            a class={ "issue-checks " (tone.class()) } href={ (path) "/checks" } {
+                (icon(symbol)) (number) @if number < total { " of " (total) } " " (noun) " " (state)
+            }
+        }
+    }
+
+    /// Renders where the reviews of an open pull request stand.
+    pub(super) fn review_badge(&self, issue: &Issue) -> Markup {
+        let required = self.required_approvals;
+        match self.approvals {
+            _ if issue.is_closed => html! {},
+            _ if self.has_requested_changes => badge(Tone::Danger, "Changes requested"),
+            _ if issue.is_draft => badge(Tone::Neutral, "Draft"),
+            0 if required == 0 => html! {},
+            0 => badge(Tone::Warning, "Review required"),
+            given if given < required => {
+                badge(Tone::Warning, format!("{given} of {required} approvals"))
+            }
+            _ => badge(Tone::Success, "Approved"),
+        }
+    }
+
+    pub(super) fn branches(&self, list: &List<'_>) -> Markup {
+        let head =
+            html! { @if let Some(owner) = &self.head_owner { (owner) ":" } (self.head_branch) };
+        html! {
+            span.issue-branches {
+                (list.toggle("head", &self.head_branch, head))
+                (icon(icons::LuArrowRight)) span.visually-hidden { " into " }
+                (list.toggle("base", &self.base_branch, &self.base_branch))
+            }
+        }
+    }
+}
+
+/// Renders the menus that filter by reviews and by checks.
+pub(super) fn filters(list: &List<'_>) -> Markup {
+    let reviews = html! {
+        @for (value, label) in REVIEW_FILTERS {
+            @if value != "required" || !list.is_site_wide { (list.toggle("review", value, label)) }
+        }
+        @if list.visitor.user().is_some() {
+            (list.toggle("reviewed-by", "@me", "Reviewed by you"))
+            (list.toggle("review-requested", "@me", "Waiting for your review"))
+        }
+        (list.toggle("draft", "false", "Ready for review"))
+        (list.toggle("draft", "true", "Drafts"))
+    };
+    let checks =
+        html! { @for (value, label) in STATUS_FILTERS { (list.toggle("status", value, label)) } };
+    html! { (menu("Reviews").item(reviews)) (menu("Checks").item(checks)) }
+}
