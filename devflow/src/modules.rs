@@ -61,7 +61,7 @@ use tracker_boards::BoardsModule;
 use tracker_core::Tracker;
 use tracker_live::LiveModule;
 use tracker_notifications::NotificationsModule;
-use tracker_pages::IssuePagesModule;
+use tracker_pages::{IssuePagesModule, open_work};
 use tracker_time::TimeModule;
 
 use crate::config::Config;
@@ -113,7 +113,7 @@ pub(crate) fn features(
     let github = github(state, &merger, &ci, &webhooks, &releases);
     let mut modules: Modules = vec![
         Box::new(CodeModule),
-        Box::new(HomeModule),
+        home(tracker.clone()),
         Box::new(sso.clone()),
         Box::new(ScimModule::new(state, &sso)),
         Box::new(ActivityModule::new(state)),
@@ -151,6 +151,11 @@ pub(crate) fn features(
     ]);
     modules.extend([ci_modules, integrations, scanning].into_iter().flatten());
     Ok((modules, dispatch))
+}
+
+/// Returns the module of the dashboard and profiles.
+fn home(tracker: Tracker) -> Box<dyn Module> {
+    HomeModule::with_open_work(move |visitor| open_work(visitor, tracker.clone()))
 }
 
 /// Returns the modules of issues, boards, live pages, tracked time and notifications.

@@ -5,6 +5,7 @@ mod activity;
 mod api;
 mod limits;
 mod pages;
+mod work;
 
 use std::sync::Arc;
 

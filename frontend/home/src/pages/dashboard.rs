@@ -1,5 +1,6 @@
 //! `GET /`: the dashboard, or a welcome for visitors who are signed out.
 
+use axum::Extension;
 use axum::response::Response;
 use domain::organizations::{InvitationFilter, OrganizationFilter};
 use domain::repositories::{Filter, Sort};
@@ -17,16 +18,27 @@ use maud::{Markup, html};
 
 use crate::limits::SIDEBAR_ROWS;
 use crate::pages::{explore, feed, lists};
+use crate::work::OpenWork;
 
 const NEW_REPOSITORY: &str = "/repo/create";
 const NEW_ORGANIZATION: &str = "/org/create";
 
-pub(super) async fn show(visitor: Visitor) -> Result<Response, PageError> {
+pub(super) async fn show(
+    visitor: Visitor,
+    work: Option<Extension<OpenWork>>,
+) -> Result<Response, PageError> {
     let (title, content) = match visitor.user() {
         Some(user) => {
             let notice = withheld_access(&visitor, user).await?;
             let invitation = invitation_notice(&visitor, user).await?;
-            let dashboard = Box::pin(dashboard(&visitor, user)).await?;
+            let work = match work {
+                Some(Extension(render)) => render(visitor.clone()).await,
+                None => Ok(html! {}),
+            };
+            // The rest must work while an upgrade delays the tables of modules.
+            let failure = "Your pull requests and issues cannot be listed right now.";
+            let work = work.unwrap_or_else(|_| html! { (Alert::warning(failure)) });
+            let dashboard = Box::pin(dashboard(&visitor, user, work)).await?;
             ("Dashboard", html! { (notice) (invitation) (dashboard) })
         }
         None => ("Welcome", welcome(&visitor).await?),
@@ -84,7 +96,7 @@ async fn welcome(visitor: &Visitor) -> Result<Markup, PageError> {
     Ok(html! {
         div.home-hero {
             h1 { "Your team’s code, " span { "on your own servers" } }
-            p.lead { "Git repositories, releases, wikis and container images in one place." }
+            p.lead { "Git repositories, pull requests, issues, CI and packages in one place." }
             div.row {
                 (Button::link("Sign in", "/login").primary())
                 (Button::link("Explore repositories", explore::REPOSITORIES).icon(icons::LuCompass))
@@ -97,7 +109,7 @@ async fn welcome(visitor: &Visitor) -> Result<Markup, PageError> {
     })
 }
 
-async fn dashboard(visitor: &Visitor, user: &User) -> Result<Markup, PageError> {
+async fn dashboard(visitor: &Visitor, user: &User, work: Markup) -> Result<Markup, PageError> {
     let (forge, viewer) = (&visitor.state().forge, &visitor.viewer);
     let slice = Slice {
         limit: SIDEBAR_ROWS,
@@ -131,6 +143,7 @@ async fn dashboard(visitor: &Visitor, user: &User) -> Result<Markup, PageError> 
             div {
                 (Heading::page("Dashboard"))
                 @if repositories.total == 0 { (first_steps(visitor, user)) }
+                @if !work.0.is_empty() { div.home-work { (work) } (Heading::section("Activity")) }
                 (activity)
             }
             aside aria-label="Yours" {
