@@ -13,10 +13,22 @@ async fn assert_shows_one_node(server: &Process, address: &str) {
         303
     );
     let cluster = browser.page("/-/admin/cluster").await;
-    for text in ["At risk", "1 of 1", address, "cluster map", " free"] {
+    for text in [
+        "Healthy",
+        "Keep backups",
+        "1 of 1",
+        address,
+        "cluster map",
+        " free",
+    ] {
         assert!(cluster.contains(text), "{text} is missing in {cluster}");
     }
     assert!(!cluster.contains("not readable"), "{cluster}");
+    let overview = browser.page("/-/admin").await;
+    assert!(
+        overview.contains("Healthy") && !overview.contains("At risk"),
+        "{overview}"
+    );
     let storage = browser.page("/-/admin/storage").await;
     assert!(storage.contains("1 copy of each chunk"), "{storage}");
 }

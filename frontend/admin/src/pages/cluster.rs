@@ -14,9 +14,10 @@ use crate::storage::history::{History, Series};
 
 const NODES_UP: [(&str, Series); 1] = [("Nodes", |sample| sample.nodes_up)];
 
-pub(super) fn describe(health: Health) -> (&'static str, Tone) {
-    match health {
+pub(super) fn describe(report: &ClusterReport) -> (&'static str, Tone) {
+    match report.health {
         Health::Healthy => ("Healthy", Tone::Success),
+        Health::AtRisk if report.nodes.len() == 1 => ("Healthy", Tone::Success),
         Health::AtRisk => ("At risk", Tone::Warning),
         Health::Degraded => ("Degraded", Tone::Warning),
         Health::Unavailable => ("Unavailable", Tone::Danger),
@@ -48,7 +49,7 @@ pub(super) async fn show(
 }
 
 fn details(visitor: &Visitor, report: &ClusterReport, history: Option<History>) -> Markup {
-    let (health, tone) = describe(report.health);
+    let (health, tone) = describe(report);
     let led = report
         .groups
         .iter()
@@ -95,7 +96,7 @@ fn verdict(report: &ClusterReport) -> Alert {
         Health::Unavailable => "Writes fail:",
     };
     Alert::new(
-        describe(report.health).1,
+        describe(report).1,
         html! {
             p { (summary) }
             @if !report.problems.is_empty() { ul { @for problem in &report.problems { li.sentence { (problem) } } } }
@@ -117,7 +118,7 @@ fn nodes(report: &ClusterReport) -> Markup {
                         td { div.row {
                             @if node.usage.is_some() { (badge(Tone::Success, "up")) } @else { (badge(Tone::Danger, "down")) }
                             @if node.is_draining { (badge(Tone::Info, "draining")) }
-                            @if node.is_critical { (badge(Tone::Warning, "critical")) }
+                            @if node.is_critical && report.nodes.len() > 1 { (badge(Tone::Warning, "critical")) }
                         } }
                         td.optional { (node.location) }
                         td.admin-node {

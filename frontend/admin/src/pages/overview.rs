@@ -46,9 +46,7 @@ pub(super) async fn show(
         .await?;
     let report = cluster.report().await.ok();
     let latest = History::read(&visitor, report.as_ref()).await?.latest();
-    let (health, tone) = report
-        .as_ref()
-        .map_or(("Unknown", Tone::Warning), |report| describe(report.health));
+    let (health, tone) = report.as_ref().map_or(("Unknown", Tone::Warning), describe);
     let nodes = report.map_or("The nodes cannot be read".to_owned(), |report| {
         format!(
             "{} of {} up",
