@@ -132,7 +132,7 @@ pub(crate) fn features(
         Box::new(LifecycleModule::new(&packages, http.clone())),
         Box::new(OciModule::new(state, &upstreams).with_security(images)),
     ];
-    modules.extend(issue_tracking(&tracker));
+    modules.extend(issue_tracking(&tracker, &engine));
     modules.extend::<Modules>(vec![
         Box::new(protection.clone()),
         Box::new(pulls.clone()),
@@ -159,7 +159,7 @@ fn home(tracker: Tracker) -> Box<dyn Module> {
 }
 
 /// Returns the modules of issues, boards, live pages, tracked time and notifications.
-fn issue_tracking(tracker: &Tracker) -> Modules {
+fn issue_tracking(tracker: &Tracker, engine: &Engine) -> Modules {
     vec![
         Box::new(tracker.clone()),
         Box::new(IssueApiModule::new(tracker)),
@@ -167,7 +167,7 @@ fn issue_tracking(tracker: &Tracker) -> Modules {
         Box::new(BoardsModule::new(tracker)),
         Box::new(LiveModule::new(tracker)),
         Box::new(TimeModule::new(tracker)),
-        Box::new(NotificationsModule::new(tracker)),
+        Box::new(NotificationsModule::new(tracker).with_runs(engine)),
     ]
 }
 

@@ -194,6 +194,7 @@ impl Context {
             state: &self.state,
             viewer: &self.viewer,
             account: self.account,
+            includes_runs: false,
         }
     }
 

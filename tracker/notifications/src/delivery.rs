@@ -6,7 +6,7 @@ use domain::{AccountId, DbError, Repository, TeamId};
 use platform_db::{Batch, Db, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
-use tracker_core::{Change, Issue, IssueChanged, Tracker};
+use tracker_core::{Change, Issue, IssueChanged, Topic, Tracker};
 
 use crate::cleanup::delete_some;
 use crate::limits::RECIPIENTS;
@@ -139,13 +139,14 @@ pub(crate) async fn deliver(tracker: Tracker, job: Deliver) -> Result<Progress, 
         job.audience.team,
         &accounts,
     );
-    let mut batch = Batch::new();
+    let (mut batch, mut notified) = (Batch::new(), Vec::new());
     for recipient in recipients.await?.iter().filter(|it| !it.is_notified) {
         let (account, reason) = (recipient.id, job.reason(recipient, &issue));
         if reason == Reason::Watching && job.audience.followers != Followers::All {
             continue;
         }
         batch.push(notify(db, &notice, account, reason));
+        notified.push(account);
         if mail::is_enabled(&tracker.state) && recipient.wants_mail(reason) {
             SendMail {
                 notice,
@@ -158,6 +159,9 @@ pub(crate) async fn deliver(tracker: Tracker, job: Deliver) -> Result<Progress, 
     if accounts.len() == RECIPIENTS as usize {
         let after = accounts.last().copied();
         Deliver { after, ..job }.enqueue(db, &mut batch)?;
+    }
+    for account in notified {
+        Topic::Inbox(account).touch(db, &mut batch);
     }
     if !batch.is_empty() {
         db.execute(batch).await?;

@@ -2,16 +2,17 @@
 
 use std::collections::HashMap;
 
+use ci_engine::RunId;
 use domain::accounts::USER_IS_LISTED;
 use domain::permissions::readable_repositories;
 use domain::{AccountId, DbError, Page, Repository, RepositoryKey, Slice, Unit, Viewer};
 use frontend_core::AppState;
-use platform_db::{SqlBuilder, Statement, sql, text_enum};
+use platform_db::{Batch, SqlBuilder, Statement, sql, text_enum};
 use runtime::Timestamp;
 use serde::Deserialize;
-use tracker_core::{EntryId, Period};
+use tracker_core::{EntryId, Period, Topic};
 
-use crate::limits::BATCH;
+use crate::limits::{BATCH, FILTER_REPOSITORIES};
 use crate::notice::Reason;
 
 text_enum! {
@@ -25,7 +26,7 @@ text_enum! {
     }
 }
 
-/// A notification with its issue.
+/// A notification with its issue or its run.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Notification {
     pub(crate) id: i64,
@@ -34,6 +35,8 @@ pub(crate) struct Notification {
     pub(crate) reason: Reason,
     pub(crate) comment_id: Option<EntryId>,
     pub(crate) updated: Timestamp,
+    /// The failed run. With one, only `title` of the following fields has a meaning.
+    pub(crate) run_id: Option<RunId>,
     pub(crate) number: u64,
     pub(crate) title: String,
     pub(crate) is_pull: bool,
@@ -43,8 +46,11 @@ pub(crate) struct Notification {
 }
 
 impl Notification {
-    /// Returns the path of the issue's page.
+    /// Returns the path of the issue's or the run's page.
     pub(crate) fn path(&self, repository: &Repository) -> String {
+        if let Some(run) = self.run_id {
+            return format!("/{}/actions/runs/{run}", repository.full_name());
+        }
         let directory = if self.is_pull { "pulls" } else { "issues" };
         format!("/{}/{directory}/{}", repository.full_name(), self.number)
     }
@@ -60,9 +66,10 @@ impl Notification {
 }
 
 /// Selects notifications. The default selects all.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Filter {
-    pub(crate) id: Option<i64>,
+    pub(crate) ids: Option<Vec<i64>>,
+    pub(crate) reason: Option<Reason>,
     pub(crate) statuses: Option<Vec<Status>>,
     /// The values of `is_pull`.
     pub(crate) kinds: Option<Vec<bool>>,
@@ -74,7 +81,7 @@ pub(crate) struct Filter {
 impl Filter {
     pub(crate) fn id(id: i64) -> Self {
         Self {
-            id: Some(id),
+            ids: Some(vec![id]),
             ..Self::default()
         }
     }
@@ -87,18 +94,20 @@ impl Filter {
     }
 }
 
-/// The notifications of a viewer's account whose issues the viewer may read now.
+/// The notifications of a viewer's account whose subjects the viewer may read now.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Inbox<'a> {
     pub(crate) state: &'a AppState,
     pub(crate) viewer: &'a Viewer,
     pub(crate) account: AccountId,
+    /// Whether it has those about runs, for which Gitea's API has no subject type.
+    pub(crate) includes_runs: bool,
 }
 
 impl Inbox<'_> {
     fn select(&self, columns: &str, filter: &Filter) -> SqlBuilder {
         let select = format!(
-            "SELECT {columns} FROM notifications n JOIN issues i ON i.id = n.issue_id WHERE n.account_id = $1 \
+            "SELECT {columns} FROM notifications n LEFT JOIN issues i ON i.id = n.issue_id WHERE n.account_id = $1 \
              AND EXISTS (SELECT 1 FROM repositories r JOIN users u ON u.id = r.owner_id \
              WHERE r.id = n.repository_id AND r.state || '' = 'active' AND {USER_IS_LISTED} \
              AND CASE WHEN i.is_pull = 1 THEN"
@@ -107,10 +116,17 @@ impl Inbox<'_> {
         let mut query = SqlBuilder::new(sql!(select, self.account));
         query
             .push(readable_repositories(self.viewer, Unit::Pulls))
-            .push(sql!("ELSE"));
-        query
-            .push(readable_repositories(self.viewer, Unit::Issues))
-            .push(sql!("END)"));
+            .push(sql!("WHEN i.is_pull = 0 THEN"));
+        query.push(readable_repositories(self.viewer, Unit::Issues));
+        if self.includes_runs {
+            query
+                .push(sql!("WHEN n.run_id IS NOT NULL THEN"))
+                .push(readable_repositories(self.viewer, Unit::Actions));
+        }
+        query.push(sql!("END)"));
+        if let Some(ids) = &filter.ids {
+            query.push_in("AND n.id", ids);
+        }
         if let Some(statuses) = &filter.statuses {
             query.push_in("AND n.status", statuses);
         }
@@ -118,13 +134,16 @@ impl Inbox<'_> {
             query.push_in("AND i.is_pull", kinds);
         }
         let conditions: [Option<Statement>; 5] = [
-            filter.id.map(|id| sql!("AND n.id = $1", id)),
+            filter.reason.map(|it| sql!("AND n.reason = $1", it)),
             filter
                 .repository
-                .map(|key| sql!("AND n.repository_id = $1 AND i.repository_id = $1", key)),
-            filter
-                .number
-                .map(|number| sql!("AND i.number = $1", number)),
+                .map(|key| sql!("AND n.repository_id = $1", key)),
+            filter.number.map(|number| {
+                sql!(
+                    "AND i.number = $1 AND i.repository_id = n.repository_id",
+                    number
+                )
+            }),
             filter
                 .updated
                 .since
@@ -147,7 +166,9 @@ impl Inbox<'_> {
         slice: Slice,
     ) -> Result<Page<(Notification, Repository)>, DbError> {
         let columns = "n.id, n.repository_id, n.status, n.reason, n.comment_id, n.updated, \
-             i.number, i.title, i.is_pull, i.is_closed, i.is_draft, i.merged";
+             n.run_id, coalesce(i.number, 0) AS number, coalesce(i.title, n.title) AS title, \
+             coalesce(i.is_pull, 0) AS is_pull, coalesce(i.is_closed, 0) AS is_closed, \
+             coalesce(i.is_draft, 0) AS is_draft, i.merged";
         let query = self
             .select(columns, filter)
             .push(sql!("ORDER BY n.updated DESC, n.id"))
@@ -178,6 +199,37 @@ impl Inbox<'_> {
         self.state.forge.db.fetch_one(query).await
     }
 
+    /// Counts the notifications of each reason that match the rest of a filter.
+    pub(crate) async fn count_by_reason(
+        &self,
+        filter: &Filter,
+    ) -> Result<Vec<(Reason, u64)>, DbError> {
+        let rest = Filter {
+            reason: None,
+            ..filter.clone()
+        };
+        let mut query = self.select("n.reason, count(*)", &rest);
+        query.push(sql!("GROUP BY n.reason ORDER BY n.reason DESC"));
+        self.state.forge.db.fetch_all(query.build()).await
+    }
+
+    /// Like [`Self::count_by_reason`], for the full names of the repositories with the most.
+    pub(crate) async fn count_by_repository(
+        &self,
+        filter: &Filter,
+    ) -> Result<Vec<(String, u64)>, DbError> {
+        let rest = Filter {
+            repository: None,
+            ..filter.clone()
+        };
+        let columns = "(SELECT o.name || '/' || x.name FROM repositories x JOIN users o ON o.id = x.owner_id \
+             WHERE x.id = n.repository_id) AS repository_name, count(*) AS total";
+        let mut query = self.select(columns, &rest);
+        let order = "GROUP BY n.repository_id ORDER BY total DESC, repository_name LIMIT $1";
+        query.push(sql!(order, FILTER_REPOSITORIES));
+        self.state.forge.db.fetch_all(query.build()).await
+    }
+
     /// Gives notifications a status, in batches. It writes nothing if none would change.
     pub(crate) async fn mark(&self, filter: &Filter, status: Status) -> Result<(), DbError> {
         let db = &self.state.forge.db;
@@ -188,7 +240,10 @@ impl Inbox<'_> {
             if !ids.is_empty() {
                 let mut update =
                     SqlBuilder::new(sql!("UPDATE notifications SET status = $1", status));
-                db.execute(update.push_in("WHERE id", &ids).build()).await?;
+                let mut batch = Batch::new();
+                batch.push(update.push_in("WHERE id", &ids).build());
+                Topic::Inbox(self.account).touch(db, &mut batch);
+                db.execute(batch).await?;
             }
             if (ids.len() as u64) < BATCH {
                 return Ok(());

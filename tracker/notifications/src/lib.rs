@@ -2,6 +2,7 @@
 //!
 //! A subscriber turns each `IssueChanged` into a `Notice`, and delivers it in batches. An account has
 //! one notification per issue, which each notice makes unread again. Each mail is a job of its own.
+//! A failed CI run notifies the account that started it (`runs.rs`).
 //! Access is checked at delivery, and again for every list and every mail.
 
 mod api;
@@ -12,12 +13,14 @@ mod limits;
 mod mail;
 mod notice;
 mod pages;
+mod runs;
 mod schema;
 mod transfer;
 
 use std::sync::Arc;
 
 use axum::{Extension, Router};
+use ci_engine::Engine;
 use domain::repositories::PurgeStep;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
@@ -32,6 +35,7 @@ use crate::limits::SWEEP_INTERVAL;
 #[derive(Clone, Debug)]
 pub struct NotificationsModule {
     tracker: Tracker,
+    engine: Option<Engine>,
 }
 
 impl NotificationsModule {
@@ -39,7 +43,17 @@ impl NotificationsModule {
     pub fn new(tracker: &Tracker) -> Self {
         tracker.add_transfer_step(transfer::move_rows);
         let tracker = tracker.clone();
-        Self { tracker }
+        Self {
+            tracker,
+            engine: None,
+        }
+    }
+
+    /// Adds notifications of failed runs.
+    #[must_use]
+    pub fn with_runs(mut self, engine: &Engine) -> Self {
+        self.engine = Some(engine.clone());
+        self
     }
 }
 
@@ -65,6 +79,9 @@ impl Module for NotificationsModule {
             tracker.db.clone(),
             cleanup::sweep,
         );
+        if let Some(engine) = &self.engine {
+            runs::register_jobs(engine, registry);
+        }
         // A frontend without a mail server leaves these jobs to the others.
         if mail::is_enabled(&tracker.state) {
             registry.register(tracker.clone(), mail::send);
@@ -89,6 +106,7 @@ impl Module for NotificationsModule {
     fn assets(&self) -> Vec<Asset> {
         vec![
             Asset::style(include_str!("pages/notifications.css")),
+            Asset::script("inbox.js", include_str!("pages/inbox.js")),
             Asset::script("notifications.js", include_str!("pages/notifications.js")),
         ]
     }

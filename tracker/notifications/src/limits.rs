@@ -12,3 +12,7 @@ pub(crate) const RETENTION: Duration = Duration::from_secs(180 * 24 * 3600);
 pub(crate) const SWEEP_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// The time for which the unsubscribe link of a mail works.
 pub(crate) const LINK_LIFETIME: Duration = Duration::from_secs(365 * 24 * 3600);
+/// The most repositories that the filter of the inbox offers.
+pub(crate) const FILTER_REPOSITORIES: u32 = 100;
+/// The most notifications that one form may select.
+pub(crate) const SELECTED: usize = 100;

@@ -69,18 +69,25 @@ impl Job for SendMail {
 }
 
 pub(crate) async fn send(tracker: Tracker, job: SendMail) -> Result<Progress, JobError> {
-    let (config, runtime) = (&tracker.state.config, &tracker.state.runtime);
-    if let (Some(mailer), Some(url)) = (&config.mailer, &config.public_url)
+    if let Some(url) = &tracker.state.config.public_url
         && let Some(mail) = compose(&tracker, &job, url).await?
     {
-        match mailer.send(runtime, &mail).await {
+        submit(&tracker.state, &mail).await?;
+    }
+    Ok(Progress::Done)
+}
+
+/// Passes a mail to the mail server. Fails only if a retry may help.
+pub(crate) async fn submit(state: &AppState, mail: &Mail) -> Result<(), JobError> {
+    if let Some(mailer) = &state.config.mailer {
+        match mailer.send(&state.runtime, mail).await {
             Err(error) if error.is_undeliverable() => {
                 tracing::warn!(%error, "dropping a mail that cannot be delivered");
             }
             sent => sent?,
         }
     }
-    Ok(Progress::Done)
+    Ok(())
 }
 
 /// Writes the mail, unless its subject is gone or the account must no longer get it.

@@ -51,16 +51,18 @@ pub(crate) enum Reason {
     Assigned,
     ReviewRequested,
     Mentioned,
+    RunFailed,
 }
 
 impl Reason {
-    const ALL: [Self; 6] = [
+    pub(crate) const ALL: [Self; 7] = [
         Self::Watching,
         Self::Subscribed,
         Self::Author,
         Self::Assigned,
         Self::ReviewRequested,
         Self::Mentioned,
+        Self::RunFailed,
     ];
 
     /// Returns the name in REST, the label on pages, and the clause in mail.
@@ -80,6 +82,7 @@ impl Reason {
                 "your review was requested",
             ),
             Self::Mentioned => ("mention", "mentioned", "you or your team were mentioned"),
+            Self::RunFailed => ("ci_activity", "failed run", "you started this run"),
         }
     }
 }

@@ -4,7 +4,10 @@ use platform_db::Schema;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "notifications",
-    migrations: &[("notifications and settings", TABLES)],
+    migrations: &[
+        ("notifications and settings", TABLES),
+        ("failed runs", RUNS),
+    ],
 };
 
 /// `entry_id` is the change that was delivered last, and `comment_id` the latest comment delivered.
@@ -29,4 +32,11 @@ CREATE TABLE notification_settings (
     account_id BIGINT NOT NULL PRIMARY KEY,
     mail TEXT NOT NULL
 )
+";
+
+/// A notification about a run has its attempt in `entry_id`, and its negated id in `issue_id`. That
+/// keeps it unique, and hides it from older frontends, which join `issues`.
+const RUNS: &str = "
+ALTER TABLE notifications ADD COLUMN run_id BIGINT;
+ALTER TABLE notifications ADD COLUMN title TEXT
 ";

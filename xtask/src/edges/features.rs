@@ -396,7 +396,10 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("tracker-boards", &["tracker-core", "tracker-ui"]),
     ("tracker-core", &[]),
     ("tracker-live", &["tracker-boards", "tracker-core"]),
-    ("tracker-notifications", &["tracker-core"]),
+    (
+        "tracker-notifications",
+        &["ci-engine", "tracker-core", "tracker-ui"],
+    ),
     (
         "tracker-pages",
         &["tracker-core", "tracker-templates", "tracker-ui"],

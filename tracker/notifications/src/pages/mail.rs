@@ -28,7 +28,7 @@ const LEVELS: [(MailLevel, &str, &str); 3] = [
     (
         MailLevel::Participating,
         "Only participating",
-        "Threads that you opened, joined or subscribed to, and mentions, assignments and review requests.",
+        "Threads that you opened, joined or subscribed to, and mentions, assignments, review requests and your failed runs.",
     ),
     (
         MailLevel::None,

@@ -1,5 +1,6 @@
 //! The inbox, the mail settings and the page behind unsubscribe links.
 
+mod filters;
 mod inbox;
 mod mail;
 
