@@ -109,10 +109,11 @@ pub(crate) fn features(
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     let integrations = integrations(&engine, &reviews, &findings, &registry, config, &http)?;
     let webhooks = WebhooksModule::new(&reviews, http.clone());
-    let releases = ReleasesModule::new(state);
+    let links = review_pages::cross_links(&pulls);
+    let releases = ReleasesModule::new(state).with_links(&links);
     let github = github(state, &merger, &ci, &webhooks, &releases);
     let mut modules: Modules = vec![
-        Box::new(CodeModule),
+        Box::new(CodeModule.with_links(&links)),
         home(tracker.clone()),
         Box::new(sso.clone()),
         Box::new(ScimModule::new(state, &sso)),
@@ -122,7 +123,7 @@ pub(crate) fn features(
         Box::new(PasskeysModule::new(state, config.passkeys)),
         Box::new(LicenseModule::new(state)),
         Box::new(releases),
-        Box::new(WikiModule::new(state)),
+        Box::new(WikiModule::new(state).with_links(&links)),
         Box::new(admin.with_cluster(Arc::clone(&cluster))),
         Box::new(RegistryModule::new(&registry)),
         Box::new(UpstreamModule::new(&upstreams)),

@@ -18,4 +18,4 @@ pub use location::{Location, commit_url, page_url, parent};
 pub use patch::patch_response;
 pub use status::{status_icon, status_link, status_rows};
 pub use subjects::Subjects;
-pub use summary::{CommitSummary, Person, Summaries, commit_list, signature_badge};
+pub use summary::{CommitSummary, Person, Summaries, commit_list, commit_list_at, signature_badge};

@@ -15,6 +15,7 @@ use maud::{Markup, html};
 use crate::context::CodePage;
 use crate::location::commit_url;
 use crate::status::status_link;
+use crate::subjects::Subjects;
 
 /// The most characters of a subject, name or address in a list.
 const MAX_CHARS: usize = 254;
@@ -87,11 +88,6 @@ impl CommitSummary {
         })
     }
 
-    /// Renders the subject as a link to the commit's page.
-    pub fn link(&self, page: &CodePage) -> Markup {
-        html! { a.commit-subject href={ (page.url) "/commit/" (self.id) } { (self.subject) } }
-    }
-
     /// Renders the abbreviated id as a link to the commit's page.
     pub fn id_link(&self, page: &CodePage) -> Markup {
         html! { a.commit-id href={ (page.url) "/commit/" (self.id) } { (short_id(&self.id)) } }
@@ -143,6 +139,17 @@ pub async fn commit_list(
     ids: Vec<ObjectId>,
     path: &str,
 ) -> Result<Markup, PageError> {
+    commit_list_at(page, ids, path, &format!("{}/commit", page.url)).await
+}
+
+/// Like [`commit_list`], with the page of each commit below `url`.
+#[boxed::future]
+pub async fn commit_list_at(
+    page: &CodePage,
+    ids: Vec<ObjectId>,
+    path: &str,
+    url: &str,
+) -> Result<Markup, PageError> {
     let statuses = &page.visitor.state().forge.statuses;
     let states = statuses.combined(page.repo.key, &ids).await?;
     let read = page.view.read(move |objects| {
@@ -165,6 +172,7 @@ pub async fn commit_list(
             .verify(verification, &commit.committer_email)
             .await?;
     }
+    let subjects = Subjects::load(page, commits.iter().map(|it| &it.0).collect()).await;
     Ok(html! {
         @for group in commits.chunk_by(|one, next| day(one.0.time) == day(next.0.time)) {
             h2.commit-day { (icon(icons::LuGitCommitHorizontal)) "Commits on " (day(group[0].0.time)) }
@@ -173,7 +181,7 @@ pub async fn commit_list(
                     @for (commit, verification) in group {
                         li.row.ref-row {
                             div.grow {
-                                strong { (commit.link(page)) }
+                                strong { (subjects.link_to(commit, &format!("{url}/{}", commit.id))) }
                                 div.meta { span { (commit.author.render(&accounts)) " committed " (relative_seconds(&page.visitor, commit.time)) } }
                             }
                             (status_link(&page.url, &commit.id, states.get(&commit.id)))

@@ -6,10 +6,10 @@ mod pages;
 
 use std::sync::Arc;
 
-use axum::Router;
+use axum::{Extension, Router};
 use domain::Unit;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
-use frontend_ui::icons;
+use frontend_ui::{CrossLinks, icons};
 
 /// The pages of repositories.
 #[derive(Debug)]
@@ -33,6 +33,31 @@ impl Module for CodeModule {
             Asset::style(include_str!("../assets/code.css")),
             Asset::script("diff.js", frontend_markup::diff::SCRIPT),
             Asset::script("code.js", include_str!("../assets/code.js")),
+            Asset::script("code-tree.js", include_str!("../assets/code-tree.js")),
         ]
+    }
+}
+
+impl CodeModule {
+    /// Adds links to issues and pull requests.
+    pub fn with_links(self, links: &CrossLinks) -> impl Module + use<> {
+        WithLinks(self, links.clone())
+    }
+}
+
+#[derive(Debug)]
+struct WithLinks(CodeModule, CrossLinks);
+
+impl Module for WithLinks {
+    fn page_routes(&self) -> Router<Arc<AppState>> {
+        self.0.page_routes().layer(Extension(self.1.clone()))
+    }
+
+    fn navigation(&self) -> Vec<NavigationEntry> {
+        self.0.navigation()
+    }
+
+    fn assets(&self) -> Vec<Asset> {
+        self.0.assets()
     }
 }

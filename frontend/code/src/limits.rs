@@ -29,3 +29,15 @@ pub(crate) const MAX_EDITABLE_FILE_BYTES: u64 = 512 << 10;
 
 /// The largest form that the web editor accepts, in bytes. Percent-encoding can triple the size.
 pub(crate) const MAX_EDIT_FORM_BYTES: usize = 2_000_000;
+
+/// The most entries of one directory in the tree beside a file.
+pub(crate) const MAX_TREE_ENTRIES: usize = 300;
+
+/// The most levels that this tree opens.
+pub(crate) const MAX_TREE_DEPTH: usize = 16;
+
+/// The most files of one upload.
+pub(crate) const MAX_UPLOAD_FILES: usize = 100;
+
+/// The largest total size of one upload, in bytes.
+pub(crate) const MAX_UPLOAD_BYTES: u64 = 25 << 20;

@@ -32,7 +32,7 @@ use axum::{Extension, Router};
 use domain::Unit;
 use domain::repositories::PurgeStep;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
-use frontend_ui::icons;
+use frontend_ui::{CrossLinks, icons};
 use platform_db::Schema;
 use platform_jobs::Registry;
 use utoipa_axum::router::OpenApiRouter;
@@ -54,6 +54,7 @@ pub use crate::upload::NewAsset;
 pub struct ReleasesModule {
     state: Arc<AppState>,
     store: ReleaseStore,
+    links: CrossLinks,
 }
 
 impl ReleasesModule {
@@ -63,7 +64,15 @@ impl ReleasesModule {
         Self {
             state: Arc::clone(state),
             store: ReleaseStore::new(state),
+            links: CrossLinks::default(),
         }
+    }
+
+    /// Links the references in release notes.
+    #[must_use]
+    pub fn with_links(mut self, links: &CrossLinks) -> Self {
+        self.links = links.clone();
+        self
     }
 
     /// Returns the handle whose download counts the module saves.
@@ -83,7 +92,9 @@ impl Module for ReleasesModule {
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.store.clone()))
+        pages::routes()
+            .layer(Extension(self.links.clone()))
+            .layer(Extension(self.store.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

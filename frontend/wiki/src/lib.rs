@@ -15,17 +15,19 @@ mod wiki;
 
 use std::sync::Arc;
 
-use axum::Router;
+use axum::{Extension, Router};
 use domain::Unit;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
-use frontend_ui::icons;
+use frontend_ui::{CrossLinks, icons};
 use utoipa_axum::router::OpenApiRouter;
 
 pub use name::{slug, title_of_file};
 
 /// The wiki module.
 #[derive(Debug)]
-pub struct WikiModule;
+pub struct WikiModule {
+    links: CrossLinks,
+}
 
 impl Module for WikiModule {
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
@@ -33,7 +35,7 @@ impl Module for WikiModule {
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes()
+        pages::routes().layer(Extension(self.links.clone()))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
@@ -49,6 +51,15 @@ impl Module for WikiModule {
 impl WikiModule {
     /// Creates the module.
     pub fn new(_state: &Arc<AppState>) -> Self {
-        Self
+        Self {
+            links: CrossLinks::default(),
+        }
+    }
+
+    /// Links the references in pages.
+    #[must_use]
+    pub fn with_links(mut self, links: &CrossLinks) -> Self {
+        self.links = links.clone();
+        self
     }
 }

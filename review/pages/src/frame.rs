@@ -11,7 +11,7 @@ use frontend_code_ui::CodePage;
 use frontend_core::AppState;
 use frontend_core::permission::path_parameters;
 use frontend_core::request::encode_path;
-use frontend_ui::components::{Link, relative_time, tabs};
+use frontend_ui::components::{Link, copy_button, relative_time, tabs};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Errors, Form};
 use frontend_ui::format::plural;
@@ -283,6 +283,7 @@ impl Frame {
             (user_link(&actor)) (verb) (plural(analysis.commits as u64, "commit", "commits"))
             " into " (branch_link(base, &pull.base_branch, &pull.base_branch))
             " from " (branch_link(head, &pull.head_branch, &self.branch.label))
+            " " (copy_button("Copy the branch name", &pull.head_branch))
             @if self.branch.repository.is_none() { " of a deleted or private repository" }
             @if let Some(merge) = pull.merge { " " (relative_time(page.visitor(), merge.time)) }
             span.pull-lines { span.diff-plus { "+" (analysis.additions) } " " span.diff-minus { "−" (analysis.deletions) } }

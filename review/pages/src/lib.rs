@@ -5,9 +5,11 @@
 
 mod actions;
 mod analysis;
+mod branch_picker;
 mod check_runs;
 mod conflicts;
 mod conversation;
+mod cross_links;
 mod files;
 mod frame;
 mod limits;
@@ -37,6 +39,8 @@ use review_analysis::Analyzer;
 use review_merge::Merger;
 use tracker_core::Kind;
 use tracker_ui::{Context, PullLists};
+
+pub use cross_links::cross_links;
 
 /// Pages of pull requests.
 #[derive(Clone, Debug)]
@@ -94,6 +98,7 @@ impl Module for PullPagesModule {
             .route("/{owner}/{repo}/pull/{*rest}", get(from_github))
             .route("/{owner}/{repo}/queue/{*branch}", get(queue::show))
             .merge(files::routes())
+            .layer(Extension(cross_links(&self.0.reviews.pulls)))
             .layer(Extension(self.0.clone()))
             .layer(Extension(self.1.clone()))
             .layer(Extension(self.2.clone()))
@@ -125,7 +130,13 @@ async fn list(context: Context) -> Result<Response, PageError> {
     Box::pin(context.list(Kind::Pull)).await
 }
 
-/// `GET /{owner}/{repo}/pull/…`: GitHub's address of a pull request.
+/// `GET /{owner}/{repo}/pull/…`: GitHub's address of a pull request, or of a new one.
 async fn from_github(Path((owner, repo, rest)): Path<(String, String, String)>) -> Redirect {
-    redirect(encode_path(&format!("/{owner}/{repo}/pulls/{rest}")))
+    let pulls = encode_path(&format!("/{owner}/{repo}/pulls"));
+    let Some(range) = rest.strip_prefix("new/") else {
+        return redirect(format!("{pulls}/{}", encode_path(&rest)));
+    };
+    let (base, head) = range.split_once("...").unwrap_or(("", range));
+    let (base, head) = (encode_path(base), encode_path(head));
+    redirect(format!("{pulls}/new?base={base}&head={head}"))
 }

@@ -2,14 +2,14 @@
 
 use axum::Extension;
 use axum::response::{IntoResponse, Response};
-use domain::repositories::{Filter, MergeOption};
+use domain::repositories::MergeOption;
 use domain::{Action, Repository, Unit};
 use frontend_code_ui::{CodePage, render_comparison};
 use frontend_content::{read_decoded_commit, truncate_lossy};
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, Link, Menu};
 use frontend_ui::error::PageError;
-use frontend_ui::form::{Errors, Field, MultipartForm};
+use frontend_ui::form::{Errors, Field, MultipartForm, token_fields};
 use frontend_ui::format::plural;
 use frontend_ui::icons;
 use frontend_ui::redirect::redirect;
@@ -24,7 +24,8 @@ use tracker_core::{Kind, NewIssue, authorize, authorize_participant};
 use tracker_templates::PullTemplates;
 use tracker_ui::{Context, Editor, Selection, Uploads, files_field};
 
-use crate::limits::{SUGGESTED_BRANCHES, SUGGESTED_FORKS};
+use crate::limits::SUGGESTED_BRANCHES;
+use crate::{branch_picker, reviewers};
 
 /// The content of the form.
 #[derive(Default, Deserialize)]
@@ -34,6 +35,8 @@ struct Draft {
     body: String,
     draft: bool,
     maintainer_edit: bool,
+    reviewer: Vec<String>,
+    team_reviewer: Vec<String>,
     #[serde(skip)]
     selection: Selection,
     #[serde(skip)]
@@ -109,7 +112,8 @@ pub(crate) async fn submit(
             head: page.head.clone(),
             is_draft: draft.draft,
             allow_maintainer_edit: Some(draft.maintainer_edit),
-            ..NewPull::default()
+            reviewers: draft.reviewer.clone(),
+            team_reviewers: draft.team_reviewer.clone(),
         };
         match page.merger.reviews.pulls.create(viewer, repo, new).await {
             Ok(pull) => return Ok(redirect(pull.path(repo)).into_response()),
@@ -127,7 +131,7 @@ pub(crate) async fn submit(
     Box::pin(page.render(Some(draft), errors)).await
 }
 
-fn new_path(repo: &Repository, base: &str, head: &str) -> String {
+pub(crate) fn new_path(repo: &Repository, base: &str, head: &str) -> String {
     let (base, head) = (encode_path(base), encode_path(head));
     format!("/{}/pulls/new?base={base}&head={head}", repo.full_name())
 }
@@ -161,7 +165,7 @@ impl NewPage {
         let mut result = EmptyState::new(
             icons::LuGitPullRequest,
             "Choose a branch",
-            "Enter the branch that has your changes to compare it with the base.",
+            "Choose the branch that has your changes to compare it with the base.",
         )
         .render();
         let mut has_form = false;
@@ -185,7 +189,7 @@ impl NewPage {
         let content = html! {
             (Heading::page("New pull request").description("Propose the commits of one branch for another."))
             (self.parent_hint().await?)
-            (self.picker(&errors).await?)
+            (branch_picker::render(&self.context, &self.base, &self.head, &errors).await?)
             @if let Some(text) = kept { div.inside { (Field::textarea("kept", "Your text, which was not saved").value(text)) } }
             (result)
         };
@@ -216,42 +220,6 @@ impl NewPage {
                     "This repository is a fork. "
                     a href=(new_path(&parent, "", &format!("{}:{branch}", repo.full_name()))) { "Propose " (branch) " to " (parent.full_name()) } " instead."
                 }))
-            }
-        })
-    }
-
-    async fn picker(&self, errors: &Errors) -> Result<Markup, PageError> {
-        let Context { visitor, repo, .. } = &self.context;
-        let bases = branch_names(visitor, repo, "").await?;
-        let mut heads = Vec::new();
-        if let Some(user) = visitor.user() {
-            let own = Filter {
-                granted_to: Some(user.id),
-                fork_of: Some(repo.key),
-                ..Filter::default()
-            };
-            let repositories = &visitor.state().forge.repositories;
-            for fork in repositories
-                .list_uncounted(&visitor.viewer, &own, SUGGESTED_FORKS)
-                .await?
-            {
-                heads.extend(branch_names(visitor, &fork, &format!("{}:", fork.owner.name)).await?);
-            }
-        }
-        heads.extend(bases.iter().cloned());
-        let field = |name: &str, label: &str, value: &str, names: Vec<String>| {
-            Field::text(name, label)
-                .value(value)
-                .suggestions(names)
-                .autocomplete("off")
-                .required()
-                .errors(errors)
-        };
-        Ok(html! {
-            form.compare-picker method="get" action={ "/" (repo.full_name()) "/pulls/new" } {
-                (field("base", "Merge into", &self.base, bases))
-                (field("head", "From", &self.head, heads).placeholder("branch, or owner:branch in a fork"))
-                (Button::submit("Compare"))
             }
         })
     }
@@ -368,6 +336,13 @@ impl NewPage {
         let first = self.first_draft(proposal, &templates).await?;
         let draft = refused.unwrap_or(&first);
         let triage = self.context.triage(Kind::Pull).await?;
+        let reviewers = reviewers::fields(
+            &self.context,
+            &self.merger.reviews.pulls,
+            &draft.reviewer,
+            &draft.team_reviewer,
+        )
+        .await?;
         let source = &proposal.head_repository;
         let owns_fork =
             source.key != repo.key && source.allows(&visitor.viewer, Action::Write, Unit::Code);
@@ -376,9 +351,10 @@ impl NewPage {
             .iter()
             .map(|it| Link::new(&it.name, visitor.query_with("template", &it.file_name)));
         Ok(html! {
-            form.columns.issue-form.pull-form method="post" action=(new_path(repo, &self.base, &self.head)) enctype="multipart/form-data" {
+            form.columns.issue-form.pull-form method="post" action=(new_path(repo, &self.base, &self.head)) enctype="multipart/form-data"
+                data-draft={ "new-pull/" (repo.full_name()) "/" (self.head) } {
                 div.fields {
-                    input type="hidden" name="token" value=(visitor.csrf_token());
+                    (token_fields(visitor))
                     @if let Some(message) = errors.get("") { (Alert::error(message)) }
                     @if source.audience() > repo.audience() {
                         (Alert::warning(format!("{} is {}. A pull request shows this branch, and later pushes to it, to everyone who can read {}.", source.full_name(), source.audience().as_str(), repo.full_name())))
@@ -392,7 +368,7 @@ impl NewPage {
                     @if owns_fork { (Field::checkbox("maintainer_edit", "Allow maintainers to push to this branch", draft.maintainer_edit)) }
                     div.row.actions { (Button::submit("Create pull request").primary()) (Button::submit("Create as draft").value("draft", "true")) }
                 }
-                @if let Some(triage) = triage { (triage.fields(&draft.selection)) }
+                aside.issue-side { (reviewers) @if let Some(triage) = triage { (triage.sections(&draft.selection)) } }
             }
         })
     }

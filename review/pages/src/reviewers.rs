@@ -3,9 +3,9 @@
 use std::collections::HashMap;
 
 use domain::accounts::Owner;
-use domain::organizations::TeamFilter;
+use domain::organizations::{Team, TeamFilter};
 use domain::permissions::{Rights, may_see_account};
-use domain::{AccountId, TeamId};
+use domain::{AccountId, TeamId, User};
 use frontend_core::request::encode_path;
 use frontend_ui::components::{Alert, Avatar, Button, Tone, icon};
 use frontend_ui::error::PageError;
@@ -13,9 +13,10 @@ use frontend_ui::form::{Confirm, Field};
 use frontend_ui::{Icon, icons};
 use maud::{Markup, Render, html};
 use platform_db::{SqlBuilder, sql};
+use review_pulls::Pulls;
 use review_reviews::{Permissions, StandingVerdict};
 use tracker_core::{Reviewer, Verdict};
-use tracker_ui::{picker, side_section, user_link};
+use tracker_ui::{Context, picker, side_section, user_link};
 
 use crate::frame::{Frame, PullPage};
 use crate::limits::{OFFERED_REVIEWERS, SHOWN_OWNER_ERRORS, SUGGESTED_REVIEWERS};
@@ -139,8 +140,8 @@ fn user_row(
 }
 
 /// Returns whether the visitor may know the teams of the repository's owner.
-fn sees_teams(page: &PullPage) -> bool {
-    let (repo, user) = (page.repo(), page.viewer().user());
+fn sees_teams(context: &Context) -> bool {
+    let (repo, user) = (&context.repo, context.visitor.user());
     repo.owner.is_organization
         && user.is_some_and(|user| repo.rights_of(user).contains(Rights::MEMBER))
 }
@@ -149,7 +150,7 @@ async fn team_names(
     page: &PullPage,
     teams: &[TeamId],
 ) -> Result<HashMap<TeamId, String>, PageError> {
-    if teams.is_empty() || !sees_teams(page) {
+    if teams.is_empty() || !sees_teams(&page.context) {
         return Ok(HashMap::new());
     }
     let select = sql!(
@@ -166,17 +167,61 @@ async fn team_names(
     Ok(rows.into_iter().collect())
 }
 
-async fn request_form(page: &PullPage, requested: &[Reviewer]) -> Result<Markup, PageError> {
-    let (viewer, repo) = (page.viewer(), page.repo());
-    let users = page
-        .pulls()
-        .reviewer_candidates(viewer, repo, OFFERED_REVIEWERS)
+async fn offered_users(
+    context: &Context,
+    pulls: &Pulls,
+    author: Option<AccountId>,
+) -> Result<Vec<User>, PageError> {
+    let viewer = context.viewer();
+    let mut users = pulls
+        .reviewer_candidates(viewer, &context.repo, OFFERED_REVIEWERS)
         .await?
         .items;
-    let users = users.iter().filter(|user| {
-        user.id != page.pull.issue.author_id && may_see_account(viewer, &Owner::from(*user))
+    users.retain(|user| Some(user.id) != author && may_see_account(viewer, &Owner::from(user)));
+    Ok(users)
+}
+
+async fn offered_teams(context: &Context) -> Result<Vec<Team>, PageError> {
+    if !sees_teams(context) {
+        return Ok(Vec::new());
+    }
+    let filter = TeamFilter {
+        organization: Some(context.repo.owner.id),
+        repository: Some(context.repo.key),
+        ..TeamFilter::default()
+    };
+    let organizations = &context.visitor.state().forge.organizations;
+    Ok(organizations.teams(&filter, OFFERED_REVIEWERS).await?.items)
+}
+
+/// Renders the pickers of the form for a new pull request, with these names selected.
+pub(crate) async fn fields(
+    context: &Context,
+    pulls: &Pulls,
+    user_names: &[String],
+    team_names: &[String],
+) -> Result<Markup, PageError> {
+    let users = offered_users(context, pulls, context.viewer().account()).await?;
+    let teams = offered_teams(context).await?;
+    let users = users.iter().map(|user| {
+        let label = html! { (Avatar::from(user)) (user.name) };
+        (user.name.clone(), user_names.contains(&user.name), label)
     });
-    let users = Vec::from_iter(users.map(|user| {
+    let options = teams.iter().map(|team| &team.settings.name).map(|name| {
+        let label = html! { (icon(icons::LuUsers)) (name) };
+        (name.clone(), team_names.contains(name), label)
+    });
+    let pickers = html! {
+        (picker("Reviewers", "checkbox", "reviewer", users))
+        @if !teams.is_empty() { (picker("Teams", "checkbox", "team_reviewer", options)) }
+    };
+    Ok(side_section("Reviewers", None, pickers))
+}
+
+async fn request_form(page: &PullPage, requested: &[Reviewer]) -> Result<Markup, PageError> {
+    let author = Some(page.pull.issue.author_id);
+    let users = offered_users(&page.context, page.pulls(), author).await?;
+    let users = Vec::from_iter(users.iter().map(|user| {
         (
             user.name.clone(),
             requested.contains(&Reviewer::User(user.id)),
@@ -188,16 +233,7 @@ async fn request_form(page: &PullPage, requested: &[Reviewer]) -> Result<Markup,
         form = form.hidden("old_user", name);
     }
     let users = picker("Users", "checkbox", "user", users);
-    let mut teams = Vec::new();
-    if sees_teams(page) {
-        let filter = TeamFilter {
-            organization: Some(repo.owner.id),
-            repository: Some(repo.key),
-            ..TeamFilter::default()
-        };
-        let organizations = &page.visitor().state().forge.organizations;
-        teams = organizations.teams(&filter, OFFERED_REVIEWERS).await?.items;
-    }
+    let teams = offered_teams(&page.context).await?;
     let mut options = Vec::new();
     for team in &teams {
         let (name, is_requested) = (

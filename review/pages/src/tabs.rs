@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use domain::statuses::{Status, StatusState};
-use frontend_code_ui::{commit_list, status_icon, status_rows};
+use frontend_code_ui::{commit_list_at, status_icon, status_rows};
 use frontend_content::short_id;
 use frontend_ui::components::{EmptyState, Pager, Tone, badge};
 use frontend_ui::error::PageError;
@@ -28,7 +28,7 @@ pub(crate) async fn commits(page: PullPage) -> Result<Response, PageError> {
         .rev()
         .skip(offset)
         .take(COMMITS_PER_PAGE as usize);
-    let list = commit_list(&code, shown.copied().collect(), "").await?;
+    let list = commit_list_at(&code, shown.copied().collect(), "", &page.url("/commits")).await?;
     let content = html! { (list) (pager.links(ids.len() as u64)) };
     Box::pin(page.render(Tab::Commits, content, &Errors::new())).await
 }

@@ -39,7 +39,7 @@ CREATE TABLE pull_initiators (
 const UNKNOWN: AccountId = AccountId(0);
 
 /// How long the pusher of a commit is remembered.
-const RETENTION: Duration = Duration::from_secs(365 * 24 * 60 * 60);
+pub(crate) const RETENTION: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
 /// The most rows that one batch adds, and the most expired ones that it removes.
 const ROWS_PER_BATCH: usize = 100;

@@ -14,6 +14,7 @@ mod analysis;
 mod api;
 mod attribution;
 mod branch;
+mod by_branch;
 mod by_commit;
 mod codeowners;
 pub mod conditions;

@@ -93,12 +93,15 @@ impl Context {
 impl Triage {
     /// Renders the side bar of the form for a new issue or pull request.
     pub fn fields(&self, selection: &Selection) -> Markup {
+        html! { aside.issue-side { (self.sections(selection)) } }
+    }
+
+    /// Renders the content of that side bar.
+    pub fn sections(&self, selection: &Selection) -> Markup {
         html! {
-            aside.issue-side {
-                (side_section("Assignees", None, self.assignee_picker(selection)))
-                (side_section("Labels", None, self.label_picker(selection)))
-                (side_section("Milestone", None, self.milestone_picker(selection)))
-            }
+            (side_section("Assignees", None, self.assignee_picker(selection)))
+            (side_section("Labels", None, self.label_picker(selection)))
+            (side_section("Milestone", None, self.milestone_picker(selection)))
         }
     }
 

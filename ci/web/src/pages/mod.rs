@@ -17,11 +17,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use axum::Router;
+use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use domain::accounts::Owner;
 use frontend_core::AppState;
+use frontend_core::request::encode_path;
 use frontend_ui::error::PageError;
+use frontend_ui::redirect::{Redirect, redirect};
 use http::{StatusCode, header};
 use maud::{Markup, Render, html};
 use runtime::Timestamp;
@@ -44,6 +47,19 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(&path("/runs/{run}/jobs/{job}/logs/rows"), get(log::rows))
         .route(&path("/runs/{run}/jobs/{job}/logs/wait"), get(log::wait))
         .route(&path("/workflows/{file}/badge.svg"), get(badge::show))
+        .route(&path("/workflows/{file}"), get(workflow_runs))
+}
+
+/// `GET /{owner}/{repo}/actions/workflows/{file}`: GitHub's address of a workflow's runs.
+async fn workflow_runs(
+    context: Context,
+    Path((_, _, file)): Path<(String, String, String)>,
+) -> Redirect {
+    redirect(format!(
+        "{}?workflow={}",
+        context.link("actions"),
+        encode_path(&file)
+    ))
 }
 
 /// Returns a short text that changes with the value.

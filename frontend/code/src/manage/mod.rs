@@ -15,11 +15,13 @@ use axum::Router;
 use axum::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
+use frontend_ui::redirect::redirect;
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     let setting = |name: &str| format!("/{{owner}}/{{repo}}/settings{name}");
     Router::new()
         .route(new::PATH, get(new::show).post(new::submit))
+        .route("/new", get(async || redirect(new::PATH)))
         .route("/{owner}/{repo}/fork", get(fork::show).post(fork::submit))
         .route("/{owner}/{repo}/forks", get(fork::list))
         .route(

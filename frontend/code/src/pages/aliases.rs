@@ -11,6 +11,7 @@ pub(super) async fn resolve(visitor: Visitor, uri: Uri) -> Redirect {
         *alias = match *alias {
             "blob" | "tree" => "src",
             "commits" => "commits/HEAD",
+            "upload" | "_upload" => "upload/branch",
             _ => "edit/branch",
         };
     }

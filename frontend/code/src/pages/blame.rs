@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 use axum::extract::Path;
 use axum::response::Response;
 use frontend_code_ui::limits::SMALL_CACHE_BYTES;
-use frontend_code_ui::{CodePage, CommitSummary, Summaries, commit_url};
+use frontend_code_ui::{CodePage, CommitSummary, Subjects, Summaries, commit_url};
 use frontend_content::{SizedCache, TreeNode, Weight, decode_path, read_blob, sized_cache};
 use frontend_markup::highlight::{Highlighter, Language, line_number};
 use frontend_markup::text::decode_lossy;
@@ -71,6 +71,7 @@ pub(super) async fn show(
         })
     };
     let blame = BLAMES.get_or_insert_async(&key, Box::pin(load)).await?;
+    let subjects = Subjects::load(&page, blame.runs.iter().map(|run| &*run.commit).collect()).await;
     let title = format!("Blame of {}", location.path);
     let content = html! {
         h1.visually-hidden { (title) }
@@ -87,7 +88,7 @@ pub(super) async fn show(
                 }
             }
             div.code-view tabindex="0" role="group" aria-label="Source" {
-                table.code-lines.blame-lines { @for run in &blame.runs { (run.render(&page)) } }
+                table.code-lines.blame-lines { @for run in &blame.runs { (run.render(&page, &subjects)) } }
             }
             @if blame.omitted > 0 { footer.faint { (blame.omitted) " more lines are not shown." } }
         }
@@ -157,7 +158,7 @@ fn previous_version(
 }
 
 impl Run {
-    fn render(&self, page: &CodePage) -> Markup {
+    fn render(&self, page: &CodePage, subjects: &Subjects) -> Markup {
         const LABEL: &str = "Blame before this change";
         let commit = &self.commit;
         html! {
@@ -170,7 +171,7 @@ impl Run {
                                 div {
                                     (relative_seconds(&page.visitor, commit.time))
                                     span title=(commit.author.name) { (Avatar::named(&commit.author.name)) }
-                                    span.truncate { (commit.link(page)) }
+                                    span.truncate { (subjects.link(page, commit)) }
                                     @if let Some((parent, path)) = &self.previous {
                                         a.end href=(commit_url(&page.url, "blame", parent, path)) title=(LABEL) aria-label=(LABEL) {
                                             (icon(icons::LuLayers))

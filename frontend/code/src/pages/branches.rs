@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use axum::response::{IntoResponse, Response};
 use domain::protection::BranchProtection;
 use domain::statuses::StatusState;
-use frontend_code_ui::{CodePage, CommitSummary, WritePage, status_link};
+use frontend_code_ui::{CodePage, CommitSummary, Subjects, WritePage, status_link};
 use frontend_content::{Accounts, Expected, Revision, create_branch, delete_branch};
 use frontend_core::error::public_message;
 use frontend_core::request::encode_path;
@@ -48,6 +48,8 @@ struct Branch {
     divergence: Option<[usize; 2]>,
     protection: Option<BranchProtection>,
     status: Option<StatusState>,
+    /// The link to its pull request.
+    pull: Option<Markup>,
 }
 
 /// `GET /{owner}/{repo}/branches`: lists the default branch, then the others by their last commit.
@@ -146,7 +148,8 @@ async fn respond(
         Ok((shown.collect::<Result<Vec<_>, _>>()?, dated.len()))
     });
     let (mut branches, total) = read.await?;
-    add_protection_and_status(page, &mut branches).await?;
+    add_details(page, &mut branches).await?;
+    let subjects = Subjects::load(page, branches.iter().map(|it| &it.tip).collect()).await;
     let accounts = page
         .accounts(
             branches
@@ -164,17 +167,15 @@ async fn respond(
         @if branches.is_empty() {
             (EmptyState::new(icons::LuGitBranch, "No branches found", "Change the search, or push a branch."))
         } @else {
-            div.card { ul.list { @for branch in &branches { (branch.render(page, &accounts)) } } }
+            div.card { ul.list { @for branch in &branches { (branch.render(page, &accounts, &subjects)) } } }
         }
         (pager.links(total as u64))
     };
     Ok((errors.status(), page.render("Branches", content).await?).into_response())
 }
 
-async fn add_protection_and_status(
-    page: &CodePage,
-    branches: &mut [Branch],
-) -> Result<(), PageError> {
+/// Adds the protection, the status and the pull request of each branch.
+async fn add_details(page: &CodePage, branches: &mut [Branch]) -> Result<(), PageError> {
     let (forge, viewer) = (&page.visitor.state().forge, &page.visitor.viewer);
     let names: Vec<_> = branches.iter().map(|it| it.name.as_str()).collect();
     let tips: Vec<_> = branches.iter().map(|branch| branch.tip.id).collect();
@@ -183,7 +184,13 @@ async fn add_protection_and_status(
         .describe(viewer, &page.repo, &names);
     let protections = protections.await?;
     let states = forge.statuses.combined(page.repo.key, &tips).await?;
+    let heads = Vec::from_iter(branches.iter().map(|it| (it.name.clone(), it.tip.id)));
+    let links = page.visitor.cross_links();
+    let mut pulls = links
+        .pulls_of_branches(&page.visitor, &page.repo, &heads)
+        .await;
     for (branch, protection) in branches.iter_mut().zip(protections) {
+        branch.pull = pulls.remove(&branch.name);
         branch.protection = protection;
         branch.status = states.get(&branch.tip.id).copied();
     }
@@ -224,10 +231,11 @@ impl Branch {
             divergence: default.map(count).transpose()?,
             protection: None,
             status: None,
+            pull: None,
         })
     }
 
-    fn render(&self, page: &CodePage, accounts: &Accounts<'_>) -> Markup {
+    fn render(&self, page: &CodePage, accounts: &Accounts<'_>, subjects: &Subjects) -> Markup {
         let (name, default) = (&self.name, page.default_branch());
         html! {
             li.row.ref-row {
@@ -243,14 +251,15 @@ impl Branch {
                     }
                     div.meta {
                         span { (self.tip.author.render(accounts)) " " (relative_seconds(&page.visitor, self.tip.time)) }
-                        span.truncate { (self.tip.link(page)) }
+                        span.truncate { (subjects.link(page, &self.tip)) }
                     }
                 }
                 @if let Some([behind, ahead]) = self.divergence {
                     span.faint.small.nowrap { (behind) " behind, " (ahead) " ahead" }
                     (Button::link("Compare", compare_url(page, default, name)).small())
-                    @if let Some(button) = page.pull_request_button(default, name).filter(|_| ahead > 0) { (button.small()) }
+                    @if let Some(button) = page.pull_request_button(default, name).filter(|_| ahead > 0 && self.pull.is_none()) { (button.small()) }
                 }
+                @if let Some(pull) = &self.pull { (pull) }
                 @if name != default && page.can_write() && self.protection.as_ref().is_none_or(|it| it.may_delete) {
                     (Confirm::new(&page.visitor, format!("{}/branches/delete", page.url), "Delete branch")
                         .message(html! { "Commits that only " code { (name) } " contains may be lost." })

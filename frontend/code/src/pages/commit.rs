@@ -9,6 +9,7 @@ use frontend_content::{
     truncate_lossy,
 };
 use frontend_core::permission::Downloadable;
+use frontend_markup::markdown::{render_plain, render_title};
 use frontend_ui::components::{Button, copy_button, relative_seconds};
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
@@ -54,11 +55,19 @@ pub(super) async fn show(
     let details = details(&page, &id, &commit, verification).await?;
     let changes = render_diff(&page, commit.parents.first().copied(), id).await?;
     let browse = Button::link("Browse files", commit_url(&page.url, "src", &id, ""));
+    let texts = vec![
+        render_title(&subject),
+        render_plain(body.trim_start_matches(['\r', '\n'])),
+    ];
+    let texts = page.link_references(texts).await;
+    let links = page.visitor.cross_links();
+    let pulls = links.pulls_of_commit(&page.visitor, &page.repo, id).await;
     let content = html! {
         section.card.commit-card aria-label="Commit" {
             div.inside {
-                div.row { h1.grow { (subject) } (browse.icon(icons::LuCode)) }
-                @if !body.trim().is_empty() { pre.wrap { (body.trim_start_matches(['\r', '\n'])) } }
+                div.row { h1.grow { (texts[0]) } (browse.icon(icons::LuCode)) }
+                @if !body.trim().is_empty() { pre.wrap { (texts[1]) } }
+                @if !pulls.is_empty() { ul.commit-pulls aria-label="Pull requests" { @for pull in &pulls { li { (pull) } } } }
             }
             (details)
         }

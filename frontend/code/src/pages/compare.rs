@@ -65,6 +65,9 @@ pub(super) async fn show(
             name
         }
     });
+    if let Some(url) = pull_request_url(&page, base, head).filter(|_| format.is_none()) {
+        return Ok(redirect(url).into_response());
+    }
     let mut errors = Errors::new().with_status(StatusCode::NOT_FOUND);
     let from = resolve(&page, "base", base, &mut errors).await?;
     let to = resolve(&page, "head", head, &mut errors).await?;
@@ -103,6 +106,29 @@ pub(super) async fn show(
         }
     };
     respond(&page, base, head, &errors, content).await
+}
+
+/// Returns the form for a pull request if the address asks for it as on GitHub, or names a fork.
+fn pull_request_url(page: &CodePage, base: &str, head: &str) -> Option<String> {
+    let is_requested = ["expand", "quick_pull"]
+        .iter()
+        .any(|name| page.query(name) == "1");
+    if !(head.contains(':') || is_requested && page.pull_request_button(base, head).is_some()) {
+        return None;
+    }
+    // GitHub writes a fork as `owner:repository:branch`.
+    let head = match head.rsplit_once(':') {
+        Some((fork, branch)) => format!("{}:{branch}", fork.replace(':', "/")),
+        None => head.to_owned(),
+    };
+    let (base, head) = (encode_path(base), encode_path(&head));
+    let mut url = format!("{}/pulls/new?base={base}&head={head}", page.url);
+    for name in ["title", "body", "template"] {
+        if let Some(value) = page.visitor.query(name) {
+            url += &format!("&{name}={}", encode_path(&value));
+        }
+    }
+    Some(url)
 }
 
 /// Resolves one side. A name that leads nowhere becomes an error of its field.

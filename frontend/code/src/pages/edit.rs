@@ -2,10 +2,8 @@
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use frontend_code_ui::{CodePage, WritePage, page_url};
+use frontend_code_ui::{CodePage, WritePage};
 use frontend_content::{TreeNode, is_text, read_blob};
-use frontend_core::new_commit::{NewCommit, now, signature};
-use frontend_core::request::encode_path;
 use frontend_markup::markdown::{RepositoryLinks, is_markdown};
 use frontend_ui::components::{Alert, Button, Heading};
 use frontend_ui::error::PageError;
@@ -23,6 +21,7 @@ use serde::Deserialize;
 use crate::limits::{MAX_EDIT_FORM_BYTES, MAX_EDITABLE_FILE_BYTES};
 use crate::pages::compare::compare_url;
 use crate::pages::source::render_markdown;
+use crate::pages::target::Target;
 
 /// The editor's form.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -39,45 +38,6 @@ pub(super) struct EditForm {
     sha: String,
     /// `preview`, `delete`, or anything else to save.
     action: String,
-}
-
-/// The branch and path that the editor's address names.
-#[derive(Clone, Debug)]
-struct Target {
-    branch: String,
-    /// `None` in an empty repository.
-    tip: Option<ObjectId>,
-    path: String,
-}
-
-impl Target {
-    async fn find(page: &CodePage, rest: &str) -> Result<Self, PageError> {
-        let default = page.default_branch();
-        if page.view.refs().refs().is_empty()
-            && let Some(path) = rest.strip_prefix(default)
-            && (path.is_empty() || path.starts_with('/'))
-        {
-            return Ok(Self {
-                branch: default.to_owned(),
-                tip: None,
-                path: path.trim_matches('/').to_owned(),
-            });
-        }
-        let location = page.locate(&format!("branch/{rest}")).await?;
-        Ok(Self {
-            branch: location.name,
-            tip: Some(location.tip),
-            path: location.path,
-        })
-    }
-
-    fn revision(&self) -> String {
-        format!("branch/{}", encode_path(&self.branch))
-    }
-
-    fn url(&self, page: &CodePage, name: &str, path: &str) -> String {
-        page_url(&page.url, name, &self.revision(), path)
-    }
 }
 
 /// `GET /{owner}/{repo}/edit/branch/{branch}/{path}`: shows the editor for a file, or for a new
@@ -113,18 +73,8 @@ pub(super) async fn submit(
         let preview = preview(&page, &target, form.clone()).await?;
         return respond(&page, &target, &form, &Errors::new(), preview).await;
     }
-    let user = page.visitor.user().ok_or_else(PageError::not_found)?;
-    let author = signature(user, now(page.visitor.state()));
-    let new_branch =
-        Some(form.new_branch.trim()).filter(|name| !name.is_empty() && *name != target.branch);
-    let commit = NewCommit {
-        branch: Some(target.branch.clone()),
-        new_branch: new_branch.map(str::to_owned),
-        force: false,
-        author: author.clone(),
-        committer: author,
-        message: form.commit_message(&target.path).into_bytes(),
-    };
+    let new_branch = target.new_branch(&form.new_branch);
+    let commit = target.commit(&page, new_branch, form.commit_message(&target.path))?;
     let (submitted, from) = (form.clone(), target.path.clone());
     let write = writer.write(move |context| {
         commit.create(context, |tree| {
@@ -151,7 +101,7 @@ pub(super) async fn submit(
 }
 
 /// Returns the name of the field that an error is about; empty if it is about none.
-fn field_of(error: &CommitWriteError) -> &'static str {
+pub(super) fn field_of(error: &CommitWriteError) -> &'static str {
     match error {
         CommitWriteError::Edit(
             EditError::Path { .. } | EditError::Exists { .. } | EditError::InTheWay { .. },
@@ -278,6 +228,7 @@ async fn respond(
     errors: &Errors,
     preview: Markup,
 ) -> Result<Response, PageError> {
+    let new_branch = target.branch_field(page, &form.new_branch).await?;
     let is_new = form.sha.is_empty();
     let (title, back) = match is_new {
         true => ("New file".to_owned(), page.url.clone()),
@@ -300,7 +251,6 @@ async fn respond(
     } else {
         (path, content)
     };
-    let hint = html! { "Leave this empty to commit to " code { (target.branch) } "." };
     let mut editor = Form::post(&page.visitor, target.url(page, "edit", &target.path))
         .errors(errors)
         .hidden("sha", &form.sha)
@@ -320,12 +270,7 @@ async fn respond(
                 .value(&form.description)
                 .rows(3),
         )
-        .field_if(
-            target.tip.is_some(),
-            Field::text("new_branch", "New branch")
-                .value(&form.new_branch)
-                .hint(hint),
-        )
+        .field_if(target.tip.is_some(), new_branch)
         .submit("Commit changes");
     if is_new || is_markdown(form.new_path()) {
         editor = editor.button(Button::submit("Preview").value("action", "preview"));

@@ -18,6 +18,8 @@ mod routes;
 mod search;
 mod source;
 mod tags;
+mod target;
 mod toolbar;
+mod upload;
 
 pub(crate) use routes::routes;

@@ -6,7 +6,7 @@ use frontend_core::AppState;
 
 use crate::pages::{
     aliases, archive, blame, branches, commit, commits, compare, edit, excerpt, find, raw, search,
-    source, tags, toolbar,
+    source, tags, toolbar, upload,
 };
 
 /// Returns the module's pages.
@@ -24,6 +24,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(
             "/{owner}/{repo}/edit/branch/{*rest}",
             get(edit::show).post(edit::submit),
+        )
+        .route(
+            "/{owner}/{repo}/upload/branch/{*rest}",
+            get(upload::show).post(upload::submit),
         )
         .route("/{owner}/{repo}/search", get(search::default_branch))
         .route("/{owner}/{repo}/find/{*rest}", get(find::show))
@@ -45,4 +49,8 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/{owner}/{repo}/tree/{*rest}", get(aliases::resolve))
         .route("/{owner}/{repo}/_edit/{*rest}", get(aliases::resolve))
         .route("/{owner}/{repo}/_new/{*rest}", get(aliases::resolve))
+        .route("/{owner}/{repo}/_upload/{*rest}", get(aliases::resolve))
+        .route("/{owner}/{repo}/edit/{*rest}", get(aliases::resolve))
+        .route("/{owner}/{repo}/new/{*rest}", get(aliases::resolve))
+        .route("/{owner}/{repo}/upload/{*rest}", get(aliases::resolve))
 }

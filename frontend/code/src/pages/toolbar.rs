@@ -127,12 +127,13 @@ pub(super) fn go_to_file(location: &Location, target: &str) -> Markup {
     }
 }
 
-/// Renders the button for a new file in a directory, if the visitor can add one there.
+/// Renders the buttons that add files to a directory, if the visitor can do so.
 pub(super) fn new_file(page: &CodePage, location: &Location) -> Markup {
     let button = Button::link("New file", location.url_of("edit"))
         .icon(icons::LuPlus)
         .class("new-file");
-    html! { @if location.kind == RefKind::Branch && page.can_write() { (button) } }
+    let upload = Button::link("Upload files", location.url_of("upload")).icon_only(icons::LuUpload);
+    html! { @if location.kind == RefKind::Branch && page.can_write() { (button) (upload) } }
 }
 
 /// Returns the repository's URL for HTTP.

@@ -1,6 +1,7 @@
 use frontend_markup::limits::{MAX_HTML_DEPTH, MAX_MARKDOWN_BYTES};
 use frontend_markup::markdown::{
-    Link, MarkdownError, Options, RepositoryLinks, WordLink, linkable_text, render_fragment,
+    Link, MarkdownError, Options, RepositoryLinks, WordLink, add_links, link_remainder,
+    linkable_text, render_fragment, render_plain, render_title,
 };
 
 use crate::assert_contains;
@@ -268,13 +269,35 @@ fn words_are_linked_outside_code_and_links() {
         };
         run.match_indices("@bob").map(link).collect()
     };
-    let options = Options {
-        word_linker: Some(&linker),
-        ..Options::new(&Link::encoded_path)
-    };
-    let html = render_fragment(text, &options).unwrap().into_string();
+    let html = render_fragment(text, &Options::new(&Link::encoded_path)).unwrap();
+    let html = add_links(&html, &linker, &mut |_| None).into_string();
     let link = "<a class=\"mention\" href=\"/bob?&quot;\">@bob</a>";
     assert_contains(&html, &[&format!("a &lt; {link} <code>@bob</code>")]);
     assert_eq!(html.matches(link).count(), 2, "{html}");
     assert_eq!(linkable_text(text).unwrap(), ["a < @bob ", "@bob"]);
+}
+
+#[test]
+fn addresses_in_plain_text_are_linked_without_the_punctuation_around_them() {
+    for (text, expected) in [
+        ("see https://a.test/b.", "see [https://a.test/b]."),
+        ("(http://a.test/b_(c)), é", "([http://a.test/b_(c)]), é"),
+        ("<https://a.test/?a&b>", "&lt;[https://a.test/?a&amp;b]&gt;"),
+    ] {
+        let html = render_plain(text);
+        let marked = add_links(&html, &|_| Vec::new(), &mut |bare| {
+            Some(maud::html! { "[" (bare.url) "]" })
+        });
+        assert_eq!(marked.0, expected);
+    }
+    let text = "https:// javascript://a *b*";
+    assert_eq!(render_plain(text).0, text);
+}
+
+#[test]
+fn a_title_is_linked_around_its_own_links() {
+    let title = link_remainder(&render_title("Use `<a >` (http://a.test) `"), "c", "/u");
+    let expected = "<a class=\"c\" href=\"/u\">Use <code>&lt;a &gt;</code> (</a>\
+        <a href=\"http://a.test\" rel=\"nofollow noreferrer\">http://a.test</a>) `";
+    assert_eq!(title.0, expected);
 }

@@ -71,6 +71,11 @@ pub(super) async fn page(
     let mut form = text_fields(Form::post(visitor, action).errors(errors), &view, input);
     if input.intent == Intent::Preview {
         let notes = render_notes(visitor, repo, input.tag_name.trim(), &input.body).await;
+        let links = visitor.cross_links();
+        let notes = links
+            .link_references(visitor, repo, vec![notes])
+            .await
+            .remove(0);
         form = form
             .markup(html! { section.card { header { h2 { "Preview" } } div.inside { (notes) } } });
     }

@@ -2,6 +2,7 @@
 
 mod download;
 mod edit;
+mod feed;
 mod form;
 mod view;
 
@@ -15,6 +16,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     let path = |rest: &str| format!("/{{owner}}/{{repo}}/releases{rest}");
     Router::new()
         .route(&path(""), get(view::list))
+        .route(&path(".atom"), get(feed::show))
         .route(&path("/latest"), get(view::latest))
         .route(&path("/tag/{*tag}"), get(view::show))
         .route(&path("/new"), get(edit::show_new).post(edit::submit_new))

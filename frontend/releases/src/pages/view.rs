@@ -40,6 +40,9 @@ pub(super) async fn list(visitor: Visitor, context: Context<Read>) -> Result<Res
     if repo.allows(&visitor.viewer, Action::Read, Unit::Code) {
         heading = heading.action(Button::link("Tags", format!("/{name}/tags")).icon(icons::LuTag));
     }
+    heading = heading.action(
+        Button::link("Atom feed", format!("/{name}/releases.atom")).icon_only(icons::LuRss),
+    );
     let text = "A release publishes a version of the project, with notes and files to download.";
     let mut empty = EmptyState::new(icons::LuTag, "No releases yet", text);
     if repo.allows(&visitor.viewer, Action::Write, Unit::Releases) {
@@ -142,9 +145,17 @@ async fn cards(
     let may_read_code = repo.allows(&visitor.viewer, Action::Read, Unit::Code);
     let refs = View::open(&context.state.git, repo).await?.snapshot();
     let mut cards = Vec::new();
-    for details in store.details(&visitor.viewer, releases).await? {
+    let details = store.details(&visitor.viewer, releases).await?;
+    let mut notes = Vec::new();
+    for Details { release, .. } in &details {
+        notes.push(render_notes(visitor, repo, &release.tag, &release.notes).await);
+    }
+    let notes = visitor
+        .cross_links()
+        .link_references(visitor, repo, notes)
+        .await;
+    for (details, notes) in details.into_iter().zip(notes) {
         let release = &details.release;
-        let notes = render_notes(visitor, repo, &release.tag, &release.notes).await;
         let card = Card {
             visitor,
             repo,

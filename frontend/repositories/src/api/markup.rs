@@ -206,7 +206,6 @@ fn render(option: &MarkupOption, base: &BaseUrl) -> Result<String, ApiError> {
         directory: directory.as_deref().unwrap_or_default(),
         wiki_links: mode == "wiki",
         hard_breaks: mode == "comment",
-        word_linker: None,
     };
     let html = render_fragment(&option.text, &options);
     Ok(html

@@ -109,6 +109,7 @@ pub(super) async fn submit(
             .map(|wiki| Arc::clone(&wiki.index))
             .unwrap_or_default();
         let body = render(
+            &visitor,
             &context,
             &index,
             page.map_or("", Page::directory),

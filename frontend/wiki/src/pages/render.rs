@@ -5,6 +5,7 @@ use std::sync::Arc;
 use frontend_markup::markdown::{self, Link, LinkKind, Options};
 use frontend_markup::text::decode_lossy;
 use frontend_ui::components::Alert;
+use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 
 use crate::context::Context;
@@ -13,6 +14,7 @@ use crate::name::slug;
 
 /// Renders a page's source on a blocking thread. `directory` is the base of its relative links.
 pub(super) async fn render<P>(
+    visitor: &Visitor,
     context: &Context<P>,
     index: &Arc<Index>,
     directory: &str,
@@ -35,7 +37,13 @@ pub(super) async fn render<P>(
         .await
         .unwrap_or_else(|error| Err(error.to_string()))
     {
-        Ok(page) => page,
+        Ok(page) => {
+            let links = visitor.cross_links();
+            links
+                .link_references(visitor, &context.repo, vec![page])
+                .await
+                .remove(0)
+        }
         Err(message) => html! { (Alert::warning(message)) },
     }
 }

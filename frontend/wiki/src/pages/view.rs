@@ -153,7 +153,7 @@ async fn show_page(
 ) -> Result<Response, PageError> {
     let body = match wiki.read(page).await {
         Err(error @ WikiError::TooLarge) => html! { (Alert::warning(error.to_string())) },
-        source => render(context, &wiki.index, page.directory(), source?).await,
+        source => render(visitor, context, &wiki.index, page.directory(), source?).await,
     };
     let (path, history) = (context.path(&page.title), wiki.newest_revision(page).await?);
     let mut heading = Heading::page(&page.title);
@@ -174,8 +174,8 @@ async fn show_page(
         };
     }
     let (sidebar, footer) = (
-        fragment(context, wiki, "_Sidebar").await?,
-        fragment(context, wiki, "_Footer").await?,
+        fragment(visitor, context, wiki, "_Sidebar").await?,
+        fragment(visitor, context, wiki, "_Footer").await?,
     );
     let content = html! {
         (heading)
@@ -195,6 +195,7 @@ async fn show_page(
 }
 
 async fn fragment(
+    visitor: &Visitor,
     context: &Context<Read>,
     wiki: &Wiki,
     title: &str,
@@ -203,7 +204,7 @@ async fn fragment(
         return Ok(None);
     };
     Ok(Some(
-        render(context, &wiki.index, page.directory(), source).await,
+        render(visitor, context, &wiki.index, page.directory(), source).await,
     ))
 }
 

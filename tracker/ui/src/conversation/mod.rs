@@ -41,6 +41,8 @@ pub struct Conversation {
     pub details: IssueDetails,
     /// The visitor's permissions on it.
     pub permissions: IssuePermissions,
+    /// The title, with its references linked.
+    linked_title: Markup,
 }
 
 #[derive(Deserialize)]
@@ -97,6 +99,10 @@ impl Conversation {
     pub async fn load(context: Context, issue: Issue) -> Result<Self> {
         Ok(Self {
             permissions: issue.permissions(context.viewer(), &context.repo),
+            linked_title: context
+                .tracker
+                .render_title(context.viewer(), &context.repo, &issue.title)
+                .await?,
             context: context.clone().under_tab(issue.kind()),
             details: context.tracker.detail(&context.repo, issue).await?,
         })
@@ -163,7 +169,7 @@ impl Conversation {
     pub fn header(&self, summary: impl Render) -> Markup {
         let issue = self.issue();
         let mut heading =
-            Heading::page(html! { (issue.title) " " span.faint { "#" (issue.number) } });
+            Heading::page(html! { (self.linked_title) " " span.faint { "#" (issue.number) } });
         if self.permissions.edit {
             let menu = Menu::new("Edit")
                 .class("small")

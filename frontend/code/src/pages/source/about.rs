@@ -125,7 +125,7 @@ fn language_bar(languages: &[LanguageSize]) -> Markup {
             @for (name, colour, _, share) in &parts {
                 li {
                     svg viewBox="0 0 2 2" aria-hidden="true" { circle cx="1" cy="1" r="1" fill=(colour) {} }
-                    strong { (name) } " " span.faint { (format!("{share:.1}%")) }
+                    strong { (name) } " " span.faint { @if *share < 0.1 { "<0.1%" } @else { (format!("{share:.1}%")) } }
                 }
             }
         }

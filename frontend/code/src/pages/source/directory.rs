@@ -1,8 +1,8 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use frontend_code_ui::{CodePage, CommitSummary, Location, Summaries, parent};
-use frontend_content::{TreeNode, Weight, decode_path, read_submodule_urls, short_id};
+use frontend_code_ui::{CodePage, CommitSummary, Location, Subjects, Summaries, parent};
+use frontend_content::{RefKind, TreeNode, Weight, decode_path, read_submodule_urls, short_id};
 use frontend_ui::components::{Button, icon, relative_seconds};
 use frontend_ui::error::PageError;
 use frontend_ui::format::{number, plural};
@@ -96,14 +96,24 @@ impl Directory {
         Some(plural(*commits as u64, "commit", "commits"))
     }
 
+    /// Returns the last commit of each entry.
+    pub(super) fn commits(&self) -> impl Iterator<Item = &CommitSummary> {
+        self.entries
+            .iter()
+            .filter_map(|entry| entry.last_commit.as_deref())
+    }
+
     pub(super) async fn render(
         &self,
         page: &CodePage,
         location: &Location,
+        subjects: &Subjects,
         commit_bar: Markup,
     ) -> Result<Markup, PageError> {
+        let notice = pull_notice(page, location).await;
         let content = html! {
             h1.visually-hidden { (page.repo.full_name()) @if !location.path.is_empty() { "/" (location.path) } }
+            (notice)
             (tools(page, location))
             section.card aria-label="Files" {
                 (commit_bar)
@@ -117,7 +127,7 @@ impl Directory {
                             }
                         }
                     }
-                    @for entry in &self.entries { (entry.render(page)) }
+                    @for entry in &self.entries { (entry.render(page, subjects)) }
                 }
                 @if self.omitted > 0 {
                     footer.faint { (number(self.omitted as u64)) " more entries are not shown. Use “Go to file” to find them." }
@@ -131,6 +141,22 @@ impl Directory {
         let about = about::render(page, location, self.readme.is_some(), languages).await?;
         Ok(html! { div.columns { div { (content) } (about) } })
     }
+}
+
+/// Renders, for the root of a branch, its pull request or offers to open one.
+async fn pull_notice(page: &CodePage, location: &Location) -> Markup {
+    let (visitor, links) = (&page.visitor, page.visitor.cross_links());
+    if !location.path.is_empty() || location.kind != RefKind::Branch {
+        return html! {};
+    }
+    if location.name != page.default_branch() {
+        let branch = [(location.name.clone(), location.tip)];
+        let pulls = links.pulls_of_branches(visitor, &page.repo, &branch).await;
+        if let Some(pull) = pulls.get(&location.name) {
+            return html! { div.row.branch-notice { span.grow { "This branch has a pull request." } (pull) } };
+        }
+    }
+    links.push_offers(visitor, &page.repo).await
 }
 
 fn tools(page: &CodePage, location: &Location) -> Markup {
@@ -157,7 +183,7 @@ fn tools(page: &CodePage, location: &Location) -> Markup {
 }
 
 impl Entry {
-    fn render(&self, page: &CodePage) -> Markup {
+    fn render(&self, page: &CodePage, subjects: &Subjects) -> Markup {
         let (symbol, kind) = match self.mode {
             Mode::Directory => (icons::LuFolder, Some("Directory")),
             Mode::Submodule => (icons::LuFolderGit2, Some("Submodule")),
@@ -176,7 +202,7 @@ impl Entry {
                         @if let Some(submodule) = &self.submodule { " @ " (short_id(&submodule.commit)) }
                     }
                 }
-                td { @if let Some(commit) = &self.last_commit { (commit.link(page)) } }
+                td { @if let Some(commit) = &self.last_commit { (subjects.link(page, commit)) } }
                 td { @if let Some(commit) = &self.last_commit { (relative_seconds(&page.visitor, commit.time)) } }
             }
         }

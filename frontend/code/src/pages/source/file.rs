@@ -8,7 +8,7 @@ use frontend_content::{
     RefKind, TreeNode, Weight, blob_size, decode_path, read_blob, read_submodule_urls, short_id,
 };
 use frontend_markup::media_type;
-use frontend_ui::components::{Button, Tone, badge};
+use frontend_ui::components::{Button, Tone, badge, icon};
 use frontend_ui::error::PageError;
 use frontend_ui::form::Confirm;
 use frontend_ui::format::{byte_size, plural};
@@ -163,7 +163,7 @@ impl File {
                 div.button-group {
                     @if has_preview { (Button::link("Preview", &url).small().pressed(!as_source)) }
                     (Button::link("Code", source).small().pressed(as_source || !has_preview))
-                    @if self.lfs.is_none() { (Button::link("Blame", location.url_of("blame")).small()) }
+                    @if self.lfs.is_none() { (Button::link("Blame", location.url_of("blame")).small().class("keeps-lines").hotkey("b")) }
                 }
             }
         }
@@ -188,6 +188,7 @@ impl File {
     }
 
     fn actions(&self, page: &CodePage, location: &Location, text: Option<(usize, &str)>) -> Markup {
+        const COPY: &str = "Copy the contents";
         let can_change =
             location.kind == RefKind::Branch && page.can_write() && self.mode != Mode::Submodule;
         let is_editable = matches!(text, Some((_, "UTF-8")))
@@ -195,10 +196,15 @@ impl File {
             && self.size <= MAX_EDITABLE_FILE_BYTES;
         html! {
             div.row.end {
-                @if self.mode != Mode::Submodule { (Button::link("Raw", self.download_url(location)).small()) }
+                @if self.mode != Mode::Submodule { (Button::link("Raw", self.download_url(location)).small().class("raw-file")) }
+                @if let Some((_, encoding)) = text {
+                    button.button.square.small.copy.needs-script type="button" data-copy-file=(encoding) title=(COPY) aria-label=(COPY) {
+                        (icon(icons::LuCopy)) (icon(icons::LuCheck))
+                    }
+                }
                 (Button::link("Permalink", location.permalink("src")).icon_only(icons::LuLink).small().class("keeps-lines"))
                 @if can_change {
-                    @if is_editable { (Button::link("Edit", location.url_of("edit")).icon_only(icons::LuPencil).small()) }
+                    @if is_editable { (Button::link("Edit", location.url_of("edit")).icon_only(icons::LuPencil).small().hotkey("e")) }
                     (Confirm::new(&page.visitor, location.url_of("edit"), "Delete file")
                         .message(html! { "This commits the deletion of " code { (location.path) } " to " code { (location.name) } "." })
                         .hidden("action", "delete")

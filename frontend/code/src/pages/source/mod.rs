@@ -10,6 +10,7 @@ mod file;
 mod preview;
 mod readme;
 mod submodule;
+mod tree;
 
 use std::sync::{Arc, LazyLock};
 
@@ -17,7 +18,7 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use directory::Directory;
 use file::File;
-use frontend_code_ui::{CodePage, CommitSummary, Location};
+use frontend_code_ui::{CodePage, CommitSummary, Location, Subjects};
 use frontend_content::{
     Accounts, RevisionError, SizedCache, TreeNode, Weight, decode_path, sized_cache,
 };
@@ -46,6 +47,8 @@ static SOURCES: LazyLock<SizedCache<(Location, bool), Source>> =
 struct Source {
     last_commit: CommitSummary,
     content: Content,
+    /// The tree beside the content. The root directory has none.
+    tree: Option<Markup>,
 }
 
 enum Content {
@@ -55,10 +58,11 @@ enum Content {
 
 impl Weight for Source {
     fn weight(&self) -> usize {
-        match &self.content {
+        let content = match &self.content {
             Content::Directory(directory) => directory.weight(),
             Content::File(file) => file.weight(),
-        }
+        };
+        content + self.tree.as_ref().map_or(0, |tree| tree.0.capacity())
     }
 }
 
@@ -86,12 +90,16 @@ pub(super) async fn overview(
     }
 }
 
-/// `GET /{owner}/{repo}/src/{kind}/{ref}/{path}`: shows a directory or a file.
+/// `GET /{owner}/{repo}/src/{kind}/{ref}/{path}`: shows a directory or a file. A request for a
+/// fragment gets a directory's part of the tree.
 pub(super) async fn show(
     Path((_, _, rest)): Path<(String, String, String)>,
     page: CodePage,
 ) -> Result<Response, PageError> {
     let location = page.locate(&rest).await?;
+    if page.visitor.wants_fragment() {
+        return tree::entries(&page, location).await;
+    }
     respond(&page, location).await
 }
 
@@ -116,15 +124,32 @@ async fn respond(page: &CodePage, location: Location) -> Result<Response, PageEr
     let accounts = page
         .accounts(vec![source.last_commit.author.email.as_str()])
         .await?;
-    let bar =
-        |count: Option<String>| commit_bar(page, location, &source.last_commit, &accounts, count);
+    let mut commits = vec![&source.last_commit];
+    if let Content::Directory(directory) = &source.content {
+        commits.extend(directory.commits());
+    }
+    let subjects = Subjects::load(page, commits).await;
+    let bar = |count: Option<String>| {
+        commit_bar(
+            page,
+            location,
+            &source.last_commit,
+            &accounts,
+            &subjects,
+            count,
+        )
+    };
     let content = match &source.content {
         Content::Directory(directory) => {
             directory
-                .render(page, location, bar(directory.commit_count()))
+                .render(page, location, &subjects, bar(directory.commit_count()))
                 .await?
         }
         Content::File(file) => file.render(page, location, as_source, bar(None)).await?,
+    };
+    let content = match &source.tree {
+        Some(tree) => html! { div.with-file-tree.wide { div { (content) } (tree) } },
+        None => content,
     };
     let title = match location.path.as_str() {
         "" => String::new(),
@@ -163,6 +188,7 @@ fn read(
     let last = services.log(&location.tip, &options)?.commits.pop();
     Ok(Some(Source {
         last_commit: CommitSummary::read(objects, &last.unwrap_or(location.tip))?,
+        tree: tree::render(objects, location)?,
         content: match node.mode {
             Mode::Directory => Content::Directory(Directory::read(services, location, &node)?),
             _ => Content::File(File::read(objects, location, &node, as_source)?),
@@ -176,6 +202,7 @@ fn commit_bar(
     location: &Location,
     commit: &CommitSummary,
     accounts: &Accounts<'_>,
+    subjects: &Subjects,
     count: Option<String>,
 ) -> Markup {
     let history = Button::link(
@@ -185,7 +212,7 @@ fn commit_bar(
     html! {
         header.commit-bar {
             (commit.author.render(accounts))
-            span.grow.truncate { (commit.link(page)) }
+            span.grow.truncate { (subjects.link(page, commit)) }
             span.faint.small { (commit.id_link(page)) " · " (relative_seconds(&page.visitor, commit.time)) }
             (history.icon(icons::LuHistory).quiet().small())
         }
