@@ -97,6 +97,7 @@ fn web_clients(names: &[String]) -> Result<(), String> {
         "boards",
         "forms",
         "editor",
+        "lists",
         "security",
         "sdk",
         "schema",

@@ -1,5 +1,6 @@
 //! The part of the dashboard that another feature renders, since this crate cannot read its tables.
 
+use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -32,6 +33,12 @@ impl HomeModule {
 }
 
 struct WithOpenWork(OpenWork);
+
+impl fmt::Debug for WithOpenWork {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("WithOpenWork")
+    }
+}
 
 impl Module for WithOpenWork {
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {

@@ -2,7 +2,7 @@
 
 use domain::organizations::{Team, TeamFilter};
 use domain::{Action, DbError, Page, Repository, Slice, TeamId, Unit, Viewer};
-use platform_db::sql;
+use platform_db::{Db, sql};
 use tracker_core::query::distinct;
 use tracker_core::{IssueFilter, Kind};
 
@@ -34,7 +34,7 @@ impl Pulls {
     /// Lists the base branches of a repository's open pull requests.
     #[boxed::future]
     pub async fn open_bases(
-        db: &platform_db::Db,
+        db: &Db,
         repository: &Repository,
         limit: usize,
     ) -> Result<Vec<String>, DbError> {

@@ -146,7 +146,7 @@ pub(crate) async fn deliver(tracker: Tracker, job: Deliver) -> Result<Progress, 
             continue;
         }
         batch.push(notify(db, &notice, account, reason));
-        notified.push(account);
+        notified.push(Topic::Inbox(account));
         if mail::is_enabled(&tracker.state) && recipient.wants_mail(reason) {
             SendMail {
                 notice,
@@ -160,9 +160,7 @@ pub(crate) async fn deliver(tracker: Tracker, job: Deliver) -> Result<Progress, 
         let after = accounts.last().copied();
         Deliver { after, ..job }.enqueue(db, &mut batch)?;
     }
-    for account in notified {
-        Topic::Inbox(account).touch(db, &mut batch);
-    }
+    Topic::touch_all(db, &mut batch, notified);
     if !batch.is_empty() {
         db.execute(batch).await?;
     }

@@ -74,7 +74,7 @@ impl FailedRun {
             .by_key_as(&viewer, run.repository_id)
             .await?;
         let readable = repository.filter(|it| {
-            authorize_unit(&viewer, Action::Read, Some(Unit::Actions), Some(it)) == Access::Allowed
+            authorize_unit(&viewer, Action::Read, Some(Unit::Actions), Some(it)) == Access::Granted
         });
         Ok(readable.map(|repository| Self {
             run,
@@ -183,9 +183,7 @@ async fn mark_earlier_attempts_read(db: &Db, event: &RunChanged) -> Result<(), D
         .await?;
     let mut batch = Batch::new();
     batch.push(earlier("UPDATE notifications SET status = 'read'"));
-    for account in accounts {
-        Topic::Inbox(account).touch(db, &mut batch);
-    }
+    Topic::touch_all(db, &mut batch, accounts.into_iter().map(Topic::Inbox));
     db.execute(batch).await.map(drop)
 }
 

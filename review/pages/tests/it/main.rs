@@ -4,6 +4,7 @@ mod analysis;
 mod conflicts;
 mod conversation;
 mod files;
+mod lists;
 mod merging;
 mod new;
 mod reviewing;

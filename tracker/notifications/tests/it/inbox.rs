@@ -128,3 +128,46 @@ async fn the_page_lists_pins_opens_and_marks() {
     let done = alice.submit(page, "/notifications/read", &[]).await;
     assert!(alice.follow(&done).await.contains("All caught up"));
 }
+
+#[tokio::test]
+async fn the_page_filters_and_marks_a_selection() {
+    let script = start().await;
+    let alice = Browser::sign_in(&script.forge, "alice").await;
+    let ids = ["$old", "$new"].map(|id| script.expand(id));
+    let listed = async |query: &str| {
+        let html = alice.page(&format!("/notifications?{query}")).await;
+        ids.each_ref()
+            .map(|id| html.contains(&format!("notification-{id}")))
+    };
+    assert_eq!(listed("repo=alice/project").await, [true, false]);
+    assert_eq!(listed("reason=mention").await, [false, true]);
+    for query in [
+        "repo=alice/project&reason=mention",
+        "repo=missing",
+        "repo=a/%00",
+    ] {
+        assert_eq!(listed(query).await, [false, false]);
+    }
+    alice
+        .submit(
+            "/notifications?repo=alice/other",
+            "/notifications/read",
+            &[],
+        )
+        .await;
+    assert_eq!(listed("").await, [true, false]);
+
+    let fields = [("status", "pinned"), ("id", &*ids[0]), ("id", &*ids[1])];
+    let bob = Browser::sign_in(&script.forge, "bob").await;
+    for (browser, fields, is_pinned) in [
+        (&bob, &fields[..], false),
+        (&alice, &fields[..1], false),
+        (&alice, &fields[..], true),
+    ] {
+        assert_eq!(
+            browser.post("/notifications/status", fields).await.status,
+            303
+        );
+        assert_eq!(listed("status=pinned").await, [is_pinned; 2]);
+    }
+}

@@ -5,6 +5,7 @@
 mod delivery;
 mod inbox;
 mod mail;
+mod runs;
 
 use frontend_core::config::Config;
 use frontend_home::{ActivityModule, HomeModule};

@@ -21,7 +21,9 @@ use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use frontend_ui::{Icon, icons};
 use maud::{Markup, Render, html};
-use tracker_core::{IssueDetails, IssueId, Kind, State, StateCounts, Tracker, authorize};
+use tracker_core::{
+    IssueDetails, IssueId, Kind, State, StateCounts, SubIssueProgress, Tracker, authorize,
+};
 
 use self::filter::{SORTS, Search};
 use self::pulls::{PullLists, PullSummary};
@@ -132,6 +134,7 @@ struct List<'a> {
     items: Vec<IssueDetails>,
     /// The numbers of ticked tasks and of all tasks, for each item.
     tasks: Vec<(usize, usize)>,
+    sub_issues: HashMap<IssueId, SubIssueProgress>,
     pulls: HashMap<IssueId, PullSummary>,
     total: u64,
     /// The reason why the search failed.
@@ -150,6 +153,7 @@ impl<'a> List<'a> {
             counts: StateCounts::default(),
             items: Vec::new(),
             tasks: Vec::new(),
+            sub_issues: HashMap::new(),
             pulls: HashMap::new(),
             total: 0,
             errors: Errors::new(),
@@ -207,6 +211,8 @@ impl<'a> List<'a> {
             .await?;
         let issues = Vec::from_iter(page.items.iter().map(|it| &it.issue));
         self.tasks = tracker.task_counts(&issues).await?;
+        let parents = Vec::from_iter(issues.iter().filter(|it| !it.is_pull).map(|it| it.id));
+        self.sub_issues = tracker.sub_issue_progress(viewer, &parents).await?;
         if issues.iter().any(|it| it.is_pull)
             && let Some(source) = tracker.extension::<PullLists>()
         {

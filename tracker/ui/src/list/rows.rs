@@ -1,6 +1,7 @@
 //! The rows of a list, and the cards of pinned issues.
 
 use frontend_ui::components::{icon, relative_time};
+use frontend_ui::format::plural;
 use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
@@ -51,8 +52,11 @@ fn row(
                         (list.toggle("milestone", &milestone.title, html! { (icon(icons::LuMilestone)) (milestone.title) }))
                     }
                     @if let Some(due) = issue.due { (due_date(visitor, due, !issue.is_closed)) }
+                    @if let Some(it) = list.sub_issues.get(&issue.id) {
+                        span { (icon(icons::LuListTree)) " " (it.completed) " of " (plural(it.total, "sub-issue", "sub-issues")) }
+                    }
                     @if tasks > 0 {
-                        span { (icon(icons::LuListChecks)) " " (ticked) " of " (tasks) @if tasks == 1 { " task" } @else { " tasks" } }
+                        span { (icon(icons::LuListChecks)) " " (ticked) " of " (plural(tasks as u64, "task", "tasks")) }
                     }
                 }
                 @if let Some(pull) = pull {
