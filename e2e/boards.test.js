@@ -50,6 +50,8 @@ test('a board is planned and used', NEEDS_BROWSER, async (t) => {
   const { page } = alice;
   page.setDefaultTimeout(120_000);
   await populate(api);
+  // Several steps need a stale page, so its stream of changes never starts.
+  await page.route(/\/-\/live\?/, () => {});
   await page.goto('/login');
   await alice.submit('Sign in', { 'User name': 'alice', Password: PASSWORD });
 

@@ -95,6 +95,7 @@ fn web_clients(names: &[String]) -> Result<(), String> {
         "collaboration",
         "review",
         "boards",
+        "live",
         "forms",
         "editor",
         "lists",

@@ -71,7 +71,10 @@ pub(super) fn measure(options: &Options) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn cpu_time(process: u32, work: impl FnOnce() -> anyhow::Result<()>) -> anyhow::Result<Duration> {
+pub(super) fn cpu_time(
+    process: u32,
+    work: impl FnOnce() -> anyhow::Result<()>,
+) -> anyhow::Result<Duration> {
     let before = processor_time(process)?;
     work()?;
     Ok(processor_time(process)?.saturating_sub(before))

@@ -5,6 +5,7 @@ pub(crate) mod client;
 mod gh;
 mod issues;
 pub(crate) mod latency;
+mod live;
 mod pulls;
 mod rates;
 mod scale;
@@ -66,6 +67,8 @@ enum Figure {
     Boards,
     /// The server's CPU time for `gh pr list` and `gh pr view`.
     Gh,
+    /// The cost of 2,000 open live pages.
+    Live,
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
@@ -78,5 +81,6 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         Figure::Issues => issues::measure(options),
         Figure::Boards => boards::measure(options),
         Figure::Gh => gh::measure(options),
+        Figure::Live => live::measure(),
     })
 }

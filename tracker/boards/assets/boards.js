@@ -1,5 +1,7 @@
 // Moves the cards of a board by dragging or by keyboard. Without it, each card has a form.
 
+import { csrfToken, enhance, refresh } from "./ui.js";
+
 /**
  * A card that is being moved, and where it came from.
  * @typedef {{card: HTMLElement, list: Element, next: Element | null}} Move
@@ -10,6 +12,16 @@ let move = null;
 /** Moves are sent one after another, because each may name the result of the one before. */
 let sending = Promise.resolve();
 let unsent = 0;
+let hasMissedUpdate = false;
+
+/** Keeps updates of the page away from the columns during a move, and catches up afterwards. */
+function guardColumns() {
+  const isBusy = move !== null || unsent > 0;
+  document.getElementById("board-columns")?.toggleAttribute("data-keep", isBusy);
+  if (isBusy || !hasMissedUpdate) return;
+  hasMissedUpdate = false;
+  void refresh();
+}
 
 /**
  * @param {EventTarget | null} target
@@ -52,10 +64,10 @@ function put(card, list, next) {
 /**
  * @param {HTMLElement} card
  * @param {URLSearchParams} fields
+ * @param {HTMLFormElement} form
  */
-async function send(card, fields) {
-  const form = /** @type {HTMLFormElement} */ (document.querySelector("#board-mover form"));
-  for (const [name, value] of new FormData(form)) fields.set(name, String(value));
+async function send(card, fields, form) {
+  fields.set("token", csrfToken());
   const response = await fetch(`${form.action}/${card.dataset.card}/move`, { method: "POST", body: fields });
   if (response.status === 204) return;
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
@@ -73,9 +85,10 @@ function save({ card, list, next }) {
   if (card.parentElement !== list) fields.set("column", closest(card, ".board-column")?.dataset.column ?? "");
   const [place, error] = [describe(card), document.getElementById("board-error")];
   error?.setAttribute("hidden", "");
+  const form = /** @type {HTMLFormElement} */ (document.querySelector("#board-mover form"));
   unsent += 1;
   sending = sending
-    .then(() => send(card, fields))
+    .then(() => send(card, fields, form))
     .then(
       () => announce(`Moved to ${place}.`),
       (/** @type {Error} */ cause) => {
@@ -85,12 +98,16 @@ function save({ card, list, next }) {
         error?.removeAttribute("hidden");
       },
     )
-    .finally(() => (unsent -= 1));
+    .finally(() => {
+      unsent -= 1;
+      guardColumns();
+    });
 }
 
 /** @param {HTMLElement} card */
 function start(card) {
   move = { card, list: /** @type {Element} */ (card.parentElement), next: card.nextElementSibling };
+  guardColumns();
 }
 
 /** @param {boolean} isConfirmed Whether the card stays where it is now. */
@@ -104,6 +121,7 @@ function finish(isConfirmed) {
   const hasMoved = card.parentElement !== list || card.nextElementSibling !== next;
   if (hasMoved && isConfirmed) return save(from);
   if (hasMoved) put(card, list, next);
+  guardColumns();
   announce(`Not moved. It stays in ${describe(card)}.`);
 }
 
@@ -160,8 +178,6 @@ function enableKeyboard(board) {
 
 /** @param {HTMLElement} board */
 function enableDragging(board) {
-  for (const card of board.querySelectorAll(".board-card")) card.setAttribute("draggable", "true");
-  for (const part of board.querySelectorAll(".board-card :is(a, img)")) part.setAttribute("draggable", "false");
   board.addEventListener("dragstart", (event) => {
     const card = closest(event.target, ".board-card");
     if (!card || !event.dataTransfer) return;
@@ -194,11 +210,18 @@ function enableDragging(board) {
   board.addEventListener("dragend", () => finish(false));
 }
 
-const board = document.querySelector(".board-columns");
-if (board instanceof HTMLElement && document.getElementById("board-mover")) {
+enhance(".board-card[draggable] :is(a, img)", (part) => {
+  part.draggable = false;
+  part.dataset.keepAttributes = "draggable";
+});
+
+enhance(".board-columns:has(~ #board-mover)", (board, signal) => {
   enableKeyboard(board);
   enableDragging(board);
-  addEventListener("beforeunload", (event) => {
-    if (unsent > 0) event.preventDefault();
-  });
-}
+  document.addEventListener("ui:update", () => (hasMissedUpdate ||= board.hasAttribute("data-keep")), { signal });
+  signal.addEventListener("abort", () => ([move, hasMissedUpdate] = [null, false]));
+});
+
+addEventListener("beforeunload", (event) => {
+  if (unsent > 0) event.preventDefault();
+});

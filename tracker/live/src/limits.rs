@@ -26,7 +26,7 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The least time between two checks of one stream.
 pub(crate) const CHECK_PAUSE: Duration = Duration::from_millis(250);
 
-/// The interval of the comments that keep proxies from closing a quiet stream.
+/// The interval of the pings that show proxies and clients that a quiet stream is alive.
 pub(crate) const HEARTBEAT: Duration = Duration::from_secs(25);
 
 /// How long a change is remembered. A page that was away for an hour refreshes in any case.

@@ -117,7 +117,7 @@ impl Client {
             };
             tokio::select! {
                 () = changed => {}
-                () = &mut heartbeat => return Some(":\n\n".to_owned()),
+                () = &mut heartbeat => return Some("event: ping\ndata:\n\n".to_owned()),
             }
             let events = Box::pin(self.check()).await?;
             if !events.is_empty() {

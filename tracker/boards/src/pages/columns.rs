@@ -19,7 +19,7 @@ const HELP: &str = "To move a card, drag it, or press Space on its handle, then 
 pub(super) fn render(shown: &Shown<'_>) -> Markup {
     let target = shown.target;
     html! {
-        div.board-columns role="group" aria-label="Columns" tabindex="0" {
+        div #board-columns .board-columns role="group" aria-label="Columns" tabindex="0" {
             @for column in &target.board.layout.columns { (render_column(shown, column)) }
             @if shown.is_writer {
                 (Button::link("Add a column", target.path("/columns/new")).icon_only(icons::LuPlus))

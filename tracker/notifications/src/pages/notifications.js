@@ -1,24 +1,46 @@
-// Shows the number of unread notifications in the top bar, and marks that of a visited issue as read.
+// Keeps the number of unread notifications in the top bar current, and marks that of a visited issue as read.
 
-/** @param {HTMLAnchorElement} link */
-async function showCount(link) {
+import { subscribe } from './live-stream.js';
+import { paced } from './live.js';
+import { create, csrfToken, enhance } from './ui.js';
+
+const BELL = '.site-links a[href$="/notifications"]';
+const counter = create('span', { class: 'counter notification-count', 'data-keep': '' });
+let count = 0;
+let requests = 0;
+let isFollowing = false;
+
+function show() {
+  counter.textContent = count > 99 ? '99+' : String(count);
+  if (count > 0) document.querySelector(BELL)?.append(counter);
+  else counter.remove();
+}
+
+/** Returns whether the server responded. @param {boolean} isVisit Whether the reader has just opened the page. */
+async function update(isVisit) {
+  const link = document.querySelector(BELL);
+  if (!(link instanceof HTMLAnchorElement)) return true;
   const root = link.pathname.slice(0, -'/notifications'.length);
   const issue = /^\/([^/]+)\/([^/]+)\/(?:issues|pulls)\/(\d+)(?:\/|$)/.exec(location.pathname.slice(root.length));
-  const token = document.querySelector('.top-bar input[name="token"]')?.getAttribute('value');
-  const body = issue && token ? new URLSearchParams({ token, owner: issue[1], repo: issue[2], number: issue[3] }) : null;
-  const response = await fetch(`${link.href}/unread`, { method: body ? 'POST' : 'GET', body, redirect: 'manual' });
-  const count = response.ok ? Number(await response.json()) : 0;
-  if (count > 0) {
-    const counter = document.createElement('span');
-    counter.className = 'counter notification-count';
-    counter.textContent = count > 99 ? '99+' : String(count);
-    link.append(counter);
+  const body = issue && isVisit ? new URLSearchParams({ token: csrfToken(), owner: issue[1], repo: issue[2], number: issue[3] }) : null;
+  const request = ++requests;
+  try {
+    const response = await fetch(`${link.href}/unread`, { method: body ? 'POST' : 'GET', body, redirect: 'manual' });
+    if (!response.ok) return false;
+    const unread = Number(await response.json());
+    if (request === requests) count = unread;
+    show();
+    return true;
+  } catch {
+    return false;
   }
 }
 
-const link = document.querySelector('.site-links a[href$="/notifications"]');
-if (link instanceof HTMLAnchorElement) {
+enhance(BELL, (link) => {
   link.title = 'Notifications';
-  // Without a connection the link simply has no number.
-  showCount(link).catch(() => {});
-}
+  link.dataset.keepAttributes = 'title';
+  show();
+  void update(true);
+  if (!isFollowing) subscribe([`inbox.${document.documentElement.dataset.user}`], 0, paced(() => update(false)));
+  isFollowing = true;
+});
