@@ -1,5 +1,10 @@
 // Enhancements for the pages of a repository's code: line ranges, shortcuts and live filters.
 
+import { announce, closest, copyText, enhance, showError } from "./ui.js";
+
+/** How long a copy button shows its check mark, in milliseconds. */
+const COPIED_PAUSE = 1500;
+
 /** The time without typing after which a filter is applied, in milliseconds. */
 const TYPING_PAUSE = 120;
 
@@ -35,13 +40,14 @@ function filterLive(input, parameter, selector) {
   let timer = 0;
   const update = async () => {
     clearTimeout(timer);
+    if (!input.isConnected) return;
     const text = input.value;
     const url = new URL(location.href);
     url.searchParams.set(parameter, text);
     const response = await fetch(url).catch(() => null);
     if (!response?.ok) return;
     const fresh = new DOMParser().parseFromString(await response.text(), "text/html").querySelector(selector);
-    if (!fresh || input.value !== text) return;
+    if (!fresh || !input.isConnected || input.value !== text) return;
     document.querySelector(selector)?.replaceWith(fresh);
     const note = input.parentElement?.querySelector(".menu-empty");
     if (note instanceof HTMLElement) note.hidden = fresh.childElementCount > 0;
@@ -53,8 +59,11 @@ function filterLive(input, parameter, selector) {
   return update;
 }
 
-/** @param {HTMLInputElement} input */
-function enhanceFileFinder(input) {
+/**
+ * @param {HTMLInputElement} input
+ * @param {AbortSignal} signal
+ */
+function enhanceFileFinder(input, signal) {
   const update = filterLive(input, "q", "#found-files");
   const links = () => [...document.querySelectorAll("#found-files a")].filter((link) => link instanceof HTMLElement);
   input.form?.addEventListener("submit", async (event) => {
@@ -68,7 +77,7 @@ function enhanceFileFinder(input) {
     if (current < 0 || (event.key !== "ArrowDown" && event.key !== "ArrowUp")) return;
     event.preventDefault();
     stops[current + (event.key === "ArrowDown" ? 1 : -1)]?.focus();
-  });
+  }, { signal });
 }
 
 document.addEventListener("click", (event) => {
@@ -78,26 +87,59 @@ document.addEventListener("click", (event) => {
   const line = Number(link.textContent);
   const anchor = event.shiftKey ? selectedLines()?.[0] : undefined;
   const range = anchor && anchor !== line ? `${Math.min(anchor, line)}-L${Math.max(anchor, line)}` : line;
-  history.replaceState(null, "", `#L${range}`);
+  history.replaceState(history.state, "", `#L${range}`);
   showSelection(false);
 });
 
-document.addEventListener("keydown", (event) => {
-  const isTyping = event.target instanceof Element && event.target.closest("input, textarea, select, dialog");
-  if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
-  const [finder, permalink] = [document.querySelector("a.go-to-file"), document.querySelector("a#permalink")];
-  if (event.key === "t" && finder instanceof HTMLAnchorElement) {
-    finder.click();
-  } else if (event.key === "y" && permalink instanceof HTMLAnchorElement) {
-    history.replaceState(null, "", permalink.pathname + location.search + location.hash);
+document.addEventListener("click", (event) => {
+  const permalink = closest(event, "a#permalink");
+  if (!(permalink instanceof HTMLAnchorElement)) return;
+  event.preventDefault();
+  history.replaceState(history.state, "", permalink.pathname + location.search + location.hash);
+});
+
+/**
+ * @param {string} url
+ * @param {string | undefined} encoding
+ */
+async function copyFile(url, encoding) {
+  const text = fetch(url).then(async (response) => {
+    if (!response.ok) throw new Error(response.statusText);
+    return new TextDecoder(encoding).decode(await response.arrayBuffer());
+  });
+  if (!navigator.clipboard?.write) return copyText(await text);
+  // Safari allows copying only if it starts during the click.
+  const blob = text.then((content) => new Blob([content], { type: "text/plain" }));
+  await navigator.clipboard.write([new ClipboardItem({ "text/plain": blob })]);
+  announce("Copied");
+}
+
+document.addEventListener("click", async (event) => {
+  const button = closest(event, "[data-copy-file]");
+  const raw = button?.parentElement?.querySelector(".raw-file");
+  if (!button || !(raw instanceof HTMLAnchorElement)) return;
+  try {
+    await copyFile(raw.href, button.dataset.copyFile);
+  } catch {
+    return showError(button, "The file could not be copied. Use “Raw” instead.");
   }
+  button.classList.add("copied");
+  setTimeout(() => button.classList.remove("copied"), COPIED_PAUSE);
 });
 
 addEventListener("hashchange", () => showSelection(true));
+document.addEventListener("ui:navigate", () => location.hash && showSelection(true));
+document.addEventListener("ui:update", () => location.hash && showSelection(false));
 if (location.hash) showSelection(true);
 
-const finder = document.getElementById("file-finder");
-if (finder instanceof HTMLInputElement) enhanceFileFinder(finder);
+enhance("#file-finder", (input, signal) => {
+  if (input instanceof HTMLInputElement) enhanceFileFinder(input, signal);
+});
 
-const refFilter = document.querySelector(".ref-switcher[data-partial] .menu-filter");
-if (refFilter instanceof HTMLInputElement) filterLive(refFilter, "ref_filter", ".ref-switcher .menu-items");
+enhance(".ref-switcher[data-partial] .menu-filter", (input) => {
+  if (input instanceof HTMLInputElement) filterLive(input, "ref_filter", ".ref-switcher .menu-items");
+});
+
+enhance(".ref-switcher summary", (summary) => {
+  Object.assign(summary.dataset, { hotkey: "w", hotkeyLabel: "Switch branch or tag", keepAttributes: "data-hotkey data-hotkey-label" });
+});

@@ -120,10 +120,10 @@ pub(super) fn path_bar(page: &CodePage, location: &Location, target: &str) -> Ma
 /// Renders the link to "Go to file", and the permalink that the key `y` opens.
 pub(super) fn go_to_file(location: &Location, target: &str) -> Markup {
     html! {
-        a.button.go-to-file href=(location.url("find", "")) aria-keyshortcuts="t" {
+        a.button.go-to-file href=(location.url("find", "")) aria-keyshortcuts="t" data-hotkey="t" data-hotkey-label="Go to file" {
             (icon(icons::LuFileSearch)) "Go to file" kbd.needs-script aria-hidden="true" { "t" }
         }
-        a #permalink hidden href=(location.permalink(target)) {}
+        a #permalink hidden href=(location.permalink(target)) data-hotkey="y" data-hotkey-label="Change the address to a permalink" {}
     }
 }
 

@@ -4,6 +4,7 @@ mod analysis;
 mod conflicts;
 mod conversation;
 mod files;
+mod links;
 mod lists;
 mod merging;
 mod new;
