@@ -98,6 +98,7 @@ fn web_clients(names: &[String]) -> Result<(), String> {
         "live",
         "forms",
         "editor",
+        "links",
         "lists",
         "security",
         "sdk",
