@@ -74,6 +74,12 @@ impl Client {
         self.is_confidential() || self.skips_consent
     }
 
+    /// Returns whether it may use the device flow. That flow has no redirect URI, so without a secret
+    /// anyone could ask for tokens under the name of a registered application.
+    pub(crate) fn may_use_device_flow(&self) -> bool {
+        self.is_confidential() || self.owner.is_none()
+    }
+
     /// Returns whether a secret is right. A public client has none to check.
     pub(crate) fn accepts_secret(&self, given: &str) -> bool {
         let is_right = |stored: &String| *stored == secret::hash(given);

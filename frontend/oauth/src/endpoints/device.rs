@@ -73,6 +73,10 @@ async fn new_codes(
 ) -> Result<Value, ProtocolError> {
     let peer = Peer::of(request.extensions());
     let (client, parameters) = caller::read(module, request).await?;
+    if !client.may_use_device_flow() {
+        let message = "the device flow needs a confidential or built-in client";
+        return Err(ProtocolError::new("unauthorized_client", message));
+    }
     let scope = github_scope::parse(parameters.get("scope").unwrap_or_default())?;
     let codes = module.new_device_request(&client, &scope, peer).await?;
     Ok(json!({

@@ -217,6 +217,15 @@ async fn a_registered_client_gets_json_and_the_usual_tokens() {
         "invalid_client",
         "wrong",
     );
+    let refused = post(CODE, &[("client_secret", "")]).await;
+    assert_error(&refused, "invalid_client", "wrong");
+    let public = world.register(false, "https://app.example.org/").await;
+    let as_public = [
+        ("client_id", text(&public, "client_id")),
+        ("client_secret", ""),
+    ];
+    let refused = post(CODE, &as_public).await;
+    assert_error(&refused, "unauthorized_client", "confidential");
     let codes = post(CODE, &[("scope", "read:user")]).await.json();
     assert_eq!(codes["interval"], 5);
     let code = text(&codes, "device_code");
