@@ -24,6 +24,11 @@ impl Field<'_> {
         self.children.iter().any(|child| child.name == name)
     }
 
+    /// Returns whether the query selects no other fields of this field's value.
+    pub(crate) fn selects_only(&self, names: &[&str]) -> bool {
+        self.children.iter().all(|it| names.contains(&it.name))
+    }
+
     /// Returns whether another type has a field of this name.
     pub(crate) fn is_also_on(&self, type_name: &str) -> bool {
         SCHEMA.types[type_name].fields.contains_key(self.name)

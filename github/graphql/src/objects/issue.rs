@@ -141,9 +141,10 @@ impl Object for IssueNode {
             Vec::from_iter(items.iter().map(|it| it.issue.id.0)),
         );
         if let Some((listing, link)) = listing(field) {
-            return listing
-                .links(field, ids.into_iter().map(Some).collect(), link)
-                .await;
+            let parents = Vec::from_iter(items.iter().map(|it| {
+                (link != Link::Comment || it.issue.comment_count > 0).then_some(it.issue.id.0)
+            }));
+            return listing.links(field, parents, link).await;
         }
         let loading = match field.name {
             "stateReason" => {

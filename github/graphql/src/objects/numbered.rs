@@ -13,6 +13,17 @@ use crate::engine::{Error, Field, Result, Value};
 use crate::limits::PAGE;
 use crate::links::Link;
 
+/// Fields that no push changes. `gh` asks for them in queries of their own.
+const INDEPENDENT_OF_BRANCHES: &[&str] = &[
+    "__typename",
+    "comments",
+    "id",
+    "number",
+    "projectItems",
+    "title",
+    "url",
+];
+
 /// The address of an issue or a pull request.
 pub(crate) struct Numbered {
     pub(crate) repository: Arc<Repository>,
@@ -96,7 +107,10 @@ pub(super) async fn load(
         Some(Kind::Pull) => "a PullRequest",
         None => "an issue or pull request",
     };
-    let mut values = Numbered::find_current(field.cx, &wanted).await?;
+    let mut values = match field.selects_only(INDEPENDENT_OF_BRANCHES) {
+        true => Numbered::find(field.cx, &wanted).await?,
+        false => Numbered::find_current(field.cx, &wanted).await?,
+    };
     for value in values.iter_mut().filter(|it| matches!(it, Value::Null)) {
         *value = Error::not_found(format!("{noun} with the number of {number}")).into();
     }
