@@ -111,6 +111,31 @@ async fn a_job_with_only_pull_requests_uses_the_issue_routes_on_pull_requests() 
 }
 
 #[tokio::test]
+async fn a_token_for_issues_gets_no_repository_metadata() {
+    let (project, [alice, ..]) = start().await;
+    project
+        .send("alice", "PATCH ", json!({"private": true}), 200)
+        .await;
+    alice
+        .send("POST ~/issues", json!({"title": "x"}), 201)
+        .await;
+    let new = json!({"name": "issues", "scopes": ["read:issue"]});
+    let token = api::send(
+        &project.forge,
+        "alice",
+        "POST /users/alice/tokens",
+        new,
+        201,
+    )
+    .await
+    .json();
+    let client = Client::new(&project.forge).token(token["sha1"].as_str().unwrap());
+    let issues = client.get("/issues?filter=created").await;
+    assert_eq!(pluck(&issues, "number"), "1");
+    assert!(issues[0].get("repository").is_none());
+}
+
+#[tokio::test]
 async fn outsiders_see_neither_private_issues_nor_concealed_members() {
     let (project, [alice, _, carol]) = start().await;
     for (line, body) in [

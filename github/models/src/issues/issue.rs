@@ -1,6 +1,7 @@
 //! Issues, and the fields that pull requests share with them.
 
-use domain::Repository;
+use domain::permissions::authorize_unit;
+use domain::{Access, Action, Repository};
 use github_core::models::{self, SimpleUser, non_empty};
 use github_core::{Context, Error, NodeId, Result, Time, Urls};
 use serde::Serialize;
@@ -205,7 +206,7 @@ impl Issue {
         Ok(page.iter().map(model).collect())
     }
 
-    /// Like [`Self::load_all`], with the field `repository`.
+    /// Like [`Self::load_all`], with the field `repository` where the token covers its metadata.
     #[boxed::future]
     pub async fn load_with_repositories(
         cx: &Context,
@@ -215,6 +216,9 @@ impl Issue {
         let mut rows = Vec::from_iter(page.iter().map(|it| Repository::clone(&it.repository)));
         rows.sort_by_key(|it| it.key);
         rows.dedup_by_key(|it| it.key);
+        rows.retain(|it| {
+            authorize_unit(&cx.viewer, Action::Read, None, Some(it)) == Access::Granted
+        });
         let repositories = models::Repository::load_all(cx, &rows).await?;
         let mut issues = Self::load_all(cx, tracker, page).await?;
         for (issue, details) in issues.iter_mut().zip(page) {
