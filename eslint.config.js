@@ -6,4 +6,5 @@ export default [
   js.configs.recommended,
   { files: ['ci/web/assets/*.js', 'frontend/**/*.js', 'registry/**/*.js', 'reporting/**/*.js', 'review/**/*.js', 'tracker/**/*.js'], languageOptions: { globals: globals.browser } },
   { files: ['e2e/**/*.js', 'jepsen/**/*.js'], languageOptions: { globals: globals.node } },
+  { files: ['benches/**/*.js'], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

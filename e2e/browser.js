@@ -2,16 +2,18 @@
 
 import fs from 'node:fs';
 
-import { chromium } from 'playwright-core';
+import { chromium, firefox } from 'playwright-core';
 
 const CHROMIUM = process.env.E2E_CHROMIUM ?? '/usr/bin/chromium';
+/** The path of an ordinary Firefox, to use instead. */
+const FIREFOX = process.env.E2E_FIREFOX;
 
 /** The options of a test that needs the browser. */
 export const NEEDS_BROWSER = { skip: !fs.existsSync(CHROMIUM) && 'Chromium is not installed' };
 
 /** Starts a browser that stops with the test `t`, and opens `count` profiles. */
 export async function launch(t, baseURL, count, args = []) {
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args });
+  const browser = await (FIREFOX ? firefox.launch({ channel: 'moz-firefox', executablePath: FIREFOX }) : chromium.launch({ executablePath: CHROMIUM, args }));
   t.after(() => browser.close());
   const errors = [];
   const people = await Promise.all(Array.from({ length: count }, () => open(browser, baseURL, errors)));

@@ -1,6 +1,7 @@
 //! Pages and REST: request rates and pull requests beside Gitea, and the latency of lists on a large instance.
 
 mod boards;
+mod browser;
 pub(crate) mod client;
 mod gh;
 mod issues;
@@ -30,7 +31,7 @@ pub(crate) struct Options {
     /// A source file in it.
     #[arg(long, default_value = "raft/src/raft.rs")]
     file: String,
-    /// The Gitea binary, which `rates` and `pulls` need.
+    /// The Gitea binary, which `rates`, `pulls` and `browser` need.
     #[arg(long, value_name = "PATH")]
     gitea: Option<PathBuf>,
     /// The `gh` binary, which `gh` needs.
@@ -65,6 +66,8 @@ enum Figure {
     Issues,
     /// The views of a board with many cards.
     Boards,
+    /// A review in Chromium beside Gitea.
+    Browser,
     /// The server's CPU time for `gh pr list` and `gh pr view`.
     Gh,
     /// The cost of 2,000 open live pages.
@@ -80,6 +83,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         Figure::Pulls => pulls::measure(options),
         Figure::Issues => issues::measure(options),
         Figure::Boards => boards::measure(options),
+        Figure::Browser => browser::measure(options),
         Figure::Gh => gh::measure(options),
         Figure::Live => live::measure(),
     })
