@@ -10,7 +10,7 @@ import { serve } from './server.js';
 const REPO = '/repos/admin/rocket';
 
 test('lists show what needs attention', NEEDS_BROWSER, async (t) => {
-  const { url, password, api } = await serve(t, { DEVFLOW_CI_ACTIONS_UPSTREAM: '' });
+  const { url, password, api } = await serve(t, { DEVFLOW_CI__ACTIONS_UPSTREAM: '' });
   const { people, errors } = await launch(t, url, 1);
   const [admin] = people;
   const { page } = admin;
