@@ -43,6 +43,7 @@ export class Completion {
     area.addEventListener("blur", () => this.close());
     for (const type of ["keyup", "click"]) area.addEventListener(type, () => this.word && this.wordAtCursor() !== this.word && this.close());
     addEventListener("scroll", () => this.place(), { capture: true, signal });
+    addEventListener("resize", () => this.place(), { signal });
     // The text area keeps the focus.
     this.list.addEventListener("mousedown", (event) => event.preventDefault());
   }

@@ -5,9 +5,10 @@ use serde_json::json;
 
 use crate::{FIRST, ISSUES, Site, check, comment, create, follow, open, refused, start};
 
-#[tokio::test]
-async fn an_issue_moves_with_its_comments_and_never_becomes_more_visible() {
-    const MOVED: &str = "/alice/secret/issues/2";
+const MOVED: &str = "/alice/secret/issues/2";
+
+/// Starts a site whose first issue has a label, a comment and references.
+async fn discussed() -> Site {
     let Site { forge, alice, bob } = start().await;
     let label = create(
         &alice,
@@ -33,6 +34,12 @@ async fn an_issue_moves_with_its_comments_and_never_becomes_more_visible() {
     .await;
     open(&alice, "secret", &[("title", "Earlier")]).await;
     comment(&bob, &[("body", "Confirmed in #2")]).await;
+    Site { forge, alice, bob }
+}
+
+#[tokio::test]
+async fn a_transfer_needs_another_repository_and_write_access_to_both() {
+    let Site { forge, alice, bob } = discussed().await;
     send(
         &forge,
         "bob",
@@ -54,7 +61,12 @@ async fn an_issue_moves_with_its_comments_and_never_becomes_more_visible() {
             &[],
         );
     }
+}
 
+#[tokio::test]
+async fn an_issue_moves_with_its_comments_and_never_becomes_more_visible() {
+    let Site { forge, alice, bob } = discussed().await;
+    let form = format!("{FIRST}/transfer");
     let moved = alice
         .submit(
             &form,
