@@ -103,8 +103,14 @@ impl Context {
                 Button::link("New pull request", self.path("pulls/new")),
             ),
         };
+        let links = visitor.cross_links();
+        let offers = match kind {
+            Kind::Issue => html! {},
+            Kind::Pull => links.push_offers(visitor, repo).await,
+        };
         let content = html! {
             h1.visually-hidden { (title) }
+            (offers)
             @if !pinned.is_empty() { (rows::pinned(visitor, &pinned)) }
             div.tools {
                 (list.search_box())
