@@ -1,5 +1,7 @@
 //! Tests of the event stream.
 
+#![expect(clippy::unwrap_used, reason = "test helpers")]
+
 use std::net::SocketAddr;
 use std::time::Duration;
 
