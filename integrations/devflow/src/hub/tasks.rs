@@ -148,6 +148,8 @@ impl Platform {
     pub(crate) async fn task(&self, repository: &Repository, issue: IssueId) -> Result<Task> {
         let revision = self.revision(issue).await?;
         let issue = self.tracker().issue_by_id(issue).await?;
+        // The claim of a repeated request may name an issue that was transferred since.
+        let issue = issue.filter(|it| it.repository_id == repository.key);
         let issue = issue.ok_or(Error::NotFound("issue"))?;
         self.describe_task(repository, issue, revision).await
     }
