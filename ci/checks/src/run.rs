@@ -159,7 +159,7 @@ pub struct Output {
     pub images: String,
 }
 
-/// What a list of check runs belongs to.
+/// The parent of a list of check runs.
 #[derive(Clone, Copy, Debug)]
 pub enum Parent {
     /// A commit.

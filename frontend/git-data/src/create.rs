@@ -24,7 +24,7 @@ pub struct EntryChange {
     pub entry: Option<(Mode, EntryContent)>,
 }
 
-/// What an entry of a tree points to.
+/// The target of a tree entry.
 #[derive(Debug)]
 pub enum EntryContent {
     /// An existing object, or the commit of a submodule.

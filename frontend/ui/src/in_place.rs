@@ -14,7 +14,7 @@ const FRAGMENT_HEADER: &str = "x-devflow-fragment";
 /// Marks a response that scripts may put into the document, unlike a user's HTML file.
 const CONTENT_HEADER: &str = "x-devflow-content";
 
-/// What a request says about the script that sent it.
+/// The headers by which the script layer describes its request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct InPlace {
     is_script: bool,

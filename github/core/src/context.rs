@@ -15,7 +15,7 @@ use runtime::Timestamp;
 use crate::models::{BOT_SUFFIX, account_name};
 use crate::{Error, Result, Urls};
 
-/// What every handler and every loader of a model needs.
+/// The state that every handler and every loader of a model needs.
 #[derive(Clone, Debug)]
 pub struct Context {
     /// The frontend's services.

@@ -160,7 +160,7 @@ impl Paging {
     /// Returns a link to the request's URL with one parameter replaced.
     fn link(&self, relation: &str, parameter: &str, value: &str) -> String {
         let pairs = form_urlencoded::parse(self.query.as_bytes());
-        // Clients split the header at commas, so the query is encoded anew.
+        // Clients split the header at commas, so the query is encoded again.
         let query = form_urlencoded::Serializer::new(String::new())
             .extend_pairs(pairs.filter(|(name, _)| !name.eq_ignore_ascii_case(parameter)))
             .append_pair(parameter, value)

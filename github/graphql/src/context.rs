@@ -20,7 +20,7 @@ use crate::git::Views;
 use crate::limits::IDS_PER_QUERY;
 use crate::links::Cache;
 
-/// What the resolvers of a request share.
+/// The state that the resolvers of a request share.
 pub(crate) struct Context {
     pub(crate) github: github_core::Context,
     pub(crate) merger: Merger,

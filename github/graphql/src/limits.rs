@@ -40,5 +40,5 @@ pub(crate) const SEARCH_LOADS: usize = 50;
 pub(crate) const OPEN_VIEWS: usize = 32;
 /// The most bytes of a blob's `text`.
 pub(crate) const BLOB_TEXT_BYTES: usize = 1 << 20;
-/// What a loaded git object, asset or check counts towards [`TEXT_BYTES`].
+/// The bytes that a loaded git object, asset or check counts towards [`TEXT_BYTES`].
 pub(crate) const GIT_NODE_BYTES: usize = 512;

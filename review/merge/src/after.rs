@@ -15,7 +15,7 @@ use crate::error::Result;
 use crate::intent::Intent;
 use crate::limits::PULLS_PER_QUERY;
 
-/// What a CI job that merges may write besides code. Its account has no rights, and its token may
+/// The units that a merging CI job may write besides code. Its account has no rights, and its token may
 /// end before the work after the merge.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct JobRights {

@@ -40,7 +40,7 @@ struct Flags {
     has_blockers: bool,
 }
 
-/// What is known of some pull requests of one repository. Its methods take one of those.
+/// The merge state of some pull requests of one repository. Its methods take one of those.
 #[derive(Debug)]
 pub struct Overview<'a> {
     merger: &'a Merger,

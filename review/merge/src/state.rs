@@ -16,7 +16,7 @@ use crate::pending::from_json;
 use crate::{MergeOptions, Merger, RequirementKind};
 
 text_enum! {
-    /// The main obstacle to a merge, whoever asks for it. The names are GitHub's.
+    /// The main obstacle to a merge, for any caller. The names are GitHub's.
     pub enum MergeState {
         /// A rule requires the head to contain the base.
         Behind = "behind",

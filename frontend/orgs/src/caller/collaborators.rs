@@ -20,7 +20,7 @@ impl Caller<'_> {
     }
 
     /// Fails unless the viewer may list who has access: an insider, or a job of the repository. A
-    /// read-only job of a repository that strangers can read may be running a stranger's code.
+    /// read-only job of a repository that outsiders can read may be running untrusted code.
     pub fn require_access_list(&self, repository: &Repository) -> Result<(), ApiError> {
         match self.job_of(repository) {
             Some(job) => {

@@ -21,13 +21,13 @@ use super::own_signature;
 /// The result of syncing a fork.
 #[derive(Debug)]
 pub struct ForkSync {
-    /// What happened to the branch.
+    /// The effect on the branch.
     pub kind: SyncKind,
     /// The parent's branch, as `owner:branch`.
     pub source: String,
 }
 
-/// What a sync did to the fork's branch.
+/// The effect of a sync on the fork's branch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SyncKind {
     /// It moved to the parent's commit.

@@ -39,7 +39,7 @@ pub(crate) fn decode_cursor<T>(
 /// An item of a page.
 pub(crate) struct Edge {
     pub(crate) node: Value,
-    /// What the cursor encodes.
+    /// The position that the cursor encodes.
     pub(crate) position: String,
     /// The edge's fields besides `node` and `cursor`.
     pub(crate) fields: Record,

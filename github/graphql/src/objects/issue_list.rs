@@ -13,7 +13,7 @@ use crate::limits::PAGE;
 use crate::links::Link;
 use crate::listing::{Listing, SortKey};
 
-/// What the parents of the lists are.
+/// The kind of the lists' parents.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Scope {
     Repository,

@@ -12,7 +12,7 @@ pub struct ConflictHunk {
     line_end: &'static str,
 }
 
-/// What takes the place of a conflict.
+/// The replacement for a conflict.
 #[derive(Clone, Debug)]
 pub enum Resolution {
     /// The head branch's lines.

@@ -30,7 +30,7 @@ const SHORT_ID: usize = 10;
 /// The most HTML that is searched without moving to another thread, in bytes.
 const INLINE_BYTES: usize = 8 << 10;
 
-/// What the texts of a page refer to.
+/// The targets that the texts of a page refer to.
 #[derive(Default)]
 struct References {
     words: Vec<Word>,

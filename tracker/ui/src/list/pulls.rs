@@ -49,7 +49,7 @@ pub trait PullSource: Send + Sync {
 #[derive(Clone)]
 pub struct PullLists(pub Arc<dyn PullSource>);
 
-/// What a row shows of a pull request.
+/// The details that a row shows of a pull request.
 #[derive(Clone, Debug, Default)]
 pub struct PullSummary {
     /// The branch that it merges into.

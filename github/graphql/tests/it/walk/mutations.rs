@@ -11,7 +11,7 @@ use super::{Crawl, outsiders};
 use crate::fixture::{data, in_project, leaves};
 use crate::sample::sample;
 
-/// What anybody may do who can read a repository, as far as it concerns their own contributions.
+/// The mutations open to every reader of a repository, as far as it concerns their own contributions.
 const OPEN_TO_READERS: [&str; 9] = [
     "addComment",
     "addPullRequestReview",
