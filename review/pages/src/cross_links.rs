@@ -58,10 +58,12 @@ impl LinkSource for Source {
         repository: &Repository,
         commit: ObjectId,
     ) -> Vec<Markup> {
-        let pulls = self
-            .0
-            .with_commit(&visitor.viewer, repository, commit)
-            .await;
+        let viewer = &visitor.viewer;
+        let mut pulls = self.0.ending_at_commit(viewer, repository, commit).await;
+        // Searching histories costs too much for crawlers, which visit every commit.
+        if visitor.user().is_some() && pulls.as_ref().is_ok_and(Vec::is_empty) {
+            pulls = self.0.with_commit(viewer, repository, commit).await;
+        }
         let pulls = optional(pulls)
             .into_iter()
             .flatten()

@@ -61,6 +61,19 @@ impl Pulls {
         Ok(pulls.into_iter().map(Arc::unwrap_or_clone).collect())
     }
 
+    /// Like [`Self::with_commit`], but only for heads and merge commits, so it reads no history.
+    #[boxed::future]
+    pub async fn ending_at_commit(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        commit: ObjectId,
+    ) -> Result<Vec<Pull>> {
+        authorize(viewer, repository, Kind::Pull, Action::Read)?;
+        let pulls = self.ending_at(repository, &[commit]).await?;
+        Ok(pulls.into_iter().map(Arc::unwrap_or_clone).collect())
+    }
+
     /// Like [`Self::with_commit`], for a page of commits.
     #[boxed::future]
     pub async fn with_commits(

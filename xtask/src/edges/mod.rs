@@ -108,7 +108,13 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("frontend-ssh", &["runtime"]),
     (
         "frontend-ui",
-        &["domain", "frontend-core", "platform-db", "runtime"],
+        &[
+            "domain",
+            "frontend-core",
+            "git-id",
+            "platform-db",
+            "runtime",
+        ],
     ),
     (
         "git-client",
