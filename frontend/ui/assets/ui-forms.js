@@ -46,9 +46,10 @@ async function send(form, button, url) {
   const id = submissionIds.get(form) ?? crypto.getRandomValues(new Uint32Array(4)).join("-");
   submissionIds.set(form, id);
   if (mayHaveOldToken) await renewToken();
-  // The server reads these two before any file.
+  // The server reads these two before any file, so the id must change with the files.
   data.set("token", csrfToken());
-  data.set(SUBMISSION_FIELD, id);
+  const files = [...fields.values()].flatMap((value) => (value instanceof File && value.name ? [value.size, value.lastModified] : []));
+  data.set(SUBMISSION_FIELD, [id, ...files].join("-"));
   for (const [name, value] of fields) if (name !== "token" && name !== SUBMISSION_FIELD) data.append(name, value);
   const body = setting(form, button, "enctype") === "multipart/form-data" ? data : urlEncode(data);
   return request(url, { method: "POST", body, wantsFragment: [form, button].some((part) => part?.hasAttribute("data-fragment")) });
@@ -113,13 +114,14 @@ function accept(form, sent) {
   emit(form, "ui:success");
 }
 
-/** Shows a page that has no address of its own, such as a preview or a new token. @param {HTMLFormElement} form @param {Document} page */
-function showStep(form, page) {
+/** Shows a page that has no address of its own, such as a preview or a new token. @param {HTMLFormElement} form @param {Document} page @param {Values} sent */
+function showStep(form, page, sent) {
+  const isUnchanged = [...sent].every(([field, value]) => valueOf(field) === value);
   const known = all(document, "main .alert").map((alert) => alert.textContent);
   discardDraft(form);
   form.closest("dialog")?.close();
   emit(form, "ui:success");
-  morphPage(page, { submitted: form, isAccepted: true });
+  morphPage(page, { submitted: form, isAccepted: isUnchanged });
   if (form.isConnected) saveDraft(form);
   else scrollTo(0, 0);
   all(document, "main .alert").find((alert) => !known.includes(alert.textContent))?.scrollIntoView({ block: "nearest" });
@@ -156,9 +158,12 @@ async function post(form, button, url) {
   if (!first || !reply) return (showError(form, OFFLINE), false);
   if (!first.response.ok || isSignedOut(first) || reply.page?.querySelector("#flash .danger")) return (showRefusal(form, reply), false);
 
+  // Handlers leave their redirects to this script. One that `fetch` followed to a page, such as a required change of
+  // password, has saved nothing, so the draft stays.
+  if (first.response.redirected && first.page) return (hasLeft() || showResult(form, first), false);
   submissionIds.delete(form);
   const [isRedirected, restoreFocus] = [first.redirect || first.response.redirected, rememberFocus()];
-  if (reply.page && !isRedirected && !hasLeft()) return (showStep(form, reply.page), true);
+  if (reply.page && !isRedirected) return (hasLeft() || showStep(form, reply.page, sent), true);
   accept(form, sent);
   if (hasLeft()) return true;
   if (reply.fragment !== undefined) applyFragment(reply.fragment, { submitted: form });
@@ -198,9 +203,14 @@ addEventListener("submit", (event) => {
   void submit(form, button);
 });
 
+/** @type {Element | null | undefined} */
+let lastClicked;
+
 // After a quick response, the second half of a double click would hit "Reopen" where "Close" was.
 addEventListener("click", (event) => {
-  if (event.detail > 1 && closest(event, "form[method=post] button:not([type=button])")) event.preventDefault();
+  const form = closest(event, "button:not([type=button])")?.closest("form[method=post]");
+  if (event.detail > 1 && form && form === lastClicked) event.preventDefault();
+  lastClicked = form;
 });
 
 // A module's script that posts the same fields twice means it.

@@ -102,8 +102,8 @@ async fn a_form_takes_effect_once_unless_it_failed_changed_or_was_loaded_again()
         assert_eq!(count(&alice.submit(PAGE, PAGE, &[]).await), expected);
         assert_eq!(count(&alice.post(PAGE, &[]).await), expected + 1);
     }
-    for (name, expected) in [("a", 7), ("a", 7), ("b", 8)] {
-        let files = [("file", name, b"1".as_slice())];
+    for (text, expected) in [("draft", 7), ("draft", 7), ("corrected", 8)] {
+        let files = [("file", "a", text.as_bytes())];
         assert_eq!(
             count(&alice.upload(PAGE, UPLOAD, SAME, &files).await),
             expected

@@ -36,8 +36,8 @@ pub struct MultipartForm {
     /// The bytes received since the parser last returned something.
     buffered: Arc<AtomicUsize>,
     fault: Fault,
-    /// The sender of a page's form, until its submission is recorded.
-    sender: Option<Box<Visitor>>,
+    /// The sender of a page's form and the size of its body, until the submission is recorded.
+    sender: Option<(Box<Visitor>, String)>,
 }
 
 /// A file that is being uploaded.
@@ -55,6 +55,9 @@ impl FromRequest<Arc<AppState>> for MultipartForm {
 
     async fn from_request(request: Request, state: &Arc<AppState>) -> Result<Self, PageError> {
         let visitor = Visitor::of(request.extensions())?.clone();
+        let size = request.headers().get(header::CONTENT_LENGTH);
+        let size = size.and_then(|size| size.to_str().ok());
+        let size = size.unwrap_or_default().to_owned();
         let mut form = Self::without_csrf_check(request, state)?;
         let mut token = String::new();
         if let Some(part) = form.next_part().await?
@@ -63,7 +66,7 @@ impl FromRequest<Arc<AppState>> for MultipartForm {
             token = form.read_text(part).await?;
         }
         visitor.check_csrf_token(&token)?;
-        form.sender = Some(Box::new(visitor));
+        form.sender = Some((Box::new(visitor), size));
         Ok(form)
     }
 }
@@ -115,12 +118,12 @@ impl MultipartForm {
         Ok(None)
     }
 
-    /// Records the submission, which is known by all that precedes the content of its first file.
+    /// Records the submission, known by its size and all that precedes its first file's content.
     async fn claim(&mut self, file_name: &str) -> Result<(), PageError> {
-        let Some(visitor) = self.sender.take() else {
+        let Some((visitor, size)) = self.sender.take() else {
             return Ok(());
         };
-        let fields = format!("{}&={}", self.text, encode_query(file_name));
+        let fields = format!("{}&{size}={}", self.text, encode_query(file_name));
         submission::claim(&visitor, fields.as_bytes()).await
     }
 
