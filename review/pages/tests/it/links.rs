@@ -255,7 +255,8 @@ async fn uploads_and_edits_go_to_a_new_branch_if_theirs_is_protected() {
             &["is protected", "value=\"bob-patch-1\"", "!empty to commit"],
         );
     }
-    assert_eq!(bob.upload(url, url, &[], &files).await.status, 403);
+    let direct = bob.upload(url, url, &[("new_branch", "")], &files).await;
+    assert_eq!(direct.status, 403);
     let uploaded = bob
         .upload(url, url, &[("new_branch", "bob-patch-1")], &files)
         .await;
