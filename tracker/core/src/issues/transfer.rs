@@ -126,7 +126,8 @@ impl Tracker {
         editor.unassign_outsiders().await?;
         let audit = Event::for_repository("issue.transfer", source).detail("number", issue.number);
         batch.push(audit.detail("to", target.full_name()).statement(&self.db));
-        self.qualify_references(&mut batch, source, issue).await?;
+        self.qualify_references(&mut batch, source, target, issue)
+            .await?;
         match self.db.execute(batch).await {
             Err(error) if error.failed_guard().is_some() => return Err(TrackerError::Changed),
             result => result?,

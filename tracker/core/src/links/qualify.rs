@@ -9,9 +9,14 @@ use runtime::run_blocking;
 use serde::{Deserialize, Serialize};
 
 use super::parse::{Word, find_words, markdown_words};
+use crate::access::is_reader;
 use crate::error::Result;
 use crate::limits::{BODY_CHARS, QUALIFIED_POSTS, ROWS_PER_QUERY};
+use crate::query::{concat, exists};
 use crate::{Issue, Tracker};
+
+/// Stands for a repository that some readers of the target may not know. It makes no link.
+const HIDDEN_SOURCE: &str = "previous-repository";
 
 /// Rewrites comments, each given by its id and version. One that was edited since stays as it is.
 #[derive(Serialize, Deserialize)]
@@ -77,9 +82,20 @@ impl Tracker {
         &self,
         batch: &mut Batch,
         source: &Repository,
+        target: &Repository,
         issue: &Issue,
     ) -> Result<()> {
-        let name = source.full_name();
+        let outsiders = concat([
+            sql!("SELECT u.id FROM users u WHERE"),
+            is_reader(target, issue.kind()),
+            sql!("AND NOT ("),
+            is_reader(source, issue.kind()),
+            sql!(")"),
+        ]);
+        let name = match exists(&self.db, outsiders).await? && !source.is_public() {
+            true => HIDDEN_SOURCE.to_owned(),
+            false => source.full_name(),
+        };
         batch.extend(
             self.qualify_post(&name, (issue.id.0, issue.content_version))
                 .await?,
