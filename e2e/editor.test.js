@@ -116,10 +116,10 @@ test('an issue is written and planned in place', NEEDS_BROWSER, async (t) => {
   });
 
   await t.test('a long timeline stays loaded after a comment', async () => {
-    await api('POST', `/repos${REPO}/issues`, { title: 'Countdown' });
+    const { number } = await api('POST', `/repos${REPO}/issues`, { title: 'Countdown' });
     const texts = Array.from({ length: 103 }, (_, index) => `Step ${index}`);
-    for (const body of texts) await api('POST', `/repos${REPO}/issues/3/comments`, { body });
-    await page.goto(`${REPO}/issues/3`);
+    for (const body of texts) await api('POST', `/repos${REPO}/issues/${number}/comments`, { body });
+    await page.goto(`${REPO}/issues/${number}`);
     await admin.follow('Load more');
     await admin.sees('Step 51');
     await area.fill('Liftoff');
