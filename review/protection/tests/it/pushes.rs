@@ -64,7 +64,9 @@ async fn a_rule_holds_for_http_ssh_deploy_keys_rest_and_the_editor() {
         Browser::sign_in(&project.forge, "alice").await,
         "/alice/project/edit/branch/main/README.md",
     );
-    let refused = alice.submit(editor, editor, &[("content", "kept")]).await;
+    let refused = alice
+        .submit(editor, editor, &[("content", "kept"), ("new_branch", "")])
+        .await;
     let page = refused.text();
     assert!(
         page.contains("does not allow you to push") && page.contains("kept"),
