@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use axum::response::{IntoResponse, Response};
 use frontend_content::short_id;
-use frontend_ui::components::{Button, Heading, Menu, Tone, badge};
+use frontend_ui::components::{Alert, Button, Heading, Menu, Tone, badge};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Choice, Confirm, CsrfForm, Errors, Field, Form};
 use frontend_ui::icons;
@@ -106,6 +106,12 @@ pub(super) async fn show(_: CurrentUser, page: PullPage) -> Result<Response, Pag
     let content = html! {
         div.review-form-page.review-finishing {
             (Heading::section("Submit your review"))
+            @if review.commit != pull.head() {
+                (Alert::warning(html! {
+                    "This review is of " (short_id(&review.commit)) ". To cover the later commits too, finish it on "
+                    a href=(page.url("/files")) { "the changed files" } "."
+                }))
+            }
             (form.render(&page, &Errors::new()))
             (pending::tools(&page, &Origin::default(), Some(&review)))
             @for thread in &threads { (view.thread(thread)) }
