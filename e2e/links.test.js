@@ -52,6 +52,10 @@ test('code, commits and pull requests lead to each other', NEEDS_BROWSER, async 
     await link('#1').click();
     assert.equal(await page.locator('.code-snippet-lines').textContent(), '    let fuel = 3;\n    launch(fuel);\n');
     await check('permalink');
+    const card = page.locator('.issue-comment', { hasText: 'Is it enough?' });
+    await card.getByLabel('Actions').click();
+    await card.getByText('Quote reply', { exact: true }).click();
+    assert.match(await page.locator('.issue-reply textarea').inputValue(), /^> http.*#L2-L3\n> Is it enough/m);
   });
 
   await t.test('an upload becomes a pull request that its commit and branch name', async () => {

@@ -12,7 +12,7 @@ const MOST_PAGES = 250;
 
 /** Links that download a file, or that need more than a click. */
 const NOT_PAGES =
-  /\/(raw|media|archive|download|export|blob_excerpt|avatars)(\/|$)|\/report\.|\.(json|diff|patch|keys|gpg)$/;
+  /\.atom$|\/(raw|media|archive|download|export|blob_excerpt|avatars)(\/|$)|\/report\.|\.(json|diff|patch|keys|gpg)$/;
 
 /** Returns a name that is the same for pages of one kind, such as all commits. */
 function kindOf(url) {

@@ -18,6 +18,8 @@ function toMarkdown(node) {
   if (node instanceof Text) return text.replace(/^\n+|\n+$/g, "").replace(/[\\*`<[]|\b_|_\b/g, "\\$&");
   const inner = Array.from(node.childNodes, toMarkdown).join("");
   if (!(node instanceof Element)) return inner;
+  // The readers of the reply may lack access to the code that a permalink shows.
+  if (node.matches(".code-snippet")) return node.querySelector("a")?.href ?? "";
   const { localName: name, parentElement: parent } = node;
   if (name in MARKS) return MARKS[name] + inner + MARKS[name];
   if (/^h\d$/.test(name)) return `${"#".repeat(Number(name[1]))} ${inner}\n\n`;
