@@ -8,7 +8,7 @@ use platform_jobs::{
     Event, Job, JobError, Progress, RefsPushed, Registry, RepositoryChange, RepositoryChanged,
 };
 use serde::{Deserialize, Serialize};
-use tracker_core::{Change, IssueChanged, IssueId};
+use tracker_core::{Change, IssueChanged, IssueId, Topic};
 
 use crate::attribution::record_push;
 use crate::limits::{CHUNK, INHERITED_REFS_PER_RUN, PULLS_PER_RUN};
@@ -252,6 +252,8 @@ async fn sync_base(pulls: Pulls, job: SyncBase) -> JobResult {
         for (pull, old) in stale.iter().zip(merge_bases) {
             pull.publish_merge_base(old, pulls.db(), &mut batch)?;
         }
+        let topics = stale.iter().map(|pull| Topic::issue(&pull.issue));
+        Topic::touch_all(pulls.db(), &mut batch, topics);
         let results = pulls.db().execute(batch).await?;
         // A concurrent writer of a row did not expect its merge ref to move.
         let overtaken = stale
