@@ -14,6 +14,7 @@ const OCI_CONFIG: &str = "application/vnd.oci.image.config.v1+json";
 const DOCKER_LIST: &str = "application/vnd.docker.distribution.manifest.list.v2+json";
 const DOCKER_MANIFEST: &str = "application/vnd.docker.distribution.manifest.v2+json";
 const DOCKER_CONFIG: &str = "application/vnd.docker.container.image.v1+json";
+const BUILD_CACHE_CONFIG: &str = "application/vnd.buildkit.cacheconfig.v0";
 const MEDIA_TYPES: [&str; 4] = [OCI_MANIFEST, OCI_INDEX, DOCKER_MANIFEST, DOCKER_LIST];
 
 /// The kinds of the versions that may be runnable images.
@@ -32,6 +33,7 @@ pub(crate) struct Manifest {
     pub(crate) artifact_type: Option<String>,
     /// Present in an image manifest, absent from an index.
     pub(crate) config: Option<Descriptor>,
+    /// The layers of an image, or the blobs that a build cache's index lists.
     pub(crate) layers: Vec<Descriptor>,
     /// The entries of an index.
     pub(crate) manifests: Vec<Descriptor>,
@@ -147,7 +149,19 @@ impl Manifest {
                 "the limit is {MAX_DESCRIPTORS} layers or manifests"
             )));
         }
-        Ok(manifest)
+        Ok(manifest.with_cache_blobs())
+    }
+
+    /// Recognises BuildKit's cache index, whose entries are layers and a configuration. It lists no
+    /// manifest, so no client can run an image from it.
+    fn with_cache_blobs(mut self) -> Self {
+        let is_config = |entry: &Descriptor| entry.media_type == BUILD_CACHE_CONFIG;
+        let is_blob = |entry: &Descriptor| is_config(entry) || entry.media_type.contains(".tar");
+        if self.manifests.iter().any(is_config) && self.manifests.iter().all(is_blob) {
+            self.layers = std::mem::take(&mut self.manifests);
+            self.artifact_type = Some(BUILD_CACHE_CONFIG.to_owned());
+        }
+        self
     }
 
     /// The configuration and the layers.

@@ -1,11 +1,13 @@
 //! Pushing, pulling and deleting manifests.
 
+use std::time::Duration;
+
 use futures_util::future::join_all;
 use platform_testkit::Request;
 use serde_json::{Value, json};
 
 use crate::harness::{Expect, Harness};
-use crate::image::{Image, sha256, sha512};
+use crate::image::{Image, descriptor, sha256, sha512};
 
 const APP: &str = "alice/app";
 
@@ -353,4 +355,24 @@ async fn a_pull_takes_two_queries_and_is_counted() {
         .rest("GET", APP, "/v1", Value::Null)
         .await;
     assert_eq!(version.ok(200).json()["download_count"], 2);
+}
+
+#[tokio::test]
+async fn a_build_cache_index_keeps_the_blobs_that_it_lists() {
+    let h = Harness::start().await;
+    let layer = descriptor("application/vnd.oci.image.layer.v1.tar+gzip", "layer");
+    let config = descriptor("application/vnd.buildkit.cacheconfig.v0", "{}");
+    let cache = Image {
+        blobs: vec![b"layer".to_vec(), b"{}".to_vec()],
+        ..Image::index(&[]).with("manifests", json!([layer, config]))
+    };
+    h.alice.put_manifest(APP, "cache", &cache).await.ok(400);
+    h.alice.push(APP, "cache", &cache).await;
+    let blob_as_image = descriptor(crate::image::MANIFEST, "layer");
+    for entries in [json!([layer]), json!([blob_as_image, config])] {
+        let index = cache.clone().with("manifests", entries);
+        h.alice.put_manifest(APP, "other", &index).await.ok(400);
+    }
+    h.pass(Duration::from_secs(30 * 24 * 60 * 60)).await;
+    h.alice.assert_pulls(APP, "cache", &cache).await;
 }
