@@ -19,6 +19,7 @@ mod delete;
 mod details;
 mod download;
 mod error;
+mod files;
 mod import;
 mod index;
 mod limits;

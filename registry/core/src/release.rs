@@ -294,49 +294,6 @@ impl Registry {
             blob_id
         ));
     }
-
-    /// Removes files from a version for good. If they are all its files, it deletes the version
-    /// instead, which can be undone.
-    #[boxed::future]
-    pub async fn delete_files(
-        &self,
-        target: Authorized<Write>,
-        version: &str,
-        files: &[String],
-    ) -> Result<(), RegistryError> {
-        for _ in 0..MAX_ATTEMPTS {
-            let (package, found) = (target.package()?, self.version(&target, version).await?);
-            if package.is_immutable(version) {
-                return Err(RegistryError::ImmutableVersion(found.name));
-            }
-            let all = sql!(
-                "SELECT name FROM registry_files WHERE version_id = $1",
-                found.id
-            );
-            let names: Vec<String> = self.db.fetch_all(all.clone()).await?;
-            if let Some(missing) = files.iter().find(|file| !names.contains(file)) {
-                return Err(RegistryError::FileNotFound(missing.clone()));
-            }
-            if names.iter().all(|name| files.contains(name)) {
-                return self
-                    .delete_version(target, version, crate::Cascade::No)
-                    .await;
-            }
-            let mut batch = Batch::from(all.guarded(Guard::Rows(names.len() as u64)));
-            batch.extend(files.iter().flat_map(|file| remove_file(found.id, file)));
-            batch.push(update_size(found.id));
-            let event = target
-                .event("package.delete_files")
-                .detail("version", version);
-            batch.push(event.detail("files", files.join(" ")).statement(&self.db));
-            let changed = (package.id, Some(version));
-            self.record_change(&mut batch, &target.viewer, changed, Change::Updated)?;
-            if self.try_execute(batch).await? {
-                return Ok(());
-            }
-        }
-        Err(RegistryError::Contended)
-    }
 }
 
 pub(crate) fn update_size(version: VersionId) -> platform_db::Statement {

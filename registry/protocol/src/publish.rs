@@ -222,6 +222,21 @@ impl Context {
         Ok(self.registry().delete_files(target, version, files).await?)
     }
 
+    /// Removes a file's name from a version, and keeps its content under the name `tombstone`.
+    #[boxed::future]
+    pub async fn retire_file(
+        &self,
+        name: &str,
+        version: &str,
+        file: &str,
+        tombstone: &str,
+    ) -> Result<()> {
+        let (registry, target) = (self.registry(), self.target(name).await?);
+        Ok(registry
+            .retire_file(&target, version, file, tombstone)
+            .await?)
+    }
+
     /// Deletes a package with all its versions. It can be restored.
     #[boxed::future]
     pub async fn delete_package(&self, name: &str) -> Result<()> {

@@ -1,8 +1,9 @@
 //! Files in places, which are apt's `suite/component` and RPM's groups.
 //!
-//! A file is stored once under its own name, which is unique within its version, so that it cannot
-//! have different contents in different places. A small marker file named `FILE in /PLACE` lists it
-//! in a place. An upstream's file has no marker and carries such a name itself.
+//! The first content of a file is stored under its own name, and shared by all places that get the
+//! same bytes. Another build is stored as `FILE for /PLACE`. A small marker file named `FILE in /PLACE`
+//! lists a file in a place, and becomes `FILE ex /PLACE` when it is taken out, so that an address never
+//! serves two contents. An upstream's file has no marker and carries a marker's name itself.
 
 use std::cmp::Ordering;
 
@@ -48,13 +49,28 @@ pub fn placed_name(file: &str, place: &str) -> String {
     format!("{file}{SEPARATOR}{place}")
 }
 
+/// Returns the name of a place's own build of a file.
+fn build_name(file: &str, place: &str) -> String {
+    format!("{file} for /{place}")
+}
+
+/// Returns the name of the marker of a file that was taken out of a place.
+fn tombstone_name(file: &str, place: &str) -> String {
+    format!("{file} ex /{place}")
+}
+
+/// Returns the content that a file name stands for in a place.
+pub fn content_in<'a>(release: &'a Release, file: &str, place: &str) -> Option<&'a ReleaseFile> {
+    (release.file(&build_name(file, place))).or_else(|| release.file(file))
+}
+
 /// Returns a version's files, once for each place that they are in.
 pub fn placed(release: &Release) -> impl Iterator<Item = Placed<'_>> {
     release.files.iter().filter_map(|entry| {
         let (name, place) = entry.name.split_once(SEPARATOR)?;
         let file = match entry.source {
             FileSource::Upstream(_) => entry,
-            FileSource::Stored(..) => release.file(name)?,
+            FileSource::Stored(..) => content_in(release, name, place)?,
         };
         Some(Placed { name, place, file })
     })
@@ -89,22 +105,29 @@ fn plan(package: &Parsed, place: &str, existing: Option<&Release>) -> Result<Pub
             other.version
         )));
     }
-    let mut files = Vec::new();
+    let markers = [placed_name(main, place), tombstone_name(main, place)];
+    let was_placed = existing.is_some_and(|it| markers.iter().any(|name| it.file(name).is_some()));
+    let (mut files, mut stored_name) = (Vec::new(), String::new());
     for file in package.others.iter().chain([&package.main]) {
-        match existing.and_then(|release| release.file(&file.name)) {
-            None => files.push(
-                PublishedFile::new(&file.name, file.upload.clone()).metadata(file.metadata.clone()),
-            ),
-            Some(stored) if stored.checksums.sha256 == file.upload.checksums().sha256 => {}
+        stored_name = match existing.and_then(|release| content_in(release, &file.name, place)) {
+            None => file.name.clone(),
+            Some(stored) if stored.checksums.sha256 == file.upload.checksums().sha256 => {
+                stored_name.clone_from(&stored.name);
+                continue;
+            }
+            Some(_) if !was_placed => build_name(&file.name, place),
             Some(_) => {
                 return Err(Error::conflict(format!(
-                    "{} already exists with other content; publish a new version",
+                    "{} already exists with other content in /{place}; publish a new version",
                     file.name
                 )));
             }
-        }
+        };
+        let new = PublishedFile::new(&stored_name, file.upload.clone());
+        files.push(new.metadata(file.metadata.clone()));
     }
-    let marker = Upload::from_bytes(format!("{main}\n"));
+    // The marker names the main file's content, so an import cannot merge two builds into one place.
+    let marker = Upload::from_bytes(format!("{stored_name}\n"));
     files.push(PublishedFile::new(placed_name(main, place), marker));
     let dependencies = package.dependencies.iter().take(MAX_DEPENDENCIES);
     Ok(Publication {
@@ -132,10 +155,16 @@ pub async fn remove(
         placed_name(file, place),
     );
     let release = package.as_ref().and_then(|it| it.release(version));
+    let tombstone = tombstone_name(file, place);
     match release.filter(|it| it.file(&marker).is_some()) {
         None => Err(Error::not_found(format!("there is no file {marker}"))),
         Some(release) if placed(release).count() == 1 => {
             context.delete_version(name, version).await
+        }
+        Some(release) if release.file(&tombstone).is_none() => {
+            context
+                .retire_file(name, version, &marker, &tombstone)
+                .await
         }
         Some(_) => context.delete_files(name, version, &[marker]).await,
     }

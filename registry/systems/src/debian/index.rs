@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::fmt::rfc2822::DateTimePrinter;
-use registry_common::distro::{Index, IndexWriter, Placed, placed};
+use registry_common::distro::{Index, IndexWriter, Placed, content_in, placed};
 use registry_common::parse::{decompress_to_vec, from_metadata};
 use registry_protocol::{
     Catalog, Checksums, Document, Error, IndexFiles, Release, ReleaseFile, Result, Signer,
@@ -213,7 +213,8 @@ fn paragraph(name: &str, release: &Release, entry: &Placed<'_>, architecture: &s
     text += &format!("Directory: pool/{place}/{name}/{version}/{SOURCE}\n");
     let others = metadata.files.iter().filter(|it| names::is_segment(it));
     let mut files: Vec<(&str, &ReleaseFile)> = vec![(entry.name, entry.file)];
-    files.extend(others.filter_map(|name| Some((name.as_str(), release.file(name)?))));
+    files
+        .extend(others.filter_map(|name| Some((name.as_str(), content_in(release, name, place)?))));
     for (at, (_, field)) in HASH_FIELDS.iter().enumerate() {
         let line = |(name, file): &(&str, &ReleaseFile)| {
             let hash = hashes(&file.checksums)[at];

@@ -2,7 +2,7 @@
 
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
-use registry_common::distro::{self, placed};
+use registry_common::distro::{self, content_in, placed};
 use registry_common::parse::from_metadata;
 use registry_protocol::{Checksums, Context, Error, Freshness, OrInvalid, Result};
 
@@ -76,7 +76,7 @@ async fn download(
         return context.download(&package, entry.file).await;
     }
     let listed = from_metadata::<Metadata>(&entry.file.metadata).files;
-    let part = release.file(file).filter(|it| listed.contains(&it.name));
+    let part = content_in(release, file, &place).filter(|_| listed.iter().any(|it| it == file));
     let part = part.ok_or_else(missing)?;
     (context.serve_file(&package, part, Freshness::Immutable)).await
 }

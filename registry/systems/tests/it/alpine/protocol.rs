@@ -132,15 +132,17 @@ async fn each_branch_has_its_own_build_and_every_architecture_lists_noarch() {
     for (place, body) in [
         ("v1/main", &old),
         ("v1/testing", &old),
+        ("v1/other", &new),
         ("v2/main", &new),
         ("v2/main", &all),
     ] {
         expect(201, h.send(put(BASE, place, body.clone())).await);
     }
-    h.assert_refused(put(BASE, "v1/other", new.clone()), 409, "other content")
+    h.assert_refused(put(BASE, "v1/testing", new.clone()), 409, "other content")
         .await;
     for (section, body) in [
         ("v1/testing/x86_64", &old),
+        ("v1/other/x86_64", &new),
         ("v2/main/x86_64", &new),
         ("v2/main/armv7", &all),
         ("v2/main/noarch", &all),

@@ -19,7 +19,7 @@ fn versions_are_in_the_order_of_dpkg() {
 }
 
 #[tokio::test]
-async fn a_version_has_one_content_per_architecture_in_any_number_of_suites() {
+async fn a_version_has_one_content_per_architecture_in_each_suite() {
     let h = Harness::start(crate::ALL).await;
     let package = |version, architecture| deb(control("demo", version, architecture));
     let places = ["stable/main", "testing/contrib", "sid/main"];
@@ -37,7 +37,7 @@ async fn a_version_has_one_content_per_architecture_in_any_number_of_suites() {
     let other = || deb(control("demo", "1:2.0", "amd64") + "Section: other\n");
     for (place, content, cause) in [
         ("stable/main", package("1:2.0", "amd64"), "already exists"),
-        ("new/main", other(), "already exists with other content"),
+        ("sid/main", other(), "already exists with other content"),
         (
             "new/main",
             package("1:2.00", "amd64"),
@@ -94,22 +94,68 @@ async fn a_version_has_one_content_per_architecture_in_any_number_of_suites() {
 }
 
 #[tokio::test]
-async fn of_two_contents_for_different_suites_one_wins() {
+async fn of_several_contents_for_one_suite_one_wins() {
     let h = Harness::start(crate::ALL).await;
-    let request = |suite: &str| {
-        let content = deb(control("demo", "1.0", "amd64") + &format!("Section: {suite}\n"));
-        h.send(upload(&format!("{suite}/main"), content))
+    let request = |section: &str| {
+        let content = deb(control("demo", "1.0", "amd64") + &format!("Section: {section}\n"));
+        h.send(upload("sid/main", content))
     };
     let responses = join_all(["a", "b", "c"].map(request)).await;
     let mut statuses = Vec::from_iter(responses.iter().map(|it| it.status));
     statuses.sort_unstable();
     assert_eq!(statuses, [201, 409, 409]);
     let winner = ["a", "b", "c"][responses.iter().position(|it| it.status == 201).unwrap()];
+    let listed = index(&h, BASE, "sid/main/binary-amd64/Packages").await;
+    assert_eq!(listed[0]["section"], winner);
     assert!(
         shown_commands(&h, "debian")
             .await
-            .contains(&format!("] URL {winner} main"))
+            .contains("] URL sid main")
     );
+}
+
+#[tokio::test]
+async fn each_suite_keeps_its_own_build_of_a_version() {
+    let h = Harness::start(crate::ALL).await;
+    let build = |suite: &str| deb(control("demo", "1.0", "amd64") + &format!("Section: {suite}\n"));
+    let request = |suite: &str, built_for: &str| upload(&format!("{suite}/main"), build(built_for));
+    let suites = ["a", "b", "c"];
+    for response in join_all(suites.map(|suite| h.send(request(suite, suite)))).await {
+        expect(201, response);
+    }
+    for suite in [suites, suites].concat() {
+        let listed = index(&h, BASE, &format!("{suite}/main/binary-amd64/Packages")).await;
+        assert_eq!(
+            (listed.len(), &listed[0]["sha256"]),
+            (1, &sha256(build(suite)))
+        );
+        let file = h.get(&format!("{BASE}/{}", listed[0]["filename"])).await;
+        assert_eq!(file.body, build(suite));
+
+        let path = format!("{BASE}/pool/{suite}/main/demo/1.0/amd64");
+        expect(204, h.send(Request::new("DELETE", &path)).await);
+        for other in suites.iter().filter(|it| **it != suite) {
+            h.assert_refused(request(suite, other), 409, "other content")
+                .await;
+        }
+        expect(201, h.send(request(suite, suite)).await);
+    }
+    for suite in suites {
+        let (pool, code) = (format!("{BASE}/pool/{suite}/main"), suite.as_bytes());
+        let text = dsc("demo.tar.gz", code);
+        let parts = [
+            ("file", "a.dsc", text.as_bytes()),
+            ("file", "demo.tar.gz", code),
+        ];
+        let put = Request::new("PUT", &format!("{pool}/upload"));
+        expect(201, h.send(multipart(put, &[], &parts)).await);
+        let listed = index(&h, BASE, &format!("{suite}/main/source/Sources")).await;
+        assert!(listed[0]["checksums-sha256"].contains(&sha256(code)));
+        let file = h
+            .get(&format!("{pool}/demo-lib/1.0.0/source/demo.tar.gz"))
+            .await;
+        assert_eq!(file.text(), suite);
+    }
 }
 
 #[tokio::test]

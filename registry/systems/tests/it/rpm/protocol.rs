@@ -28,13 +28,13 @@ fn versions_are_in_the_order_of_rpm() {
 }
 
 #[tokio::test]
-async fn groups_are_separate_repositories_that_share_one_content() {
+async fn groups_are_separate_repositories_that_can_share_content() {
     let h = Harness::start(crate::ALL).await;
     let build = |payload| package(DEMO, &[numbers(1003, &[2])], payload);
     for group in ["", "/rocky/el9"] {
         expect(201, h.send(upload(group, build("one"))).await);
     }
-    h.assert_refused(upload("/el8", build("two")), 409, "other content")
+    h.assert_refused(upload("/rocky/el9", build("two")), 409, "other content")
         .await;
     let respelled = package(["demo", "1_0", "1", "x86_64"], &[numbers(1003, &[2])], "");
     h.assert_refused(upload("", respelled), 409, "already exists as 2:1.0-1")
@@ -202,4 +202,20 @@ async fn bad_packages_store_nothing() {
         "rpmsign",
     )
     .await;
+}
+
+#[tokio::test]
+async fn a_version_is_built_once_for_each_group() {
+    let h = Harness::start(crate::ALL).await;
+    let groups = ["/el8", "/el9"];
+    for group in groups {
+        expect(201, h.send(upload(group, package(DEMO, &[], group))).await);
+    }
+    for group in groups {
+        let primary = list(&h, &format!("{BASE}{group}"), "primary").await;
+        let file = h
+            .get(&format!("{BASE}{group}/{}", locations(&primary)[0]))
+            .await;
+        assert_eq!(file.body, package(DEMO, &[], group));
+    }
 }
