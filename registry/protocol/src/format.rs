@@ -106,9 +106,9 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
-    /// Checks the key that a remote is given. By default it is an armored OpenPGP key.
+    /// Checks the key that a remote is given. By default it is one or more armored OpenPGP keys.
     fn check_upstream_key(&self, key: &str) -> Result<()> {
-        (platform_openpgp::import(key).map(drop)).map_err(Error::invalid)
+        crate::signing::check_keyring(key)
     }
 
     /// Reads a package from an upstream, with the metadata that the type's renderers expect. The

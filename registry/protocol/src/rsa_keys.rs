@@ -13,10 +13,7 @@ use rsa::traits::PublicKeyParts;
 use rsa::{RsaPrivateKey, RsaPublicKey};
 
 use crate::server::Weighed;
-use crate::{Context, Error, Result};
-
-/// The kind of the key in `module_secrets`, as PKCS #8 in base64. Deleting the account deletes it.
-const SECRET_KIND: &str = "registry_rsa_key";
+use crate::{Context, Error, KeyKind, Result};
 
 /// The size of an owner's key, and the least size of an upstream's.
 const KEY_BITS: usize = 2048;
@@ -44,6 +41,7 @@ pub struct RsaSigner {
     pair: KeyPair,
     /// The `SubjectPublicKeyInfo` in DER.
     public: Vec<u8>,
+    next: Option<Arc<Self>>,
 }
 
 impl Weighed for RsaSigner {
@@ -53,19 +51,30 @@ impl Weighed for RsaSigner {
 }
 
 impl RsaSigner {
-    fn generate() -> Result<String> {
+    /// Returns the secret of a new key, as PKCS #8 in base64.
+    pub(crate) fn generate() -> Result<String> {
         let key = RsaPrivateKey::new(&mut rsa_rand::rngs::OsRng, KEY_BITS);
         let der = key.map_err(Error::internal)?.to_pkcs8_der();
         Ok(STANDARD.encode(der.map_err(Error::internal)?.as_bytes()))
     }
 
-    fn parse(secret: &str) -> Result<Self> {
+    pub(crate) fn parse(secret: &str, next: Option<&str>) -> Result<Self> {
         let der = STANDARD.decode(secret).map_err(Error::internal)?;
         let pair = KeyPair::from_pkcs8(&der).map_err(Error::internal)?;
         let public = RsaPublicKey::from_pkcs1_der(pair.public().as_ref());
         let public = public.map_err(Error::internal)?.to_public_key_der();
         let public = public.map_err(Error::internal)?.into_vec();
-        Ok(Self { pair, public })
+        let next = next.map(|it| Self::parse(it, None)).transpose()?;
+        Ok(Self {
+            pair,
+            public,
+            next: next.map(Arc::new),
+        })
+    }
+
+    /// Returns the key that will replace this one, during a rotation.
+    pub fn next_key(&self) -> Option<&Arc<Self>> {
+        self.next.as_ref()
     }
 
     /// Returns the public key in PEM.
@@ -151,6 +160,6 @@ impl Context {
     /// Like [`signer`](Self::signer) for the owner's RSA key, which is also created on first use.
     #[boxed::future]
     pub async fn rsa_signer(&self) -> Result<Arc<RsaSigner>> {
-        (self.owner_key(SECRET_KIND, RsaSigner::generate, RsaSigner::parse)).await
+        self.owner_key(KeyKind::Rsa, RsaSigner::parse).await
     }
 }

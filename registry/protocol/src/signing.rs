@@ -3,24 +3,26 @@
 use std::io::Read;
 use std::sync::Arc;
 
-use domain::Viewer;
-use platform_db::{Batch, Failure, Guard, sql};
 use platform_openpgp::SigningKey;
-use registry_upstream::UpstreamError;
 use runtime::Timestamp;
 
-use crate::server::{Fingerprint, Weighed};
-use crate::{Context, Error, Result};
+use crate::server::Weighed;
+use crate::{Context, Error, KeyKind, Result};
 
-/// The kind of the key in `module_secrets`. Deleting the account deletes it.
-const SECRET_KIND: &str = "registry_signing_key";
+/// The most keys of one upstream.
+const MAX_UPSTREAM_KEYS: usize = 8;
 
 /// The seconds by which a key is backdated, for clients whose clocks are behind.
 const CLOCK_SKEW_SECONDS: u64 = 24 * 60 * 60;
 
 /// An owner's signing key. The same input always gives the same signature.
 #[derive(Debug)]
-pub struct Signer(SigningKey);
+pub struct Signer {
+    key: SigningKey,
+    /// The key that will replace it. It signs nothing yet, because pacman refuses a file that also
+    /// has a signature by an unknown key.
+    next: Option<SigningKey>,
+}
 
 impl Weighed for Signer {
     fn bytes(&self) -> usize {
@@ -29,29 +31,51 @@ impl Weighed for Signer {
 }
 
 impl Signer {
+    /// Returns the secret of a new key.
+    pub(crate) fn generate(owner: &str, now: Timestamp) -> Result<String> {
+        let created = now.seconds().saturating_sub(CLOCK_SKEW_SECONDS);
+        let key = SigningKey::generate(&format!("Package registry of {owner}"), created);
+        (key.and_then(|key| key.secret_text())).map_err(Error::internal)
+    }
+
+    pub(crate) fn parse(secret: &str, next: Option<&str>) -> Result<Self> {
+        let parse = |text: &str| SigningKey::from_secret_text(text).map_err(Error::internal);
+        Ok(Self {
+            key: parse(secret)?,
+            next: next.map(parse).transpose()?,
+        })
+    }
+
+    /// Returns the armored keys that a client should trust: this one and, during a rotation, the next.
+    pub fn keyring(&self) -> Result<String> {
+        let keys = [&self.key].into_iter().chain(&self.next);
+        keys.map(|key| key.public_text().map_err(Error::internal))
+            .collect()
+    }
+
     /// Returns the armored public key.
     pub fn public_key(&self) -> Result<String> {
-        self.0.public_text().map_err(Error::internal)
+        self.key.public_text().map_err(Error::internal)
     }
 
     /// Returns an armored, detached signature.
     pub fn sign(&self, data: &[u8], time: Timestamp) -> Result<String> {
-        self.0.sign(data, time.seconds()).map_err(Error::internal)
+        self.key.sign(data, time.seconds()).map_err(Error::internal)
     }
 
     /// Returns a binary, detached signature. It blocks while it reads `data`.
     pub fn sign_binary(&self, data: impl Read, time: Timestamp) -> Result<Vec<u8>> {
-        (self.0.sign_binary(data, time.seconds())).map_err(Error::internal)
+        (self.key.sign_binary(data, time.seconds())).map_err(Error::internal)
     }
 
     /// Returns the key's fingerprint in hexadecimal.
     pub fn fingerprint(&self) -> String {
-        self.0.fingerprint()
+        self.key.fingerprint()
     }
 
     /// Returns `text` with a cleartext signature around it.
     pub fn clearsign(&self, text: &str, time: Timestamp) -> Result<String> {
-        self.0
+        self.key
             .clearsign(text, time.seconds())
             .map_err(Error::internal)
     }
@@ -61,76 +85,26 @@ impl Context {
     /// Returns the key of the registry's owner, or a 404 error if the viewer sees nothing of the owner.
     #[boxed::future]
     pub async fn signer(&self) -> Result<Arc<Signer>> {
-        let user_id = format!("Package registry of {}", self.site.owner);
-        let created = self.now().seconds().saturating_sub(CLOCK_SKEW_SECONDS);
-        let generate = move || {
-            let key = SigningKey::generate(&user_id, created);
-            (key.and_then(|key| key.secret_text())).map_err(Error::internal)
-        };
-        let parse =
-            |text: &str| (SigningKey::from_secret_text(text).map(Signer)).map_err(Error::internal);
-        self.owner_key(SECRET_KIND, generate, parse).await
+        self.owner_key(KeyKind::OpenPgp, Signer::parse).await
     }
+}
 
-    /// Returns the owner's key of a kind. `generate` returns the secret of a new one.
-    pub(crate) async fn owner_key<K: Weighed>(
-        &self,
-        kind: &'static str,
-        generate: impl FnOnce() -> Result<String> + Send + 'static,
-        parse: fn(&str) -> Result<K>,
-    ) -> Result<Arc<K>> {
-        let (registry, name) = (self.registry(), &self.site.owner);
-        let owner = match &self.source.named {
-            Some(named) => named.owner_id,
-            None => {
-                let organizations = &registry.state.forge.organizations;
-                let found = organizations
-                    .follow_namespace_even_hidden(&self.viewer, name)
-                    .await?;
-                let sees_packages = async |viewer: &Viewer| {
-                    let state =
-                        registry.catalog_state(viewer, &self.source.owners, self.format.name());
-                    state.await.map(|state| state.packages > 0)
-                };
-                match found {
-                    Some(found)
-                        if found.is_visible_to(&self.viewer)
-                            || sees_packages(&self.viewer).await? =>
-                    {
-                        found.owner.id
-                    }
-                    _ => return Err(Error::not_found("owner not found")),
-                }
-            }
-        };
-        let load = async { parse(&self.load_secret(kind, owner.0, generate).await?) };
-        (self.server.cached(Fingerprint::of((kind, owner)), load)).await
-    }
+/// Splits a remote's setting into its armored keys, of which a rotating upstream has several.
+pub fn split_keyring(text: &str) -> Vec<&str> {
+    const END: &str = "-----END PGP PUBLIC KEY BLOCK-----";
+    let blocks = text.split_inclusive(END).enumerate();
+    let keys = blocks.filter(|(at, block)| *at == 0 || block.contains("-----BEGIN"));
+    keys.map(|(_, block)| block).collect()
+}
 
-    async fn load_secret(
-        &self,
-        kind: &'static str,
-        owner: i64,
-        generate: impl FnOnce() -> Result<String> + Send + 'static,
-    ) -> Result<String> {
-        let (secrets, db) = (&self.registry().state.forge.secrets, &self.registry().db);
-        let stored = secrets.load(kind, owner).await;
-        if let Some(text) = stored.map_err(UpstreamError::from)? {
-            return Ok(text);
-        }
-        secrets.check().await.map_err(UpstreamError::from)?;
-        let text = self.blocking(generate).await?;
-        let absent = "SELECT holder FROM module_secrets WHERE kind = $1 AND holder = $2";
-        let mut batch = Batch::from(sql!(absent, kind, owner).guarded(Guard::Rows(0)));
-        let store = secrets.store(kind, owner, &text).await;
-        batch.push(store.map_err(UpstreamError::from)?);
-        // After a conflict, another frontend has stored its key first.
-        if let Err(error) = db.execute(batch).await
-            && error.failure() != Failure::Conflict
-        {
-            return Err(error.into());
-        }
-        let stored = secrets.load(kind, owner).await;
-        (stored.map_err(UpstreamError::from)?).ok_or_else(|| Error::not_found("owner not found"))
+/// Checks the OpenPGP keys that a remote is given.
+pub(crate) fn check_keyring(text: &str) -> Result<()> {
+    let keys = split_keyring(text);
+    if !(1..=MAX_UPSTREAM_KEYS).contains(&keys.len()) {
+        return Err(Error::invalid(format!(
+            "it must be 1 to {MAX_UPSTREAM_KEYS} armored OpenPGP keys"
+        )));
     }
+    let check = |key| platform_openpgp::import(key).map(drop);
+    keys.into_iter().try_for_each(check).map_err(Error::invalid)
 }

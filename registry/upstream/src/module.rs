@@ -21,7 +21,9 @@ const REGISTRIES: OwnedData = OwnedData {
         vec![
             Secrets::delete_selected(SECRET_KIND, sql!(ids, account)),
             Secrets::delete("registry_signing_key", account.0),
+            Secrets::delete("registry_signing_key_next", account.0),
             Secrets::delete("registry_rsa_key", account.0),
+            Secrets::delete("registry_rsa_key_next", account.0),
         ]
     }),
     delete: &["DELETE FROM registry_registries WHERE owner_id = $1"],

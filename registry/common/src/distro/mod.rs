@@ -38,7 +38,7 @@ pub fn single(mut files: Vec<(String, Upload)>) -> Result<Upload> {
     Ok(only.or_invalid("send exactly one package per request")?.1)
 }
 
-/// Responds with the key that signs the address's indexes. For a remote that is the upstream's.
+/// Responds with the keys that verify the address's indexes. For a remote they are the upstream's.
 #[boxed::future]
 pub async fn repository_key(context: &Context) -> Result<Response> {
     let key = match context.mirror_key() {
@@ -46,7 +46,7 @@ pub async fn repository_key(context: &Context) -> Result<Response> {
         None if context.is_mirror() => {
             return (context.mirror(Freshness::Revalidate, Checksums::default())).await;
         }
-        None => context.signer().await?.public_key()?,
+        None => context.signer().await?.keyring()?,
     };
     (context.respond(Document::new("application/pgp-keys", key))).await
 }

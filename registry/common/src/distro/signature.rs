@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use platform_openpgp::{Signature, VerifyError};
-use registry_protocol::{Error, OrInvalid, Result, Upstream};
+use registry_protocol::{Error, OrInvalid, Result, Upstream, split_keyring};
 
 const BEGIN_MESSAGE: &str = "-----BEGIN PGP SIGNED MESSAGE-----";
 const BEGIN_SIGNATURE: &str = "-----BEGIN PGP SIGNATURE-----";
@@ -37,19 +37,23 @@ impl Trust {
         self.key.is_some()
     }
 
-    /// Checks that one of the signatures, armored or not, is the key's signature of `data`.
+    /// Checks that one of the signatures, armored or not, is a key's signature of `data`.
     pub fn verify(&self, what: &str, data: &[u8], signatures: &[u8]) -> Result<()> {
         let Some(key) = &self.key else {
             return Ok(());
         };
-        let key = platform_openpgp::import(key).or_invalid("the signing key is invalid")?;
+        let keys = split_keyring(key).into_iter().map(platform_openpgp::import);
+        let keys: Result<Vec<_>, _> = keys.collect();
+        let keys = keys.or_invalid("the signing key is invalid")?;
         let bytes = dearmor(signatures).unwrap_or_else(|| signatures.to_vec());
         let mut cause = "it has no signature".to_owned();
         for signature in packets(&bytes)
             .take(MAX_SIGNATURES)
             .filter_map(parse_packet)
         {
-            match signature.verify(&key, data, self.now) {
+            let mut results = keys.iter().map(|key| signature.verify(key, data, self.now));
+            let result = results.find(|it| !matches!(it, Err(VerifyError::OtherKey)));
+            match result.unwrap_or(Err(VerifyError::OtherKey)) {
                 Ok(_) => return Ok(()),
                 Err(error @ VerifyError::OtherKey) => cause = error.to_string(),
                 Err(error) => {

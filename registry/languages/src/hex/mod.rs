@@ -89,7 +89,7 @@ impl Format for Hex {
     }
 
     fn is_open(&self, path: &[&str]) -> bool {
-        path == repository::UPDATE_CHECK
+        repository::split_key(path).1 == repository::UPDATE_CHECK
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

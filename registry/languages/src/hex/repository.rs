@@ -1,7 +1,9 @@
 //! The files from which clients install.
 
+use std::sync::Arc;
+
 use axum::response::Response;
-use registry_protocol::{Context, Document, Error, Freshness, Result};
+use registry_protocol::{Context, Document, Error, Freshness, Result, RsaSigner};
 
 use super::{index, repository_name};
 
@@ -9,7 +11,28 @@ use super::{index, repository_name};
 /// error if it is missing.
 pub(super) const UPDATE_CHECK: &[&str] = &["installs", "hex-1.x.csv"];
 
+/// Splits `keys/FINGERPRINT` off a path. An index has one signature and a client one key, so during a
+/// rotation each key needs an address of its own.
+pub(super) fn split_key<'a>(path: &'a [&'a str]) -> (Option<&'a str>, &'a [&'a str]) {
+    match path {
+        ["keys", fingerprint, rest @ ..] => (Some(*fingerprint), rest),
+        path => (None, path),
+    }
+}
+
+/// Returns the key that the address names, or else the current one.
+async fn signer(context: &Context, pinned: Option<&str>) -> Result<Arc<RsaSigner>> {
+    let current = context.rsa_signer().await?;
+    let next = current.next_key().cloned();
+    let mut keys = [current].into_iter().chain(next);
+    let found = keys.find(|key| pinned.is_none_or(|it| it == key.fingerprint()));
+    found.ok_or_else(|| {
+        Error::not_found("the key in this address is not in use; set up the repository again")
+    })
+}
+
 pub(super) async fn get(context: &Context, path: &[&str]) -> Result<Response> {
+    let (pinned, path) = split_key(path);
     let repository = repository_name(&context.site().url, &context.site().label);
     match (path, context.mirror_key()) {
         (UPDATE_CHECK, _) => context.respond(Document::text("")).await,
@@ -17,11 +40,11 @@ pub(super) async fn get(context: &Context, path: &[&str]) -> Result<Response> {
         (["tarballs", file], _) => download(context, file).await,
         _ if context.is_mirror() => (context.mirror(Freshness::Revalidate, <_>::default())).await,
         (["public_key"], _) => {
-            let key = context.rsa_signer().await?.public_key();
+            let key = signer(context, pinned).await?.public_key();
             context.respond(Document::text(key)).await
         }
         ([file @ ("names" | "versions")], _) => {
-            let signer = context.rsa_signer().await?;
+            let signer = signer(context, pinned).await?;
             context
                 .catalog_file(("", &signer.fingerprint()), file, move |catalog, _| {
                     index::render_lists(catalog, repository, &signer)
@@ -29,9 +52,9 @@ pub(super) async fn get(context: &Context, path: &[&str]) -> Result<Response> {
                 .await
         }
         (["packages", name], _) => {
-            let (package, signer) = (context.package(name).await?, context.rsa_signer().await?);
+            let (package, signer) = (context.package(name).await?, signer(context, pinned).await?);
             context
-                .document(&package, "", move |package, _| {
+                .document(&package, &signer.fingerprint(), move |package, _| {
                     index::render_package(package, repository, &signer)
                 })
                 .await

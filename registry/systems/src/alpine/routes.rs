@@ -70,19 +70,21 @@ async fn key(context: &Context) -> Result<Response> {
         ));
     }
     let signer = context.rsa_signer().await?;
-    let disposition = format!("attachment; filename=\"{}\"", streams::key_name(&signer));
+    // During a rotation both keys sign, so a client needs only the newer one.
+    let signer = signer.next_key().unwrap_or(&signer);
+    let disposition = format!("attachment; filename=\"{}\"", streams::key_name(signer));
     let key = Document::new("application/x-pem-file", signer.public_key());
     (context.respond(key.header("content-disposition", &disposition))).await
 }
 
 async fn get_index(context: &Context, path: String) -> Result<Response> {
     let (signer, section) = (context.rsa_signer().await?, path.clone());
+    let next = signer.next_key().map(|key| key.fingerprint());
+    let keys = signer.fingerprint() + &next.unwrap_or_default();
     context
-        .catalog_file(
-            (&section, &signer.fingerprint()),
-            index::FILE,
-            move |catalog, _| index::render(catalog, &path, &signer),
-        )
+        .catalog_file((&section, &keys), index::FILE, move |catalog, _| {
+            index::render(catalog, &path, &signer)
+        })
         .await
 }
 

@@ -110,7 +110,7 @@ pub(super) fn key_name(signer: &RsaSigner) -> String {
     format!("devflow-{:.16}.rsa.pub", signer.fingerprint())
 }
 
-/// Packs and signs an index.
+/// Packs and signs an index. apk verifies the first signature whose key it has.
 pub(super) fn write_index(description: &str, text: &str, signer: &RsaSigner) -> Result<Vec<u8>> {
     let description = entry("DESCRIPTION", description.as_bytes())?;
     let index = gzip(
@@ -122,9 +122,13 @@ pub(super) fn write_index(description: &str, text: &str, signer: &RsaSigner) -> 
         .concat(),
     )?;
     let (start, hash) = SIGNATURES[1];
-    let signature = entry(
-        &format!("{start}{}", key_name(signer)),
-        &signer.sign(hash, &index)?,
-    )?;
-    Ok([gzip(&signature)?, index].concat())
+    let mut signatures = Vec::new();
+    for key in [signer]
+        .into_iter()
+        .chain(signer.next_key().map(|key| &**key))
+    {
+        let name = format!("{start}{}", key_name(key));
+        signatures.extend(entry(&name, &key.sign(hash, &index)?)?);
+    }
+    Ok([gzip(&signatures)?, index].concat())
 }

@@ -84,7 +84,7 @@ fn instructions(setup: &Setup<'_>) -> Vec<Instruction> {
     let set_up = format!(
         "curl -fsS{reader} -o {section}.key {url}/repository.key\n\
          sudo pacman-key --add {section}.key\n\
-         sudo pacman-key --lsign-key \"$(gpg --show-keys --with-colons {section}.key | grep -m1 ^fpr | cut -d: -f10)\"\n\
+         sudo pacman-key --lsign-key $(gpg --show-keys --with-colons {section}.key | grep -A1 ^pub | grep ^fpr | cut -d: -f10)\n\
          {note}sudo tee -a /etc/pacman.conf >/dev/null <<END\n\
          [{section}]\nSigLevel = Required\nServer = {server}{path}/\\$arch\nEND"
     );

@@ -87,7 +87,8 @@ async fn serve_database(context: &Context, mut database: Database, file: &str) -
     };
     kind.clone_into(&mut database.kind);
     let (signer, section) = (context.signer().await?, database.section());
-    let response = context.catalog_file((&section, ""), &path, move |catalog, _| {
+    let key = signer.fingerprint();
+    let response = context.catalog_file((&section, &key), &path, move |catalog, _| {
         database.render(catalog, &signer)
     });
     let response = response.await?;

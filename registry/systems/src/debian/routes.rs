@@ -49,7 +49,7 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
 async fn index_file(context: &Context, section: Section, path: &str) -> Result<Response> {
     let (signer, key) = (context.signer().await?, section.key());
     context
-        .catalog_file((&key, ""), path, move |catalog, site| {
+        .catalog_file((&key, &signer.fingerprint()), path, move |catalog, site| {
             index::render(catalog, &section, &site.label, &signer)
         })
         .await

@@ -43,9 +43,11 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
             check_group(segments)?;
             let (signer, section) = (context.signer().await?, group.clone());
             context
-                .catalog_file((&section, ""), file, move |catalog, _| {
-                    index::render(catalog, &group, &signer)
-                })
+                .catalog_file(
+                    (&section, &signer.fingerprint()),
+                    file,
+                    move |catalog, _| index::render(catalog, &group, &signer),
+                )
                 .await
         }
         (
