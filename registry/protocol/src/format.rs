@@ -55,6 +55,16 @@ pub trait Format: Debug + Send + Sync {
         version
     }
 
+    /// Whether a pre-release can hold several builds, as a Maven snapshot does.
+    fn has_builds(&self) -> bool {
+        false
+    }
+
+    /// Returns the build that a file of such a version belongs to.
+    fn build_of(&self, _name: &str, _version: &str, _file: &str) -> Option<BuildFile> {
+        None
+    }
+
     /// A header that carries an access token if there is no `Authorization` header.
     fn token_header(&self) -> Option<&'static str> {
         None
@@ -129,6 +139,17 @@ pub trait Format: Debug + Send + Sync {
     ) -> Result<Vec<PackageIndex>> {
         Ok(Vec::new())
     }
+}
+
+/// A file's position among the builds of its version.
+#[derive(Debug)]
+pub struct BuildFile {
+    /// The build's number. Builds are ordered by it, and then by name.
+    pub number: u32,
+    /// The build's name.
+    pub build: String,
+    /// The text that it shares with the files of later builds that supersede it.
+    pub role: String,
 }
 
 /// The subject of [`Format::instructions`].

@@ -46,7 +46,7 @@ pub use chunking::BlobId;
 pub use context::{Context, Site, encode_segment};
 pub use document::{Document, IndexFiles};
 pub use error::{Error, OrInvalid, Result};
-pub use format::{Format, Instruction, Setup};
+pub use format::{BuildFile, Format, Instruction, Setup};
 pub use owner_keys::{KeyKind, PublicKey, RotationStep};
 pub use package::{Package, SearchResults};
 pub use pieces::{Decoder, Piece};

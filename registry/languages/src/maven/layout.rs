@@ -1,6 +1,6 @@
 //! The paths and file names of a Maven repository.
 
-use registry_protocol::{Checksums, Error, Result};
+use registry_protocol::{BuildFile, Checksums, Error, Result};
 
 use super::version::is_snapshot;
 
@@ -176,6 +176,16 @@ impl FilePath {
                 classifier.strip_prefix('-')?
             },
             extension,
+        })
+    }
+
+    /// Returns the timestamped build of a snapshot that the file belongs to.
+    pub(super) fn build(&self) -> Option<BuildFile> {
+        let name = self.split(&self.file)?;
+        Some(BuildFile {
+            number: name.build?.0,
+            build: name.version.to_owned(),
+            role: format!("{}.{}", name.classifier, name.extension),
         })
     }
 

@@ -13,7 +13,7 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    BuildFile, Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream,
 };
 
 use self::layout::{METADATA_FILE, Resource};
@@ -52,6 +52,21 @@ impl Format for Maven {
         version::is_prerelease(version)
     }
 
+    fn has_builds(&self) -> bool {
+        true
+    }
+
+    fn build_of(&self, name: &str, version: &str, file: &str) -> Option<BuildFile> {
+        let (group, artifact) = name.split_once(':')?;
+        let path = layout::FilePath {
+            group: group.to_owned(),
+            artifact: artifact.to_owned(),
+            version: version.to_owned(),
+            file: file.to_owned(),
+        };
+        path.build()
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         match (context.method(), layout::parse(&context.path())) {
             ("GET", Ok((Resource::File(path), checksum))) => {
@@ -72,6 +87,9 @@ impl Format for Maven {
             }
             ("PUT", Ok((Resource::Directory(directory), _))) => {
                 write::metadata(context, directory.artifact, directory.group).await
+            }
+            ("DELETE", Ok((Resource::File(path), None))) if path.build().is_some() => {
+                write::delete(context, path).await
             }
             ("PUT", Err(error)) => Err(error),
             _ => Err(context.unknown_route()),

@@ -48,6 +48,15 @@ pub(super) async fn file(context: &Context, path: FilePath) -> Result<Response> 
     }
 }
 
+/// Deletes a file of a snapshot's build.
+pub(super) async fn delete(context: &Context, path: FilePath) -> Result<Response> {
+    let name = path.name();
+    context
+        .delete_files(&name, &path.version, &[path.file])
+        .await?;
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
 /// Checks a file and returns its publication.
 fn describe(path: &FilePath, upload: Upload) -> Result<Publication> {
     let mut file = PublishedFile {
