@@ -4,6 +4,7 @@
 //! instances that import from each other converge.
 
 mod plan;
+mod promote;
 mod record;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -144,7 +145,7 @@ impl Registry {
             };
             self.check_release(target, &new, &[]).await?;
         }
-        let files = match self.find_content(target, new_files).await? {
+        let files = match self.find_content(target, record, new_files).await? {
             Ok(files) => files,
             Err(missing) => return Ok(Some(Imported::Missing(missing))),
         };
@@ -175,10 +176,11 @@ impl Registry {
     async fn find_content<'a>(
         &self,
         target: &Authorized<Write>,
+        record: &VersionRecord,
         files: Vec<&'a FileRecord>,
     ) -> Result<Result<Vec<(&'a FileRecord, String)>, Vec<String>>, RegistryError> {
         let select = "SELECT id AS name, size, sha256, sha512, sha1, md5 FROM registry_blobs \
-             WHERE owner_id = $1 AND type = $2 AND name_key = $3 AND md5 IS NOT NULL";
+             WHERE owner_id = $1 AND type = $2 AND name_key = $3";
         let key = &target.key;
         let mut blobs = BTreeMap::new();
         for group in files.chunks(INDEX_ROWS) {
@@ -193,7 +195,15 @@ impl Registry {
         }
         let (mut found, mut missing) = (Vec::new(), BTreeSet::new());
         for file in files {
-            let Some(blob) = blobs.get(&file.sha256) else {
+            // A promoted file is not read again, so it has only the hashes that its source has.
+            let is_hashed = |blob: &&FileRecord| {
+                blob.md5.is_some()
+                    || record.promoted_from.is_some()
+                        && file.md5.is_none()
+                        && (file.sha1.is_none() || blob.sha1.is_some())
+                        && (file.sha512.is_none() || blob.sha512.is_some())
+            };
+            let Some(blob) = blobs.get(&file.sha256).filter(is_hashed) else {
                 missing.insert(file.sha256.chars().take(64).collect::<String>());
                 continue;
             };

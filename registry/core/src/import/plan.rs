@@ -58,22 +58,35 @@ impl Registry {
         if !found.files.is_empty() {
             self.plan_files(&mut batch, record, found, (package, id));
         }
-        let event = target
-            .event("package.import")
-            .detail("version", &record.version);
-        batch.push(event.statement(db));
-        let change = match found.old {
-            Some(old) if old.deletion.is_some() => Change::Restored,
-            None if record.target.is_none() => Change::Published,
-            _ => Change::Updated,
-        };
-        self.record_change(
-            &mut batch,
-            &target.viewer,
-            (package, Some(&record.version)),
-            change,
-        )?;
+        self.plan_events(&mut batch, target, record, found, package)?;
         Ok(batch)
+    }
+
+    fn plan_events(
+        &self,
+        batch: &mut Batch,
+        target: &Authorized<Write>,
+        record: &VersionRecord,
+        found: &CurrentRows<'_>,
+        package: PackageId,
+    ) -> Result<(), RegistryError> {
+        let event = match &record.promoted_from {
+            Some(owner) => target.event("package.promote").detail("from", owner),
+            None => target.event("package.import"),
+        };
+        let name = &record.version;
+        batch.push(event.detail("version", name).statement(&self.db));
+        let (version, tags, change) = match (found.old, &record.target) {
+            // Webhooks and workflows see a promoted tag as they see a pushed one.
+            (_, Some(image)) if record.promoted_from.is_some() => {
+                (image, vec![name.clone()], Change::Published)
+            }
+            (Some(old), _) if old.deletion.is_some() => (name, Vec::new(), Change::Restored),
+            (None, None) => (name, Vec::new(), Change::Published),
+            _ => (name, Vec::new(), Change::Updated),
+        };
+        let subject = (package, Some(version.as_str()), tags);
+        Ok(self.record_tagged_change(batch, &target.viewer, subject, change)?)
     }
 
     /// Adds the new files, and the dependencies and details that may have come with them.

@@ -44,6 +44,9 @@ pub struct VersionRecord {
     pub parts: Vec<String>,
     /// Its files.
     pub files: Vec<FileRecord>,
+    /// The owner on this instance that it is promoted from. A bundle cannot set it.
+    #[serde(skip)]
+    pub promoted_from: Option<String>,
 }
 
 /// A file of a [`VersionRecord`]. Hashes are in lower-case hexadecimal.
