@@ -35,7 +35,7 @@ pub struct NewCommit {
     pub dependencies: Vec<Dependency>,
     /// The time of the version and of its added files. Kept files keep their time.
     pub published: Timestamp,
-    /// The visibility if this creates the package. `None` takes the owner's default.
+    /// The widest visibility if this creates the package. The owner's policy can narrow it.
     pub visibility: Option<VisibilitySetting>,
     /// The name, content and metadata of each new or changed file. The caller has found the content
     /// with [`Registry::usable_blobs`] or has added it.
@@ -115,8 +115,11 @@ impl Registry {
         let (db, id) = (&self.db, VersionId(self.db.new_id()));
         let package = (target.package.as_ref()).map_or(PackageId(db.new_id()), |it| it.id);
         let similar = similar_key(&target.key.name_key());
+        let visibility = self
+            .permitted_visibility(target, new.visibility, None)
+            .await?;
         let mut batch = Batch::from(vec![
-            self.write_package(target, package, &similar, new.visibility),
+            self.write_package(target, package, &similar, visibility),
             alias_is(package, &new.branch, new.parent.as_deref()),
             sql!(
                 "INSERT INTO registry_versions (id, package_id, version, version_key, target_id, \

@@ -61,8 +61,6 @@ impl Registry {
         repository: &Repository,
     ) -> Statement {
         let key = &target.key;
-        let mut components = key.name.split('/').skip_while(|part| part.starts_with('@'));
-        let first_component = components.next().unwrap_or_default();
         sql!(
             "UPDATE registry_packages SET repository_id = $1, auto_link = 0, visibility = CASE \
              WHEN visibility = 'inherit' AND ($3 = 0 OR created < $4 \
@@ -73,7 +71,7 @@ impl Registry {
              THEN 'private' ELSE visibility END WHERE id = $2 AND auto_link = 1",
             repository.key.0,
             package,
-            first_component.eq_ignore_ascii_case(repository.name.as_str()),
+            key.is_named_after(repository),
             self.db.now().millis().saturating_sub(ONE_PUSH_MILLIS),
             target.owner.id.0,
             key.package_type,

@@ -1,6 +1,6 @@
 //! Packages and their visibility.
 
-use domain::RepositoryKey;
+use domain::{Repository, RepositoryKey};
 use platform_db::{Statement, id_type, sql, text_enum};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -149,6 +149,12 @@ impl Package {
 }
 
 impl PackageKey {
+    /// Whether the name is `app`, `app/…` or `@scope/app` for the repository `app`.
+    pub(crate) fn is_named_after(&self, repository: &Repository) -> bool {
+        let first = self.name.split('/').find(|part| !part.starts_with('@'));
+        first.is_some_and(|it| it.eq_ignore_ascii_case(repository.name.as_str()))
+    }
+
     pub(crate) fn owner_key(&self) -> String {
         search_text(&self.owner).to_ascii_lowercase()
     }

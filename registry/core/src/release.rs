@@ -41,7 +41,7 @@ pub struct NewRelease {
     pub files: Vec<NewFile>,
     /// Aliases to point at it.
     pub aliases: Vec<String>,
-    /// The visibility if this creates the package. `None` takes the owner's default.
+    /// The widest visibility if this creates the package. The owner's policy can narrow it.
     pub visibility: Option<VisibilitySetting>,
     /// The repository to link the package to, from [`Registry::linkable_repository`].
     pub source: Option<Repository>,
@@ -209,7 +209,8 @@ impl Registry {
             .as_ref()
             .map_or(PackageId(db.new_id()), |it| it.id);
         let similar = similar_key(&target.key.name_key());
-        batch.push(self.write_package(target, package, &similar, new.visibility));
+        let visibility = self.permitted_visibility(target, new.visibility, new.source.as_ref());
+        batch.push(self.write_package(target, package, &similar, visibility.await?));
         let change = existing
             .as_ref()
             .map_or(Change::Published, |_| Change::Updated);

@@ -12,6 +12,7 @@ pub const SCHEMA: Schema = Schema {
         ("indexes", INDEXES),
         ("rollouts", ROLLOUTS),
         ("usage by digest", USAGE_INDEX),
+        ("publish policy", PUBLISH_POLICY),
     ],
 };
 
@@ -171,3 +172,6 @@ const ROLLOUTS: &str = "ALTER TABLE registry_packages ADD COLUMN rollouts TEXT N
 
 /// Lets usage be measured for one range of digests at a time.
 const USAGE_INDEX: &str = "CREATE INDEX registry_blobs_usage ON registry_blobs (owner_id, sha256)";
+
+const PUBLISH_POLICY: &str =
+    "ALTER TABLE registry_owners ADD COLUMN allow_public_publish BIGINT NOT NULL DEFAULT 0";

@@ -212,9 +212,7 @@ impl Registry {
         &self,
         access: &OwnerAccess<P>,
     ) -> Result<VisibilitySetting, RegistryError> {
-        let query = "SELECT default_visibility FROM registry_owners WHERE owner_id = $1";
-        let stored = self.db.fetch_optional(sql!(query, access.owner.id)).await?;
-        Ok(stored.unwrap_or(VisibilitySetting::Inherit))
+        Ok(self.publish_policy(&access.owner).await?.default_visibility)
     }
 
     /// Sets the visibility that an owner's new packages get.
@@ -224,20 +222,8 @@ impl Registry {
         access: &OwnerAccess<Administer>,
         visibility: VisibilitySetting,
     ) -> Result<(), RegistryError> {
-        let set = sql!(
-            "INSERT INTO registry_owners (owner_id, default_visibility) VALUES ($1, $2) \
-             ON CONFLICT (owner_id) DO UPDATE SET default_visibility = excluded.default_visibility",
-            access.owner.id,
-            visibility,
-        );
-        let event = Event::new("package.set_default_visibility", &access.owner.name);
-        let event = event
-            .owner(access.owner.id)
-            .detail("visibility", visibility.as_str());
-        self.db
-            .execute(vec![set, event.statement(&self.db)])
-            .await?;
-        Ok(())
+        self.set_publish_policy(access, Some(visibility), None)
+            .await
     }
 
     fn update_deleted<P>(&self, set: &str, owner: &OwnerAccess<P>, id: PackageId) -> Statement {

@@ -12,7 +12,6 @@ use platform_blobs::{Blob, BlobWriter, Expected};
 use registry_core::Authorized;
 
 use crate::metrics::ByType;
-use crate::publish::check_visibility;
 use crate::server::{Fingerprint, Weighed};
 use crate::{
     Context, Error, NewCommit, Package, PackageServer, Release, Result, VisibilitySetting,
@@ -63,7 +62,7 @@ impl Context {
     #[boxed::future]
     pub async fn publish_commit(&self, name: &str, commit: &NewCommit) -> Result<bool> {
         let target = self.target(name).await?;
-        check_visibility(&target, commit.visibility)?;
+        self.check_visibility(&target, commit.visibility).await?;
         let is_published = self.registry().publish_commit(&target, commit).await?;
         if is_published {
             let package_type = self.format.name();

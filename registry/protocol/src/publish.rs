@@ -5,7 +5,7 @@ use frontend_core::permission::Write;
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
 use platform_blobs::{Expected, StagedBlob};
-use registry_core::{Authorized, Cascade, NewFile, NewRelease, Owners, PackageKey, Visibility};
+use registry_core::{Authorized, Cascade, NewFile, NewRelease, Owners, PackageKey};
 
 use crate::limits::BLOCK_BYTES;
 use crate::metrics::ByType;
@@ -35,8 +35,8 @@ pub struct Publication {
     pub files: Vec<PublishedFile>,
     /// Aliases to point at it.
     pub aliases: Vec<String>,
-    /// The visibility if this creates the package. `None` takes the owner's default. It is a 409
-    /// error if the package would not be public, or not be restricted, as this asks.
+    /// The widest visibility if this creates the package, so `Internal` means "not public". The
+    /// owner's policy can narrow it.
     pub visibility: Option<VisibilitySetting>,
 }
 
@@ -80,7 +80,8 @@ impl Context {
 
     async fn store_and_publish(&self, publication: Publication) -> Result<()> {
         let (registry, target) = (self.registry(), self.target(&publication.name).await?);
-        check_visibility(&target, publication.visibility)?;
+        self.check_visibility(&target, publication.visibility)
+            .await?;
         let mut release = NewRelease {
             version: publication.version,
             version_key: publication.version_key,
@@ -297,29 +298,6 @@ impl Context {
             }
         })
     }
-}
-
-/// Fails if a publish asks for a visibility that it cannot give.
-pub(crate) fn check_visibility(
-    target: &Authorized<Write>,
-    wanted: Option<VisibilitySetting>,
-) -> Result<()> {
-    let Some(wants_public) = wanted.map(|it| it == VisibilitySetting::Public) else {
-        return Ok(());
-    };
-    let is_owner_public = target.owner().visibility == domain::accounts::Visibility::Public;
-    let cause = match target.package() {
-        Ok(package) if (package.visibility == Visibility::Public) != wants_public => format!(
-            "the package is {}, and publishing does not change that; change it in the package's \
-             settings, or publish without asking for other access",
-            package.visibility.as_str()
-        ),
-        Err(_) if wants_public && !is_owner_public => {
-            "the package cannot be public, because its owner's account is not".to_owned()
-        }
-        _ => return Ok(()),
-    };
-    Err(Error::conflict(cause))
 }
 
 /// Returns the name of the owner's repository that a URL points to on this forge.

@@ -8,7 +8,7 @@ use axum::response::Response;
 use frontend_core::permission::{Administer, Read, Write};
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, search_form};
 use frontend_ui::error::PageError;
-use frontend_ui::form::{CsrfForm, Form};
+use frontend_ui::form::{CsrfForm, Field, Form};
 use frontend_ui::format::plural;
 use frontend_ui::icons;
 use frontend_ui::layout::Page;
@@ -26,6 +26,7 @@ use crate::{OwnerAccess, PackageFilter, Registry, RegistryError, VisibilitySetti
 #[derive(Deserialize)]
 pub(super) struct SettingsForm {
     visibility: VisibilitySetting,
+    allow_public_publish: Option<String>,
 }
 
 pub(super) async fn show(
@@ -98,11 +99,19 @@ async fn owner_sections(
         Err(RegistryError::Forbidden(_)) => return Ok(deleted),
         access => access?,
     };
-    let (owner, visibility) = (&access.owner, registry.default_visibility(&access).await?);
+    let (owner, policy) = (&access.owner, registry.publish_policy(&access.owner).await?);
     let form = Form::post(visitor, format!("{}/settings", owner_path(owner)))
         .field(
-            visibility_field("Visibility of new packages", visibility)
+            visibility_field("Visibility of new packages", policy.default_visibility)
                 .hint("Existing packages keep theirs."),
+        )
+        .field(
+            Field::checkbox(
+                "allow_public_publish",
+                "Let a publish make its new package public",
+                policy.allow_public_publish,
+            )
+            .hint("Otherwise a request such as npm's --access public gets the visibility above."),
         )
         .submit("Save");
     let heading = Heading::section("Settings")
@@ -129,7 +138,11 @@ pub(super) async fn save_settings(
 ) -> Result<Redirect, PageError> {
     let access = registry.open_owner(&visitor.viewer, &name).await?;
     registry
-        .set_default_visibility(&access, form.visibility)
+        .set_publish_policy(
+            &access,
+            Some(form.visibility),
+            Some(form.allow_public_publish.is_some()),
+        )
         .await?;
     Ok(redirect(owner_path(&access.owner)).success("The settings were saved."))
 }

@@ -82,3 +82,10 @@ pub(super) fn respond(status: StatusCode, body: &Value) -> Response {
 pub(super) fn ok(status: StatusCode) -> Response {
     respond(status, &serde_json::json!({"ok": true}))
 }
+
+/// Adds a message that npm prints.
+pub(super) fn add_notice(response: &mut Response, message: &str) {
+    if let Ok(value) = message.parse() {
+        response.headers_mut().append("npm-notice", value);
+    }
+}

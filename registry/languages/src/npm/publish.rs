@@ -7,7 +7,7 @@ use std::io::Read;
 use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use http::StatusCode;
+use http::{StatusCode, header};
 use registry_common::parse::to_metadata;
 use registry_protocol::{
     Context, Error, OrInvalid, Publication, PublishedFile, Result, Upload, VersionState,
@@ -25,6 +25,10 @@ const MAX_REQUEST_BYTES: u64 = 256 << 20;
 
 /// The length at which the `deprecated` field of a `package.json` is cut.
 const MAX_DEPRECATION_BYTES: usize = 1000;
+
+/// The end of the user agent with which `devflow/registry-publish` asks for a private package. npm
+/// itself can ask only for one that is not public.
+const PRIVATE_ACCESS: &str = " access/private";
 
 #[derive(Deserialize)]
 struct Body<'a> {
@@ -64,23 +68,36 @@ pub(super) async fn put(context: &Context, name: &str, revision: Option<&str>) -
     let upload = context.upload_at_most(MAX_REQUEST_BYTES).await?;
     let (package, user) = (name.to_owned(), context.user_name()?.to_owned());
     let change = context.blocking(move || parse(&package, &user, &upload));
-    let new = match change.await? {
+    let mut new = match change.await? {
         Change::Edit(changes) => return edit::apply(context, name, changes, revision).await,
         Change::Publish(new) => *new,
     };
-    if new.is_public_by_default && context.writable_package(name).await?.is_none() {
+    let agent = context.header(header::USER_AGENT).unwrap_or_default();
+    if agent.ends_with(PRIVATE_ACCESS) {
+        new.publication.visibility = Some(VisibilitySetting::Private);
+    }
+    if new.is_public_by_default
+        && context.may_publish_publicly(name).await?
+        && context.writable_package(name).await?.is_none()
+    {
         return Err(Error::invalid(
             "Yarn asks for public access to every package without a scope; set \
              publishConfig.access to \"public\" in package.json, or publish with --access restricted",
         ));
     }
     let version = new.publication.version.clone();
+    let wants_public = new.publication.visibility == Some(VisibilitySetting::Public);
     context.publish(new.publication).await?;
     if !new.deprecation.is_empty() {
         let state = VersionState::Deprecated;
         (context.set_state(name, &version, state, &new.deprecation)).await?;
     }
-    Ok(json::ok(StatusCode::CREATED))
+    let mut response = json::ok(StatusCode::CREATED);
+    // The version is published, so a failure to read the notice is not reported.
+    if wants_public && let Ok(Some(notice)) = context.not_public_notice(name).await {
+        json::add_notice(&mut response, &notice);
+    }
+    Ok(response)
 }
 
 fn parse(name: &str, user: &str, upload: &Upload) -> Result<Change> {
@@ -126,7 +143,8 @@ fn new_version(
     let visibility = match body.access.as_deref() {
         None => None,
         Some("public") => Some(VisibilitySetting::Public),
-        Some("restricted" | "private") => Some(VisibilitySetting::Private),
+        Some("restricted") => Some(VisibilitySetting::Internal),
+        Some("private") => Some(VisibilitySetting::Private),
         Some(_) => return Err(Error::invalid("access must be public or restricted")),
     };
     let (tarball, provenance) = attachments(&body.attachments)?;

@@ -160,3 +160,16 @@ async fn knowing_a_hash_gives_no_content_of_another_or_a_deleted_repository() {
     )
     .await;
 }
+
+#[tokio::test]
+async fn a_new_repository_is_not_more_visible_than_the_owners_default() {
+    let h = start().await;
+    let create = Request::new("POST", &format!("{BASE}/api/repos/create"));
+    expect(
+        200,
+        h.send(create.json(&json!({"name": "open", "private": false})))
+            .await,
+    );
+    let info = h.get(&format!("{BASE}/api/models/alice/open")).await;
+    assert_eq!(info.json()["private"], true);
+}

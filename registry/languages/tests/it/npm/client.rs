@@ -97,6 +97,7 @@ async fn npm_publishes_workspaces_and_installs_private_packages() {
         "repo/core",
         &json!({"name": "@acme/core", "version": "1.3.0"}),
     );
+    super::set_policy(&h, json!({"allow_public_publish": true})).await;
     shell
         .fails(
             "cd repo/core; npm publish --access public",
@@ -245,6 +246,7 @@ async fn yarn_publishes_and_installs_through_a_virtual_registry() {
         "plain",
         &json!({"name": "plain", "version": "1.0.0"}),
     );
+    super::set_policy(&h, json!({"allow_public_publish": true})).await;
     shell
         .fails(
             "cd plain; yarn install; yarn npm publish",

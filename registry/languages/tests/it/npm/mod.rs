@@ -66,6 +66,12 @@ async fn publish(h: &Harness, name: &str, versions: &[&str]) {
     }
 }
 
+/// Changes alice's settings for packages.
+async fn set_policy(h: &Harness, change: Value) {
+    let patch = Request::new("PATCH", "/api/v1/packages/alice/-/settings");
+    expect(200, h.forge.send(patch.by("alice").json(&change)).await);
+}
+
 async fn read(h: &Harness, path: &str) -> Value {
     expect(200, h.get(&format!("{BASE}/{path}")).await).json()
 }

@@ -197,6 +197,7 @@ async fn bad_requests_are_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn access_is_obeyed_or_refused() {
     let h = Harness::start(crate::ALL).await;
+    super::set_policy(&h, json!({"allow_public_publish": true})).await;
     let put = |name: &str, version: &str, access: &str| {
         let mut body = minimal(name, version);
         body["access"] = access.into();
@@ -241,4 +242,36 @@ async fn provenance_is_stored_beside_the_tarball() {
     assert_eq!(expect(200, h.send(stored).await).text(), bundle);
     let url = read(&h, "demo/1.0.0").await["dist"]["tarball"].clone();
     assert!(url.as_str().unwrap().ends_with("/demo-1.0.0.tgz"));
+}
+
+#[tokio::test]
+async fn access_is_never_wider_than_the_owners_default() {
+    let h = Harness::start(crate::ALL).await;
+    for (default, access, expected) in [
+        ("inherit", "public", "private"),
+        ("inherit", "restricted", "private"),
+        ("private", "public", "private"),
+        ("internal", "public", "internal"),
+        ("internal", "restricted", "internal"),
+        ("internal", "private", "private"),
+        ("public", "public", "public"),
+        ("public", "restricted", "private"),
+    ] {
+        super::set_policy(&h, json!({"default_visibility": default})).await;
+        let name = format!("{default}-{access}");
+        for version in ["1.0.0", "1.1.0"] {
+            let mut body = minimal(&name, version);
+            body["access"] = access.into();
+            let response = expect(201, h.send(request("PUT", &name, &body)).await);
+            let is_narrowed = access == "public" && expected != "public";
+            assert_eq!(response.header("npm-notice").is_some(), is_narrowed);
+        }
+        let settings = h
+            .get(&format!("/api/v1/packages/alice/npm/{name}/-/settings"))
+            .await;
+        assert_eq!(settings.json()["effective_visibility"], expected, "{name}");
+    }
+    let patch = Request::new("PATCH", "/api/v1/packages/alice/-/settings");
+    let allow = patch.json(&json!({"allow_public_publish": true}));
+    h.assert_refused(allow, 403, "write:user").await;
 }
