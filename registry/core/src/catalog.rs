@@ -8,7 +8,9 @@ use platform_db::{Page, Slice, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
-use crate::package::{GRANTING_REPOSITORY, JOIN_REPOSITORY, VISIBILITY, similar_key};
+use crate::package::{
+    EXACT_KEY_PREFIX, GRANTING_REPOSITORY, JOIN_REPOSITORY, VISIBILITY, similar_key,
+};
 use crate::permission::visible_packages;
 use crate::registry::search_text;
 use crate::{Guarded, PackageId, PackageKey, Registry, RegistryError, Rollouts, Visibility};
@@ -151,7 +153,14 @@ impl Registry {
     ) -> Result<NameMatches, RegistryError> {
         let name = search_text(name).to_lowercase();
         let query = select(&head_columns(), owners, package_type)
-            .push_in("AND p.similar_key", [&similar_key(&name), &name])
+            .push_in(
+                "AND p.similar_key",
+                [
+                    &similar_key(&name),
+                    &name,
+                    &format!("{EXACT_KEY_PREFIX}{name}"),
+                ],
+            )
             .build();
         let mut found: Vec<PackageHead> = self.db.fetch_all(query).await?;
         let is_taken = !found.is_empty();
@@ -250,7 +259,13 @@ impl Registry {
             owners,
             package_type,
         );
-        Ok(self.db.fetch_all(query.build()).await?)
+        let stored: Vec<String> = self.db.fetch_all(query.build()).await?;
+        let shared = |key: String| {
+            key.strip_prefix(EXACT_KEY_PREFIX)
+                .map(similar_key)
+                .unwrap_or(key)
+        };
+        Ok(stored.into_iter().map(shared).collect())
     }
 
     /// Whether any live package is hidden from anonymous clients.

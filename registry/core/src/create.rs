@@ -5,6 +5,7 @@ use frontend_core::permission::Write;
 use platform_db::{Guard, Statement, sql};
 
 use crate::limits::ONE_PUSH_MILLIS;
+use crate::package::EXACT_KEY_PREFIX;
 use crate::{Authorized, Migration, PackageId, Registry, VisibilitySetting};
 
 impl Registry {
@@ -22,6 +23,10 @@ impl Registry {
         let migration = Migration::current();
         let visibility = migration.as_ref().map(|it| it.visibility).or(visibility);
         let repository = (migration.and_then(|it| it.repository)).or(job.map(|job| job.repository));
+        let key_if_held = match key.allows_similar_names() {
+            true => format!("{EXACT_KEY_PREFIX}{}", key.name_key()),
+            false => similar_key.to_owned(),
+        };
         let statement = match &target.package {
             Some(package) => sql!(
                 "UPDATE registry_packages SET updated = $1 \
@@ -34,7 +39,9 @@ impl Registry {
                 "INSERT INTO registry_packages \
                  (id, owner_id, type, name, name_key, created, updated, similar_key, visibility, \
                  repository_id, auto_link) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $6, $7, coalesce($8, \
+                 VALUES ($1, $2, $3, $4, $5, $6, $6, CASE WHEN EXISTS (SELECT 1 FROM registry_packages p \
+                 WHERE p.owner_id = $2 AND p.type = $3 AND p.similar_key = $7 AND p.name_key <> $5) \
+                 THEN $11 ELSE $7 END, coalesce($8, \
                  (SELECT default_visibility FROM registry_owners WHERE owner_id = $2), 'inherit'), $9, $10)",
                 id,
                 target.owner.id.0,
@@ -46,6 +53,7 @@ impl Registry {
                 visibility,
                 repository,
                 repository.is_none(),
+                key_if_held,
             ),
         };
         statement.guarded(Guard::Rows(1))

@@ -132,6 +132,10 @@ pub fn similar_key(name: &str) -> String {
     key
 }
 
+/// The prefix of the stored similar key of a package whose [`similar_key`] another one holds. Its
+/// own name follows.
+pub(crate) const EXACT_KEY_PREFIX: &str = "=";
+
 impl Package {
     /// Returns its address.
     pub fn key(&self) -> PackageKey {
@@ -149,6 +153,12 @@ impl Package {
 }
 
 impl PackageKey {
+    /// Whether an owner may have names that differ only in `-`, `_` and `.`. Ordinary npm projects
+    /// depend on both `object.assign` and `object-assign`.
+    pub(crate) fn allows_similar_names(&self) -> bool {
+        self.package_type == "npm"
+    }
+
     /// Whether the name is `app`, `app/…` or `@scope/app` for the repository `app`.
     pub(crate) fn is_named_after(&self, repository: &Repository) -> bool {
         let first = self.name.split('/').find(|part| !part.starts_with('@'));

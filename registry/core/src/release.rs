@@ -153,6 +153,9 @@ impl Registry {
     ) -> Result<Option<Existing>, RegistryError> {
         let key = &target.key;
         let Some(package) = &target.package else {
+            if key.allows_similar_names() {
+                return Ok(None);
+            }
             let query = sql!(
                 "SELECT name FROM registry_packages WHERE owner_id = $1 AND type = $2 \
                  AND similar_key = $3 AND tombstone = 0 AND name_key <> $4",

@@ -37,6 +37,18 @@ pub enum Links {
     Refuse,
     /// Links whose target is in the archive's directory.
     Inside,
+    /// Symbolic links whose target is in the top directory, which clients strip whatever its name.
+    InsideTop,
+}
+
+impl Links {
+    /// Returns the path at which clients unpack an entry.
+    fn unpacked(self, path: &str) -> &str {
+        match self {
+            Self::InsideTop => path.split_once('/').map_or("", |(_, rest)| rest),
+            Self::Refuse | Self::Inside => path,
+        }
+    }
 }
 
 /// The state of checking one archive.
@@ -163,9 +175,11 @@ pub fn read_tar(
         scan.unpacked += MAX_HEADER_BYTES - budget.get().min(MAX_HEADER_BYTES);
         let path = scan.enter(&entry.path_bytes(), size)?;
         budget.set(size.saturating_add(MAX_HEADER_BYTES));
-        if links == Links::Inside {
+        if links != Links::Refuse {
             traversed.extend(
-                path.rsplit_once('/')
+                links
+                    .unpacked(&path)
+                    .rsplit_once('/')
                     .map(|(parent, _)| parent.to_lowercase()),
             );
         }
@@ -174,6 +188,15 @@ pub fn read_tar(
             // A disk image can be sparse. Not every client would unpack a sparse manifest.
             EntryType::GNUSparse if !(scan.wanted)(&path) => scan.file(path, size, &mut entry)?,
             EntryType::Directory | EntryType::XGlobalHeader => {}
+            EntryType::Symlink if links == Links::InsideTop && path.contains('/') => {
+                let (path, target) = (links.unpacked(&path), entry.link_name_bytes());
+                check_link(
+                    path,
+                    &String::from_utf8_lossy(&target.unwrap_or_default()),
+                    true,
+                )?;
+                link_paths.insert(path.to_lowercase());
+            }
             EntryType::Symlink | EntryType::Link if links == Links::Inside => {
                 let target = entry.link_name_bytes().unwrap_or_default();
                 check_link(
@@ -189,6 +212,14 @@ pub fn read_tar(
                 )));
             }
         }
+    }
+    let is_link = |path: &&String| link_paths.contains(&links.unpacked(path).to_lowercase());
+    if links == Links::InsideTop
+        && let Some(path) = scan.files.keys().find(is_link)
+    {
+        return Err(Error::invalid(format!(
+            "a link in the archive replaces {path}"
+        )));
     }
     let is_below = |parent: &String| {
         let mut ends = parent

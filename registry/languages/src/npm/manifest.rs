@@ -46,7 +46,7 @@ fn is_readme(path: &str) -> bool {
 pub(super) fn read(tarball: &Upload) -> Result<Contents> {
     let (mut paths, mut path_bytes) = (Vec::new(), 0);
     let limit = parse::unpack_limit(tarball.size());
-    let files = parse::read_tar(tarball.reader(), limit, Links::Refuse, |path| {
+    let files = parse::read_tar(tarball.reader(), limit, Links::InsideTop, |path| {
         path_bytes += path.len();
         if path_bytes <= MAX_PATH_BYTES {
             paths.push(in_package(path).to_owned());

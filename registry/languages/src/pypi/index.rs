@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::metadata::{FileInfo, Info};
-use super::names::METADATA_SUFFIX;
+use super::names::{METADATA_SUFFIX, SIGNATURE_SUFFIX};
 
 pub(super) const JSON: &str = "application/vnd.pypi.simple.v1+json";
 const HTML: &str = "application/vnd.pypi.simple.v1+html";
@@ -69,7 +69,9 @@ fn best_hash(sums: &Checksums) -> Option<(&'static str, &str)> {
 }
 
 fn distributions(release: &Release) -> impl Iterator<Item = &ReleaseFile> {
-    (release.files.iter()).filter(|file| !file.name.ends_with(METADATA_SUFFIX))
+    (release.files.iter()).filter(|file| {
+        !file.name.ends_with(METADATA_SUFFIX) && !file.name.ends_with(SIGNATURE_SUFFIX)
+    })
 }
 
 impl<'a> Link<'a> {

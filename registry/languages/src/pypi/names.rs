@@ -6,6 +6,9 @@ use registry_protocol::{Error, OrInvalid, Result};
 /// The ending of the file that holds a wheel's `METADATA` beside it (PEP 658).
 pub(super) const METADATA_SUFFIX: &str = ".metadata";
 
+/// The suffix of the file that has a distribution's OpenPGP signature.
+pub(super) const SIGNATURE_SUFFIX: &str = ".asc";
+
 /// The endings of source distributions. Only the first two can be uploaded.
 pub(super) const SDIST_SUFFIXES: [&str; 6] =
     [".tar.gz", ".zip", ".tar.bz2", ".tar.xz", ".tgz", ".tar"];

@@ -6,7 +6,7 @@ use registry_protocol::{
     Context, Error, Freshness, IndexFiles, Package, ReleaseFile, Result, Site,
 };
 
-use super::names::{FileName, METADATA_SUFFIX, parse_version, project_of};
+use super::names::{FileName, METADATA_SUFFIX, SIGNATURE_SUFFIX, parse_version, project_of};
 use super::{PyPi, index, upload};
 
 pub(super) async fn handle(context: &Context) -> Result<Response> {
@@ -33,7 +33,7 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
 
 async fn publish(context: &Context) -> Result<Response> {
     let form = context.multipart().await?;
-    let publication = context.blocking(move || upload::parse_form(&form)).await?;
+    let mut publication = context.blocking(move || upload::parse_form(&form)).await?;
     // A second spelling of a file's name would replace its content for installers.
     let parse = |file: &str| FileName::parse(&publication.name, file);
     let new = parse(&publication.files[0].name);
@@ -41,11 +41,22 @@ async fn publish(context: &Context) -> Result<Response> {
         && let Ok(at) = find_release(&package, &publication.version)
         && let Some(file) = (package.releases[at].files.iter()).find(|it| parse(&it.name) == new)
     {
-        return Err(Error::conflict(format!(
-            "the file {} already exists; a version has one source distribution, and one wheel for \
-             each set of tags",
-            file.name
-        )));
+        let sent = &publication.files[0];
+        if sent.name != file.name || sent.upload.verify(&file.checksums).is_err() {
+            return Err(Error::conflict(format!(
+                "the file {} already exists; a version has one source distribution, and one wheel for \
+                 each set of tags",
+                file.name
+            )));
+        }
+        // As on PyPI, the same file can be sent again, so that a failed release can be repeated.
+        let release = &package.releases[at];
+        publication
+            .files
+            .retain(|it| release.file(&it.name).is_none());
+        if publication.files.is_empty() {
+            return Ok(StatusCode::OK.into_response());
+        }
     }
     context.publish(publication).await?;
     Ok(StatusCode::CREATED.into_response())
@@ -90,7 +101,7 @@ async fn send(
     file: Option<&ReleaseFile>,
 ) -> Result<Response> {
     let file = file.ok_or_else(|| Error::not_found("file not found"))?;
-    match file.name.ends_with(METADATA_SUFFIX) {
+    match file.name.ends_with(METADATA_SUFFIX) || file.name.ends_with(SIGNATURE_SUFFIX) {
         true => {
             context
                 .serve_file(package, file, Freshness::Immutable)
@@ -102,7 +113,10 @@ async fn send(
 
 /// Serves a distribution, or its metadata, by the distribution's SHA-256.
 async fn by_hash(context: &Context, sha256: &str, file: &str) -> Result<Response> {
-    let distribution = file.strip_suffix(METADATA_SUFFIX).unwrap_or(file);
+    let distribution = file
+        .strip_suffix(METADATA_SUFFIX)
+        .or(file.strip_suffix(SIGNATURE_SUFFIX))
+        .unwrap_or(file);
     let project = project_of(distribution).ok_or_else(|| context.unknown_route())?;
     let package = context.package(&project).await?;
     let found = (package.file(distribution))

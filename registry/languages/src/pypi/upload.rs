@@ -11,8 +11,12 @@ use registry_protocol::{
 
 use super::metadata::{CoreMetadata, FileInfo};
 use super::names::{
-    FileName, METADATA_SUFFIX, SDIST_SUFFIXES, normalize, parse_version, version_key,
+    FileName, METADATA_SUFFIX, SDIST_SUFFIXES, SIGNATURE_SUFFIX, normalize, parse_version,
+    version_key,
 };
+
+/// The largest OpenPGP signature.
+const MAX_SIGNATURE_BYTES: u64 = 64 << 10;
 
 /// Checks an upload. The distribution is the first of the publication's files.
 pub(super) fn parse_form(form: &Multipart) -> Result<Publication> {
@@ -24,8 +28,9 @@ pub(super) fn parse_form(form: &Multipart) -> Result<Publication> {
             "attestations are not supported; upload without them",
         ));
     }
-    let part = form.file("content").filter(|_| form.files.len() == 1);
-    let part = part.or_invalid("the form needs one file, named content, and no signature")?;
+    let part = form.file("content");
+    let part = part.or_invalid("the form needs one file named content")?;
+    let signature = signature(form, &part.file_name)?;
     let (file, upload) = (&part.file_name, &part.upload);
     let field = |name| (form.text(name)).or_invalid(&format!("the form has no {name}"));
     let (name, version) = (
@@ -68,6 +73,7 @@ pub(super) fn parse_form(form: &Multipart) -> Result<Publication> {
             Upload::from_bytes(bytes),
         ));
     }
+    files.extend(signature);
     Ok(Publication {
         name,
         version: version.to_string(),
@@ -79,6 +85,23 @@ pub(super) fn parse_form(form: &Multipart) -> Result<Publication> {
         files,
         ..Publication::default()
     })
+}
+
+/// Returns the signature of the distribution `file`, which is the only other file that a form may have.
+fn signature(form: &Multipart, file: &str) -> Result<Option<PublishedFile>> {
+    match (form.files.len(), form.file("gpg_signature")) {
+        (1, _) => Ok(None),
+        (2, Some(part)) if part.upload.size() > MAX_SIGNATURE_BYTES => {
+            Err(Error::too_large("the signature", MAX_SIGNATURE_BYTES))
+        }
+        (2, Some(part)) => Ok(Some(PublishedFile::new(
+            format!("{file}{SIGNATURE_SUFFIX}"),
+            part.upload.clone(),
+        ))),
+        _ => Err(Error::invalid(
+            "the form may have only the files content and gpg_signature",
+        )),
+    }
 }
 
 fn verify_digests(form: &Multipart, upload: &Upload) -> Result<()> {

@@ -93,6 +93,10 @@ impl Fixture for Npm {
         format!("@acme/{word}")
     }
 
+    fn similar_word() -> Option<&'static str> {
+        Some("Demo-Lib")
+    }
+
     fn sample(base: &str, word: &str, number: &str, payload: &str) -> Sample {
         let name = Self::name(word);
         let manifest = json!({"name": name, "version": number});

@@ -118,6 +118,8 @@ async fn bad_tarballs_are_refused() {
         (beside("package/../../x"), 400, "leaves its directory"),
         (beside("/etc/x"), 400, "leaves its directory"),
         (beside("package/link -> /etc"), 400, "link"),
+        (beside("package/link -> ../x"), 400, "leaves its directory"),
+        (beside("other/package.json -> x"), 400, "replaces"),
         (beside("other/package.json"), 400, "exactly one"),
         (beside("package/package.json"), 400, "two different files"),
         (tar_gz(&[("package/index.js", b"")]), 400, "exactly one"),
@@ -274,4 +276,19 @@ async fn access_is_never_wider_than_the_owners_default() {
     let patch = Request::new("PATCH", "/api/v1/packages/alice/-/settings");
     let allow = patch.json(&json!({"allow_public_publish": true}));
     h.assert_refused(allow, 403, "write:user").await;
+}
+
+#[tokio::test]
+async fn names_that_differ_in_punctuation_and_symbolic_links_are_accepted() {
+    let h = Harness::start(crate::ALL).await;
+    let names = ["object.assign", "object-assign", "object_assign"];
+    for name in names {
+        let manifest = json!({"name": name, "version": "1.0.0"});
+        let content = tarball(&manifest, &[("package/lib/main.js -> ../index.js", b"")]);
+        let body = publication(name, "1.0.0", &content);
+        expect(201, h.send(request("PUT", name, &body)).await);
+    }
+    for name in names {
+        assert_eq!(read(&h, name).await["name"], name);
+    }
 }

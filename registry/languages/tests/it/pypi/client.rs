@@ -135,6 +135,8 @@ async fn twine_uploads_and_prints_errors() {
         2
     );
     let legacy = step(&h, &format!("{BASE}/legacy/"), "Publish", "");
+    shell.run(&legacy).await;
+    change_wheel(&shell);
     shell.fails(&legacy, "already exists").await;
     shell
         .fails(&format!("DEVFLOW_TOKEN=wrong; {legacy}"), "401")
@@ -150,6 +152,8 @@ async fn uv_publishes_and_installs() {
     write_distributions(&shell);
     let publish = step(&h, &format!("{BASE}/legacy/"), "Publish with uv", "");
     shell.run(&publish).await;
+    shell.run(&publish).await;
+    change_wheel(&shell);
     shell.fails(&publish, "already exists").await;
     wheel("demo-lib", "2.0", "").publish(&h).await;
     h.yank(("pypi", "demo-lib"), "2.0", "it loses data").await;
@@ -204,4 +208,10 @@ async fn real_packages_are_published_and_installed() {
             "uv venv; uv {install}; uv pip check; .venv/bin/python -c '{IMPORT}'"
         ))
         .await;
+}
+
+/// Gives the wheel in `dist` other content.
+fn change_wheel(shell: &Shell) {
+    let changed = wheel("demo-lib", "1.0", "Summary: changed\n");
+    shell.write(&format!("dist/{}", changed.file), changed.content);
 }

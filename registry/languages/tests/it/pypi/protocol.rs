@@ -265,14 +265,14 @@ async fn bad_forms_are_refused() {
     let post = || Request::new("POST", BASE);
     let named = |file| upload_file(file, good.content.clone());
     let field = |name, value| good.upload(BASE, &[(name, value)]);
-    let signed = [
+    let two = [
         ("content", WHEEL, &good.content[..]),
-        ("gpg_signature", "a.asc", b"x"),
+        ("other", "a.asc", b"x"),
     ];
     for (request, cause) in [
         (post().json(&Value::Null), "multipart/form-data"),
         (multipart(post(), &[("name", "demo")], &[]), "one file"),
-        (multipart(post(), &[], &signed), "no signature"),
+        (multipart(post(), &[], &two), "only the files"),
         (field(":action", "submit"), "file_upload"),
         (field("attestations", "[{}]"), "not supported"),
         (field("name", ""), "no name"),
@@ -360,4 +360,26 @@ async fn metadata_is_read_as_people_save_it() {
             bytes
         );
     }
+}
+
+#[tokio::test]
+async fn the_same_file_can_be_sent_again_and_with_a_signature() {
+    let (h, first) = (Harness::start(crate::ALL).await, wheel("demo", "1.0", ""));
+    first.publish(&h).await;
+    expect(200, h.send(first.upload(BASE, &[])).await);
+    let fields = [("name", "demo"), ("version", "1.0")];
+    let files = [
+        ("content", WHEEL, &first.content[..]),
+        ("gpg_signature", "a.asc", b"signed"),
+    ];
+    for status in [201, 200] {
+        let signed = multipart(Request::new("POST", BASE), &fields, &files);
+        expect(status, h.send(signed).await);
+    }
+    assert_eq!(
+        h.get(&format!("{}.asc", first.download(BASE))).await.text(),
+        "signed"
+    );
+    let index = json_index(&h, BASE, "demo").await;
+    assert_eq!(index["files"].as_array().unwrap().len(), 1);
 }
