@@ -17,9 +17,11 @@ use registry_core::query::{
     JOIN_REPOSITORY, best_match_first, matching, select_packages, visible_packages,
 };
 use registry_core::{
-    Authorized, Dependency, Package, PackageKey, Registry, RegistryError, search_text, similar_key,
+    Authorized, Dependency, Owners, Package, PackageKey, Registry, RegistryError, search_text,
+    similar_key,
 };
 use registry_protocol::PackageServer;
+use registry_upstream::Settings;
 use serde::Deserialize;
 
 use crate::limits::{MAX_DEPENDENCY_TARGETS, MAX_SPELLINGS};
@@ -125,6 +127,36 @@ impl Packages {
                 .stored_name(package_type, name)
                 .ok_or(RegistryError::PackageNotFound)?,
         })
+    }
+
+    /// Like [`key`](Self::key), but the namespace may be the name's `@scope`. The owner is then the
+    /// first one of the default registry that has the package, or else the account of that name.
+    pub(crate) async fn resolve(
+        &self,
+        namespace: &str,
+        package_type: &str,
+        name: &str,
+    ) -> Result<PackageKey, RegistryError> {
+        let Some(scope) = namespace.strip_prefix('@') else {
+            return self.key(namespace, package_type, name);
+        };
+        let mut key = self.key(scope, package_type, &format!("{namespace}/{name}"))?;
+        let default = self
+            .server
+            .upstreams
+            .find_default(&key.package_type)
+            .await?;
+        if let Some(Settings::Virtual(settings)) = default.map(|it| it.settings) {
+            let (registry, owners) = (self.registry(), Owners::Ids(settings.owners.clone()));
+            let found = registry
+                .find_by_name(&owners, &key.package_type, &key.name)
+                .await?;
+            let rank = |owner| settings.owners.iter().position(|id| *id == owner);
+            if let Some((_, head)) = found.exact.into_iter().min_by_key(|it| rank(it.0)) {
+                key.owner = registry.read(&self.viewer, head).await?.owner;
+            }
+        }
+        Ok(key)
     }
 
     /// Opens a package that exists.

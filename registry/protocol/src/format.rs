@@ -94,6 +94,12 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
+    /// Whether `/registry/{type}` works without a default registry. It then serves the account that
+    /// a path's `@scope` names, and otherwise the viewer's own packages.
+    fn has_scopes(&self) -> bool {
+        false
+    }
+
     /// Handles a request.
     async fn handle(&self, context: &Context) -> Result<Response>;
 

@@ -39,6 +39,7 @@ mod snapshot;
 mod tagged;
 mod upload;
 mod upstream;
+mod upstream_search;
 mod visibility;
 
 pub use account::{Password, TokenInfo, TokenRequest};

@@ -264,8 +264,12 @@ impl Context {
         self.check_writable()?;
         let name = self.format.canonical_name(name)?;
         let refused = || {
+            let place = match &self.source.owners {
+                Owners::Named(owner) => format!("here, in the account {owner}"),
+                Owners::Ids(_) => "here".to_owned(),
+            };
             Error::forbidden(format!(
-                "you may not write {name} here: it needs write access to the owner's packages or to the \
+                "you may not write {name} {place}: it needs write access to the owner's packages or to the \
                  package's repository, and a token that covers the package"
             ))
         };

@@ -106,6 +106,31 @@ struct Address {
 }
 
 impl Address {
+    /// Returns the address of a path below `/registry/{type}` while the type has no default registry.
+    fn by_scope(format: &'static dyn Format, path: &[&str]) -> Result<Self> {
+        if !format.has_scopes() {
+            return Err(Error::not_found(format!(
+                "no default registry of this type is set; use /api/packages/OWNER/{}, or ask a \
+                 site administrator to choose one",
+                format.name()
+            )));
+        }
+        let scope = path
+            .iter()
+            .find_map(|it| it.strip_prefix('@')?.split('/').next());
+        Ok(Self {
+            format,
+            owner: scope.unwrap_or_default().to_owned(),
+            named: None,
+            segments: 2,
+        })
+    }
+
+    /// Whether it serves each viewer's own packages, so that no response may be shared.
+    fn is_personal(&self) -> bool {
+        self.segments == 2 && self.owner.is_empty()
+    }
+
     fn site(&self, base: &BaseUrl, path: &[String]) -> Site {
         let root = match self.segments {
             0 if self.owner.is_empty() => Vec::new(),
@@ -157,7 +182,7 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
             return error_response(None, &if is_hidden { Error::sign_in() } else { error });
         }
     };
-    let format = address.format;
+    let (format, is_personal) = (address.format, address.is_personal());
     if let Some(token) = parts.extensions.remove::<PathToken>() {
         if token.format == format.name() {
             parts.extensions.insert(token);
@@ -184,14 +209,25 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
     };
     drain_body(&context.parts.headers, context.take_body(), runtime).await;
     let mut response = result.unwrap_or_else(|error| error_response(Some(format), &error));
-    if !response.headers().contains_key(header::CACHE_CONTROL) {
-        set_file_policies(response.headers_mut());
-    }
+    set_policies(&mut response, is_personal);
     let elapsed = runtime.clock.monotonic().saturating_sub(started);
     server
         .metrics
         .record(format.name(), response.status(), elapsed);
     response
+}
+
+fn set_policies(response: &mut Response, is_personal: bool) {
+    let headers = response.headers_mut();
+    if !headers.contains_key(header::CACHE_CONTROL) {
+        set_file_policies(headers);
+    }
+    if is_personal {
+        headers.insert(
+            header::CACHE_CONTROL,
+            HeaderValue::from_static("private, no-store"),
+        );
+    }
 }
 
 async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address> {
@@ -220,11 +256,12 @@ async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address
                 4,
             )
         }
-        ["registry", name, ..] => {
-            let found = server.upstreams.find_default(format(name)?.name()).await?;
-            let message =
-                "no default registry of this type is set; a site administrator can choose one";
-            (found.ok_or_else(|| Error::not_found(message))?, 2)
+        ["registry", name, ref rest @ ..] => {
+            let format = format(name)?;
+            match server.upstreams.find_default(format.name()).await? {
+                Some(found) => (found, 2),
+                None => return Address::by_scope(format, rest),
+            }
         }
         ref path => return find_host_route(server, path).ok_or_else(no_registry),
     };
@@ -268,6 +305,9 @@ async fn open(context: &mut Context, address: Address) -> Result<()> {
         Err(_) if address.format.is_open(&context.path()) => Viewer::Anonymous,
         found => found?,
     };
+    if address.is_personal() {
+        return Box::pin(open_personal(context)).await;
+    }
     let Some(named) = address.named else {
         context.source.owners = Owners::Named(address.owner);
         return Ok(());
@@ -286,6 +326,24 @@ async fn open(context: &mut Context, address: Address) -> Result<()> {
         context.source.policy = Policy::of(settings);
     }
     context.source.named = Some(named);
+    Ok(())
+}
+
+/// Gives the context the viewer's own packages; for a CI job, those of its repository's owner.
+async fn open_personal(context: &mut Context) -> Result<()> {
+    let id = match context.viewer.user() {
+        Some(user) => user
+            .job
+            .map(|job| job.owner)
+            .or(user.service_of)
+            .unwrap_or(user.id),
+        None if context.format.is_open(&context.path()) => return Ok(()),
+        None => return Err(Error::sign_in()),
+    };
+    let owner = context.registry().owner_name(id).await?;
+    let owner = owner.ok_or_else(no_registry)?.to_ascii_lowercase();
+    Arc::make_mut(&mut context.site).owner.clone_from(&owner);
+    context.source.owners = Owners::Named(owner);
     Ok(())
 }
 

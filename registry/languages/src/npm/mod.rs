@@ -11,6 +11,7 @@ mod names;
 mod packument;
 mod publish;
 mod routes;
+mod search;
 mod upstream;
 
 use std::cmp::Ordering;
@@ -46,6 +47,10 @@ impl Format for Npm {
 
     fn is_prerelease(&self, version: &str) -> bool {
         !semver::Version::parse(version).is_ok_and(|version| version.pre.is_empty())
+    }
+
+    fn has_scopes(&self) -> bool {
+        true
     }
 
     fn is_open(&self, path: &[&str]) -> bool {

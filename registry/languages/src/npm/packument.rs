@@ -9,7 +9,6 @@ use registry_protocol::{
     Document, Error, Package, Release, ReleaseFile, Result, SearchResults, Site, VersionState,
     encode_segment,
 };
-use runtime::Timestamp;
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 
@@ -149,7 +148,7 @@ pub(super) fn render(package: &Package, site: &Site, form: Form) -> Result<Docum
 }
 
 /// Renders one page of a search.
-pub(super) fn search(results: &SearchResults, now: Timestamp) -> Result<Document> {
+pub(super) fn search_entries(results: &SearchResults) -> Vec<Value> {
     let entry = |package: &Package| -> Option<Value> {
         let release = package.release(tags(package).get("latest")?)?;
         let manifest: Object = from_metadata(&release.metadata);
@@ -165,6 +164,5 @@ pub(super) fn search(results: &SearchResults, now: Timestamp) -> Result<Document
             "maintainers": [{"username": package.head()?.owner}],
         }}))
     };
-    let objects = Vec::from_iter(results.packages.iter().filter_map(entry));
-    Document::json(&json!({"objects": objects, "total": results.total, "time": format_time(now)}))
+    results.packages.iter().filter_map(entry).collect()
 }

@@ -3,16 +3,14 @@
 use axum::response::Response;
 use http::{StatusCode, header};
 use registry_protocol::{
-    Context, Document, Error, Freshness, OrInvalid, Package, Release, ReleaseFile, Result,
+    Context, Document, Error, Freshness, Package, Release, ReleaseFile, Result,
 };
 use serde_json::json;
 
 use super::json::{ok, respond};
 use super::packument::{self, ABBREVIATED, Form};
+use super::search::search;
 use super::{account, edit, publish};
-
-/// The results of a search that names no size.
-const SEARCH_RESULTS: u32 = 20;
 
 /// Splits a path after its package name, whose scope may be a segment of its own.
 fn split_name<'a>(path: &'a [&'a str]) -> Option<(String, &'a [&'a str])> {
@@ -146,16 +144,4 @@ async fn download(context: &Context, name: &str, file: &str) -> Result<Response>
                 .await
         }
     }
-}
-
-async fn search(context: &Context) -> Result<Response> {
-    let number = |name: &str, default: u32| match context.query(name) {
-        Some(text) => (text.parse::<u32>()).or_invalid(&format!("{name} must be a number")),
-        None => Ok(default),
-    };
-    let (offset, size) = (number("from", 0)?, number("size", SEARCH_RESULTS)?);
-    let text = context.query("text").unwrap_or_default();
-    let results = context.search(&text, offset.into(), size).await?;
-    let document = packument::search(&results, context.now())?;
-    context.respond(document).await
 }

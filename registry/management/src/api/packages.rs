@@ -81,7 +81,9 @@ pub(super) async fn get(
     packages: Packages,
     Path(path): Path<NamePath>,
 ) -> Result<Json<RegistryPackageDetail>, ApiError> {
-    let key = packages.key(&path.namespace, &path.package_type, &path.name)?;
+    let key = packages
+        .resolve(&path.namespace, &path.package_type, &path.name)
+        .await?;
     let access = packages.open::<Read>(key).await?;
     let (package, versions) = (access.package()?, Versions::read(&packages, &access).await?);
     let latest = versions.latest().await?;
@@ -113,7 +115,9 @@ pub(super) async fn delete(
     packages: Packages,
     Path(path): Path<NamePath>,
 ) -> Result<StatusCode, ApiError> {
-    let key = packages.key(&path.namespace, &path.package_type, &path.name)?;
+    let key = packages
+        .resolve(&path.namespace, &path.package_type, &path.name)
+        .await?;
     let target = packages.open(key).await?;
     packages.registry().delete_package(&target).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -1,6 +1,7 @@
 //! npm.
 
 mod account;
+mod addresses;
 mod client;
 mod protocol;
 mod publish;

@@ -1,0 +1,63 @@
+//! Searching the upstreams of a remote or virtual registry.
+
+use std::collections::HashSet;
+
+use futures_util::future::join_all;
+use registry_core::similar_key;
+use registry_upstream::Remote;
+
+use crate::{Context, Fetch, Result};
+
+/// The largest response to a search.
+const MAX_RESPONSE_BYTES: u64 = 4 << 20;
+
+/// Reads the response to a search as pairs of a package's name and its entry.
+type Parser<T> = fn(&[u8]) -> Result<Vec<(String, T)>>;
+
+impl Context {
+    /// Returns the remotes' matches in order, and the number of remotes that could not be searched.
+    /// Names that the registry would not serve from a remote are left out.
+    pub async fn search_upstreams<T>(
+        &self,
+        fetch: &Fetch,
+        parse: Parser<T>,
+    ) -> Result<(Vec<T>, usize)> {
+        let (source, mut matches, mut failures) = (&self.source, Vec::new(), 0);
+        if source.remotes.is_empty() {
+            return Ok((matches, failures));
+        }
+        let taken = self
+            .registry()
+            .taken_names(&source.owners, self.format.name());
+        let taken: HashSet<String> = taken.await?.into_iter().collect();
+        let mut seen = HashSet::new();
+        let searches = source
+            .remotes
+            .iter()
+            .map(|remote| self.search_remote(remote, fetch, parse));
+        for found in join_all(searches).await {
+            failures += usize::from(found.is_err());
+            for (name, entry) in found.unwrap_or_default() {
+                if source.policy.allows(&name)
+                    && !taken.contains(&similar_key(&name))
+                    && seen.insert(name)
+                {
+                    matches.push(entry);
+                }
+            }
+        }
+        Ok((matches, failures))
+    }
+
+    async fn search_remote<T>(
+        &self,
+        remote: &Remote,
+        fetch: &Fetch,
+        parse: Parser<T>,
+    ) -> Result<Vec<(String, T)>> {
+        let found = self.server.upstreams.fetch(remote, fetch).await?;
+        let found = found.ok_or_else(|| self.unknown_route())?;
+        let blobs = &self.registry().state.forge.blobs;
+        parse(&blobs.read_to_bytes(&found.blob, MAX_RESPONSE_BYTES).await?)
+    }
+}
