@@ -180,6 +180,9 @@ impl Context {
     ) -> Result<Authorized<Write>, OciError> {
         caller.require_scope(Action::Push, image)?;
         match self.registry.open(&caller.viewer, image.key()).await {
+            Err(RegistryError::PackageNotFound) if image.is_short && caller.viewer != Viewer::Anonymous => Err(Code::Denied.error(
+                format!("you may not push to {image}: a name without an owner belongs to the organisation library; create or join it, or push to OWNER/{image}"),
+            )),
             Err(RegistryError::PackageNotFound) if caller.viewer != Viewer::Anonymous => Err(Code::Denied.error(
                 format!("you may not push to {image}: the name must begin with your account name or that of an organisation in which you may publish, and the token must not be public-only"),
             )),

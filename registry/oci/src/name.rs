@@ -10,12 +10,17 @@ use crate::error::{Code, OciError, excerpt};
 use crate::limits::{MAX_NAME_BYTES, MAX_TAG_BYTES};
 use crate::summary::PACKAGE_TYPE;
 
-/// A valid image name: the owner, a slash, and one or more further components.
+/// The owner of the names that have no slash, as on Docker Hub.
+pub(crate) const LIBRARY: &str = "library";
+
+/// A valid image name: the owner, a slash, and one or more further components; or one component.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ImageName {
     pub(crate) owner: String,
     /// The name of the package. It may contain slashes.
     pub(crate) package: String,
+    /// Whether it was written without an owner.
+    pub(crate) is_short: bool,
 }
 
 /// The last segment of a manifest's URL.
@@ -42,17 +47,24 @@ impl FromStr for ImageName {
                 "use lower-case letters and digits, separated by '.', '_', '__', '-' or '/'",
             ));
         }
-        let (owner, package) = name
-            .split_once('/')
-            .ok_or_else(|| invalid("it must begin with the owner, as in alice/app"))?;
+        let (owner, package) = name.split_once('/').unwrap_or((LIBRARY, name));
         Ok(Self {
             owner: owner.to_owned(),
             package: package.to_owned(),
+            is_short: !name.contains('/'),
         })
     }
 }
 
 impl ImageName {
+    pub(crate) fn new(owner: String, package: String) -> Self {
+        Self {
+            owner,
+            package,
+            is_short: false,
+        }
+    }
+
     pub(crate) fn key(&self) -> PackageKey {
         PackageKey {
             owner: self.owner.clone(),
@@ -64,7 +76,10 @@ impl ImageName {
 
 impl fmt::Display for ImageName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.owner, self.package)
+        match self.is_short {
+            true => f.write_str(&self.package),
+            false => write!(f, "{}/{}", self.owner, self.package),
+        }
     }
 }
 
@@ -122,7 +137,7 @@ mod tests {
     #[test]
     fn names_and_tags_follow_the_grammar_of_the_specification() {
         let component = r"[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*";
-        let name = Regex::new(&format!("^{component}(/{component})+$")).unwrap();
+        let name = Regex::new(&format!("^{component}(/{component})*$")).unwrap();
         let tag = Regex::new("^[a-zA-Z0-9_][a-zA-Z0-9._-]{0,127}$").unwrap();
         proptest!(|(text in "(a|a|a0|a/a|[Aé._/-]){0,7}")| {
             prop_assert_eq!(text.parse::<ImageName>().is_ok(), name.is_match(&text));

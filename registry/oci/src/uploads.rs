@@ -88,7 +88,7 @@ impl Push<'_> {
             let found = registry.find_blob_of_owner(&self.target, &digest).await?;
             return Ok(found.map(|blob| {
                 let (owner, package) = (self.image.owner.clone(), blob.package_name().to_owned());
-                (ImageName { owner, package }, blob)
+                (ImageName::new(owner, package), blob)
             }));
         };
         // Clients also name images of other registries here.

@@ -17,14 +17,11 @@ use crate::auth::Caller;
 use crate::context::{Context, refusal};
 use crate::endpoint::Endpoint;
 use crate::error::{Code, OciError};
-use crate::name::ImageName;
+use crate::name::{ImageName, LIBRARY};
 use crate::routes::read_local;
 use crate::scope::Action;
 use crate::summary::PACKAGE_TYPE;
 use remote::RemoteImage;
-
-/// The namespace of Docker Hub's official images, in which nobody else can publish.
-const LIBRARY: &str = "library";
 
 /// Marks a successful response about an image that does not exist here.
 #[derive(Clone, Copy, Debug)]
@@ -291,10 +288,7 @@ impl Pull<'_> {
             Ok(head) => head,
             Err(error) => return Err(refusal(&self.caller, error)),
         };
-        let local = ImageName {
-            owner: head.owner.to_ascii_lowercase(),
-            package: head.name,
-        };
+        let local = ImageName::new(head.owner.to_ascii_lowercase(), head.name);
         self.context.set_alias(self.image);
         let served = read_local(self.context, &local, self.endpoint).await;
         served.map(Some)

@@ -59,10 +59,10 @@ async fn show(
     Extension(base): Extension<BaseUrl>,
     Path(path): Path<ImagePath>,
 ) -> Result<Response, PageError> {
-    let image = ImageName {
-        owner: path.owner.to_ascii_lowercase(),
-        package: path.name.to_ascii_lowercase(),
-    };
+    let image = ImageName::new(
+        path.owner.to_ascii_lowercase(),
+        path.name.to_ascii_lowercase(),
+    );
     let access = registry.open::<Read>(&visitor.viewer, image.key()).await?;
     let host = base.as_str().split('/').nth(2).unwrap_or_default();
     let page = ImagePage {

@@ -137,7 +137,7 @@ async fn bad_names_and_paths_are_rejected() {
     let h = Harness::start().await;
     let long = format!("alice/{}", "a".repeat(250));
     for name in [
-        "app",
+        "App",
         "alice/App",
         "alice/a..b",
         "alice/../bob/app",

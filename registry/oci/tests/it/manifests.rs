@@ -376,3 +376,21 @@ async fn a_build_cache_index_keeps_the_blobs_that_it_lists() {
     h.pass(Duration::from_secs(30 * 24 * 60 * 60)).await;
     h.alice.assert_pulls(APP, "cache", &cache).await;
 }
+
+#[tokio::test]
+async fn a_name_without_an_owner_belongs_to_library() {
+    let (h, image) = (Harness::start().await, Image::new("one"));
+    h.alice
+        .call("POST", "/v2/app/blobs/uploads/")
+        .await
+        .fails(403, "DENIED");
+    let owner = h.forge.user("library").await;
+    let library = h
+        .alice
+        .with_token(&h.forge.token(&owner, &["write:package"]).await);
+    assert_eq!(library.push("app", "v1", &image).await.status, 201);
+    for name in ["app", "library/app"] {
+        library.assert_pulls(name, "v1", &image).await;
+    }
+    assert_eq!(h.alice.manifest("GET", "app", "v1").await.status, 404);
+}
