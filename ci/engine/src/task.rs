@@ -6,7 +6,7 @@ use std::time::Duration;
 use ci_protocol::extension::{DETAILS_KEY, TaskDetails};
 use ci_protocol::runner::{Kind, ListValue, Struct, Task, TaskNeed, TaskResult};
 use ci_workflow::{
-    Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, Value, Workflow,
+    Contexts, JobBody, NodeKind, PermissionLevel, Permissions, Secrets, StepBody, Value, Workflow,
 };
 use domain::Repository;
 use domain::permissions::JobPermission;
@@ -98,7 +98,7 @@ impl Engine {
         let contexts = graph.contexts(job);
         let file = &sources.definition.files[graph.file(&job.scope)];
 
-        let permissions = permissions(&graph, job, run, &policy.default_permissions());
+        let permissions = permissions(&graph, job, run, policy);
         let lifetime = Duration::from_secs(job.plan.timeout_seconds) + 2 * STOP_TIMEOUT;
         let (tokens, expires) = (&self.state.forge.tokens, self.db.now().plus(lifetime));
         let origin = origin(repository, run, &sources.definition);
@@ -193,12 +193,35 @@ fn invalid(error: impl ToString) -> Error {
     Error::Invalid(error.to_string())
 }
 
-fn permissions(graph: &Graph<'_>, job: &Job, run: &Run, default: &Permissions) -> Permissions {
-    let mut permissions = graph.permissions(job).unwrap_or_else(|| default.clone());
+/// Returns the permissions of a job that names none. A step that publishes stands for
+/// `packages: write`, unless a policy makes tokens read-only or an outsider can cause the event.
+fn default_permissions(graph: &Graph<'_>, job: &Job, run: &Run, policy: &Policy) -> Permissions {
+    const EVENTS: [&str; 4] = ["push", "release", "schedule", "workflow_dispatch"];
+    let publishes = |step: &ci_workflow::Step| match &step.body {
+        StepBody::Action { uses, .. } => uses.to_string().starts_with("devflow/registry-publish@"),
+        _ => false,
+    };
+    let mut permissions = policy.default_permissions();
+    if policy.token_can_write.is_none()
+        && EVENTS.contains(&run.event.as_str())
+        && let Some(JobBody::Steps(body)) = graph.source(job).map(|it| &it.body)
+        && body.steps.iter().any(publishes)
+    {
+        permissions
+            .0
+            .insert("packages".to_owned(), PermissionLevel::Write);
+    }
+    permissions
+}
+
+fn permissions(graph: &Graph<'_>, job: &Job, run: &Run, policy: &Policy) -> Permissions {
+    let mut permissions = graph
+        .permissions(job)
+        .unwrap_or_else(|| default_permissions(graph, job, run, policy));
     // A called workflow never has more than its caller, and a fork's code never writes.
     let ceiling = graph
         .caller(&job.scope)
-        .map(|call| self::permissions(graph, call, run, default));
+        .map(|call| self::permissions(graph, call, run, policy));
     for (scope, level) in &mut permissions.0 {
         let most = if run.is_fork {
             PermissionLevel::Read

@@ -66,6 +66,9 @@ async fn a_job_publishes_only_with_the_permission_and_only_its_own_packages() {
     let mut packages = vec![("pypi", "my-demo"), ("cargo", "demo")];
     if is_installed("npm") {
         packages.push(("npm", "@alice%2Fdemo"));
+        let allow = request("alice", "PATCH /packages/alice/-/settings");
+        let allow = allow.json(&json!({"allow_public_publish": true}));
+        assert_eq!(h.forge.send(allow).await.status, 200);
         writer.write("ui/package.json", r#"{"name": "ui", "version": "1.0.0"}"#);
         let inputs = "type=npm, path=ui, access=public, tag=next";
         writer.publish(inputs).await.unwrap();
@@ -178,5 +181,28 @@ async fn built_files_are_uploaded_and_bad_input_is_refused() {
         ("type=cargo", "Cargo.toml"),
     ] {
         assert_fails(job.publish(inputs).await, expected);
+    }
+}
+
+#[tokio::test]
+async fn the_step_implies_its_permission_unless_the_workflow_or_the_event_forbids_it() {
+    let h = start("").await;
+    let job = "a: {runs-on: Linux, steps: [{uses: devflow/registry-publish@v1}]}";
+    // A job that may write gets as far as the check of the empty body.
+    for (event, is_fork, permissions, status) in [
+        ("push", false, "", 400),
+        ("push", true, "", 403),
+        ("push", false, "permissions: read-all", 403),
+        ("pull_request_target", false, "", 403),
+    ] {
+        let mut new = h.new_run(&format!("on: {event}\n{permissions}\njobs:\n  {job}\n"));
+        (new.event, new.is_fork) = (event.to_owned(), is_fork);
+        let task = h.take(&h.start_run(new).await, "a").await;
+        let put = platform_testkit::Request::new("PUT", "/registry/npm/ui");
+        let response = h
+            .forge
+            .send(put.token(ci_testkit::context(&task, "token")))
+            .await;
+        assert_eq!(response.status, status, "{event} {permissions}");
     }
 }

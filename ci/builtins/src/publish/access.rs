@@ -100,6 +100,14 @@ impl Publication<'_> {
         };
         match self.visibility(package).await? {
             Some(visibility) if visibility == access => Ok(()),
+            // As with `npm publish --access public`, the owner's policy decides.
+            Some(visibility) if (self.package_type, access) == ("npm", "public") => {
+                self.call.step.warn(&format!(
+                    "{package} was published, but it is {visibility}: its owner does not let a publish \
+                     make it public. Change the visibility in the package's settings."
+));
+                Ok(())
+            }
             Some(visibility) => Err(mismatch(
                 &format!("{package} was published, but it is {visibility}"),
                 access,

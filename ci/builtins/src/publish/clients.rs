@@ -75,10 +75,13 @@ impl<'a> Publication<'a> {
                 .filter(|tag| !tag.is_empty())
                 .map(|tag| format!("--tag={tag}")),
         );
-        // The registry gives a new package the access that npm names, and refuses another for an old one.
+        // npm can ask only for "not public", so the user agent tells the registry that it means private.
         match (self.access, scope) {
             (Some("public"), _) => args.push("--access=public".into()),
-            (Some("private"), Some(_)) => args.push("--access=restricted".into()),
+            (Some("private"), Some(_)) => {
+                args.push("--access=restricted".into());
+                args.push("--user-agent=devflow-registry-publish access/private".into());
+            }
             _ => self.check_ahead(name).await?,
         }
         let args = ["publish", "--no-update-notifier"]
