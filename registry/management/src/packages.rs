@@ -9,6 +9,7 @@ use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
 use domain::permissions::authorize_browsing;
 use domain::tokens::Category;
 use domain::{Repository, Viewer};
+use frontend_core::api::ApiError;
 use frontend_core::permission::Permission;
 use frontend_core::request::BaseUrl;
 use http::request::Parts;
@@ -136,9 +137,9 @@ impl Packages {
         namespace: &str,
         package_type: &str,
         name: &str,
-    ) -> Result<PackageKey, RegistryError> {
+    ) -> Result<PackageKey, ApiError> {
         let Some(scope) = namespace.strip_prefix('@') else {
-            return self.key(namespace, package_type, name);
+            return Ok(self.key(namespace, package_type, name)?);
         };
         let mut key = self.key(scope, package_type, &format!("{namespace}/{name}"))?;
         let default = self

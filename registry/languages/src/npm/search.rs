@@ -30,7 +30,7 @@ pub(super) async fn search(context: &Context) -> Result<Response> {
     );
     let text = context.query("text").unwrap_or_default();
     let local = context.search(&text, offset, size).await?;
-    let text = encode_segment(&text).replace('+', "%2B");
+    let text = encode_segment(&text);
     let fetch = Fetch::index(format!("-/v1/search?text={text}&size={UPSTREAM_RESULTS}"));
     let (upstream, failures) = Box::pin(context.search_upstreams(&fetch, parse)).await?;
 

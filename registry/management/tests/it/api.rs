@@ -75,6 +75,7 @@ async fn a_package_is_found_by_any_spelling_and_hidden_from_others() {
     for package in [
         "alice @team/my-lib 1",
         "alice org.example:lib 1",
+        "alice @alice/ui 1",
         "versions lib 1",
         "versions a/b 1",
     ] {
@@ -85,6 +86,7 @@ async fn a_package_is_found_by_any_spelling_and_hidden_from_others() {
         ("demo/alice/@team/my-lib", "@team/my-lib"),
         ("sample/ALICE/%40team%2FMy_Lib", "@team/my-lib"),
         ("demo/alice/org.example:lib", "org.example:lib"),
+        ("demo/@alice/ui", "@alice/ui"),
         ("demo/versions/lib", "lib"),
         ("demo/versions/a/b", "a/b"),
         ("docker/alice/team/app", "team/app"),
