@@ -10,17 +10,14 @@ use jepsen::harness::{ADMINISTRATOR, free_address};
 use serde_json::json;
 
 use super::Options;
-use super::site::{Package, Site};
+use super::site::{MAX_AGE_SECONDS, Package, Site};
 use crate::git::child::Daemon;
-use crate::git::http::Connection;
 use crate::report::{Goal, Report};
-use crate::web::{client, latency::fill};
+use crate::web::latency::fill;
 
 /// The direct dependencies and the versions of each package.
 const DEPENDENCIES: usize = 4;
 const VERSIONS: usize = 3;
-/// How long both proxies serve an index without asking the upstream.
-const MAX_AGE_SECONDS: u32 = 3600;
 
 pub(super) fn measure(options: &Options, directory: &Path) -> Result<Report> {
     let program = options.verdaccio.as_ref().context("pass --verdaccio")?;
@@ -32,25 +29,34 @@ pub(super) fn measure(options: &Options, directory: &Path) -> Result<Report> {
             upstream.publish(connection, &Package::new(number, minor, children.clone())?)
         })
     })?;
-    let url = format!("http://{}{}", upstream.anonymous.address, upstream.path);
+    let direct = format!("{}{}", upstream.anonymous.address, upstream.path);
+    // This fills the upstream's own caches, which the first proxy would otherwise pay for.
+    install(&direct, count)?;
+    let url = format!("http://{direct}");
 
-    let (_devflow, site) = Site::devflow("devflow", directory)?;
-    let remote = json!({
-        "name": "remote", "type": "npm", "kind": "remote", "visibility": "public",
-        "url": url, "max_age_seconds": MAX_AGE_SECONDS,
-    });
-    let route = format!("/registry/registries/{ADMINISTRATOR}");
-    client::post(&mut Connection::open(&site.owner)?, &route, &remote)?;
-    let address = &site.anonymous.address;
-    let ours = format!("{address}/api/registries/{ADMINISTRATOR}/remote");
-    let (_verdaccio, theirs) = start_verdaccio(program, directory, &url)?;
-
-    let round = |_| Ok((install(&ours, count)?, install(&theirs, count)?));
-    let rounds: Vec<_> = (0..=options.rounds).map(round).collect::<Result<_>>()?;
+    let (mut cold, mut warm) = (Vec::new(), Vec::new());
+    // Each cold round has new proxies. The last ones also serve the warm rounds.
+    for number in 1..=options.rounds {
+        let directory = tempfile::tempdir_in(directory)?;
+        let (_devflow, site) = Site::devflow("devflow", directory.path())?;
+        site.add_remote("remote", "npm", &url)?;
+        let ours = format!(
+            "{}/api/registries/{ADMINISTRATOR}/remote",
+            site.anonymous.address
+        );
+        let (_verdaccio, theirs) = start_verdaccio(program, directory.path(), &url)?;
+        let round = || anyhow::Ok((install(&ours, count)?, install(&theirs, count)?));
+        cold.push(round()?);
+        if number == options.rounds {
+            warm = (0..options.rounds)
+                .map(|_| round())
+                .collect::<Result<_>>()?;
+        }
+    }
     let title = format!("npm install of {count} packages through a proxy");
     let mut report = Report::new(&title, "DevFlow", "Verdaccio");
-    report.pairs("cold, one round", "s", &rounds[..1], Goal::None);
-    report.pairs("warm", "s", &rounds[1..], Goal::Most(1.0));
+    report.pairs("cold", "s", &cold, Goal::Most(1.0));
+    report.pairs("warm", "s", &warm, Goal::Most(1.0));
     Ok(report)
 }
 

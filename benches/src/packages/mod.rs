@@ -2,6 +2,7 @@
 
 mod install;
 mod latency;
+mod layers;
 mod rates;
 pub(crate) mod site;
 
@@ -30,6 +31,15 @@ pub(crate) struct Options {
     /// The seconds for which that rate is held.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u16).range(1..))]
     seconds: u16,
+    /// The size of the layer of `first-byte`.
+    #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u16).range(1..))]
+    layer_mib: u16,
+    /// The size of the layer of `concurrent`.
+    #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u16).range(1..))]
+    shared_mib: u16,
+    /// The clients of `concurrent`.
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
+    clients: u16,
     /// The Gitea binary, which `rates` needs.
     #[arg(long, value_name = "PATH")]
     gitea: Option<PathBuf>,
@@ -42,12 +52,16 @@ pub(crate) struct Options {
 enum Figure {
     /// Requests per second for an index and a small file, beside Gitea.
     Rates,
-    /// `npm install` through a warm remote, beside Verdaccio.
+    /// `npm install` through a cold and a warm remote, beside Verdaccio.
     Install,
     /// The latency of small downloads at a fixed rate.
     Downloads,
     /// The latency of a cached index with many versions.
     Index,
+    /// The delay that a remote adds before the first byte of an uncached layer.
+    FirstByte,
+    /// Upstream requests and memory while many clients pull one uncached layer.
+    Concurrent,
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
@@ -58,6 +72,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
             Figure::Install => install::measure,
             Figure::Downloads => latency::downloads,
             Figure::Index => latency::index,
+            Figure::FirstByte => layers::first_byte,
+            Figure::Concurrent => layers::concurrent,
         };
         measure(options, tempfile::tempdir()?.path())?.print();
     }

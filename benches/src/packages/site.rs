@@ -21,6 +21,9 @@ const SOURCE_LINES: usize = 50;
 /// The versions that are published one at a time, since Gitea on SQLite has only one writer.
 const SERIAL_PUBLISHES: usize = 20;
 
+/// How long a proxy serves an index without asking the upstream.
+pub(super) const MAX_AGE_SECONDS: u32 = 3600;
+
 /// The headers with which npm asks for an abbreviated index.
 pub(super) const ABBREVIATED: &[(&str, &str)] = &[
     ("Accept", "application/vnd.npm.install-v1+json"),
@@ -100,7 +103,30 @@ impl Site {
         let arguments = ["serve", &data, "--http", &address, "--ssh=127.0.0.1:0"];
         let variables = [("DEVFLOW_OUTBOUND__ALLOW", "127.0.0.1/32")];
         let process = Process::start_with(name, &arguments, &variables, 2, directory)?;
-        Ok((process, Self::new(&address, ADMINISTRATOR, PASSWORD)?))
+        let site = Self::new(&address, ADMINISTRATOR, PASSWORD)?;
+        site.allow_public_publish(ADMINISTRATOR)?;
+        Ok((process, site))
+    }
+
+    /// Makes DevFlow obey the `access` of a [`Package`].
+    pub(crate) fn allow_public_publish(&self, owner: &str) -> Result<()> {
+        let request = Request {
+            method: "PATCH",
+            path: &format!("/api/v1/packages/{owner}/-/settings"),
+            headers: &[("Content-Type", "application/json")],
+            body: br#"{"allow_public_publish": true}"#,
+        };
+        Connection::open(&self.owner)?.send(request, |_| Ok(()))
+    }
+
+    /// Creates a public remote of the administrator.
+    pub(super) fn add_remote(&self, name: &str, package_type: &str, url: &str) -> Result<()> {
+        let remote = json!({
+            "name": name, "type": package_type, "kind": "remote", "visibility": "public",
+            "url": url, "max_age_seconds": MAX_AGE_SECONDS,
+        });
+        let route = format!("/registry/registries/{ADMINISTRATOR}");
+        client::post(&mut Connection::open(&self.owner)?, &route, &remote).map(drop)
     }
 
     pub(crate) fn publish(&self, connection: &mut Connection, package: &Package) -> Result<()> {

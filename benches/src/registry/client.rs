@@ -16,7 +16,7 @@ const MANIFEST_TYPE: &str = "application/vnd.oci.image.manifest.v1+json";
 /// Bytes and their digest.
 pub(crate) struct Content {
     pub(crate) bytes: Vec<u8>,
-    digest: String,
+    pub(crate) digest: String,
 }
 
 impl Content {

@@ -104,6 +104,7 @@ impl Site {
             owner: self.member.clone(),
             path: "/api/packages/team/npm".to_owned(),
         };
+        registry.allow_public_publish("team")?;
         registry.publish(&mut connection, &Package::new(0, 0, 1..2)?)?;
 
         let _runner = self.start_runner("first-runner")?;
