@@ -268,6 +268,25 @@ impl Registry {
         Ok(stored.into_iter().map(shared).collect())
     }
 
+    /// Returns the versions and tags, with their owners, of all packages that have a name or one like
+    /// it. It includes hidden and deleted ones.
+    #[boxed::future]
+    pub async fn taken_versions(
+        &self,
+        owners: &Owners,
+        package_type: &str,
+        name: &str,
+    ) -> Result<Vec<(String, AccountId)>, RegistryError> {
+        let name = search_text(name).to_lowercase();
+        let from = "SELECT v.version, p.owner_id FROM registry_packages p \
+             JOIN registry_versions v ON v.package_id = p.id WHERE p.type = $1 AND";
+        let query = SqlBuilder::new(sql!(from, package_type))
+            .push(owners.condition("p.owner_id"))
+            .push_in("AND p.similar_key", [&similar_key(&name), &name])
+            .build();
+        Ok(self.db.fetch_all(query).await?)
+    }
+
     /// Whether any live package is hidden from anonymous clients.
     #[boxed::future]
     pub async fn has_restricted_packages(

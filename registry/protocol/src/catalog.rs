@@ -152,7 +152,9 @@ impl Context {
             // A name belongs to the first owner that has it, even if the viewer does not see it there.
             for owner in owners {
                 heads.retain(|head| {
-                    head.owner_id != *owner || !taken.contains(&similar_key(&head.name))
+                    head.owner_id != *owner
+                        || self.merges(&head.name)
+                        || !taken.contains(&similar_key(&head.name))
                 });
                 taken.extend(
                     registry
@@ -161,6 +163,7 @@ impl Context {
                 );
             }
         }
+        heads.sort_by_key(|head| source.rank(head.owner_id));
         let mut packages = self.server.load(self.format, heads).await?;
         let mut changed = inputs
             .state
@@ -179,10 +182,8 @@ impl Context {
             let origin = Origin::Remote(Arc::new(remote.clone()));
             for index in &listing.packages {
                 let name = index.name.as_str();
-                if taken.contains(&similar_key(name))
-                    || !source.policy.allows(name)
-                    || !listed.insert(name)
-                {
+                let is_held = taken.contains(&similar_key(name)) || !listed.insert(name);
+                if !source.policy.allows(name) || is_held && !self.merges(name) {
                     continue;
                 }
                 let cutoff = source.policy.cutoff_of(name, inputs.now);
@@ -194,6 +195,8 @@ impl Context {
                 });
             }
         }
+        let is_taken = |name: &str| taken.contains(&similar_key(name));
+        let mut packages = self.merge_catalog(packages, is_taken).await?;
         packages.retain(|package| !package.releases.is_empty());
         packages.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(Catalog { packages, changed })

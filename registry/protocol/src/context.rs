@@ -14,6 +14,7 @@ use registry_core::{Owners, Registry, Visibility};
 use registry_upstream::{NamedRegistry, Policy, Remote, Settings};
 use runtime::Timestamp;
 
+use crate::resolution::Resolution;
 use crate::{Error, Format, PackageServer, Result};
 
 const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC
@@ -93,6 +94,7 @@ pub struct Context {
     pub(crate) body: Mutex<Body>,
     /// Set once the body is being streamed.
     pub(crate) body_state: OnceLock<Fault>,
+    pub(crate) resolution: Mutex<Resolution>,
 }
 
 impl Context {

@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use async_trait::async_trait;
 use axum::response::{IntoResponse, Response};
 
-use crate::{Context, Error, PackageIndex, Release, Result, Upstream};
+use crate::{Context, Error, PackageIndex, Release, Result, Upstream, VersionState};
 
 /// A package type: its names, version order, routes, upstream indexes and instructions.
 #[async_trait]
@@ -63,6 +63,30 @@ pub trait Format: Debug + Send + Sync {
     /// Returns the build that a file of such a version belongs to.
     fn build_of(&self, _name: &str, _version: &str, _file: &str) -> Option<BuildFile> {
         None
+    }
+
+    /// Returns the package and the version at a path, for upstream files that are served by their path
+    /// rather than through an index.
+    fn version_at(&self, _path: &[&str]) -> Option<(String, String)> {
+        None
+    }
+
+    /// Whether the file at a path is served although its version is refused, because clients need it
+    /// to select another version.
+    fn is_exempt_from_refusal(&self, _path: &[&str]) -> bool {
+        false
+    }
+
+    /// The state in which clients install a version that they name, but otherwise avoid it. Cached
+    /// versions get it when their upstream removes them.
+    fn removed_state(&self) -> Option<VersionState> {
+        None
+    }
+
+    /// Whether clients look for each version in all their registries, and take the highest as the
+    /// latest. A new virtual registry then merges all names.
+    fn resolves_by_version(&self) -> bool {
+        false
     }
 
     /// A header that carries an access token if there is no `Authorization` header.

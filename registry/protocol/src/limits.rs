@@ -79,3 +79,18 @@ pub(crate) const TRICKLE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The most bytes that are sent like that, which outlast the longest download.
 pub(crate) const TRICKLE_BYTES: u64 = 4096;
+
+/// The most upstream indexes that one request keeps track of.
+pub(crate) const MAX_CONSULTED_INDEXES: usize = 256;
+
+/// The largest description of a cached file that is kept in case the upstream removes it.
+pub(crate) const MAX_FILE_RECORD_BYTES: usize = 512 << 10;
+
+/// The most bytes of such descriptions that are put back into one index.
+pub(crate) const MAX_REMOVED_BYTES: usize = 64 << 20;
+
+/// The descriptions that one query reads.
+pub(crate) const REMOVED_FILE_ROWS: usize = 32;
+
+/// How long an index with removed files is used before it is compared with the cache again.
+pub(crate) const REMOVED_FILES_PERIOD: Duration = Duration::from_secs(60 * 60);

@@ -25,6 +25,8 @@ pub struct Package {
 pub(crate) enum Origin {
     Local(Arc<PackageHead>),
     Remote(Arc<Remote>),
+    /// The packages of one name in several sources, in order.
+    Merged(Arc<[Package]>),
 }
 
 /// One page of a search.
@@ -50,6 +52,7 @@ impl Package {
         match &self.origin {
             Origin::Local(head) => Some(head),
             Origin::Remote(_) => None,
+            Origin::Merged(members) => members.first()?.head(),
         }
     }
 
@@ -68,6 +71,9 @@ impl Package {
     }
 
     pub(crate) fn is_public(&self) -> bool {
+        if let Origin::Merged(members) = &self.origin {
+            return members.iter().all(Self::is_public);
+        }
         self.head()
             .is_none_or(|head| head.visibility == Visibility::Public)
     }
@@ -175,7 +181,7 @@ pub(crate) enum Lookup {
     Upstream(String),
 }
 
-fn missing(name: &str) -> Error {
+pub(crate) fn missing(name: &str) -> Error {
     Error::not_found(format!("package {name} not found"))
 }
 
@@ -183,22 +189,24 @@ impl Context {
     /// Returns a package with at least one version, or a 404 error.
     #[boxed::future]
     pub async fn package(&self, name: &str) -> Result<Package> {
-        match self.look_up(name).await? {
-            Lookup::Local(package) => Ok(package),
-            Lookup::Upstream(name) => {
-                Box::pin(self.upstream_package(Subject::Package(&name), &name)).await
-            }
-        }
+        self.resolve(None, name).await
     }
 
     /// Like [`package`](Self::package) for a type whose upstreams list packages only in catalogs.
     #[boxed::future]
     pub async fn catalog_package(&self, section: &str, name: &str) -> Result<Package> {
-        match self.look_up(name).await? {
+        self.resolve(Some(section), name).await
+    }
+
+    async fn resolve(&self, section: Option<&str>, name: &str) -> Result<Package> {
+        let name = (self.format.canonical_name(name)).map_err(|_| missing(name))?;
+        let subject = section.map_or(Subject::Package(&name), Subject::Catalog);
+        if self.merges(&name) {
+            return Box::pin(self.merged_package(subject, &name)).await;
+        }
+        match self.look_up(&name).await? {
             Lookup::Local(package) => Ok(package),
-            Lookup::Upstream(name) => {
-                Box::pin(self.upstream_package(Subject::Catalog(section), &name)).await
-            }
+            Lookup::Upstream(_) => Box::pin(self.upstream_package(subject, &name)).await,
         }
     }
 
@@ -271,6 +279,11 @@ impl Context {
             .format
             .canonical_name(name)
             .map_err(|_| missing(name))?;
+        if self.merges(&name)
+            && let Some((_, version)) = self.format.version_at(&self.path())
+        {
+            return Box::pin(self.look_up_version(name, &version)).await;
+        }
         let found = self.find_local(&name).await?;
         if let Some((_, guarded)) = found.exact.into_iter().next() {
             let head = self
@@ -304,31 +317,44 @@ impl Context {
     /// since a later one could have another package of that name.
     async fn upstream_package(&self, subject: Subject<'_>, name: &str) -> Result<Package> {
         for remote in &self.source.remotes {
-            let listing = self.listing(remote, subject).await?;
-            let Some(index) = listing.find(subject, name) else {
-                continue;
-            };
-            let cutoff = self.source.policy.cutoff_of(name, self.now());
-            let allowed = cutoff.map(|cutoff| listing.count_until(cutoff));
-            let fingerprint = Fingerprint::of((listing.fingerprint, name, allowed));
-            let index = match cutoff {
-                Some(cutoff) if listing.has_newer(cutoff) => {
-                    let older = async { Ok(Arc::unwrap_or_clone(older_than(index, cutoff))) };
-                    self.server.cached(fingerprint, older).await?
-                }
-                _ => Arc::clone(index),
-            };
-            if index.releases.is_empty() {
-                return Err(self.too_new(&format!("every version of {name}")));
+            if let Some(package) = self.remote_package(remote, subject, name).await? {
+                return Ok(package);
             }
-            let origin = Origin::Remote(Arc::new(remote.clone()));
-            return Ok(Package {
-                index,
-                fingerprint,
-                origin,
-            });
         }
         Err(missing(name))
+    }
+
+    /// Returns one remote's package without the versions that are too new.
+    pub(crate) async fn remote_package(
+        &self,
+        remote: &Remote,
+        subject: Subject<'_>,
+        name: &str,
+    ) -> Result<Option<Package>> {
+        let listing = self.listing(remote, subject).await?;
+        let remote = Arc::new(remote.clone());
+        self.note_listing(&remote, subject, &listing);
+        let Some(index) = listing.find(subject, name) else {
+            return Ok(None);
+        };
+        let cutoff = self.source.policy.cutoff_of(name, self.now());
+        let allowed = cutoff.map(|cutoff| listing.count_until(cutoff));
+        let fingerprint = Fingerprint::of((listing.fingerprint, name, allowed));
+        let index = match cutoff {
+            Some(cutoff) if listing.has_newer(cutoff) => {
+                let older = async { Ok(Arc::unwrap_or_clone(older_than(index, cutoff))) };
+                self.server.cached(fingerprint, older).await?
+            }
+            _ => Arc::clone(index),
+        };
+        if index.releases.is_empty() {
+            return Err(self.too_new(&format!("every version of {name}")));
+        }
+        Ok(Some(Package {
+            index,
+            fingerprint,
+            origin: Origin::Remote(remote),
+        }))
     }
 
     pub(crate) fn too_new(&self, what: &str) -> Error {

@@ -1,7 +1,6 @@
 //! Files of an upstream that hold the address of other content.
 
 use crate::limits::MAX_POINTER_BYTES;
-use crate::package::Origin;
 use crate::{Context, Error, Fetch, FileSource, Package, ReleaseFile, Result};
 
 impl Context {
@@ -14,12 +13,13 @@ impl Context {
         file: &ReleaseFile,
         header: &'static str,
     ) -> Result<Option<String>> {
-        let (FileSource::Upstream(location), Origin::Remote(remote)) =
-            (&file.source, &package.origin)
-        else {
+        let FileSource::Upstream(location) = &file.source else {
             return Ok(None);
         };
+        let admitted = self.admit_file(package, file).await?;
+        let remote = admitted.remote;
         let fetch = Fetch {
+            keeps_removed: admitted.is_kept(),
             header,
             ..Fetch::index(location)
         };
@@ -28,6 +28,8 @@ impl Context {
         if found.blob.size > MAX_POINTER_BYTES {
             return Err(remote.failed("its download address is too long").into());
         }
+        self.note_file(&admitted, &fetch, found.removed.is_some())
+            .await;
         let blobs = &self.registry().state.forge.blobs;
         let bytes = blobs.read_to_bytes(&found.blob, MAX_POINTER_BYTES).await?;
         Ok(Some(String::from_utf8_lossy(&bytes).into_owned()))

@@ -202,6 +202,7 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
         path,
         body: Mutex::new(body),
         body_state: OnceLock::new(),
+        resolution: Mutex::default(),
     };
     let result = match open(&mut context, address).await {
         Ok(()) => run(&context).await,
@@ -349,7 +350,7 @@ async fn open_personal(context: &mut Context) -> Result<()> {
 
 async fn run(context: &Context) -> Result<Response> {
     let result = match context.parts.method.is_safe() {
-        true => context.format.handle(context).await,
+        true => context.handle_read().await,
         false => Box::pin(write(context)).await,
     };
     match result {

@@ -9,8 +9,10 @@ use http::StatusCode;
 use registry_upstream::{Cached, Fetch, Remote};
 use runtime::Timestamp;
 
-use crate::limits::{MAX_UPSTREAM_DOCUMENTS, MAX_UPSTREAM_INDEX_BYTES};
+use crate::limits::{MAX_UPSTREAM_DOCUMENTS, MAX_UPSTREAM_INDEX_BYTES, REMOVED_FILES_PERIOD};
 use crate::package::sort_releases;
+use crate::refusal::yank_denied;
+use crate::removed::RemovedFiles;
 use crate::server::{Fingerprint, Weighed};
 use crate::{Context, Error, PackageIndex, PackageServer, Result};
 
@@ -32,6 +34,11 @@ impl Upstream {
     /// Returns the public key that must have signed the indexes, if the remote has one.
     pub fn signing_key(&self) -> Option<&str> {
         Some(self.remote.settings.signing_key.as_str()).filter(|key| !key.is_empty())
+    }
+
+    /// Whether cached versions stay served when the upstream removes them.
+    pub fn keeps_removed(&self) -> bool {
+        self.remote.keeps_removed()
     }
 
     /// Returns the current time.
@@ -80,17 +87,30 @@ pub(crate) enum Subject<'a> {
     Catalog(&'a str),
 }
 
+impl Subject<'_> {
+    /// Returns the name under which records about this index are stored.
+    pub(crate) fn key(self) -> String {
+        match self {
+            Self::Package(name) => format!("package {}", name.to_lowercase()),
+            Self::Catalog(section) => format!("catalog {section}"),
+        }
+    }
+}
+
 /// The packages that a type has parsed from an upstream's documents.
 #[derive(Debug)]
 pub(crate) struct Listing {
     /// Ordered by lower-case name.
     pub(crate) packages: Vec<Arc<PackageIndex>>,
     pub(crate) fingerprint: Fingerprint,
-    /// The time at which the newest document arrived.
+    /// The time at which the newest document arrived or the remote changed.
     pub(crate) changed: Timestamp,
     /// The times of publishing of all versions and files, in order.
     times: Vec<Timestamp>,
-    documents: Vec<(Fetch, Option<BlobId>)>,
+    pub(crate) documents: Vec<(Fetch, Option<BlobId>)>,
+    /// The files in `packages` that only the cache still has.
+    pub(crate) removed: RemovedFiles,
+    created: Timestamp,
 }
 
 impl Weighed for Listing {
@@ -155,6 +175,9 @@ impl Context {
     }
 
     async fn is_current(&self, remote: &Remote, listing: &Listing) -> Result<bool> {
+        if !listing.removed.is_empty() && listing.created.plus(REMOVED_FILES_PERIOD) <= self.now() {
+            return Ok(false);
+        }
         for (fetch, digest) in &listing.documents {
             let found = match self.server.upstreams.fetch(remote, fetch).await {
                 // A document that was missing has no cached copy to serve while the upstream is down.
@@ -166,6 +189,25 @@ impl Context {
             }
         }
         Ok(true)
+    }
+
+    async fn parse_listing(
+        &self,
+        upstream: &Upstream,
+        subject: Subject<'_>,
+    ) -> Result<Vec<PackageIndex>> {
+        let (format, remote) = (self.format, &upstream.remote);
+        let parsed = match subject {
+            Subject::Package(name) => format
+                .fetch_package(upstream, name)
+                .await
+                .map(Vec::from_iter),
+            Subject::Catalog(section) => format.fetch_catalog(upstream, section).await,
+        };
+        parsed.map_err(|error| match error.status {
+            StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE => remote.failed(error).into(),
+            _ => error,
+        })
     }
 
     async fn read_listing(
@@ -184,20 +226,14 @@ impl Context {
             remote: remote.clone(),
             reads: Mutex::default(),
         };
-        let parsed = match subject {
-            Subject::Package(name) => format
-                .fetch_package(&upstream, name)
-                .await
-                .map(Vec::from_iter),
-            Subject::Catalog(section) => format.fetch_catalog(&upstream, section).await,
-        };
-        let mut packages = parsed.map_err(|error| match error.status {
-            StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE => remote.failed(error).into(),
-            _ => error,
-        })?;
+        let mut packages = self.parse_listing(&upstream, subject).await?;
+        let removed = Box::pin(self.restore_removed(remote, subject, &mut packages)).await?;
+        let (denials, created) = (self.server.upstreams.denials(remote).await?, self.now());
         let reads = std::mem::take(&mut *upstream.reads());
         let found = || reads.iter().filter_map(|(_, found)| found.as_ref());
-        let changed = found().map(|entry| entry.stored).max().unwrap_or_default();
+        let changed = found()
+            .map(|entry| entry.stored)
+            .fold(remote.updated, Ord::max);
         if needs_times {
             let existed = found().map(Cached::existed).max().unwrap_or(self.now());
             self.estimate_times(remote, subject, &mut packages, existed)
@@ -208,13 +244,15 @@ impl Context {
         let documents = Vec::from_iter(reads.into_iter().map(digest));
         let fingerprint = Fingerprint::of((
             key,
+            &removed,
             Vec::from_iter(documents.iter().map(|(_, digest)| *digest)),
         ));
         let finish = move || {
             packages.retain(|index| !index.releases.is_empty());
-            packages
-                .iter_mut()
-                .for_each(|index| sort_releases(format, index));
+            for index in &mut packages {
+                yank_denied(format, &denials, index);
+                sort_releases(format, index);
+            }
             packages.sort_by_cached_key(|index| index.name.to_lowercase());
             let releases = packages.iter().flat_map(|index| &index.releases);
             let times = releases.flat_map(|it| {
@@ -232,6 +270,8 @@ impl Context {
                 changed,
                 times,
                 documents,
+                removed,
+                created,
             })
         };
         self.blocking(finish).await
@@ -252,10 +292,7 @@ impl Context {
         {
             return Ok(());
         }
-        let key = match subject {
-            Subject::Package(name) => format!("first-seen package {}", name.to_lowercase()),
-            Subject::Catalog(section) => format!("first-seen catalog {section}"),
-        };
+        let key = format!("first-seen {}", subject.key());
         let (upstreams, blobs) = (&self.server.upstreams, &self.registry().state.forge.blobs);
         let mut before: BTreeMap<String, Timestamp> = BTreeMap::new();
         if let Some(entry) = upstreams.cached(&remote.scope, &key).await? {

@@ -6,6 +6,7 @@
 //! container registries.
 
 mod cache;
+mod curation;
 mod docker;
 mod error;
 mod fetch;
@@ -18,6 +19,7 @@ mod range;
 mod request;
 mod schema;
 mod store;
+mod versions;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -27,13 +29,17 @@ use registry_core::Registry;
 use runtime::Timestamp;
 
 pub use cache::{CacheScope, Cached};
+pub use curation::{CachedVersion, Denials, DeniedVersion};
 pub use docker::{bearer_parameters, parse_realm};
 pub use error::UpstreamError;
-pub use model::{NamedRegistry, RegistryId, Remote, RemoteSettings, Settings, VirtualSettings};
+pub use model::{
+    NamedRegistry, RegistryId, Remote, RemoteSettings, RemovedVersions, Settings, VirtualSettings,
+};
 pub use module::UpstreamModule;
 pub use policy::Policy;
 pub use request::{Fetch, Freshness};
 pub use store::Definition;
+pub use versions::{ListedFile, REMOVED_HEADER, Tracking};
 
 /// The remote and virtual registries of one frontend.
 #[derive(Debug)]
@@ -48,6 +54,10 @@ pub struct Upstreams {
     flights: Mutex<HashMap<String, fetch::Flight>>,
     /// The tokens of container registries, by remote, its last change and image.
     tokens: quick_cache::sync::Cache<(RegistryId, Timestamp, String), docker::Token>,
+    /// Records of cached files: whether the file was removed, and the time until which that holds.
+    recorded: quick_cache::sync::Cache<(String, Timestamp), (bool, Timestamp)>,
+    /// The denied versions of remotes, as of their last change.
+    denials: quick_cache::sync::Cache<RegistryId, (Timestamp, Arc<Denials>)>,
     metrics: metrics::Metrics,
 }
 
@@ -62,6 +72,8 @@ impl Upstreams {
             failing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             flights: Mutex::default(),
             tokens: quick_cache::sync::Cache::new(limits::TOKENS),
+            recorded: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
+            denials: quick_cache::sync::Cache::new(limits::DENIAL_LISTS),
             metrics: metrics::Metrics::default(),
         })
     }

@@ -55,3 +55,24 @@ pub(crate) const MAX_TOKEN_LIFETIME: Duration = Duration::from_secs(60 * 60);
 
 /// How long before its expiry a token is replaced.
 pub(crate) const TOKEN_MARGIN: Duration = Duration::from_secs(10);
+
+/// The longest package name or version that is recorded or denied.
+pub(crate) const MAX_COORDINATE_BYTES: usize = 512;
+
+/// The most cached files that are compared with one index.
+pub(crate) const MAX_LISTED_FILES: u32 = 50_000;
+
+/// How long a frontend remembers that a cached file's version is recorded.
+pub(crate) const RECORD_MEMORY: Duration = Duration::from_secs(10 * 60);
+
+/// How often the record of a file in use is renewed, and records without a file are removed.
+pub(crate) const RECORD_CHECK_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// The most denied versions of one remote.
+pub(crate) const MAX_DENIED_VERSIONS: u64 = 2000;
+
+/// The longest reason for a denial.
+pub(crate) const MAX_REASON_BYTES: usize = 200;
+
+/// The number of remotes whose denied versions a frontend remembers.
+pub(crate) const DENIAL_LISTS: usize = 256;

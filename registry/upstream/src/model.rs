@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use domain::AccountId;
-use platform_db::id_type;
+use platform_db::{id_type, text_enum};
 use registry_core::Visibility;
 use runtime::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -73,6 +73,9 @@ pub struct RemoteSettings {
     pub keep_unused_days: u32,
     /// The public key that must have signed the upstream's indexes; may be empty. The type checks it.
     pub signing_key: String,
+    /// The treatment of cached versions that the upstream removes.
+    #[serde(default = "RemovedVersions::of_older_remotes")]
+    pub removed_versions: RemovedVersions,
 }
 
 impl Default for RemoteSettings {
@@ -84,7 +87,27 @@ impl Default for RemoteSettings {
             max_age_seconds: 300,
             keep_unused_days: 90,
             signing_key: String::new(),
+            removed_versions: RemovedVersions::Keep,
         }
+    }
+}
+
+text_enum! {
+    /// The treatment of a cached version that the upstream has removed.
+    pub enum RemovedVersions {
+        /// It is served to clients that name it, but is not offered as the newest.
+        Keep = "keep",
+        /// It also stays in every index.
+        List = "list",
+        /// It is no longer found through an index or a tag.
+        Drop = "drop",
+    }
+}
+
+impl RemovedVersions {
+    /// Returns the behaviour of remotes that were stored without the setting.
+    fn of_older_remotes() -> Self {
+        Self::Drop
     }
 }
 
@@ -100,6 +123,8 @@ pub struct VirtualSettings {
     pub allow: Vec<String>,
     /// Names that never come from remotes.
     pub deny: Vec<String>,
+    /// Names whose versions may come from several owners and remotes.
+    pub merge: Vec<String>,
     /// The hours for which a new upstream version is withheld.
     pub minimum_age_hours: u32,
     /// Names to which the minimum age does not apply.
@@ -139,6 +164,11 @@ impl Remote {
             remote: self.name.clone(),
             cause: cause.to_string(),
         }
+    }
+
+    /// Whether cached versions stay served when the upstream removes them.
+    pub fn keeps_removed(&self) -> bool {
+        self.settings.removed_versions != RemovedVersions::Drop
     }
 
     pub(crate) fn max_age(&self) -> Duration {

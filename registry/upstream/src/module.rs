@@ -10,8 +10,9 @@ use platform_jobs::Schedule;
 
 use crate::Upstreams;
 use crate::cache::Expire;
-use crate::limits::EXPIRY_INTERVAL;
+use crate::limits::{EXPIRY_INTERVAL, RECORD_CHECK_INTERVAL};
 use crate::store::SECRET_KIND;
+use crate::versions::ExpireRecords;
 
 const REGISTRIES: OwnedData = OwnedData {
     name: "remote or virtual registries",
@@ -26,7 +27,11 @@ const REGISTRIES: OwnedData = OwnedData {
             Secrets::delete("registry_rsa_key_next", account.0),
         ]
     }),
-    delete: &["DELETE FROM registry_registries WHERE owner_id = $1"],
+    delete: &[
+        "DELETE FROM registry_denied_versions \
+         WHERE scope IN (SELECT id FROM registry_registries WHERE owner_id = $1)",
+        "DELETE FROM registry_registries WHERE owner_id = $1",
+    ],
 };
 
 /// The tables, expiry job and metrics of remote and virtual registries.
@@ -53,6 +58,11 @@ impl Module for UpstreamModule {
             Schedule::every(EXPIRY_INTERVAL),
             Arc::clone(&self.0),
             Expire::run,
+        );
+        jobs.schedule(
+            Schedule::every(RECORD_CHECK_INTERVAL),
+            Arc::clone(&self.0),
+            ExpireRecords::run,
         );
     }
 

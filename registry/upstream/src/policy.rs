@@ -15,6 +15,7 @@ use crate::VirtualSettings;
 pub struct Policy {
     allow: Vec<String>,
     deny: Vec<String>,
+    merge: Vec<String>,
     exempt: Vec<String>,
     minimum_age: Duration,
 }
@@ -26,6 +27,7 @@ impl Policy {
         Self {
             allow: keys(&settings.allow),
             deny: keys(&settings.deny),
+            merge: keys(&settings.merge),
             exempt: keys(&settings.minimum_age_exempt),
             minimum_age: Duration::from_secs(u64::from(settings.minimum_age_hours) * 3600),
         }
@@ -34,6 +36,11 @@ impl Policy {
     /// Whether a package may come from a remote.
     pub fn allows(&self, name: &str) -> bool {
         (self.allow.is_empty() || any_matches(&self.allow, name)) && !any_matches(&self.deny, name)
+    }
+
+    /// Whether a package's versions may come from several sources.
+    pub fn merges(&self, name: &str) -> bool {
+        any_matches(&self.merge, name) && self.allows(name)
     }
 
     /// Returns the minimum age of upstream versions, which may be zero.

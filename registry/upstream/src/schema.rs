@@ -4,7 +4,7 @@ use platform_db::Schema;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "registry_upstream",
-    migrations: &[("registries", REGISTRIES)],
+    migrations: &[("registries", REGISTRIES), ("versions", VERSIONS)],
 };
 
 /// `settings` is JSON. `default_type` repeats the type if this is the instance's default registry.
@@ -47,4 +47,38 @@ CREATE TABLE registry_cache (
 CREATE INDEX registry_cache_scope ON registry_cache (scope, id);
 CREATE INDEX registry_cache_owner ON registry_cache (owner_id, size);
 CREATE INDEX registry_cache_expires ON registry_cache (expires, id)
+";
+
+/// `scope` is a remote's id. A row of `registry_cached_files` ties a cache entry to a version. If an
+/// index lists it, `listing_hash` stands for that index, and `document` is the file's part of it as
+/// JSON, with the hash `digest`. `checked` is the time of a recent use.
+const VERSIONS: &str = "
+CREATE TABLE registry_cached_files (
+    id TEXT NOT NULL PRIMARY KEY,
+    scope BIGINT NOT NULL,
+    entry_id TEXT NOT NULL,
+    name TEXT NOT NULL,
+    name_key TEXT NOT NULL,
+    version TEXT NOT NULL,
+    version_key TEXT NOT NULL,
+    listing_hash TEXT NOT NULL,
+    file_path TEXT NOT NULL,
+    digest TEXT NOT NULL,
+    checked BIGINT NOT NULL,
+    removed_at BIGINT,
+    document TEXT NOT NULL
+);
+CREATE INDEX registry_cached_files_version ON registry_cached_files (scope, name_key, version_key);
+CREATE INDEX registry_cached_files_listing ON registry_cached_files (listing_hash, checked);
+CREATE INDEX registry_cached_files_entry ON registry_cached_files (entry_id);
+CREATE TABLE registry_denied_versions (
+    scope BIGINT NOT NULL,
+    name_key TEXT NOT NULL,
+    version_key TEXT NOT NULL,
+    name TEXT NOT NULL,
+    version TEXT NOT NULL,
+    reason TEXT NOT NULL,
+    created BIGINT NOT NULL,
+    PRIMARY KEY (scope, name_key, version_key)
+)
 ";

@@ -304,6 +304,10 @@ impl Upstreams {
             )),
             sql!("DELETE FROM registry_registries WHERE id = $1", found.id),
             delete_password(found.id),
+            sql!(
+                "DELETE FROM registry_denied_versions WHERE scope = $1",
+                found.id
+            ),
             event("registry.delete", found).statement(&self.registry.db),
         ]);
         self.clear_scope(&mut batch, found.id.0)?;
@@ -383,6 +387,7 @@ fn validate_virtual(
     for (field, patterns) in [
         ("allow", &settings.allow),
         ("deny", &settings.deny),
+        ("merge", &settings.merge),
         ("minimum_age_exempt", &settings.minimum_age_exempt),
     ] {
         let is_pattern = |it: &String| {

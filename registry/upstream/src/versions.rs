@@ -1,0 +1,250 @@
+//! The package versions that a remote's cache entries belong to. A record counts only while its entry exists.
+
+use std::sync::Arc;
+
+use http::{Method, StatusCode};
+use platform_db::{SqlBuilder, sql};
+use platform_jobs::{Job, JobError, Progress};
+use registry_core::search_text;
+use runtime::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::fetch::Read;
+use crate::limits::{
+    EXPIRY_ROWS, MAX_COORDINATE_BYTES, MAX_LISTED_FILES, RECORD_CHECK_INTERVAL, RECORD_MEMORY,
+};
+use crate::{Fetch, Remote, UpstreamError, Upstreams};
+
+/// The response header that marks content which the upstream no longer has.
+pub const REMOVED_HEADER: &str = "x-removed-upstream";
+
+/// The way in which the removal of a file is noticed.
+#[derive(Clone, Copy, Debug)]
+pub enum Tracking<'a> {
+    /// An index lists the file.
+    Index {
+        /// The name of that index among the remote's.
+        listing: &'a str,
+        /// The file's name; empty if the index lists only its version.
+        file: &'a str,
+        /// The file's part of the index, from which it is listed again.
+        document: &'a str,
+    },
+    /// A download asks the upstream in the background, at most once a day.
+    Probe,
+    /// Only by the revalidation of its cache entry.
+    Entry,
+}
+
+/// A cached file that an index has listed.
+#[derive(Debug, Deserialize)]
+pub struct ListedFile {
+    /// The id of its record.
+    pub id: String,
+    /// Its package.
+    pub name: String,
+    /// Its version.
+    pub version: String,
+    /// Its name.
+    pub file_path: String,
+    /// The time since which the index lacks it.
+    pub removed_at: Option<Timestamp>,
+}
+
+/// Returns the form in which versions are compared. File names of system packages have no epoch.
+pub(crate) fn version_key(version: &str) -> String {
+    let rest = match version.split_once(':') {
+        Some((epoch, rest)) if epoch.parse::<u32>().is_ok() => rest,
+        _ => version,
+    };
+    search_text(rest).to_lowercase()
+}
+
+pub(crate) fn name_key(name: &str) -> String {
+    search_text(name).to_lowercase()
+}
+
+impl Upstreams {
+    /// Records that fetched content belongs to a package's version, and returns whether a probe found
+    /// it removed. A failure is only logged, since the content can still be served.
+    #[boxed::future]
+    pub async fn record_file(
+        self: &Arc<Self>,
+        (remote, fetch): (&Remote, &Fetch),
+        (name, version): (&str, &str),
+        tracking: Tracking<'_>,
+    ) -> bool {
+        if name.len().max(version.len()) > MAX_COORDINATE_BYTES {
+            return false;
+        }
+        let recorded = self.try_record((remote, fetch), (name, version), tracking);
+        let is_removed = recorded.await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "the version of a cached file was not recorded");
+            false
+        });
+        is_removed && matches!(tracking, Tracking::Probe)
+    }
+
+    async fn try_record(
+        self: &Arc<Self>,
+        (remote, fetch): (&Remote, &Fetch),
+        (name, version): (&str, &str),
+        tracking: Tracking<'_>,
+    ) -> Result<bool, UpstreamError> {
+        let (db, scope) = (&self.registry.db, &remote.scope);
+        let (listing, file, document) = match tracking {
+            Tracking::Index {
+                listing,
+                file,
+                document,
+            } => (scope.entry_id(listing), file, document),
+            Tracking::Probe | Tracking::Entry => (String::new(), "", ""),
+        };
+        let (entry, now) = (scope.entry_id(&fetch.locate(remote)?.1), db.now());
+        let id = scope.entry_id(&format!("{entry} {listing} {name} {version}"));
+        // An upstream can replace a file, whose record then needs the new hashes.
+        let digest = scope.entry_id(document);
+        let memo = (format!("{id}{digest}"), remote.updated);
+        if let Some((is_removed, _)) = self.recorded.get(&memo).filter(|it| now < it.1) {
+            return Ok(is_removed);
+        }
+        let find =
+            "SELECT checked, removed_at FROM registry_cached_files WHERE id = $1 AND digest = $2";
+        let found: Option<(Timestamp, Option<Timestamp>)> =
+            db.fetch_optional(sql!(find, id, digest)).await?;
+        let is_due = found.is_none_or(|(checked, _)| checked.plus(RECORD_CHECK_INTERVAL) <= now);
+        if is_due {
+            db.execute(sql!(
+                "INSERT INTO registry_cached_files (id, scope, entry_id, name, name_key, version, version_key, \
+                 listing_hash, file_path, document, digest, checked) \
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) ON CONFLICT (id) DO UPDATE \
+                 SET document = excluded.document, digest = excluded.digest, checked = excluded.checked",
+                id, scope.id, entry, search_text(name), name_key(name), search_text(version),
+                version_key(version), listing, search_text(file), document, digest, now,
+            ))
+            .await?;
+        }
+        let (is_removed, until) = (
+            found.is_some_and(|it| it.1.is_some()),
+            now.plus(RECORD_MEMORY),
+        );
+        self.recorded.insert(memo.clone(), (is_removed, until));
+        if is_due && found.is_some() && matches!(tracking, Tracking::Probe) {
+            let (this, remote, fetch) = (Arc::clone(self), remote.clone(), fetch.clone());
+            let task = async move {
+                match this.probe(&remote, &fetch, id).await {
+                    Ok(is_removed) => this.recorded.insert(memo, (is_removed, until)),
+                    Err(error) => tracing::debug!(%error, "a cached file was not checked"),
+                }
+            };
+            let tasks = &self.registry.state.runtime.tasks;
+            tasks.spawn("upstream probe", Box::pin(task));
+        }
+        Ok(is_removed)
+    }
+
+    /// Asks whether the upstream has removed a file, and records the result.
+    async fn probe(
+        self: &Arc<Self>,
+        remote: &Remote,
+        fetch: &Fetch,
+        id: String,
+    ) -> Result<bool, UpstreamError> {
+        let (url, key) = fetch.locate(remote)?;
+        let read = Read {
+            upstreams: Arc::clone(self),
+            remote: remote.clone(),
+            fetch: fetch.clone(),
+            url,
+            key,
+        };
+        let mut request = read.request(None).await?;
+        request.method = Method::HEAD;
+        let is_removed = match read.send(request).await?.status() {
+            StatusCode::OK => false,
+            StatusCode::NOT_FOUND | StatusCode::GONE => true,
+            status => return Err(remote.failed(format!("it responded with {status}"))),
+        };
+        self.mark_removed(&[id], is_removed).await?;
+        Ok(is_removed)
+    }
+
+    /// Returns the cached files that an index has listed, the most recently used first.
+    #[boxed::future]
+    pub async fn listed_files(
+        &self,
+        remote: &Remote,
+        listing: &str,
+    ) -> Result<Vec<ListedFile>, UpstreamError> {
+        let query = sql!(
+            "SELECT f.id, f.name, f.version, f.file_path, f.removed_at FROM registry_cached_files f \
+             JOIN registry_cache c ON c.id = f.entry_id WHERE f.listing_hash = $1 \
+             ORDER BY f.checked DESC, f.id LIMIT $2",
+            remote.scope.entry_id(listing),
+            MAX_LISTED_FILES,
+        );
+        Ok(self.registry.db.fetch_all(query).await?)
+    }
+
+    /// Returns the ids and documents of a few [`ListedFile`]s.
+    #[boxed::future]
+    pub async fn file_documents(
+        &self,
+        ids: &[String],
+    ) -> Result<Vec<(String, String)>, UpstreamError> {
+        let query = SqlBuilder::new(sql!("SELECT id, document FROM registry_cached_files"))
+            .push_in("WHERE id", ids)
+            .build();
+        Ok(self.registry.db.fetch_all(query).await?)
+    }
+
+    /// Records that the upstream has removed files, or has them again.
+    #[boxed::future]
+    pub async fn mark_removed(
+        &self,
+        ids: &[String],
+        is_removed: bool,
+    ) -> Result<(), UpstreamError> {
+        let db = &self.registry.db;
+        for ids in ids.chunks(EXPIRY_ROWS as usize) {
+            let update = SqlBuilder::new(sql!("UPDATE registry_cached_files SET"))
+                .push(match is_removed {
+                    true => sql!("removed_at = coalesce(removed_at, $1)", db.now()),
+                    false => sql!("removed_at = NULL"),
+                })
+                .push_in("WHERE id", ids)
+                .build();
+            db.execute(update).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The job that removes the records whose cache entries are gone.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct ExpireRecords {}
+
+impl Job for ExpireRecords {
+    const NAME: &'static str = "registry.expire_cached_files";
+}
+
+impl ExpireRecords {
+    pub(crate) async fn run(upstreams: Arc<Upstreams>, _: Self) -> Result<Progress, JobError> {
+        let db = &upstreams.registry.db;
+        // A newer record may be that of a running download, or one that a frontend remembers.
+        let age = 2000 * RECORD_CHECK_INTERVAL.as_secs();
+        let before = Timestamp(db.now().millis().saturating_sub(age));
+        let due = "SELECT f.id FROM registry_cached_files f WHERE f.checked < $1 \
+             AND NOT EXISTS (SELECT 1 FROM registry_cache c WHERE c.id = f.entry_id) LIMIT $2";
+        let ids: Vec<String> = db.fetch_all(sql!(due, before, EXPIRY_ROWS)).await?;
+        if !ids.is_empty() {
+            let delete = sql!(
+                "DELETE FROM registry_cached_files WHERE checked < $1",
+                before
+            );
+            let delete = SqlBuilder::new(delete).push_in("AND id", &ids).build();
+            db.execute(delete).await?;
+        }
+        Ok(Progress::more_if(!ids.is_empty()))
+    }
+}
