@@ -113,7 +113,7 @@ fn select(columns: &str, owners: &Owners, package_type: &str) -> SqlBuilder {
 }
 
 /// Selects `columns` from the live packages `p` of a type that the viewer sees.
-fn select_visible(
+pub(crate) fn select_visible(
     columns: &str,
     viewer: &Viewer,
     (owners, package_type): (&Owners, &str),

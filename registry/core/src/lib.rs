@@ -28,6 +28,7 @@ mod migration;
 mod module;
 mod package;
 pub mod pages;
+mod paths;
 mod permission;
 mod publish;
 mod publish_policy;

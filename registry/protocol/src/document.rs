@@ -28,6 +28,8 @@ pub struct Document {
     etag: String,
     headers: HeaderMap,
     gzipped: Option<Bytes>,
+    /// The size of the content, if `body` is its Zstandard form.
+    decompressed_size: Option<u64>,
 }
 
 impl Document {
@@ -41,6 +43,15 @@ impl Document {
             etag,
             headers,
             gzipped: None,
+            decompressed_size: None,
+        }
+    }
+
+    /// Creates a document of `size` bytes that is kept compressed, and unpacked for each response.
+    pub fn from_zstd(content_type: &'static str, compressed: Bytes, size: u64) -> Self {
+        Self {
+            decompressed_size: Some(size),
+            ..Self::new(content_type, compressed)
         }
     }
 
@@ -105,7 +116,7 @@ impl Document {
         let is_text = ["text/", "json", "xml", "yaml"]
             .iter()
             .any(|it| self.content_type.contains(it));
-        if is_text && self.body.len() >= GZIP_FROM_BYTES {
+        if is_text && self.decompressed_size.is_none() && self.body.len() >= GZIP_FROM_BYTES {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
             self.gzipped = encoder
                 .write_all(&self.body)
@@ -171,6 +182,9 @@ impl Context {
 
     #[boxed::future]
     pub(crate) async fn send(&self, document: &Document) -> Result<Response> {
+        if let Some(size) = document.decompressed_size {
+            return self.send_decompressed(document, &document.etag, size).await;
+        }
         let request = &self.parts.headers;
         let wants_gzip = self
             .header(header::ACCEPT_ENCODING)

@@ -310,7 +310,7 @@ impl Context {
     }
 
     /// Returns the request's path for an upstream. It cannot leave the upstream's address.
-    fn upstream_path(&self) -> Result<String> {
+    pub(crate) fn upstream_path(&self) -> Result<String> {
         let is_plain = |segment: &String| {
             !matches!(segment.as_str(), "." | "..") && !segment.contains(['/', '\\'])
         };

@@ -1,0 +1,198 @@
+//! Indexes of hundreds of megabytes, which are parsed and sent as streams and kept compressed.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Cursor, Read, Seek, Write};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use axum::body::Body;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use frontend_core::request::{part, set_file_policies};
+use futures_util::stream;
+use http::{HeaderMap, HeaderValue, header};
+use runtime::Timestamp;
+
+use crate::limits::BLOCK_BYTES;
+use crate::server::{Fingerprint, Weighed};
+use crate::{Blob, BlobId, Context, Document, Error, Fetch, Result, Upstream};
+
+/// The largest such index of an upstream, as it is transferred. It waits in the cache directory.
+const MAX_LARGE_INDEX_BYTES: u64 = 2 << 30;
+
+/// A type's compact form of an upstream's index.
+pub trait LargeIndex: Sized + Send + Sync + 'static {
+    /// Parses the document. It runs on another thread.
+    fn parse(input: &mut dyn BufRead) -> Result<Self>;
+
+    /// Returns an estimate of its memory.
+    fn bytes(&self) -> usize;
+}
+
+/// A parsed index with the digest of its document.
+#[derive(Debug)]
+pub struct ParsedIndex<T> {
+    /// The digest.
+    pub digest: BlobId,
+    /// The index.
+    pub index: T,
+}
+
+impl<T: LargeIndex> Weighed for ParsedIndex<T> {
+    fn bytes(&self) -> usize {
+        self.index.bytes()
+    }
+}
+
+impl Upstream {
+    /// Returns the id of the remote.
+    pub fn remote_id(&self) -> i64 {
+        self.remote.id.0
+    }
+
+    /// Returns the index at the first of `locations` that the upstream has. It is parsed once for
+    /// all requests until its document changes.
+    pub async fn large_index<T: LargeIndex>(
+        &self,
+        locations: &[String],
+    ) -> Result<Option<Arc<ParsedIndex<T>>>> {
+        let Some(blob) = self.first_document(locations).await? else {
+            return Ok(None);
+        };
+        let (remote, digest) = (&self.remote, blob.digest);
+        let key = Fingerprint::of(("large index", remote.id, locations));
+        loop {
+            let parse = async {
+                let mut input = BufReader::new(self.copy_to_file(&blob).await?);
+                let index = self.blocking(move || T::parse(&mut input)).await;
+                let index = index.map_err(|error| remote.failed(error))?;
+                Ok(ParsedIndex { digest, index })
+            };
+            let parsed = self.server.cached(key, parse).await?;
+            if parsed.digest == digest {
+                return Ok(Some(parsed));
+            }
+            self.server.forget(key, &parsed);
+        }
+    }
+
+    #[boxed::future]
+    async fn first_document(&self, locations: &[String]) -> Result<Option<Blob>> {
+        let (upstreams, mut failure) = (&self.server.upstreams, None);
+        for fetch in locations.iter().map(Fetch::index) {
+            // During an outage, a later location may be the one that is cached.
+            if failure.is_some() && !upstreams.is_cached(&self.remote, &fetch).await? {
+                continue;
+            }
+            let found = upstreams
+                .fetch(&self.remote, &fetch)
+                .await
+                .unwrap_or_else(|error| {
+                    failure = Some(error);
+                    None
+                });
+            let blob = found.as_ref().map(|entry| entry.blob);
+            (self.reads.lock().unwrap_or_else(PoisonError::into_inner)).push((fetch, found));
+            if blob.is_some() {
+                return Ok(blob);
+            }
+        }
+        failure.map_or(Ok(None), |error| Err(error.into()))
+    }
+
+    #[boxed::future]
+    async fn copy_to_file(&self, blob: &Blob) -> Result<File> {
+        if blob.size > MAX_LARGE_INDEX_BYTES {
+            return Err(self
+                .remote
+                .failed(Error::too_large("its index", MAX_LARGE_INDEX_BYTES))
+                .into());
+        }
+        let state = &self.server.registry.state;
+        let directory = state.git.config.cache_directory.clone();
+        let mut file = self
+            .blocking(|| tempfile::tempfile_in(directory).map_err(Error::internal))
+            .await?;
+        let mut reader = state.forge.blobs.read(blob, 0..blob.size);
+        while let Some(block) = reader.next().await? {
+            let append = move || {
+                file.write_all(&block)
+                    .map(|()| file)
+                    .map_err(Error::internal)
+            };
+            file = self.blocking(append).await?;
+        }
+        file.rewind().map_err(Error::internal)?;
+        Ok(file)
+    }
+}
+
+impl Context {
+    /// Returns each remote's id with its [`Upstream::large_index`], if it has one.
+    pub async fn large_indexes<T: LargeIndex>(
+        &self,
+        locations: &[String],
+    ) -> Result<Vec<(i64, Arc<ParsedIndex<T>>)>> {
+        let mut indexes = Vec::new();
+        for remote in &self.source.remotes {
+            let upstream = Upstream {
+                server: Arc::clone(&self.server),
+                remote: remote.clone(),
+                reads: Mutex::default(),
+            };
+            let _permit = self.admit_expensive().await?;
+            let index = Box::pin(upstream.large_index(locations)).await?;
+            indexes.extend(index.map(|index| (remote.id.0, index)));
+        }
+        Ok(indexes)
+    }
+
+    /// Returns the latest time of publishing that the minimum age allows, and a test for the names
+    /// that are exempt from it.
+    pub fn age_cutoff(&self) -> (Option<Timestamp>, impl Fn(&str) -> bool + Send + use<>) {
+        let (policy, now) = (self.source.policy.clone(), self.now());
+        (policy.cutoff(now), move |name: &str| {
+            policy.cutoff_of(name, now).is_none()
+        })
+    }
+
+    /// Responds with a [`Document::from_zstd`], whole or as 304.
+    #[boxed::future]
+    pub(crate) async fn send_decompressed(
+        &self,
+        document: &Document,
+        tag: &str,
+        size: u64,
+    ) -> Result<Response> {
+        let (mut request, mut headers) = (self.parts.headers.clone(), HeaderMap::new());
+        request.remove(header::RANGE);
+        let (status, range) = part(&request, tag, size, &mut headers);
+        headers.remove(header::ACCEPT_RANGES);
+        set_file_policies(&mut headers);
+        if range.is_none() {
+            return Ok((status, headers).into_response());
+        }
+        headers.insert(
+            header::CONTENT_TYPE,
+            HeaderValue::from_static(document.content_type),
+        );
+        headers.insert(header::CONTENT_LENGTH, size.into());
+        let permit = self.admit_expensive().await?;
+        let decoder = zstd::Decoder::with_buffer(Cursor::new(document.body.clone()));
+        let start = (Arc::clone(&self.server), decoder.map_err(Error::internal)?);
+        let blocks = stream::try_unfold(start, |(server, mut decoder)| async move {
+            let read = server.blocking(move || {
+                let mut block = Vec::new();
+                (&mut decoder)
+                    .take(BLOCK_BYTES as u64)
+                    .read_to_end(&mut block)
+                    .map_err(Error::internal)?;
+                Ok((Bytes::from(block), decoder))
+            });
+            let (block, decoder) = read.await.map_err(|it| io::Error::other(it.message))?;
+            Ok::<_, io::Error>((!block.is_empty()).then_some((block, (server, decoder))))
+        });
+        let body =
+            permit.hold_while_streaming(&self.registry().state.runtime, Body::from_stream(blocks));
+        Ok((headers, body).into_response())
+    }
+}
