@@ -1,8 +1,10 @@
-//! Package types of operating systems: apk, Debian, Homebrew, pacman, RPM and winget.
+//! Package types for any software: apk, conda, Debian, Homebrew, pacman, RPM, winget and generic files.
 
 mod alpine;
 mod arch;
+mod conda;
 mod debian;
+mod generic;
 mod homebrew;
 mod rpm;
 mod winget;
@@ -13,7 +15,9 @@ use registry_protocol::Format;
 pub const ALL: &[&dyn Format] = &[
     &alpine::Alpine,
     &arch::Arch,
+    &conda::Conda,
     &debian::Debian,
+    &generic::Generic,
     &homebrew::Homebrew,
     &rpm::Rpm,
     &winget::Winget,

@@ -24,6 +24,11 @@ pub(super) const TYPES: &[Clients] = &[
         ..NONE
     },
     Clients {
+        names: &["conda", "mamba"],
+        conda: &["conda=26.7.3", "micromamba=2.9.0"],
+        ..NONE
+    },
+    Clients {
         names: &["debian", "apt"],
         debian: &[
             ("apt-utils", "/usr/bin/apt-ftparchive"),
@@ -31,6 +36,11 @@ pub(super) const TYPES: &[Clients] = &[
             ("xz-utils", "/usr/bin/xz"),
             GPG,
         ],
+        ..NONE
+    },
+    Clients {
+        names: &["generic", "raw"],
+        conda: &["gradle=9.3.1"],
         ..NONE
     },
     Clients {

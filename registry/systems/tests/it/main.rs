@@ -4,8 +4,10 @@
 
 mod alpine;
 mod arch;
+mod conda;
 mod debian;
 mod distro;
+mod generic;
 mod homebrew;
 mod rpm;
 mod winget;

@@ -107,12 +107,14 @@ pub async fn deleted_versions_disappear_and_can_be_restored<F: Fixture>(formats:
     );
     assert_eq!(offered::<F>(&h, &base, WORD).await, ["1.0.0"]);
     expect(404, h.get(&download).await);
-    h.assert_refused(
-        F::sample(&base, WORD, "2.0.0", "other").request,
-        409,
-        "already exists",
-    )
-    .await;
+    if !F::HAS_REPLACEABLE_FILES {
+        h.assert_refused(
+            F::sample(&base, WORD, "2.0.0", "other").request,
+            409,
+            "already exists",
+        )
+        .await;
+    }
 
     expect(
         204,
@@ -285,7 +287,10 @@ pub async fn private_packages_are_hidden_and_public_files_are_cacheable<F: Fixtu
     let response = expect(200, anonymous(&public).await);
     assert_eq!(
         response.header("cache-control"),
-        Some("public, max-age=31536000, immutable")
+        Some(match F::HAS_REPLACEABLE_FILES {
+            true => "private, no-cache",
+            false => "public, max-age=31536000, immutable",
+        })
     );
     assert_eq!(response.body, content);
 }

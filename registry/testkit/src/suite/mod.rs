@@ -26,6 +26,9 @@ pub trait Fixture {
     /// The path of the key that signs a registry's indexes, if a remote needs it.
     const KEY_PATH: Option<&'static str> = None;
 
+    /// Whether an address can get other content, by an overwrite or after a deletion.
+    const HAS_REPLACEABLE_FILES: bool = false;
+
     /// Returns the stored package name for a word such as `demo-lib`.
     fn name(word: &str) -> String {
         word.to_owned()

@@ -1,0 +1,84 @@
+//! Conda channels, for conda, mamba and micromamba.
+
+mod index;
+mod json_stream;
+mod names;
+mod package;
+mod routes;
+mod upstream;
+mod version;
+
+use std::cmp::Ordering;
+
+use async_trait::async_trait;
+use axum::response::Response;
+use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+
+#[derive(Debug)]
+pub(crate) struct Conda;
+
+#[async_trait]
+impl Format for Conda {
+    fn name(&self) -> &'static str {
+        "conda"
+    }
+
+    fn title(&self) -> &'static str {
+        "Conda"
+    }
+
+    fn canonical_name(&self, name: &str) -> Result<String> {
+        name.split('/').try_for_each(names::check_name)?;
+        Ok(name.to_owned())
+    }
+
+    fn compare_versions(&self, a: &str, b: &str) -> Ordering {
+        version::compare(a, b)
+    }
+
+    fn is_prerelease(&self, version: &str) -> bool {
+        version::is_prerelease(version)
+    }
+
+    async fn handle(&self, context: &Context) -> Result<Response> {
+        routes::handle(context).await
+    }
+
+    fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
+        let package = setup
+            .package
+            .filter(|(_, it)| names::is_version(&it.version));
+        let (name, version) = package.map_or(("NAME", "VERSION"), |(name, it)| (name, &it.version));
+        let (url, name) = match name.rsplit_once('/') {
+            Some((channel, name)) => (format!("{}/{channel}", setup.url), name),
+            None => (setup.url.to_owned(), name),
+        };
+        // Clients expand the variable when they read their configuration.
+        let channel = match setup.is_private {
+            true => url.replacen("://", "://token:${DEVFLOW_TOKEN}@", 1),
+            false => url.clone(),
+        };
+        vec![
+            Instruction::file(
+                "Set up",
+                "~/.condarc",
+                format!("channel_priority: strict\nchannels:\n  - {channel}\n"),
+            ),
+            Instruction::commands("Install", format!("conda install '{name}=={version}'")),
+            Instruction::commands(
+                "Publish",
+                format!(
+                    "curl --fail-with-body --user \"token:$DEVFLOW_TOKEN\" --upload-file {name}-VERSION-BUILD.conda {url}/"
+                ),
+            ),
+        ]
+    }
+
+    fn public_upstream(&self) -> Option<&'static str> {
+        Some("https://conda.anaconda.org/conda-forge")
+    }
+
+    async fn fetch_catalog(&self, upstream: &Upstream, section: &str) -> Result<Vec<PackageIndex>> {
+        upstream::fetch(upstream, section).await
+    }
+}
