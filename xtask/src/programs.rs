@@ -30,6 +30,9 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if let Some((_, names)) = arguments.split_first().filter(|(first, _)| *first == "web") {
         return web_clients(names);
     }
+    if arguments.first().is_some_and(|first| first == "proxy") {
+        return crate::proxy_clients::run(&arguments[1..]);
+    }
     if arguments == ["sso"] {
         return sso_clients();
     }
