@@ -55,3 +55,6 @@ pub(crate) const MAX_TAG_HISTORY: usize = 100;
 
 /// The entries of an upstream's index that are dated by it.
 pub(crate) const MAX_DATED_ENTRIES: usize = 100;
+
+/// The most blobs of an upstream's manifest that are purged with it.
+pub(crate) const MAX_RECORDED_BLOBS: usize = 128;

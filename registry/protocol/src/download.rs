@@ -7,7 +7,7 @@ use frontend_core::admission::Cost;
 use frontend_core::request::set_file_policies;
 use http::{HeaderValue, Method, StatusCode, header};
 use platform_blobs::Blob;
-use registry_upstream::{Cached, Remote};
+use registry_upstream::{Cached, Remote, Tracking};
 
 use crate::limits::SMALL_DOWNLOAD_BYTES;
 use crate::metrics::ByType;
@@ -35,6 +35,7 @@ impl Context {
         version: &str,
         file: &ReleaseFile,
     ) -> Result<Response> {
+        self.resolution().version = Some(version.to_owned());
         let mut key = String::new();
         if let FileSource::Upstream(location) = &file.source
             && let Some((address, _)) = location.split_once('?')
@@ -130,25 +131,23 @@ impl Context {
         freshness: Freshness,
         key: String,
     ) -> Result<Blob> {
-        match (&file.source, &package.origin) {
-            (FileSource::Stored(blob, ..), _) => Ok(*blob),
-            (FileSource::Upstream(location), Origin::Remote(remote)) => {
-                let fetch = Fetch {
-                    freshness,
-                    key,
-                    ..Fetch::file(location, file.checksums.clone())
-                };
-                let found = self.fetch(remote, &fetch).await?;
-                Ok(found
-                    .ok_or_else(|| {
-                        Error::not_found(format!("the upstream has no file {}", file.name))
-                    })?
-                    .blob)
-            }
-            (FileSource::Upstream(_), Origin::Local(_)) => {
-                Err(Error::internal("a local file has no blob"))
-            }
-        }
+        let location = match &file.source {
+            FileSource::Stored(blob, ..) => return Ok(*blob),
+            FileSource::Upstream(location) => location,
+        };
+        let admitted = Box::pin(self.admit_file(package, file)).await?;
+        let fetch = Fetch {
+            freshness,
+            key,
+            keeps_removed: admitted.remote.keeps_removed(),
+            ..Fetch::file(location, file.checksums.clone())
+        };
+        let found = self.fetch(admitted.remote, &fetch).await?;
+        let found = found
+            .ok_or_else(|| Error::not_found(format!("the upstream has no file {}", file.name)))?;
+        self.note_file(&admitted, &fetch, found.removed.is_some())
+            .await;
+        Ok(found.blob)
     }
 
     /// Whether the address is a remote, for which [`mirror`](Self::mirror) works.
@@ -167,15 +166,18 @@ impl Context {
     #[boxed::future]
     pub async fn mirror(&self, freshness: Freshness, expected: Checksums) -> Result<Response> {
         let remote = self.source.remotes.first().filter(|_| self.is_mirror());
+        let remote = remote.ok_or_else(|| self.unknown_route())?;
+        let admitted = self.admit_path(remote).await?;
         let fetch = Fetch {
             freshness,
+            keeps_removed: admitted.is_kept(),
             ..Fetch::file(self.upstream_path()?, expected)
         };
-        let found = self
-            .fetch(remote.ok_or_else(|| self.unknown_route())?, &fetch)
-            .await?;
+        let found = self.fetch(remote, &fetch).await?;
         let found =
             found.ok_or_else(|| Error::not_found("the upstream does not have this file"))?;
+        self.note_file(&admitted, &fetch, found.removed.is_some())
+            .await;
         self.send_blob(&found.blob, freshness == Freshness::Immutable)
             .await
     }
@@ -218,17 +220,18 @@ impl Context {
             return Err(missing());
         };
         let path = self.upstream_sibling(file_name)?;
+        let (is_merged, mut failure) = (self.merges(&name), None);
         for (position, remote) in self.source.remotes.iter().enumerate() {
-            let mut fetch = Fetch {
-                freshness,
-                ..Fetch::index(&path)
+            let found = match self.file_in(remote, &path, freshness, has_sha1).await {
+                Err(error) if is_merged && error.status.is_server_error() => {
+                    failure.get_or_insert(error);
+                    continue;
+                }
+                found => found?,
             };
-            if has_sha1 {
-                fetch.expected.sha1 = self.announced_sha1(remote, &fetch).await?;
-            }
-            let Some(found) = self.fetch(remote, &fetch).await? else {
-                // A name belongs to the first remote that has it, with all its files.
-                if position + 1 < self.source.remotes.len() {
+            let Some(found) = found else {
+                // Unless it is merged, a name belongs to the first remote that has it.
+                if !is_merged && position + 1 < self.source.remotes.len() {
                     let listing = Box::pin(self.listing(remote, Subject::Package(&name))).await?;
                     if !listing.packages.is_empty() {
                         break;
@@ -254,7 +257,32 @@ impl Context {
             };
             return Ok((package, file));
         }
-        Err(missing())
+        Err(failure.unwrap_or_else(missing))
+    }
+
+    /// Looks for a file of the requested version in one remote.
+    async fn file_in(
+        &self,
+        remote: &Remote,
+        path: &str,
+        freshness: Freshness,
+        has_sha1: bool,
+    ) -> Result<Option<Cached>> {
+        let admitted = self.admit_path(remote).await?;
+        let mut fetch = Fetch {
+            freshness,
+            keeps_removed: remote.keeps_removed(),
+            ..Fetch::index(path)
+        };
+        if has_sha1 {
+            fetch.expected.sha1 = self.announced_sha1(remote, &fetch).await?;
+        }
+        let found = self.fetch(remote, &fetch).await?;
+        if let Some(found) = &found {
+            self.note_file(&admitted, &fetch, found.removed.is_some())
+                .await;
+        }
+        Ok(found)
     }
 
     /// Like [`upstream_file`](Self::upstream_file) for an index, which has no minimum age. Returns
@@ -267,15 +295,26 @@ impl Context {
         limit: u64,
     ) -> Result<Vec<Bytes>> {
         let (blobs, mut contents) = (&self.registry().state.forge.blobs, Vec::new());
+        let mut failure = None;
         if let Lookup::Upstream(_) = self.look_up(name).await? {
             let fetch = Fetch::index(self.upstream_sibling(file_name)?);
             for remote in &self.source.remotes {
-                if let Some(found) = self.fetch(remote, &fetch).await? {
-                    contents.push(blobs.read_to_bytes(&found.blob, limit).await?);
+                match self.fetch(remote, &fetch).await {
+                    Ok(Some(found)) => {
+                        contents.push(blobs.read_to_bytes(&found.blob, limit).await?)
+                    }
+                    Ok(None) => {}
+                    Err(error) if self.merges(name) && self.format.resolves_by_version() => {
+                        self.resolution().is_incomplete = true;
+                        failure = Some(error);
+                    }
+                    Err(error) => return Err(error),
                 }
             }
         }
-        Ok(contents)
+        failure
+            .filter(|_| contents.is_empty())
+            .map_or(Ok(contents), Err)
     }
 
     /// Returns the hash in the `.sha1` file beside an upstream's file, or `""` if there is none.
@@ -289,6 +328,13 @@ impl Context {
         let Some(found) = found.filter(|it| it.blob.size <= SMALL_DOWNLOAD_BYTES) else {
             return Ok(String::new());
         };
+        // The checksum is purged with its version, which the upstream may have replaced.
+        if let Some((name, version)) = self.format.version_at(&self.path()) {
+            let upstreams = &self.server.upstreams;
+            upstreams
+                .record_file((remote, &fetch), (&name, &version), Tracking::Entry)
+                .await;
+        }
         let blobs = &self.registry().state.forge.blobs;
         let content = blobs
             .read_to_bytes(&found.blob, SMALL_DOWNLOAD_BYTES)

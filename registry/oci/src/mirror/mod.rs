@@ -5,7 +5,9 @@
 //! gives the reasons for each rule.
 
 mod age;
+mod merge;
 mod remote;
+mod versions;
 
 use axum::response::Response;
 use domain::Viewer;
@@ -222,17 +224,20 @@ impl Pull<'_> {
         remotes: &[Remote],
         name: &str,
     ) -> Result<Option<Response>, OciError> {
-        let mut policy = Policy::default();
+        let (mut policy, mut images) = (Policy::default(), Vec::new());
+        for remote in remotes {
+            images.push(RemoteImage::new(self.context, remote, name)?);
+        }
         if let Settings::Virtual(settings) = &named.settings {
-            let found = self.find_member_image(settings, name).await?;
+            policy = Policy::of(settings);
+            if policy.merges(name) || images.iter().any(|image| policy.merges(&image.name)) {
+                images.retain(|image| policy.allows(&image.name));
+                return Box::pin(self.serve_merged(settings, name, (&images, &policy))).await;
+            }
+            let (found, ..) = self.find_member_image(settings, name).await?;
             if found.is_taken {
                 return self.serve_member_image(settings, found).await;
             }
-            policy = Policy::of(settings);
-        }
-        let mut images = Vec::new();
-        for remote in remotes {
-            images.push(RemoteImage::new(self.context, remote, name)?);
         }
         // Of two spellings, such as `alpine` and `library/alpine`, only the upstream's is matched.
         images.retain(|image| policy.allows(&image.name));
@@ -249,24 +254,25 @@ impl Pull<'_> {
     }
 
     /// Finds an image of a virtual registry's owners, as `{image}` or as `{owner}/{image}`.
-    async fn find_member_image(
+    /// Returns the owners and the name by which it was looked up too.
+    async fn find_member_image<'n>(
         &self,
         settings: &VirtualSettings,
-        name: &str,
-    ) -> Result<NameMatches, OciError> {
-        let found = self
-            .find(&Owners::Ids(settings.owners.clone()), name)
-            .await?;
+        name: &'n str,
+    ) -> Result<(NameMatches, Owners, &'n str), OciError> {
+        let owners = Owners::Ids(settings.owners.clone());
+        let found = self.find(&owners, name).await?;
         let Some((owner, rest)) = name.split_once('/').filter(|_| !found.is_taken) else {
-            return Ok(found);
+            return Ok((found, owners, name));
         };
         let organizations = &self.context.state.forge.organizations;
         let namespace = organizations.follow_namespace_even_hidden(&Viewer::Anonymous, owner);
         Ok(match namespace.await?.map(|it| it.owner.id) {
             Some(id) if settings.owners.contains(&id) => {
-                self.find(&Owners::Ids(vec![id]), rest).await?
+                let owner = Owners::Ids(vec![id]);
+                (self.find(&owner, rest).await?, owner, rest)
             }
-            _ => found,
+            _ => (found, owners, name),
         })
     }
 

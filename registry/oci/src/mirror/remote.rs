@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http::{HeaderValue, header};
 use registry_core::Checksums;
-use registry_upstream::{Cached, Fetch, Policy, Remote};
+use registry_upstream::{Cached, Fetch, Policy, REMOVED_HEADER, Remote};
 use serde::Deserialize;
 
 use super::{LIBRARY, Pull};
@@ -60,6 +60,8 @@ pub(super) struct RemoteManifest {
     pub(super) entry: Cached,
     pub(super) digest: Digest,
     pub(super) parsed: Manifest,
+    /// Whether it came by a tag that the upstream has removed.
+    is_removed: bool,
 }
 
 #[derive(Deserialize)]
@@ -94,7 +96,12 @@ impl<'a> RemoteImage<'a> {
     }
 
     pub(super) async fn exists(&self) -> Result<bool, OciError> {
-        Ok(self.tags_after(None).await?.is_some())
+        // An image that the upstream has removed stays with the remote that has it cached.
+        let fetch = Fetch {
+            keeps_removed: self.remote.keeps_removed(),
+            ..self.tags_request(None)
+        };
+        Ok(self.read_tags(&fetch).await?.is_some())
     }
 
     /// Responds to a pull. `None` means that the upstream does not have the content.
@@ -106,6 +113,7 @@ impl<'a> RemoteImage<'a> {
         let (context, caller) = (self.context, &pull.caller);
         match pull.endpoint {
             Endpoint::Manifest(reference) => {
+                self.check_denied(reference).await?;
                 self.serve_manifest(pull, &reference.parse::<Reference>()?, policy)
                     .await
             }
@@ -134,17 +142,22 @@ impl<'a> RemoteImage<'a> {
             return Ok(None);
         };
         let (current, now) = (manifest.digest, self.context.registry.db.now());
+        let is_removed = manifest.is_removed;
         // Clients ask for a signature only once they have the image, so it would always be too new.
         let is_signature = matches!(reference, Reference::Tag(tag) if tag_subject(tag).is_some());
         if let Some(cutoff) = policy.cutoff_of(&self.name, now).filter(|_| !is_signature) {
             manifest = self.old_enough(reference, manifest, cutoff, policy).await?;
         }
+        Box::pin(self.check_manifest(reference, &manifest)).await?;
         let (blob, digest) = (&manifest.entry.blob, manifest.digest.to_string());
         let mut response = pull::serve(self.context, &pull.caller, blob, &digest).await?;
         let media_type = HeaderValue::from_static(manifest.parsed.media_type);
         response
             .headers_mut()
             .insert(header::CONTENT_TYPE, media_type);
+        if is_removed {
+            (response.headers_mut()).insert(REMOVED_HEADER, HeaderValue::from_static("true"));
+        }
         if manifest.digest != current {
             let warning = "299 - \"The tag has a newer image that is below the minimum age\"";
             (response.headers_mut()).insert(header::WARNING, HeaderValue::from_static(warning));
@@ -157,16 +170,10 @@ impl<'a> RemoteImage<'a> {
         &self,
         reference: &Reference,
     ) -> Result<Option<RemoteManifest>, OciError> {
-        let by_digest = |digest| self.by_digest("manifests", digest).accept(ACCEPT);
-        let fetch = match reference {
-            Reference::Tag(tag) => {
-                Fetch::index(format!("{}/manifests/{tag}", self.path)).accept(ACCEPT)
-            }
-            Reference::Digest(digest) => by_digest(digest),
-        };
-        let Some((entry, content)) = self.read(&fetch).await? else {
+        let Some((mut entry, content)) = self.read(&self.manifest_request(reference)).await? else {
             return Ok(None);
         };
+        let is_removed = entry.removed.take().is_some();
         let parsed = Manifest::parse(&content, Some(&entry.content_type));
         let parsed = parsed.map_err(|error| self.remote.failed(error))?;
         let (digest, entry) = match reference {
@@ -187,7 +194,19 @@ impl<'a> RemoteImage<'a> {
             entry,
             digest,
             parsed,
+            is_removed,
         }))
+    }
+
+    pub(super) fn manifest_request(&self, reference: &Reference) -> Fetch {
+        let fetch = match reference {
+            Reference::Tag(tag) => Fetch {
+                keeps_removed: self.remote.keeps_removed(),
+                ..Fetch::index(format!("{}/manifests/{tag}", self.path))
+            },
+            Reference::Digest(digest) => self.by_digest("manifests", digest),
+        };
+        fetch.accept(ACCEPT)
     }
 
     /// Returns the upstream's index unfiltered, which tells the client to apply its filter itself.
@@ -203,7 +222,7 @@ impl<'a> RemoteImage<'a> {
     }
 
     /// Reads all pages of tags. Upstreams cap their pages, so only one without a new tag is the last.
-    async fn tags(&self) -> Result<Option<BTreeSet<String>>, OciError> {
+    pub(super) async fn tags(&self) -> Result<Option<BTreeSet<String>>, OciError> {
         let Some(mut page) = self.tags_after(None).await? else {
             return Ok(None);
         };
@@ -231,9 +250,17 @@ impl<'a> RemoteImage<'a> {
     }
 
     async fn tags_after(&self, last: Option<&str>) -> Result<Option<Vec<String>>, OciError> {
+        self.read_tags(&self.tags_request(last)).await
+    }
+
+    fn tags_request(&self, last: Option<&str>) -> Fetch {
         let last = last.map(|tag| format!("&last={tag}")).unwrap_or_default();
         let location = format!("{}/tags/list?n={UPSTREAM_TAGS_PER_PAGE}{last}", self.path);
-        let Some((_, content)) = self.read(&Fetch::index(location)).await? else {
+        Fetch::index(location)
+    }
+
+    async fn read_tags(&self, fetch: &Fetch) -> Result<Option<Vec<String>>, OciError> {
+        let Some((_, content)) = self.read(fetch).await? else {
             return Ok(None);
         };
         let list = serde_json::from_slice::<TagList>(&content);
@@ -243,7 +270,7 @@ impl<'a> RemoteImage<'a> {
         Ok(Some(tags))
     }
 
-    fn by_digest(&self, endpoint: &str, digest: &Digest) -> Fetch {
+    pub(super) fn by_digest(&self, endpoint: &str, digest: &Digest) -> Fetch {
         let mut expected = Checksums::default();
         match digest {
             Digest::Sha256(hash) => expected.sha256 = hex::encode(hash),
