@@ -154,9 +154,9 @@ impl Package {
 
 impl PackageKey {
     /// Whether an owner may have names that differ only in `-`, `_` and `.`. Ordinary npm projects
-    /// depend on both `object.assign` and `object-assign`.
+    /// depend on both `object.assign` and `object-assign`, and generic names are any directories.
     pub(crate) fn allows_similar_names(&self) -> bool {
-        self.package_type == "npm"
+        matches!(self.package_type.as_str(), "npm" | "generic")
     }
 
     /// Whether the name is `app`, `app/…` or `@scope/app` for the repository `app`.

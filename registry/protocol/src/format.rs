@@ -77,6 +77,12 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
+    /// Whether catalogs are [large](crate::LargeIndex). The section `SECTION` then has versions
+    /// without files, and `SECTION/NAME` has one of its packages with the files.
+    fn has_large_catalogs(&self) -> bool {
+        false
+    }
+
     /// The state in which clients install a version that they name, but otherwise avoid it. Cached
     /// versions get it when their upstream removes them.
     fn removed_state(&self) -> Option<VersionState> {

@@ -14,6 +14,7 @@ use runtime::Timestamp;
 
 use crate::limits::BLOCK_BYTES;
 use crate::server::{Fingerprint, Weighed};
+use crate::upstream::Subject;
 use crate::{Blob, BlobId, Context, Document, Error, Fetch, Result, Upstream};
 
 /// The largest such index of an upstream, as it is transferred. It waits in the cache directory.
@@ -127,6 +128,17 @@ impl Upstream {
 }
 
 impl Context {
+    /// Returns the whole index that a subject reads, and the package if it reads one of a large catalog.
+    pub(crate) fn split_subject<'a>(&self, subject: Subject<'a>) -> (Subject<'a>, Option<&'a str>) {
+        if let Subject::Catalog(section) = subject
+            && self.format.has_large_catalogs()
+            && let Some((whole, name)) = section.split_once('/')
+        {
+            return (Subject::Catalog(whole), Some(name));
+        }
+        (subject, None)
+    }
+
     /// Returns each remote's id with its [`Upstream::large_index`], if it has one.
     pub async fn large_indexes<T: LargeIndex>(
         &self,

@@ -146,7 +146,9 @@ impl Context {
         packages: &mut Vec<PackageIndex>,
     ) -> Result<RemovedFiles> {
         let upstreams = &self.server.upstreams;
-        let cached = upstreams.listed_files(remote, &subject.key()).await?;
+        let (whole, only) = self.split_subject(subject);
+        let lists_files = only.is_some() || !self.format.has_large_catalogs();
+        let cached = upstreams.listed_files(remote, &whole.key(), only).await?;
         if cached.is_empty() {
             return Ok(RemovedFiles::new());
         }
@@ -162,14 +164,16 @@ impl Context {
                 let mut releases = packages[*at].releases.iter();
                 releases.any(|it| {
                     it.version == listed.version
-                        && (listed.file_path.is_empty() || it.file(&listed.file_path).is_some())
+                        && (!lists_files
+                            || listed.file_path.is_empty()
+                            || it.file(&listed.file_path).is_some())
                 })
             })
         });
         for (files, is_removed) in [(&present, false), (&missing, true)] {
             let changed = files
                 .iter()
-                .filter(|it| it.removed_at.is_some() != is_removed);
+                .filter(|it| it.removed_at.is_some() != is_removed && (lists_files || is_removed));
             let changed = Vec::from_iter(changed.map(|it| it.id.clone()));
             upstreams.mark_removed(&changed, is_removed).await?;
         }

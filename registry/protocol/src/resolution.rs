@@ -67,7 +67,7 @@ impl Context {
         if consulted.len() < MAX_CONSULTED_INDEXES {
             consulted.push(Consulted {
                 remote: Arc::clone(remote),
-                key: subject.key(),
+                key: self.split_subject(subject).0.key(),
                 listing: Arc::clone(listing),
             });
         }

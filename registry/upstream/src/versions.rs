@@ -175,13 +175,15 @@ impl Upstreams {
         &self,
         remote: &Remote,
         listing: &str,
+        package: Option<&str>,
     ) -> Result<Vec<ListedFile>, UpstreamError> {
         let query = sql!(
             "SELECT f.id, f.name, f.version, f.file_path, f.removed_at FROM registry_cached_files f \
              JOIN registry_cache c ON c.id = f.entry_id WHERE f.listing_hash = $1 \
-             ORDER BY f.checked DESC, f.id LIMIT $2",
+             AND $3 IN ('', f.name) ORDER BY f.checked DESC, f.id LIMIT $2",
             remote.scope.entry_id(listing),
             MAX_LISTED_FILES,
+            package.unwrap_or_default(),
         );
         Ok(self.registry.db.fetch_all(query).await?)
     }

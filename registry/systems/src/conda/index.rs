@@ -119,7 +119,7 @@ impl Subdir {
                     .strip_prefix(&self.prefix)
                     .is_some_and(|it| !it.contains('/'))
                 {
-                    self.write_local(&mut output, package, extension)?;
+                    self.write_files(&mut output, package, extension)?;
                     self.write_upstream(&mut output, package, format)?;
                 }
             }
@@ -130,21 +130,23 @@ impl Subdir {
         Ok(output.size)
     }
 
-    fn write_local(
+    /// Writes the local files, and the cached ones of versions that their upstream has removed.
+    fn write_files(
         &self,
         output: &mut Output<'_>,
         package: &Package,
         extension: &str,
     ) -> Result<()> {
-        for (release, file) in package
-            .files()
-            .filter(|(_, it)| matches!(it.source, FileSource::Stored(..)))
-        {
+        for (release, file) in package.files() {
             let (subdir, name) = file.name.split_once('/').unwrap_or_default();
             let is_listed =
                 subdir == self.name && name.ends_with(extension) && !release.is_yanked();
             // An imported bundle can have any file name.
             if !is_listed || super::names::split_file_name(name).is_none() {
+                continue;
+            }
+            if let FileSource::Upstream(_) = file.source {
+                output.record(name, &file.metadata)?;
                 continue;
             }
             let mut record: BTreeMap<String, Value> = parse::from_metadata(&file.metadata);

@@ -40,6 +40,10 @@ impl Format for Conda {
         version::is_prerelease(version)
     }
 
+    fn has_large_catalogs(&self) -> bool {
+        true
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

@@ -282,11 +282,11 @@ impl Repodata {
                             ..Checksums::default()
                         },
                         published: record.published,
+                        metadata: record.json.to_owned(),
                         source: FileSource::Upstream(format!(
                             "{directory}/{}",
                             encode_segment(record.file)
                         )),
-                        ..ReleaseFile::default()
                     });
                 }
                 Ok(())

@@ -17,7 +17,7 @@ use super::path::{self, ROOT_FILE};
 /// Names and whether each is a directory, with the file if it is a local version's.
 type Entries = BTreeMap<(String, bool), Option<ReleaseFile>>;
 
-/// What the local packages say about a name.
+/// The local state of a package name.
 enum Name {
     Local(Package),
     /// A hidden, deleted or similar package has it, or there is no remote.
@@ -26,6 +26,12 @@ enum Name {
 }
 
 async fn look_up(context: &Context, name: &str) -> Result<Name> {
+    if context.merges(name) {
+        return match context.package(name).await {
+            Err(error) if error.is_not_found() => Ok(Name::Free),
+            found => found.map(Name::Local),
+        };
+    }
     match context.local_package(name).await {
         Ok(found) => Ok(found.map_or(Name::Free, Name::Local)),
         Err(error) if error.is_not_found() => Ok(Name::Taken),
@@ -52,7 +58,7 @@ pub(super) async fn serve(context: &Context, directory: &[&str]) -> Result<Respo
     let (mut asks_upstream, mut has_upstream_files) = (true, true);
     if let Some((name, version)) = &version {
         let own = look_up(context, &directory.join("/")).await?;
-        asks_upstream = matches!(own, Name::Free);
+        asks_upstream = matches!(own, Name::Free) || context.merges(&directory.join("/"));
         if let Name::Local(package) = own {
             let releases = package
                 .releases
@@ -61,7 +67,7 @@ pub(super) async fn serve(context: &Context, directory: &[&str]) -> Result<Respo
             entries.extend(releases.map(|it| ((it.version.clone(), true), None)));
         }
         let parent = look_up(context, name).await?;
-        has_upstream_files = matches!(parent, Name::Free);
+        has_upstream_files = matches!(parent, Name::Free) || context.merges(name);
         if let Name::Local(package) = parent
             && let Some(release) = package.release(version)
         {

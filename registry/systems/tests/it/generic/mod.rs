@@ -28,6 +28,10 @@ impl Fixture for Generic {
     const TYPE: &'static str = "generic";
     const HAS_REPLACEABLE_FILES: bool = true;
 
+    fn similar_word() -> Option<&'static str> {
+        Some("Demo-lib")
+    }
+
     fn sample(base: &str, word: &str, number: &str, payload: &str) -> Sample {
         let download = format!("{base}/{word}/{number}/image.bin");
         let content = format!("{word} {number} {payload}").into_bytes();
