@@ -6,15 +6,23 @@ use frontend_core::error::ToFailure;
 use http::StatusCode;
 use platform_blobs::BlobError;
 use platform_db::{DbError, Failure};
-use registry_core::RegistryError;
+use registry_core::{RegistryError, Visibility};
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// The reason why an operation on a rule or a bundle failed.
+/// The reason why an operation of this crate failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
     #[error("rule not found")]
     RuleNotFound,
+    #[error("the version has no such build")]
+    BuildNotFound,
+    #[error("the target owner does not exist, or you may not publish this package there")]
+    TargetForbidden,
+    #[error("{version} cannot be promoted: {cause}")]
+    NotPromoted { version: String, cause: String },
+    #[error("the package is {} here, but would be {} at the target; allow wider visibility to promote it", .0.as_str(), .1.as_str())]
+    WiderVisibility(Visibility, Visibility),
     #[error("invalid {field}: {rule}")]
     Invalid { field: &'static str, rule: String },
     #[error("the rule is paused; resume it first")]
@@ -64,7 +72,9 @@ impl From<BlobError> for Error {
 impl ToFailure for Error {
     fn failure(&self) -> Failure {
         match self {
-            Self::RuleNotFound => Failure::NotFound,
+            Self::RuleNotFound | Self::BuildNotFound => Failure::NotFound,
+            Self::TargetForbidden => Failure::Forbidden,
+            Self::NotPromoted { .. } | Self::WiderVisibility(..) => Failure::Conflict,
             Self::Invalid { .. } | Self::Bundle(_) => Failure::Invalid,
             Self::Paused | Self::Unauthorized(_) => Failure::Conflict,
             // Unlike `Unavailable`, this kind is not logged as a failure of the storage tier.

@@ -64,3 +64,15 @@ pub(crate) const MAX_RETRY: Duration = Duration::from_secs(15 * 60);
 
 /// The length at which a stored message is cut, in characters.
 pub(crate) const MAX_MESSAGE_CHARS: usize = 600;
+
+/// The files that one query lists.
+pub(crate) const FILES_PER_QUERY: u32 = 5000;
+
+/// The most files of a version whose builds are listed.
+pub(crate) const MAX_BUILD_FILES: usize = 500_000;
+
+/// The most manifests of one promotion: an image with its platforms and signatures.
+pub(crate) const MAX_PROMOTED_VERSIONS: usize = 500;
+
+/// The most tags that one promotion sets.
+pub(crate) const MAX_PROMOTED_TAGS: usize = 32;

@@ -44,6 +44,16 @@ impl Package {
     }
 }
 
+/// The path of the page that promotes a version (`promote`) or lists its builds (`builds`).
+pub fn action_path(package: &Package, action: &str, version: &str) -> String {
+    let (name, version) = (escape(&package.name), escape(version));
+    let query = format!(
+        "type={}&name={name}&version={version}",
+        package.package_type
+    );
+    format!("/{}/-/package-rules/{action}?{query}", package.owner)
+}
+
 /// The path of a version's page.
 pub fn version_path(owner: &Owner, package: &Package, version: &str) -> String {
     format!("{}/{}", package_path(owner, package), escape(version))

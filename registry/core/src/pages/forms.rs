@@ -16,7 +16,7 @@ use runtime::Timestamp;
 use serde::Deserialize;
 
 use crate::limits::MAX_REASON_BYTES;
-use crate::pages::components::owner_path;
+use crate::pages::components::{action_path, owner_path};
 use crate::pages::package_path;
 use crate::{
     Authorized, Cascade, OwnerAccess, Package, PackageId, PackageKey, Registry, RegistryError,
@@ -202,6 +202,13 @@ pub fn delete_version_button(
             "Clients can no longer download it. You can restore it until its undelete window ends.",
         )
         .trigger(button.aria_label(format!("Delete {version}")))
+}
+
+/// A link to the form that promotes a version to another owner.
+pub fn promote_button(package: &Package, version: &str) -> Button {
+    Button::link("Promote", action_path(package, "promote", version))
+        .small()
+        .aria_label(format!("Promote {version}"))
 }
 
 /// The buttons that deprecate or yank a version, or make it active again.

@@ -13,10 +13,11 @@ use axum::routing::{get, post};
 use frontend_core::AppState;
 
 pub use components::{
-    badges, heading, owner_path, package_list, package_path, state_badge, type_menu, version_path,
+    action_path, badges, heading, owner_path, package_list, package_path, state_badge, type_menu,
+    version_path,
 };
 pub use downloads::RecentDownloads;
-pub use forms::{delete_version_button, management, state_buttons};
+pub use forms::{delete_version_button, management, promote_button, state_buttons};
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()

@@ -1,8 +1,10 @@
-//! The REST routes below `/api/v1/registry`: `retention`, `replication`, `export` and `import`.
+//! The REST routes of rules, bundles and signing keys, and those that promote a version or list its builds.
 
 mod bundles;
+mod keys;
 mod replication;
 mod retention;
+mod versions;
 
 use std::sync::Arc;
 
@@ -70,6 +72,11 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         ))
         .routes(routes!(replication::problems))
         .routes(routes!(replication::run))
+        .routes(routes!(versions::promote))
+        .routes(routes!(versions::list_builds))
+        .routes(routes!(versions::delete_build))
+        .routes(routes!(keys::list))
+        .routes(routes!(keys::rotate))
         .routes(routes!(bundles::export))
         .routes(routes!(bundles::import))
         .routes(routes!(bundles::upload))

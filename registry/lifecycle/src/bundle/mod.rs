@@ -5,7 +5,7 @@
 
 mod export;
 mod import;
-mod names;
+pub(crate) mod names;
 mod reader;
 mod report;
 mod upload;

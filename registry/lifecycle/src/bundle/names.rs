@@ -22,7 +22,17 @@ impl Lifecycle {
         package_type: &str,
         name: &str,
     ) -> Result<PackageKey> {
-        let (package_type, owner) = (self.package_type(package_type)?, &access.owner().name);
+        self.checked_key(&access.owner().name, package_type, name)
+    }
+
+    /// Like [`import_key`](Self::import_key), for any owner.
+    pub(crate) fn checked_key(
+        &self,
+        owner: &str,
+        package_type: &str,
+        name: &str,
+    ) -> Result<PackageKey> {
+        let package_type = self.package_type(package_type)?;
         let image = format!("{}/{name}", owner.to_ascii_lowercase());
         let name = match self.server.format(package_type) {
             Some(format) => format
@@ -39,7 +49,7 @@ impl Lifecycle {
             }
         };
         Ok(PackageKey {
-            owner: owner.clone(),
+            owner: owner.to_owned(),
             package_type: package_type.to_owned(),
             name,
         })
@@ -62,7 +72,7 @@ fn is_component(text: &str) -> bool {
 }
 
 /// Checks that a record has the shape of its type, and that a name that is a digest is the right one.
-pub(super) fn check_record(package_type: &str, record: &VersionRecord) -> Result<()> {
+pub(crate) fn check_record(package_type: &str, record: &VersionRecord) -> Result<()> {
     let names = record.files.iter().map(|file| &file.name);
     if (names.chain([&record.version])).any(|name| name.split(['/', '\\']).any(|part| part == ".."))
     {

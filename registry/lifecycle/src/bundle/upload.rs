@@ -42,7 +42,7 @@ pub(crate) struct Received {
 
 impl Lifecycle {
     /// Returns the options with which publishing stores the package's content, and all hashes.
-    pub(super) fn write_options(
+    pub(crate) fn write_options(
         &self,
         target: &Authorized<Write>,
         key: &PackageKey,

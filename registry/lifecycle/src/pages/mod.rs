@@ -1,6 +1,9 @@
-//! The pages at `/{owner}/-/package-rules`: the list of rules, a page per rule, and the export.
+//! The pages at `/{owner}/-/package-rules`: rules, signing keys, the export, promotion and builds.
 
+mod builds;
+mod keys;
 mod overview;
+mod promotion;
 mod replication;
 mod retention;
 mod rule;
@@ -8,8 +11,9 @@ mod rule;
 use std::sync::Arc;
 
 use axum::response::Response;
-use axum::routing::get;
+use axum::routing::{get, post};
 use axum::{Extension, Router};
+use domain::accounts::Owner;
 use frontend_core::AppState;
 use frontend_ui::components::{Tone, badge, relative_time};
 use frontend_ui::error::PageError;
@@ -17,6 +21,8 @@ use frontend_ui::form::Field;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
+use registry_core::PackageKey;
+use serde::Deserialize;
 
 use self::rule::Values;
 use crate::limits::MAX_TEXT_BYTES;
@@ -32,6 +38,15 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route("/{owner}/-/package-rules", get(overview::show))
         .route("/{owner}/-/package-rules/export", get(overview::export))
+        .route("/{owner}/-/package-rules/keys", post(keys::submit))
+        .route(
+            "/{owner}/-/package-rules/promote",
+            get(promotion::show).post(promotion::submit),
+        )
+        .route(
+            "/{owner}/-/package-rules/builds",
+            get(builds::show).post(builds::delete),
+        )
         .route(
             "/{owner}/-/package-rules/retention/{id}",
             get(rule::show::<Retention>).post(rule::submit::<Retention>),
@@ -42,14 +57,33 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
 }
 
+/// The version that a page is about. See [`registry_core::pages::action_path`].
+#[derive(Deserialize)]
+struct VersionQuery {
+    #[serde(rename = "type")]
+    package_type: String,
+    name: String,
+    version: String,
+}
+
+impl VersionQuery {
+    fn key(&self, owner: String) -> PackageKey {
+        PackageKey {
+            owner,
+            package_type: self.package_type.clone(),
+            name: self.name.clone(),
+        }
+    }
+}
+
 fn overview_path(access: &Access) -> String {
     format!("/{}/-/package-rules", access.owner().name)
 }
 
 /// Renders a page in the owner's frame, under the tab of the packages.
-async fn frame(page: Page<'_>, visitor: &Visitor, access: &Access) -> Result<Response, PageError> {
-    let visitor = visitor.under_tab(format!("/{}/-/packages", access.owner().name));
-    page.in_owner(&visitor, access.owner()).await
+async fn frame(page: Page<'_>, visitor: &Visitor, owner: &Owner) -> Result<Response, PageError> {
+    let visitor = visitor.under_tab(format!("/{}/-/packages", owner.name));
+    page.in_owner(&visitor, owner).await
 }
 
 /// Returns the fields that choose packages.

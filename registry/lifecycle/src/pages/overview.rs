@@ -14,7 +14,7 @@ use http::{Extensions, StatusCode};
 use maud::{Markup, html};
 
 use super::rule::{RulePage, Values};
-use super::{Service, frame, last_error, overview_path, selection_fields, state_badge};
+use super::{Service, frame, keys, last_error, overview_path, selection_fields, state_badge};
 use crate::bundle::ExportQuery;
 use crate::module::Lifecycle;
 use crate::replication::Replication;
@@ -70,6 +70,7 @@ async fn page(
         @if let Some(error) = error { (Alert::error(format!("Nothing was exported: {}.", error.message()))) }
         (rules::<Retention>(service, visitor, access).await?)
         (rules::<Replication>(service, visitor, access).await?)
+        (keys::section(service, visitor, access).await)
         (Heading::section("Export").description("Download packages as one file, for a site without a network connection."))
         form.fields method="get" action={ (overview_path(access)) "/export" } {
             @for field in selection_fields(service, values) { (field) }
@@ -79,7 +80,7 @@ async fn page(
         (code_block(&import))
     };
     let title = &format!("Package rules of {owner}");
-    let page = frame(Page { title, content }, visitor, access).await?;
+    let page = frame(Page { title, content }, visitor, access.owner()).await?;
     Ok((error.map_or(StatusCode::OK, ApiError::status), page).into_response())
 }
 

@@ -14,8 +14,12 @@ use crate::limits::MAX_PREVIEW_PACKAGES;
 use crate::retention::Retention;
 use crate::rules::Rule;
 
-fn versions(count: u64) -> String {
-    plural(count, "version", "versions")
+/// Counts what a rule removes.
+fn count_removed(rule: &Retention, count: u64) -> String {
+    match rule.keep_builds {
+        Some(_) => plural(count, "build", "builds"),
+        None => plural(count, "version", "versions"),
+    }
 }
 
 /// Describes a rule's conditions in one or two sentences.
@@ -32,10 +36,14 @@ fn describe(rule: &Retention) -> String {
             .map(|it| format!("not downloaded for {}", days(it))),
     ]);
     let keeps = join(&[
-        rule.keep_last.map(|count| format!("the last {count}")),
+        rule.keep_last
+            .or(rule.keep_builds)
+            .map(|count| format!("the last {count}")),
         pattern(&rule.keep_pattern).map(|it| format!("those {it}")),
     ]);
-    let noun = if rule.prereleases_only {
+    let noun = if rule.keep_builds.is_some() {
+        "snapshot builds"
+    } else if rule.prereleases_only {
         "pre-releases"
     } else {
         "versions"
@@ -50,10 +58,11 @@ fn describe(rule: &Retention) -> String {
 impl RulePage for Retention {
     const TITLE: &'static str = "Retention";
     const PURPOSE: &'static str =
-        "Removes old versions once a day. They can be restored like any deleted version.";
+        "Removes old versions once a day. A version can be restored; a snapshot build cannot.";
     const FIRST_STEP: &'static str =
         "Add a rule and preview what it would remove before you save it.";
-    const RUN_WARNING: &'static str = "The versions that the saved rule selects are deleted now.";
+    const RUN_WARNING: &'static str =
+        "The versions or builds that the saved rule selects are deleted now.";
 
     fn subject(&self) -> String {
         describe_selection(&self.package_type, &self.name)
@@ -69,7 +78,7 @@ impl RulePage for Retention {
                     None => "Not run yet",
                 } }
                 @if status.removed > 0 {
-                    span { "Removed " (versions(status.removed)) ", " (byte_size(status.removed_bytes)) }
+                    span { "Removed " (count_removed(&rule.settings, status.removed)) ", " (byte_size(status.removed_bytes)) }
                 }
                 @if !rule.settings.paused { span { "Next run " (relative_time(visitor, rule.due)) } }
             }
@@ -86,6 +95,9 @@ impl RulePage for Retention {
                 number("keep_last", "Keep the last")
                     .hint("The number of recently published versions to keep in each package."),
             )
+            .field(number("keep_builds", "Keep the last snapshot builds").hint(
+                "For Maven. The rule then removes the older builds of each snapshot, for good, and no version.",
+            ))
             .field(number("older_than_days", "Older than (days)"))
             .field(number("not_downloaded_days", "Not downloaded for (days)"))
             .field(
@@ -111,7 +123,7 @@ impl RulePage for Retention {
         let size = byte_size(preview.total_size);
         let total = format!(
             "A run now would remove {}, {size}.",
-            versions(preview.total)
+            count_removed(self, preview.total)
         );
         Ok(html! {
             (Heading::section("Preview").description(total))
@@ -127,7 +139,7 @@ impl RulePage for Retention {
                         tbody { @for item in &preview.versions { tr {
                             td.wrap { (item.name) }
                             td.optional { (item.package_type) }
-                            td.wrap.mono { (item.version) }
+                            td.wrap.mono { (item.build.as_ref().unwrap_or(&item.version)) }
                             td.optional.nowrap { (date(item.published_at)) }
                             td.number { (byte_size(item.size)) }
                         } } }

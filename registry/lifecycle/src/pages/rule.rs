@@ -225,7 +225,7 @@ impl<'a> Context<'a> {
             div id="results" {}
             (results)
         };
-        let page = frame(Page { title, content }, self.visitor, &self.access);
+        let page = frame(Page { title, content }, self.visitor, self.access.owner());
         Ok((errors.status(), page.await?).into_response())
     }
 

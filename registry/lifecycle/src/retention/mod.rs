@@ -31,6 +31,10 @@ pub(crate) struct Retention {
     pub(crate) name: String,
     /// Keeps this many of a package's most recently published versions.
     pub(crate) keep_last: Option<u32>,
+    /// Removes builds of Maven snapshots instead of versions, and keeps this many of each snapshot.
+    // Older frontends refuse a stored rule with an unknown field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) keep_builds: Option<u32>,
     /// Removes only versions that were published more than this many days ago.
     pub(crate) older_than_days: Option<u32>,
     /// Removes only versions that were neither published nor downloaded for this many days.
@@ -147,9 +151,14 @@ impl Lifecycle {
         Ok(())
     }
 
-    /// Deletes a version, unless it has been pushed again or has got an alias since it was chosen.
+    /// Deletes a build, or a version that was neither pushed again nor aliased since it was chosen.
     async fn remove(&self, package: &Package, removal: &Removal) -> Result<bool> {
         let target = self.registry.open_for_job(package.key()).await?;
+        if removal.build.is_some() {
+            let (version, files) = (&removal.version, &removal.files);
+            self.registry.delete_files(target, version, files).await?;
+            return Ok(true);
+        }
         let unchanged = sql!(
             "SELECT v.id FROM registry_versions v WHERE v.package_id = $1 AND v.id = $2 \
              AND v.changed = $3 AND v.deletion IS NULL AND NOT EXISTS (SELECT 1 \

@@ -30,7 +30,7 @@ pub(super) struct Plan<'a> {
     now: Timestamp,
 }
 
-/// A version or tag that a rule removes.
+/// A version, tag or build that a rule removes.
 #[derive(Debug, Serialize, utoipa::ToSchema)]
 #[schema(as = PackageRetentionItem)]
 pub(crate) struct Removal {
@@ -41,6 +41,12 @@ pub(crate) struct Removal {
     pub(crate) name: String,
     /// The version or tag.
     pub(crate) version: String,
+    /// The build, if only that part of the version is removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) build: Option<String>,
+    /// The files of that build.
+    #[serde(skip)]
+    pub(super) files: Vec<String>,
     /// The bytes of its files and parts, including those that other versions share.
     pub(crate) size: u64,
     /// The time of its last upload.
@@ -92,6 +98,7 @@ impl<'a> Plan<'a> {
         }
         let numbers = [
             ("keep_last", rule.keep_last),
+            ("keep_builds", rule.keep_builds),
             ("older_than_days", rule.older_than_days),
             ("not_downloaded_days", rule.not_downloaded_days),
         ];
@@ -109,7 +116,25 @@ impl<'a> Plan<'a> {
                 "images have none; use a version pattern",
             ));
         }
+        if rule.keep_builds.is_some() {
+            let format = service.server.format(plan.selection.package_type);
+            if !format.is_some_and(|it| it.has_builds()) {
+                return Err(invalid(
+                    "keep_builds",
+                    "only Maven snapshots have builds; choose the type maven",
+                ));
+            }
+            if rule.keep_last.or(rule.not_downloaded_days).is_some() {
+                let rule = "keep_last and not_downloaded_days remove whole versions; put them in another rule";
+                return Err(invalid("keep_builds", rule));
+            }
+        }
         Ok(plan)
+    }
+
+    /// Whether the patterns let the rule remove a version.
+    fn covers(&self, version: &str) -> bool {
+        (self.remove.is_empty() || self.remove.matches(version)) && !self.keep.matches(version)
     }
 
     /// Returns the listed items that meet all conditions, oldest first.
@@ -122,8 +147,7 @@ impl<'a> Plan<'a> {
         items.retain(|item| {
             !needed.contains(&item.id)
                 && !item.subject.as_ref().is_some_and(|it| names.contains(it))
-                && (self.remove.is_empty() || self.remove.matches(&item.version))
-                && !self.keep.matches(&item.version)
+                && self.covers(&item.version)
                 && (!self.rule.prereleases_only || is_prerelease(&item.version))
         });
         items.sort_by_key(|item| item.published());
@@ -170,6 +194,9 @@ impl Lifecycle {
         package: &Package,
     ) -> Result<Vec<Removal>> {
         let outline = self.outline(package.id).await?;
+        if let Some(keep) = plan.rule.keep_builds {
+            return self.build_removals(plan, package, &outline, keep).await;
+        }
         let aliases = self.aliases(package.id).await?;
         let format = self.server.format(&package.package_type);
         let is_protected = |item: &Item| match (item.is_tag(), package.package_type == CONTAINER) {
@@ -194,6 +221,8 @@ impl Lifecycle {
                 package_type: package.package_type.clone(),
                 name: package.name.clone(),
                 version: item.version.clone(),
+                build: None,
+                files: Vec::new(),
                 size: item.size,
                 published_at: item.published(),
                 row: (item.id, item.changed),
@@ -201,6 +230,41 @@ impl Lifecycle {
                     .any(|part| plan.keep.matches(&part.version)),
             });
         Ok(removals.collect())
+    }
+
+    /// Returns the builds that a rule removes, oldest first within each version.
+    async fn build_removals(
+        &self,
+        plan: &Plan<'_>,
+        package: &Package,
+        outline: &Outline,
+        keep: u32,
+    ) -> Result<Vec<Removal>> {
+        let (mut removals, mut items) = (Vec::new(), outline.live());
+        items.retain(|item| plan.covers(&item.version) && !package.is_immutable(&item.version));
+        for item in items {
+            let builds = self.builds(package, item.id, &item.version).await?;
+            let expired = builds.into_iter().skip(keep as usize).filter(|build| {
+                let age = plan.now.since(build.published);
+                !build.is_current
+                    && plan
+                        .rule
+                        .older_than_days
+                        .is_none_or(|days| age > DAY * days)
+            });
+            removals.extend(expired.rev().map(|build| Removal {
+                package_type: package.package_type.clone(),
+                name: package.name.clone(),
+                version: item.version.clone(),
+                build: Some(build.name),
+                files: build.files,
+                size: build.size,
+                published_at: build.published,
+                row: (item.id, item.changed),
+                has_kept_part: false,
+            }));
+        }
+        Ok(removals)
     }
 
     /// Lists what a rule, saved or not, would remove now, by package.

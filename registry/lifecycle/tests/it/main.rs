@@ -2,8 +2,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+mod builds;
 mod bundles;
 mod harness;
+mod keys;
 mod pages;
+mod promotion;
 mod replication;
 mod retention;

@@ -2,13 +2,14 @@
 
 use frontend_core::permission::Write;
 use frontend_ui::components::{
-    EmptyState, Link, Pager, Tone, badge, copy_button, icon, relative_time,
+    Button, EmptyState, Link, Pager, Tone, badge, copy_button, icon, relative_time,
 };
 use frontend_ui::format::{byte_size, plural};
 use frontend_ui::icons;
 use maud::{Markup, html};
 use registry_core::pages::{
-    delete_version_button, management, package_list, state_badge, state_buttons,
+    action_path, delete_version_button, management, package_list, promote_button, state_badge,
+    state_buttons,
 };
 use registry_core::{RegistryError, Version, Visibility};
 use registry_protocol::Instruction;
@@ -173,6 +174,10 @@ impl PackagePage<'_> {
                 }
                 @if self.access.may_write() {
                     div.row {
+                        @if self.index.format.has_builds() && self.index.format.is_prerelease(name) {
+                            (Button::link("Builds", action_path(package, "builds", name)).small().aria_label(format!("Builds of {name}")))
+                        }
+                        (promote_button(package, name))
                         (state_buttons(visitor, owner, package, version))
                         @if !package.is_immutable(name) { (delete_version_button(visitor, owner, package, name)) }
                     }

@@ -6,7 +6,7 @@ use frontend_ui::format::byte_size;
 use frontend_ui::icons;
 use maud::{Markup, html};
 use registry_core::Listing;
-use registry_core::pages::{delete_version_button, state_badge};
+use registry_core::pages::{delete_version_button, promote_button, state_badge};
 
 use crate::pages::{ImagePage, SIGNATURE, attachment_label};
 use crate::summary::Summary;
@@ -66,6 +66,7 @@ impl ImagePage<'_> {
                         td.number.optional { (relative_time(self.visitor, version.created)) }
                         @if may_write {
                             td.number {
+                                (promote_button(self.package, &version.name)) " "
                                 @if version.is_tag() && self.package.immutable_tags.matches(&version.name) {
                                     span.faint { "Immutable" }
                                 } @else {
