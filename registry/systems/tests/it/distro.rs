@@ -4,7 +4,7 @@ use domain::Viewer;
 use platform_openpgp::SigningKey;
 use platform_testkit::Request;
 use registry_core::Owners;
-use registry_protocol::{Release, Setup};
+use registry_protocol::{KeyKind, Release, RotationStep, Setup};
 use registry_testkit::harness::client::Shell;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
@@ -27,6 +27,18 @@ pub(crate) fn put(path: &str, body: impl Into<Vec<u8>>) -> Request {
 
 pub(crate) fn new_key() -> SigningKey {
     SigningKey::generate("Upstream", SIGNED_AT).unwrap()
+}
+
+/// Takes a step in the rotation of a key of alice.
+pub(crate) async fn rotate(h: &Harness, kind: KeyKind, step: RotationStep) {
+    let viewer = Viewer::with_password(h.alice.clone());
+    let access = h
+        .server
+        .registry
+        .open_owner(&viewer, "alice")
+        .await
+        .unwrap();
+    h.server.rotate_key(&access, kind, step).await.unwrap();
 }
 
 /// Starts a forge with [`REMOTE`] and [`ALL`] in front of an upstream that `key` signs.

@@ -9,6 +9,7 @@ mod debian;
 mod distro;
 mod generic;
 mod homebrew;
+mod rotation;
 mod rpm;
 mod winget;
 

@@ -1,5 +1,6 @@
 //! The real apt and dpkg, confined to `$HOME/root`.
 
+use registry_protocol::{KeyKind, RotationStep};
 use registry_testkit::harness::Harness;
 use registry_testkit::harness::client::Shell;
 use registry_testkit::harness::public::PublicRegistry;
@@ -8,7 +9,7 @@ use registry_testkit::suite::remote::connect;
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, Debian, index, paragraphs};
-use crate::distro::{ALL, Commands, REAL_PACKAGES, REMOTE, in_front_of, upload_all};
+use crate::distro::{ALL, Commands, REAL_PACKAGES, REMOTE, in_front_of, rotate, upload_all};
 
 /// `APT_CONFIG` is read before the machine's own configuration, which `Dir` then hides.
 const PROFILE: &str = r#"
@@ -150,6 +151,34 @@ async fn apt_prints_why_an_upstream_is_refused() {
     let commands = Commands::new(&h, ("debian", ALL), false, None);
     shell
         .fails(&commands.set_up, "give the remote a signing key")
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn apt_keeps_working_while_the_key_is_rotated() {
+    let Some(shell) = start_shell().await else {
+        return;
+    };
+    let h = Harness::start(crate::ALL).await;
+    run(&shell, "build demo 1.0 all gzip ''").await;
+    upload_all(&h, &shell, "debs/*", UPLOAD).await;
+    let commands = Commands::new(&h, ("debian", BASE), true, Some(("demo", "1.0")));
+    let key = "root/etc/apt/keyrings/devflow-alice.asc";
+    shell.run(&commands.set_up).await;
+    let old_key = shell.read(key);
+
+    rotate(&h, KeyKind::OpenPgp, RotationStep::Start).await;
+    let mut output = run(&shell, "apt-get update").await;
+    output += &shell.run(&commands.set_up).await;
+    rotate(&h, KeyKind::OpenPgp, RotationStep::Finish).await;
+    output += &run(&shell, "apt-get update").await;
+    assert!(!output.contains("W:"), "{output}");
+    shell.run(&commands.install).await;
+    assert_eq!(shell.read("root/usr/share/demo"), b"1.0\n");
+
+    shell.write(key, old_key);
+    shell
+        .fails(". ./profile; apt-get update", "signature")
         .await;
 }
 

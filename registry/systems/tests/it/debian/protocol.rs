@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use platform_testkit::Request;
-use registry_testkit::harness::archive::{tar_gz, tar_gz_bomb};
+use registry_testkit::harness::archive::{multipart, tar_gz, tar_gz_bomb};
 use registry_testkit::harness::{Harness, expect};
 use serde_json::Value;
 
