@@ -74,6 +74,8 @@ pub struct Cached {
     pub content_type: String,
     /// The time at which this content was stored.
     pub stored: Timestamp,
+    /// The time since which the upstream reports it as missing.
+    pub removed: Option<Timestamp>,
     pub(crate) etag: String,
     pub(crate) modified: Option<Timestamp>,
     pub(crate) checked: Timestamp,
@@ -93,6 +95,7 @@ impl Cached {
             checksums: Checksums::of(&staged.hashes),
             content_type: String::new(),
             stored: now,
+            removed: None,
             etag: String::new(),
             modified: None,
             checked: now,
@@ -113,6 +116,7 @@ struct Row {
     etag: String,
     modified: Option<Timestamp>,
     stored: Timestamp,
+    removed: Option<Timestamp>,
     checked: Timestamp,
     expires: Timestamp,
 }
@@ -136,6 +140,7 @@ impl Row {
             },
             content_type: self.content_type,
             stored: self.stored,
+            removed: self.removed,
             etag: self.etag,
             modified: self.modified,
             checked: self.checked,
@@ -154,7 +159,7 @@ impl Upstreams {
     ) -> Result<Option<Cached>, UpstreamError> {
         let (db, id) = (&self.registry.db, scope.entry_id(key));
         let query = "SELECT domain, size, sha256, sha512, sha1, md5, content_type, etag, modified, \
-             stored, checked, expires FROM registry_cache WHERE id = $1";
+             stored, removed, checked, expires FROM registry_cache WHERE id = $1";
         let found = db
             .fetch_optional(sql!(query, id))
             .await?
@@ -256,6 +261,7 @@ impl Upstreams {
         let copy = Cached {
             blob: staged.blob,
             expires: scope.expiry(self.registry.db.now()),
+            removed: None,
             ..entry.clone()
         };
         self.store(scope, &key, &staged, &copy).await?;

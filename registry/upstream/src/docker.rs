@@ -20,8 +20,8 @@ const DEFAULT_TOKEN_SECONDS: u64 = 60;
 /// An `Authorization` header for one image of one remote.
 #[derive(Clone)]
 pub(crate) struct Token {
-    header: HeaderValue,
-    expires: Timestamp,
+    pub(crate) header: HeaderValue,
+    pub(crate) expires: Timestamp,
 }
 
 impl fmt::Debug for Token {
@@ -95,6 +95,41 @@ impl Read {
         Ok((!(is_denied && reply.is_from_upstream)).then_some(reply.response))
     }
 
+    /// Fails unless the remote's credentials, if any, pass the check of `docker login`. Registries deny
+    /// expired credentials as they deny a missing image.
+    pub(crate) async fn check_login(&self) -> Result<(), UpstreamError> {
+        let settings = &self.remote.settings;
+        if !settings.has_password || !settings.access_check_path.is_empty() {
+            return Ok(());
+        }
+        let (mut root, prefix) = (
+            self.clone(),
+            self.url.path().split_once("/v2/").unwrap_or_default().0,
+        );
+        root.url.set_path(&format!("{prefix}/v2/"));
+        root.url.set_query(None);
+        let mut request = root.request(None).await?;
+        let credentials = request.headers.remove(header::AUTHORIZATION);
+        let accepts =
+            |reply: Reply| reply.is_from_upstream && reply.response.status() == StatusCode::OK;
+        let challenge = root.send_with(request.clone(), None).await?;
+        if !challenge.is_from_upstream || challenge.response.status() != StatusCode::UNAUTHORIZED {
+            let cause = "it denies access to the image; if the credentials are valid, set the remote's access_check_path";
+            return Err(self.remote.failed(cause));
+        }
+        if settings.username.is_empty()
+            && accepts(root.send_with(request.clone(), credentials.clone()).await?)
+        {
+            return Ok(());
+        }
+        if let Some(token) = root.answer(&challenge.response, credentials).await?
+            && accepts(root.send_with(request, Some(token.header)).await?)
+        {
+            return Ok(());
+        }
+        Err(self.remote.failed("it refused the remote's credentials"))
+    }
+
     /// Follows redirects here, so that another host gets no token and cannot name a realm.
     async fn send_with(
         &self,
@@ -157,9 +192,14 @@ impl Read {
         let mut url = parse_realm(realm, &self.url).map_err(|cause| remote.failed(cause))?;
         let pull = format!("repository:{}:pull", self.image_and_endpoint().0);
         let service = challenge.get("service").map(|name| ("service", name));
-        (url.query_pairs_mut().extend_pairs(service))
-            .append_pair("scope", challenge.get("scope").unwrap_or(&pull));
+        // Signing in needs no scope.
+        let scope = ("scope", challenge.get("scope").unwrap_or(&pull));
+        let scope = (!self.image_and_endpoint().0.is_empty()).then_some(scope);
+        url.query_pairs_mut()
+            .extend_pairs(service)
+            .extend_pairs(scope);
         let mut request = HttpRequest::new(Method::GET, url);
+        request.timeout = Some(self.response_timeout());
         request.max_response_bytes = MAX_TOKEN_RESPONSE_BYTES;
         (request.headers).extend(credentials.map(|value| (header::AUTHORIZATION, value)));
         let response = self.send(request).await?;

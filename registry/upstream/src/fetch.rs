@@ -1,35 +1,24 @@
-//! Reading through a remote: single flight, revalidation, and stale content while it is down.
+//! One read through a remote: revalidation, and stale content while the upstream is down.
 
-use std::sync::{Arc, MutexGuard, PoisonError};
-use std::time::{Duration, UNIX_EPOCH};
+use std::sync::Arc;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use domain::Viewer;
-use domain::quotas::QuotaKind;
-use headers::{HeaderMapExt, IfModifiedSince, LastModified};
-use http::{HeaderValue, Method, StatusCode, header};
-use platform_blobs::{BlobError, Expected};
-use platform_db::{Failure, sql};
-use platform_outbound::{HttpRequest, HttpResponse};
-use registry_core::search_text;
+use http::StatusCode;
+use platform_db::sql;
+use platform_outbound::HttpResponse;
 use runtime::Timestamp;
-use tokio::sync::watch;
 use tokio::time::timeout;
 use url::Url;
 
-use crate::limits::{
-    DOWNLOAD_TIMEOUT, FAILURE_PAUSE, MAX_FLIGHTS, MAX_OWNER_FLIGHTS, MAX_TEXT_BYTES, RECENT_PERIOD,
-};
-use crate::store::SECRET_KIND;
+use crate::flight::{Found, Mode, Waiters};
+use crate::limits::{FAILURE_PAUSE, RECENT_PERIOD};
+use crate::receive::Attempt;
 use crate::{Cached, Fetch, Freshness, Remote, UpstreamError, Upstreams};
 
-type Outcome = Result<Option<Cached>, UpstreamError>;
-
-/// A download that other requests for the same content wait for.
-pub(crate) type Flight = watch::Receiver<Option<Outcome>>;
+/// An entry, and the `result` label of the metric.
+type Labelled = Result<(Option<Cached>, &'static str), UpstreamError>;
 
 /// One read through a remote.
+#[derive(Clone)]
 pub(crate) struct Read {
     pub(crate) upstreams: Arc<Upstreams>,
     pub(crate) remote: Remote,
@@ -38,393 +27,185 @@ pub(crate) struct Read {
     pub(crate) key: String,
 }
 
-/// Ends a flight when its task does, even by a panic.
-struct FlightGuard(Arc<Upstreams>, String);
-
-impl Drop for FlightGuard {
-    fn drop(&mut self) {
-        self.0.flights().remove(&self.1);
-    }
-}
-
-impl Upstreams {
-    /// Returns content from the cache, fetching or revalidating it if needed. `None` means that the
-    /// upstream does not have it. The download continues if the caller goes away.
-    #[boxed::future]
-    pub async fn fetch(self: &Arc<Self>, remote: &Remote, fetch: &Fetch) -> Outcome {
-        let (url, key) = fetch.locate(remote)?;
-        let id = remote.scope.entry_id(&key);
-        if let Some((entry, until)) = self.recent.get(&id)
-            && self.registry.db.now() < until
-            && entry.as_ref().is_none_or(|entry| fetch.accepts(entry))
-        {
-            self.metrics
-                .record(entry.as_ref().map_or("missing", |_| "hit"));
-            return Ok(entry);
-        }
-        let read = Read {
-            upstreams: Arc::clone(self),
-            remote: remote.clone(),
-            fetch: fetch.clone(),
-            url,
-            key: key.clone(),
-        };
-        let mut flight = match self.join_flight(id, read) {
-            Ok(flight) => flight,
-            Err(overloaded) => {
-                let cached = self.cached(&remote.scope, &key).await?;
-                return cached
-                    .filter(|it| fetch.accepts(it))
-                    .map(Some)
-                    .ok_or(overloaded);
-            }
-        };
-        let outcome = flight
-            .wait_for(Option::is_some)
-            .await
-            .ok()
-            .and_then(|it| it.clone());
-        outcome.unwrap_or_else(|| {
-            Err(UpstreamError::Other(
-                Failure::Unavailable,
-                "the download was cancelled".to_owned(),
-            ))
-        })
-    }
-
-    /// Whether the cache has the content, however old.
-    #[boxed::future]
-    pub async fn is_cached(&self, remote: &Remote, fetch: &Fetch) -> Result<bool, UpstreamError> {
-        let (_, key) = fetch.locate(remote)?;
-        Ok(self.cached(&remote.scope, &key).await?.is_some())
-    }
-
-    fn flights(&self) -> MutexGuard<'_, std::collections::HashMap<String, Flight>> {
-        self.flights.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn join_flight(self: &Arc<Self>, id: String, read: Read) -> Result<Flight, UpstreamError> {
-        let owner = format!("{}/", read.remote.owner);
-        let name = format!("{owner}{id} {:?}", read.fetch.expected);
-        let (sender, flight) = watch::channel(None);
-        {
-            let mut flights = self.flights();
-            if let Some(flight) = flights.get(&name) {
-                return Ok(flight.clone());
-            }
-            let of_owner = flights.keys().filter(|it| it.starts_with(&owner)).count();
-            if flights.len() >= MAX_FLIGHTS || of_owner >= MAX_OWNER_FLIGHTS {
-                let message = "too many downloads from upstreams are running; try again";
-                return Err(UpstreamError::Other(
-                    Failure::Overloaded,
-                    message.to_owned(),
-                ));
-            }
-            flights.insert(name.clone(), flight.clone());
-        }
-        let guard = FlightGuard(Arc::clone(self), name);
-        let task = async move {
-            let (upstreams, outcome) = (&read.upstreams, read.run().await);
-            upstreams
-                .metrics
-                .record(outcome.as_ref().map_or("failed", |(_, result)| result));
-            if let Ok((entry, _)) = &outcome {
-                upstreams
-                    .recent
-                    .insert(id, (entry.clone(), read.valid_until(entry.as_ref())));
-            }
-            drop(guard);
-            sender.send_replace(Some(outcome.map(|(entry, _)| entry)));
-        };
-        self.registry
-            .state
-            .runtime
-            .tasks
-            .spawn("upstream download", Box::pin(task));
-        Ok(flight)
-    }
+/// The meaning of an upstream's response.
+enum Answer {
+    Content(Box<HttpResponse>),
+    Unchanged,
+    Missing,
 }
 
 impl Read {
+    pub(crate) fn new(
+        upstreams: &Arc<Upstreams>,
+        remote: &Remote,
+        fetch: &Fetch,
+    ) -> Result<Self, UpstreamError> {
+        let (url, key) = fetch.locate(remote)?;
+        Ok(Self {
+            upstreams: Arc::clone(upstreams),
+            remote: remote.clone(),
+            fetch: fetch.clone(),
+            url,
+            key,
+        })
+    }
+
     pub(crate) fn now(&self) -> Timestamp {
         self.upstreams.registry.db.now()
     }
 
     /// Returns the time until which a result is used without asking the database.
-    fn valid_until(&self, entry: Option<&Cached>) -> Timestamp {
+    pub(crate) fn valid_until(&self, entry: Option<&Cached>) -> Timestamp {
         let (limit, max_age) = (self.now().plus(RECENT_PERIOD), self.remote.max_age());
-        match (entry, self.fetch.freshness) {
-            (Some(_), Freshness::Immutable) => limit,
-            (Some(entry), Freshness::Revalidate) => limit.min(entry.checked.plus(max_age)),
-            (None, _) => limit.min(self.now().plus(max_age)),
+        match entry {
+            Some(entry) if self.is_final(entry) => limit,
+            Some(entry) => limit.min(entry.checked.plus(max_age)),
+            None => limit.min(self.now().plus(max_age)),
         }
     }
 
-    /// Returns the content and the `result` label of the metric.
-    async fn run(&self) -> Result<(Option<Cached>, &'static str), UpstreamError> {
+    /// Whether an entry is never revalidated.
+    fn is_final(&self, entry: &Cached) -> bool {
+        self.fetch.freshness == Freshness::Immutable
+            && (entry.removed.is_none() || self.fetch.keeps_removed)
+    }
+
+    /// Returns the result and the `result` label of the metric.
+    pub(crate) async fn run(&self, waiters: &Waiters) -> (Found, &'static str) {
         let (upstreams, remote) = (&self.upstreams, &self.remote);
-        let cached = upstreams.cached(&remote.scope, &self.key).await?;
-        let cached = cached.filter(|entry| self.fetch.accepts(entry));
+        let cached = match upstreams.cached(&remote.scope, &self.key).await {
+            Ok(cached) => cached.filter(|entry| self.fetch.accepts(entry)),
+            Err(error) => return (Found::failed(None, error), "failed"),
+        };
         if let Some(entry) = &cached {
-            if self.fetch.freshness == Freshness::Immutable
-                || self.now() < entry.checked.plus(remote.max_age())
-            {
-                return Ok((cached, "hit"));
+            let is_fresh = match waiters.mode {
+                Mode::Force(since) => entry.checked > since,
+                _ => self.now() < entry.checked.plus(remote.max_age()),
+            };
+            if is_fresh || self.is_final(entry) {
+                return (Found::current(cached), "hit");
             }
             if upstreams
                 .failing
                 .get(&remote.id)
                 .is_some_and(|until| self.now() < until)
             {
-                return Ok((cached, "stale"));
+                let failure = remote.failed("a request to it has just failed");
+                return (Found::failed(cached, failure), "stale");
             }
         }
-        match Box::pin(self.download(cached.as_ref())).await {
+        let mut attempt = Attempt::default();
+        let mut outcome = Box::pin(self.download(cached.as_ref(), waiters, &mut attempt)).await;
+        if outcome.is_err() && attempt.is_worth_repeating {
+            outcome = Box::pin(self.download(cached.as_ref(), waiters, &mut attempt)).await;
+        }
+        match outcome {
+            Ok((entry, result)) => (Found::current(entry), result),
             Err(error) if cached.is_some() => {
                 tracing::warn!(%error, "revalidation failed, serving cached content");
-                upstreams
-                    .failing
-                    .insert(remote.id, self.now().plus(FAILURE_PAUSE));
-                Ok((cached, "stale"))
+                self.pause_revalidation();
+                (Found::failed(cached, error), "stale")
             }
-            outcome => outcome,
+            Err(error) => (Found::failed(None, error), "failed"),
         }
+    }
+
+    fn pause_revalidation(&self) {
+        let until = self.now().plus(FAILURE_PAUSE);
+        self.upstreams.failing.insert(self.remote.id, until);
     }
 
     async fn download(
         &self,
         cached: Option<&Cached>,
-    ) -> Result<(Option<Cached>, &'static str), UpstreamError> {
-        let request = self.request(cached).await?;
-        let response = match (self.remote.is_container, cached) {
-            (false, _) => Some(self.send(request).await?),
-            (true, Some(entry)) if self.is_same_manifest(entry).await? => {
-                return self.confirm(entry).await;
+        waiters: &Waiters,
+        attempt: &mut Attempt,
+    ) -> Labelled {
+        let response = match (self.ask_or_serve_stale(cached, waiters).await?, cached) {
+            (Answer::Content(response), _) => response,
+            (_, None) => return Ok((None, "missing")),
+            (Answer::Unchanged, Some(entry)) => return self.confirm(entry, None).await,
+            (Answer::Missing, Some(entry)) => {
+                return self
+                    .confirm(entry, entry.removed.or(Some(self.now())))
+                    .await;
             }
-            (true, _) => self.send_to_registry(request).await?,
         };
-        let Some(response) = response else {
-            return match cached {
-                Some(_) => Err(self.remote.failed("it denies access to the image")),
-                None => Ok((None, "missing")),
-            };
-        };
-        if let Some(value) = response.headers().get(self.fetch.header)
-            && response.status().is_success()
-        {
+        if let Some(value) = response.headers().get(self.fetch.header) {
             let (upstreams, scope) = (&self.upstreams, &self.remote.scope);
             let content = value.as_bytes().to_vec().into();
             upstreams.cache_bytes(scope, &self.key, "", content).await?;
             return Ok((upstreams.cached(scope, &self.key).await?, "fetched"));
         }
-        match (response.status(), cached) {
-            (StatusCode::OK, _) => Ok((Some(self.receive(response, cached).await?), "fetched")),
-            (StatusCode::NOT_MODIFIED, Some(entry)) => self.confirm(entry).await,
-            (StatusCode::NOT_FOUND | StatusCode::GONE, _) => {
-                // Withdrawn content must not come back during an outage.
-                if cached.is_some() {
-                    let id = self.remote.scope.entry_id(&self.key);
-                    let remove = self.upstreams.remove_entries(&[id]);
-                    self.upstreams.registry.db.execute(remove).await?;
-                }
-                Ok((None, "missing"))
-            }
-            (StatusCode::UNAUTHORIZED, None)
-                if self.fetch.hides_missing && !self.remote.settings.has_password =>
-            {
-                Ok((None, "missing"))
-            }
-            (status, _) => Err(self.remote.failed(format!("it responded with {status}"))),
-        }
+        let entry = Box::pin(self.receive(*response, cached, waiters, attempt)).await?;
+        Ok((Some(entry), "fetched"))
     }
 
-    /// Records that the upstream still has the cached content.
-    async fn confirm(
+    /// Asks the upstream. If it is slow to respond, the waiters get the cached copy meanwhile.
+    async fn ask_or_serve_stale(
         &self,
-        entry: &Cached,
-    ) -> Result<(Option<Cached>, &'static str), UpstreamError> {
+        cached: Option<&Cached>,
+        waiters: &Waiters,
+    ) -> Result<Answer, UpstreamError> {
+        let mut asking = Box::pin(self.ask(cached.is_some_and(|it| it.removed.is_none()), cached));
+        if cached.is_some() {
+            let limit = self.upstreams.http.timeout();
+            if let Ok(answer) = timeout(limit, &mut asking).await {
+                return answer;
+            }
+            self.pause_revalidation();
+            let failure = self.remote.failed(format!("no response within {limit:?}"));
+            let stale = Found::failed(cached.cloned(), failure);
+            waiters.state.send_modify(|it| it.found = Some(stale));
+        }
+        asking.await
+    }
+
+    /// Asks the upstream. A denial of content that it `has_served` is always a failure.
+    async fn ask(
+        &self,
+        has_served: bool,
+        cached: Option<&Cached>,
+    ) -> Result<Answer, UpstreamError> {
+        if let Some(entry) = cached.filter(|_| self.remote.is_container)
+            && Box::pin(self.is_same_manifest(entry)).await?
+        {
+            return Ok(Answer::Unchanged);
+        }
+        let mut request = self.request(cached).await?;
+        self.accept_gzip(&mut request);
+        let Some(response) = self.exchange(request).await? else {
+            if has_served {
+                return Err(self.remote.failed("it denies access to the image"));
+            }
+            Box::pin(self.check_login()).await?;
+            Box::pin(self.check_access()).await?;
+            return Ok(Answer::Missing);
+        };
+        let has_header = response.headers().contains_key(self.fetch.header);
+        match response.status() {
+            status if status == StatusCode::OK || status.is_success() && has_header => {
+                return Ok(Answer::Content(Box::new(response)));
+            }
+            StatusCode::NOT_MODIFIED if cached.is_some() => return Ok(Answer::Unchanged),
+            StatusCode::NOT_FOUND | StatusCode::GONE => {}
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN if !has_served => {
+                Box::pin(self.check_denial(&response)).await?;
+            }
+            status => return Err(self.remote.failed(format!("it responded with {status}"))),
+        }
+        Box::pin(self.check_access()).await?;
+        Ok(Answer::Missing)
+    }
+
+    /// Records that the upstream still has the cached content, or the time since which it lacks it.
+    async fn confirm(&self, entry: &Cached, removed: Option<Timestamp>) -> Labelled {
         let (id, mut entry) = (self.remote.scope.entry_id(&self.key), entry.clone());
-        entry.checked = self.now();
-        let confirm = "UPDATE registry_cache SET checked = $1 WHERE id = $2 AND sha256 = $3";
-        let confirm = sql!(confirm, entry.checked, id, entry.checksums.sha256);
+        (entry.checked, entry.removed) = (self.now(), removed);
+        let confirm =
+            "UPDATE registry_cache SET checked = $1, removed = $2 WHERE id = $3 AND sha256 = $4";
+        let confirm = sql!(confirm, entry.checked, removed, id, entry.checksums.sha256);
         self.upstreams.registry.db.execute(confirm).await?;
-        Ok((Some(entry), "revalidated"))
-    }
-
-    pub(crate) async fn request(
-        &self,
-        cached: Option<&Cached>,
-    ) -> Result<HttpRequest, UpstreamError> {
-        let mut request = HttpRequest::new(Method::GET, self.url.clone());
-        request.timeout = Some(DOWNLOAD_TIMEOUT);
-        request.max_response_bytes = self.upstreams.registry.config.max_file_bytes;
-        // Credentials are for the upstream itself, not for other hosts that its indexes name.
-        let is_upstream = self.url.origin() == self.remote.url("")?.origin();
-        let authorization = if is_upstream {
-            self.credentials().await?
-        } else {
-            None
-        };
-        for (name, value) in [
-            (
-                header::USER_AGENT,
-                concat!("DevFlow-Code/", env!("CARGO_PKG_VERSION")),
-            ),
-            (header::ACCEPT, self.fetch.accept),
-            (
-                header::IF_NONE_MATCH,
-                cached.map_or("", |entry| &entry.etag),
-            ),
-            (
-                header::AUTHORIZATION,
-                authorization.as_deref().unwrap_or_default(),
-            ),
-        ] {
-            if let Some(value) = HeaderValue::from_str(value)
-                .ok()
-                .filter(|it| !it.is_empty())
-            {
-                request.headers.insert(name, value);
-            }
-        }
-        if let Some(modified) = cached
-            .filter(|it| it.etag.is_empty())
-            .and_then(|it| it.modified)
-        {
-            let time = UNIX_EPOCH + Duration::from_secs(modified.seconds());
-            request.headers.typed_insert(IfModifiedSince::from(time));
-        }
-        Ok(request)
-    }
-
-    /// Returns the remote's `Authorization` header.
-    async fn credentials(&self) -> Result<Option<String>, UpstreamError> {
-        let (secrets, settings) = (
-            &self.upstreams.registry.state.forge.secrets,
-            &self.remote.settings,
-        );
-        if !settings.has_password {
-            return Ok(None);
-        }
-        let password = secrets.load(SECRET_KIND, self.remote.id.0).await?;
-        // After a change, the password may be meant for another address.
-        let unchanged = "SELECT id FROM registry_registries WHERE id = $1 AND updated = $2";
-        let unchanged = sql!(unchanged, self.remote.id, self.remote.updated);
-        let found: Option<i64> = self.upstreams.registry.db.fetch_optional(unchanged).await?;
-        found.ok_or_else(|| {
-            self.remote
-                .failed("its settings changed during the request")
-        })?;
-        Ok(password.map(|password| match settings.username.as_str() {
-            "" => format!("Bearer {password}"),
-            name => format!("Basic {}", STANDARD.encode(format!("{name}:{password}"))),
-        }))
-    }
-
-    pub(crate) async fn send(&self, request: HttpRequest) -> Result<HttpResponse, UpstreamError> {
-        let http = &self.upstreams.http;
-        let sent = timeout(http.timeout(), http.send(request)).await;
-        let sent = sent.map_err(|_| {
-            self.remote
-                .failed(format!("no response within {:?}", http.timeout()))
-        })?;
-        sent.map_err(|error| self.remote.failed(error))
-    }
-
-    /// Stores a response's body. Nothing is cached unless all of it arrives with the expected hashes.
-    async fn receive(
-        &self,
-        response: HttpResponse,
-        cached: Option<&Cached>,
-    ) -> Result<Cached, UpstreamError> {
-        let (upstreams, scope) = (&self.upstreams, &self.remote.scope);
-        let (headers, patience) = (response.headers().clone(), upstreams.http.timeout());
-        let length = headers
-            .typed_get::<headers::ContentLength>()
-            .map(|length| length.0);
-        self.charge(length.unwrap_or(0), false).await?;
-        let body = futures_util::stream::try_unfold(response, move |mut response| async move {
-            let chunk = timeout(patience, response.chunk()).await;
-            let chunk = chunk.map_err(|_| "the download has stalled".to_owned())?;
-            Ok::<_, String>(
-                chunk
-                    .map_err(|error| error.to_string())?
-                    .map(|chunk| (chunk, response)),
-            )
-        });
-        // Without a length, the quota can be checked only at the end.
-        let config = &upstreams.registry.config;
-        let limit = length.map_or(config.max_upload_bytes, |_| config.max_file_bytes);
-        let options = scope.write_options(limit);
-        let expected = Expected {
-            size: length,
-            ..Expected::default()
-        };
-        let staged = match upstreams
-            .registry
-            .state
-            .forge
-            .blobs
-            .put(&options, &expected, body)
-            .await
-        {
-            Err(BlobError::Body(cause)) => return Err(self.remote.failed(cause)),
-            Err(error) if error.failure() == Failure::Invalid => {
-                return Err(self.remote.failed(error));
-            }
-            staged => staged?,
-        };
-        let text = |name| {
-            let value = headers
-                .get(name)
-                .and_then(|value: &HeaderValue| value.to_str().ok());
-            search_text(
-                value
-                    .filter(|it| it.len() <= MAX_TEXT_BYTES)
-                    .unwrap_or_default(),
-            )
-        };
-        let modified = headers
-            .typed_get::<LastModified>()
-            .map(std::time::SystemTime::from);
-        let modified = modified.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-        let mut entry = Cached {
-            content_type: text(header::CONTENT_TYPE),
-            etag: text(header::ETAG),
-            modified: modified.map(|since| Timestamp(0).plus(since)),
-            ..Cached::new(&staged, scope, self.now())
-        };
-        (entry.checksums.verify(&self.fetch.expected))
-            .map_err(|cause| self.remote.failed(cause))?;
-        match cached.filter(|old| old.checksums == entry.checksums) {
-            Some(old) => entry.stored = old.stored,
-            None => self.charge(staged.blob.size, true).await?,
-        }
-        upstreams.store(scope, &self.key, &staged, &entry).await?;
-        Ok(entry)
-    }
-
-    /// Checks the owner's quota, and uses it up if the bytes are about to be stored.
-    async fn charge(&self, bytes: u64, is_stored: bool) -> Result<(), UpstreamError> {
-        let forge = &self.upstreams.registry.state.forge;
-        let found = forge
-            .organizations
-            .follow_namespace_even_hidden(&Viewer::Anonymous, &self.remote.owner);
-        let owner = found.await?.ok_or(UpstreamError::NotFound)?.owner;
-        match is_stored {
-            true => {
-                forge
-                    .quotas
-                    .charge(&owner, QuotaKind::Packages, bytes)
-                    .await?
-            }
-            false => {
-                forge
-                    .quotas
-                    .check(&owner, QuotaKind::Packages, bytes)
-                    .await?
-            }
-        }
-        Ok(())
+        Ok((Some(entry), removed.map_or("revalidated", |_| "missing")))
     }
 }

@@ -5,29 +5,41 @@
 //! stores both and fills the cache. It knows no protocol but the authentication and revalidation of
 //! container registries.
 
+mod arriving;
 mod cache;
 mod curation;
+mod denial;
 mod docker;
+mod ecr;
+mod encoding;
 mod error;
 mod fetch;
+mod flight;
 mod limits;
 mod metrics;
 mod model;
 mod module;
 mod policy;
 mod range;
+mod receive;
 mod request;
 mod schema;
+mod send;
+mod spool;
 mod store;
+mod transfer;
 mod versions;
 
 use std::collections::HashMap;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
 use platform_outbound::HttpClient;
 use registry_core::Registry;
 use runtime::Timestamp;
+use tokio::sync::Semaphore;
 
+pub use arriving::{Arriving, Content};
 pub use cache::{CacheScope, Cached};
 pub use curation::{CachedVersion, Denials, DeniedVersion};
 pub use docker::{bearer_parameters, parse_realm};
@@ -48,10 +60,20 @@ pub struct Upstreams {
     pub registry: Arc<Registry>,
     http: HttpClient,
     /// Recent results, each with the time until which it holds.
-    recent: quick_cache::sync::Cache<String, (Option<Cached>, Timestamp)>,
+    recent: quick_cache::sync::Cache<String, flight::Recent>,
+    /// The time until which an entry's revalidation cannot be forced again.
+    forced: quick_cache::sync::Cache<String, Timestamp>,
+    /// The end of each pause that an upstream has demanded, with the status that it sent.
+    paused: quick_cache::sync::Cache<String, (Timestamp, http::StatusCode)>,
+    /// The time until which a host whose last request failed gets fewer and shorter attempts.
+    down: quick_cache::sync::Cache<String, Timestamp>,
+    /// Permits for responses that follow a running download.
+    followers: Arc<Semaphore>,
+    /// The size of all spools.
+    spooled_bytes: AtomicU64,
     /// The time until which a remote that failed is not asked about cached content.
     failing: quick_cache::sync::Cache<RegistryId, Timestamp>,
-    flights: Mutex<HashMap<String, fetch::Flight>>,
+    flights: Mutex<HashMap<String, flight::Flight>>,
     /// The tokens of container registries, by remote, its last change and image.
     tokens: quick_cache::sync::Cache<(RegistryId, Timestamp, String), docker::Token>,
     /// Records of cached files: whether the file was removed, and the time until which that holds.
@@ -70,6 +92,11 @@ impl Upstreams {
             http,
             recent: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
             failing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
+            forced: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
+            paused: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
+            down: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
+            followers: Arc::new(Semaphore::new(limits::MAX_FOLLOWERS)),
+            spooled_bytes: AtomicU64::new(0),
             flights: Mutex::default(),
             tokens: quick_cache::sync::Cache::new(limits::TOKENS),
             recorded: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),

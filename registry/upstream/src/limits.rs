@@ -23,7 +23,7 @@ pub(crate) const MAX_FLIGHTS: usize = 4096;
 /// The most of those downloads that are for one owner's remotes.
 pub(crate) const MAX_OWNER_FLIGHTS: usize = 512;
 
-/// The longest download from an upstream.
+/// The longest single response of an upstream. A longer download is resumed.
 pub(crate) const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(2 * 60 * 60);
 
 /// The number of results that a frontend remembers.
@@ -76,3 +76,64 @@ pub(crate) const MAX_REASON_BYTES: usize = 200;
 
 /// The number of remotes whose denied versions a frontend remembers.
 pub(crate) const DENIAL_LISTS: usize = 256;
+
+/// The least time between two forced revalidations of one entry.
+pub(crate) const FORCED_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The wait for a response to begin, unless the remote sets one.
+pub(crate) const DEFAULT_RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The wait for the next piece of a body, unless the remote sets one.
+pub(crate) const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The longest time limit that a remote can set.
+pub(crate) const MAX_TIMEOUT_SECONDS: u32 = 3600;
+
+/// The most redirects of one request.
+pub(crate) const MAX_REDIRECTS: u32 = 10;
+
+/// The longest wait before each retry.
+pub(crate) const RETRY_DELAYS: [Duration; 3] = [
+    Duration::from_millis(50),
+    Duration::from_millis(200),
+    Duration::from_millis(800),
+];
+
+/// The longest time that one request waits for `Retry-After`. pip gives up after 15 seconds.
+pub(crate) const MAX_RETRY_WAIT: Duration = Duration::from_secs(12);
+
+/// The longest pause that an upstream can demand.
+pub(crate) const MAX_RETRY_AFTER: Duration = Duration::from_secs(5 * 60);
+
+/// The most times that one download is resumed.
+pub(crate) const MAX_RESUMES: usize = 100;
+
+/// The largest body that is verified before its response begins.
+pub(crate) const BUFFERED_BYTES: u64 = 1 << 20;
+
+/// The time after which a smaller body is passed on too.
+pub(crate) const BUFFERED_PERIOD: Duration = Duration::from_secs(2);
+
+/// The start of a gzip body that is examined before it is decoded.
+pub(crate) const SNIFFED_BYTES: usize = 2048;
+
+/// The bytes that are decoded, or read from a spool, at once.
+pub(crate) const BLOCK_BYTES: usize = 128 << 10;
+
+/// The bytes that a response reads from the blob store at once when its spool is incomplete.
+pub(crate) const STORED_BLOCK_BYTES: u64 = 512 << 10;
+
+/// The bytes that a response keeps back until its file is verified.
+pub(crate) const HELD_BYTES: u64 = 4096;
+
+/// The silence after which a response sends one of those bytes.
+pub(crate) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The most responses of one frontend that follow running downloads. Others wait for the end.
+pub(crate) const MAX_FOLLOWERS: usize = 1024;
+
+/// The size of all spools of one frontend.
+pub(crate) const MAX_SPOOLED_BYTES: u64 = 128 << 30;
+
+/// The disk space that spools leave free.
+pub(crate) const MIN_FREE_DISK_BYTES: u64 = 1 << 30;

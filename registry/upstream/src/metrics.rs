@@ -7,6 +7,7 @@ use prometheus_client::registry::Registry;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Metrics {
     results: Family<[(&'static str, &'static str); 1], Counter>,
+    pub(crate) retries: Counter,
 }
 
 impl Metrics {
@@ -16,6 +17,12 @@ impl Metrics {
             "devflow_registry_upstream_reads",
             help,
             self.results.clone(),
+        );
+        let help = "Requests to upstreams that were repeated, and downloads that were resumed";
+        registry.register(
+            "devflow_registry_upstream_retries",
+            help,
+            self.retries.clone(),
         );
     }
 

@@ -71,6 +71,15 @@ pub struct RemoteSettings {
     pub max_age_seconds: u32,
     /// The days after which unused content is removed.
     pub keep_unused_days: u32,
+    /// The seconds to wait for a response to begin; 0 for the default.
+    pub response_timeout_seconds: u32,
+    /// The seconds of silence after which a download is resumed; 0 for the default.
+    pub idle_timeout_seconds: u32,
+    /// Whether 401 and 403 can mean "not found". It is off for remotes that were stored without it.
+    #[serde(default)]
+    pub denied_means_missing: bool,
+    /// A path that the upstream must serve before anything counts as missing; may be empty.
+    pub access_check_path: String,
     /// The public key that must have signed the upstream's indexes; may be empty. The type checks it.
     pub signing_key: String,
     /// The treatment of cached versions that the upstream removes.
@@ -86,6 +95,10 @@ impl Default for RemoteSettings {
             has_password: false,
             max_age_seconds: 300,
             keep_unused_days: 90,
+            response_timeout_seconds: 0,
+            idle_timeout_seconds: 0,
+            denied_means_missing: true,
+            access_check_path: String::new(),
             signing_key: String::new(),
             removed_versions: RemovedVersions::Keep,
         }
@@ -148,6 +161,8 @@ pub struct Remote {
     pub scope: CacheScope,
     /// Whether the upstream is a container registry.
     pub(crate) is_container: bool,
+    /// Whether its indexes are gzip files without an extension.
+    pub(crate) has_gzip_indexes: bool,
 }
 
 impl Remote {

@@ -20,26 +20,24 @@ impl Upstreams {
         fetch: &Fetch,
         range: Range<u64>,
     ) -> Result<Bytes, UpstreamError> {
-        let (url, key) = fetch.locate(remote)?;
-        let read = Read {
-            upstreams: Arc::clone(self),
-            remote: remote.clone(),
-            fetch: fetch.clone(),
-            url,
-            key,
-        };
-        let refused = || remote.failed("it does not send a range of the file");
-        let mut request = read.request(None).await?;
+        Read::new(self, remote, fetch)?.range(range).await
+    }
+}
+
+impl Read {
+    pub(crate) async fn range(&self, range: Range<u64>) -> Result<Bytes, UpstreamError> {
+        let refused = || self.remote.failed("it does not send a range of the file");
+        let mut request = self.request(None).await?;
         let header = headers::Range::bytes(range.clone()).map_err(|_| refused())?;
         request.headers.typed_insert(header);
-        let mut response = read.send(request).await?;
+        let mut response = self.exchange(request).await?.ok_or_else(refused)?;
         match (response.status(), range.start) {
             (StatusCode::PARTIAL_CONTENT, _) | (StatusCode::OK, 0) => {}
             _ => return Err(refused()),
         }
         let (mut bytes, length) = (Vec::new(), (range.end - range.start) as usize);
         while bytes.len() < length {
-            match timeout(self.http.timeout(), response.chunk()).await {
+            match timeout(self.idle_timeout(), response.chunk()).await {
                 Ok(Ok(Some(chunk))) => bytes.extend_from_slice(&chunk),
                 _ => return Err(refused()),
             }

@@ -31,6 +31,8 @@ pub struct Fetch {
     pub key: String,
     /// Whether the upstream responds with 401 to an anonymous request for content that it lacks.
     pub hides_missing: bool,
+    /// Whether cached content is returned although the upstream has removed it.
+    pub keeps_removed: bool,
 }
 
 impl Fetch {
@@ -44,6 +46,7 @@ impl Fetch {
             expected: Checksums::default(),
             key: String::new(),
             hides_missing: false,
+            keeps_removed: false,
         }
     }
 
@@ -60,6 +63,19 @@ impl Fetch {
     #[must_use]
     pub fn accept(self, accept: &'static str) -> Self {
         Self { accept, ..self }
+    }
+
+    /// Also accepts cached content that the upstream has removed.
+    #[must_use]
+    pub fn keep_removed(self) -> Self {
+        Self {
+            keeps_removed: true,
+            ..self
+        }
+    }
+
+    pub(crate) fn has_checksum(&self) -> bool {
+        self.expected != Checksums::default()
     }
 
     /// Returns the URL and the key in the cache.

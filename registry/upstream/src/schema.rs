@@ -4,7 +4,11 @@ use platform_db::Schema;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "registry_upstream",
-    migrations: &[("registries", REGISTRIES), ("versions", VERSIONS)],
+    migrations: &[
+        ("registries", REGISTRIES),
+        ("versions", VERSIONS),
+        ("removed", REMOVED),
+    ],
 };
 
 /// `settings` is JSON. `default_type` repeats the type if this is the instance's default registry.
@@ -82,3 +86,6 @@ CREATE TABLE registry_denied_versions (
     PRIMARY KEY (scope, name_key, version_key)
 )
 ";
+
+/// `removed` is when the upstream first reported the content as missing.
+const REMOVED: &str = "ALTER TABLE registry_cache ADD COLUMN removed BIGINT";

@@ -11,7 +11,9 @@ use platform_db::{Batch, Failure, Guard, SqlBuilder, Statement, sql};
 use registry_core::{OwnerAccess, PackageKey, RegistryError, Visibility, search_text};
 use url::Url;
 
-use crate::limits::{MAX_MEMBERS, MAX_NAME_BYTES, MAX_PATTERNS, MAX_REGISTRIES, MAX_TEXT_BYTES};
+use crate::limits::{
+    MAX_MEMBERS, MAX_NAME_BYTES, MAX_PATTERNS, MAX_REGISTRIES, MAX_TEXT_BYTES, MAX_TIMEOUT_SECONDS,
+};
 use crate::{
     CacheScope, NamedRegistry, RegistryId, Remote, RemoteSettings, Settings, UpstreamError,
     Upstreams, VirtualSettings,
@@ -126,6 +128,7 @@ impl Upstreams {
                 name: member.name,
                 updated: member.updated,
                 is_container: member.package_type == "container",
+                has_gzip_indexes: member.package_type == "hex",
                 scope: CacheScope {
                     id: member.id.0,
                     charged_to: Some(member.owner_id),
@@ -270,6 +273,28 @@ impl Upstreams {
         {
             let rule = "it cannot have credentials, a query or a fragment";
             return Err(UpstreamError::invalid("url", rule));
+        }
+        for (field, seconds) in [
+            (
+                "response_timeout_seconds",
+                settings.response_timeout_seconds,
+            ),
+            ("idle_timeout_seconds", settings.idle_timeout_seconds),
+        ] {
+            if seconds > MAX_TIMEOUT_SECONDS {
+                let rule = format!("it must be at most {MAX_TIMEOUT_SECONDS}");
+                return Err(UpstreamError::invalid(field, rule));
+            }
+        }
+        check_text("access_check_path", &settings.access_check_path)?;
+        if !url
+            .join(&settings.access_check_path)
+            .is_ok_and(|it| it.origin() == url.origin())
+        {
+            return Err(UpstreamError::invalid(
+                "access_check_path",
+                "it must be a path at the upstream",
+            ));
         }
         if settings.keep_unused_days == 0 {
             return Err(UpstreamError::invalid(

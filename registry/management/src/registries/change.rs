@@ -38,6 +38,26 @@ impl RegistryOptions {
                 self.keep_unused_days.is_some(),
             ),
             (Kind::Remote, "signing_key", self.signing_key.is_some()),
+            (
+                Kind::Remote,
+                "response_timeout_seconds",
+                self.response_timeout_seconds.is_some(),
+            ),
+            (
+                Kind::Remote,
+                "idle_timeout_seconds",
+                self.idle_timeout_seconds.is_some(),
+            ),
+            (
+                Kind::Remote,
+                "denied_means_missing",
+                self.denied_means_missing.is_some(),
+            ),
+            (
+                Kind::Remote,
+                "access_check_path",
+                self.access_check_path.is_some(),
+            ),
             (Kind::Virtual, "owners", self.owners.is_some()),
             (Kind::Virtual, "remotes", self.remotes.is_some()),
             (Kind::Virtual, "allow", self.allow.is_some()),
@@ -75,6 +95,16 @@ impl RegistryOptions {
             username: self.username.unwrap_or(old.username),
             max_age_seconds: self.max_age_seconds.unwrap_or(old.max_age_seconds),
             keep_unused_days: self.keep_unused_days.unwrap_or(old.keep_unused_days),
+            response_timeout_seconds: self
+                .response_timeout_seconds
+                .unwrap_or(old.response_timeout_seconds),
+            idle_timeout_seconds: self
+                .idle_timeout_seconds
+                .unwrap_or(old.idle_timeout_seconds),
+            denied_means_missing: self
+                .denied_means_missing
+                .unwrap_or(old.denied_means_missing),
+            access_check_path: self.access_check_path.unwrap_or(old.access_check_path),
             signing_key: self.signing_key.unwrap_or(old.signing_key),
             ..old
         };

@@ -30,6 +30,10 @@ pub(super) struct RegistryForm {
     remove_password: bool,
     max_age_seconds: Option<String>,
     keep_unused_days: Option<String>,
+    response_timeout_seconds: Option<String>,
+    idle_timeout_seconds: Option<String>,
+    denied_means_missing: bool,
+    access_check_path: Option<String>,
     signing_key: Option<String>,
     owners: Option<String>,
     remotes: Option<String>,
@@ -63,6 +67,10 @@ impl From<RegistryOptions> for RegistryForm {
             username: options.username,
             max_age_seconds: number(options.max_age_seconds),
             keep_unused_days: number(options.keep_unused_days),
+            response_timeout_seconds: number(options.response_timeout_seconds.filter(|it| *it > 0)),
+            idle_timeout_seconds: number(options.idle_timeout_seconds.filter(|it| *it > 0)),
+            denied_means_missing: options.denied_means_missing.unwrap_or_default(),
+            access_check_path: options.access_check_path,
             signing_key: options.signing_key,
             owners: list(options.owners, " "),
             remotes: list(options.remotes, " "),
@@ -86,6 +94,7 @@ impl RegistryForm {
             url: package_type.public_upstream().map(str::to_owned),
             max_age_seconds: Some(defaults.max_age_seconds),
             keep_unused_days: Some(defaults.keep_unused_days),
+            denied_means_missing: Some(defaults.denied_means_missing),
             owners: Some(vec![owner.to_owned()]),
             remotes: Some(remotes.map(|it| it.name.clone()).collect()),
             minimum_age_hours: Some(0),
@@ -106,6 +115,10 @@ impl RegistryForm {
                 .map(Some)
                 .map_err(|_| invalid(field, "use a whole number"))
         };
+        let limit = |field, value: &Option<String>| match text(value).is_empty() {
+            true => Ok(Some(0)),
+            false => number(field, value),
+        };
         let common = RegistryOptions {
             name: subject.existing.is_none().then(|| text(&self.name)),
             package_type: Some(subject.package_type.name().to_owned()),
@@ -121,6 +134,13 @@ impl RegistryForm {
                 password: changes_password.then(|| self.password.clone()),
                 max_age_seconds: number("max_age_seconds", &self.max_age_seconds)?,
                 keep_unused_days: number("keep_unused_days", &self.keep_unused_days)?,
+                response_timeout_seconds: limit(
+                    "response_timeout_seconds",
+                    &self.response_timeout_seconds,
+                )?,
+                idle_timeout_seconds: limit("idle_timeout_seconds", &self.idle_timeout_seconds)?,
+                denied_means_missing: Some(self.denied_means_missing),
+                access_check_path: Some(text(&self.access_check_path)),
                 signing_key: Some(text(&self.signing_key)),
                 ..common
             },
@@ -149,7 +169,7 @@ impl RegistryForm {
             )
             .field(visibility);
         match subject.kind {
-            Kind::Remote => self.remote_fields(form, subject),
+            Kind::Remote => self.failure_fields(self.remote_fields(form, subject)),
             Kind::Virtual => self.virtual_fields(form),
         }
     }
@@ -193,6 +213,36 @@ impl RegistryForm {
                 subject.package_type.verifies_signatures(),
                 filled(key, &self.signing_key),
             )
+    }
+
+    fn failure_fields(&self, form: Form) -> Form {
+        let response = Field::input(
+            "number",
+            "response_timeout_seconds",
+            "Wait for a response (seconds)",
+        );
+        let response =
+            response.hint("120 if empty. Raise it for an upstream that builds on demand.");
+        let idle = Field::input(
+            "number",
+            "idle_timeout_seconds",
+            "Resume a stalled download after (seconds)",
+        );
+        let denied = Field::checkbox(
+            "denied_means_missing",
+            "Status 401 or 403 can mean “not found”",
+            self.denied_means_missing,
+        );
+        let denied = denied.hint("With credentials, this needs a file that proves access.");
+        let check = Field::text("access_check_path", "File that proves access");
+        let hint = "The path of a private file below the upstream URL. While it cannot be read, no name counts as missing.";
+        form.field(filled(response, &self.response_timeout_seconds))
+            .field(filled(
+                idle.hint("20 if empty."),
+                &self.idle_timeout_seconds,
+            ))
+            .field(denied)
+            .field(filled(check.hint(hint), &self.access_check_path))
     }
 
     fn virtual_fields(&self, form: Form) -> Form {

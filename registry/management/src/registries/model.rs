@@ -65,6 +65,14 @@ pub(super) struct RegistryOptions {
     pub(super) max_age_seconds: Option<u32>,
     /// Remote: how long unused content stays in the cache.
     pub(super) keep_unused_days: Option<u32>,
+    /// Remote: how long to wait for a response to begin. 0 means the default, 120.
+    pub(super) response_timeout_seconds: Option<u32>,
+    /// Remote: the silence after which a download is resumed. 0 means the default, 20.
+    pub(super) idle_timeout_seconds: Option<u32>,
+    /// Remote: whether 401 and 403 can mean "not found". With credentials, this needs `access_check_path`.
+    pub(super) denied_means_missing: Option<bool>,
+    /// Remote: a private file that the upstream must serve before anything counts as missing.
+    pub(super) access_check_path: Option<String>,
     /// Remote: the public key that must have signed the indexes: OpenPGP, or RSA in PEM for Hex and Alpine.
     pub(super) signing_key: Option<String>,
     /// Virtual: the accounts whose packages come first, in order.
@@ -220,6 +228,10 @@ impl Registries {
                     username: Some(settings.username),
                     max_age_seconds: Some(settings.max_age_seconds),
                     keep_unused_days: Some(settings.keep_unused_days),
+                    response_timeout_seconds: Some(settings.response_timeout_seconds),
+                    idle_timeout_seconds: Some(settings.idle_timeout_seconds),
+                    denied_means_missing: Some(settings.denied_means_missing),
+                    access_check_path: Some(settings.access_check_path),
                     signing_key: Some(settings.signing_key),
                     ..RegistryOptions::default()
                 };

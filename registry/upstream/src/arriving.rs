@@ -1,0 +1,259 @@
+//! Serving a file while it arrives.
+//!
+//! No response is complete before the whole file is verified and cached: each keeps its last bytes back,
+//! and breaks off if the download fails. While nothing arrives, it sends those bytes one at a time, except
+//! for the very last, so that the client does not time out.
+
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use frontend_core::request::part;
+use futures_util::stream;
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header};
+use runtime::Timestamp;
+use tokio::sync::OwnedSemaphorePermit;
+
+use crate::fetch::Read;
+use crate::flight::cancelled;
+use crate::limits::{BLOCK_BYTES, HELD_BYTES, KEEP_ALIVE_INTERVAL, STORED_BLOCK_BYTES};
+use crate::spool::{Progress, SpoolReader};
+use crate::{Cached, UpstreamError};
+
+/// Content of an upstream.
+#[derive(Clone, Debug)]
+#[allow(
+    clippy::large_enum_variant,
+    reason = "the large variant is the common one"
+)]
+pub enum Content {
+    /// It is verified and stored.
+    Cached(Cached),
+    /// Its download is running.
+    Arriving(Arriving),
+}
+
+impl Content {
+    /// Returns a time at which the content certainly existed.
+    pub fn existed(&self) -> Timestamp {
+        match self {
+            Self::Cached(entry) => entry.existed(),
+            Self::Arriving(arriving) => arriving.existed,
+        }
+    }
+
+    /// Returns the size, if it is known.
+    pub fn size(&self) -> Option<u64> {
+        match self {
+            Self::Cached(entry) => Some(entry.blob.size),
+            Self::Arriving(arriving) => arriving.size,
+        }
+    }
+
+    /// Waits until the content is verified and stored.
+    #[boxed::future]
+    pub async fn finish(self) -> Result<Cached, UpstreamError> {
+        let mut progress = match self {
+            Self::Cached(entry) => return Ok(entry),
+            Self::Arriving(arriving) => arriving.spool.progress,
+        };
+        let ended = progress.wait_for(|it| it.end.is_some()).await;
+        let end = ended.ok().and_then(|it| it.end.clone());
+        end.ok_or_else(cancelled)?.map(Arc::unwrap_or_clone)
+    }
+
+    /// Responds to a `GET` or `HEAD` from the running download. With `None`, the caller serves the result of
+    /// [`finish`](Self::finish). `tag` is the entity tag without quotes; it may be empty.
+    pub fn stream(&self, request: &Parts, tag: &str) -> Option<Response> {
+        let Self::Arriving(arriving) = self else {
+            return None;
+        };
+        let mut headers = HeaderMap::new();
+        let (status, range) = part(
+            &request.headers,
+            tag,
+            arriving.size.unwrap_or(u64::MAX),
+            &mut headers,
+        );
+        if tag.is_empty() {
+            headers.remove(header::ETAG);
+        }
+        // Without a length or chunks, as in HTTP/1.0, a response that breaks off looks complete.
+        let needs_size = status != StatusCode::OK
+            || request.method != Method::GET
+            || request.version < Version::HTTP_11;
+        if needs_size && arriving.size.is_none() {
+            return None;
+        }
+        let Some(range) = range else {
+            return Some((status, headers).into_response());
+        };
+        headers.insert(
+            header::CONTENT_TYPE,
+            HeaderValue::from_static("application/octet-stream"),
+        );
+        // nginx would otherwise collect the single bytes that keep the client waiting.
+        headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
+        if arriving.size.is_some() {
+            headers.insert(header::CONTENT_LENGTH, (range.end - range.start).into());
+        }
+        let body = match request.method == Method::GET {
+            true => arriving.body(range)?,
+            false => Body::empty(),
+        };
+        Some((status, headers, body).into_response())
+    }
+}
+
+/// A running download.
+#[derive(Clone)]
+pub struct Arriving {
+    read: Arc<Read>,
+    spool: SpoolReader,
+    size: Option<u64>,
+    existed: Timestamp,
+}
+
+impl fmt::Debug for Arriving {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Arriving")
+    }
+}
+
+impl Arriving {
+    pub(crate) fn new(
+        read: &Read,
+        spool: SpoolReader,
+        size: Option<u64>,
+        modified: Option<Timestamp>,
+    ) -> Self {
+        let now = read.now();
+        Self {
+            read: Arc::new(read.clone()),
+            spool,
+            size,
+            existed: modified.map_or(now, |it| it.min(now)),
+        }
+    }
+
+    /// Returns a body, unless too many are running. They mostly wait for upstreams, so they have a limit of
+    /// their own and leave the capacity for fetches to others.
+    fn body(&self, range: Range<u64>) -> Option<Body> {
+        let follower = Follower {
+            _permit: Arc::clone(&self.read.upstreams.followers)
+                .try_acquire_owned()
+                .ok()?,
+            read: Arc::clone(&self.read),
+            spool: self.spool.clone(),
+            position: range.start,
+            range,
+            preview: None,
+        };
+        let pieces = stream::try_unfold(follower, |mut follower| async move {
+            let piece = follower.next().await?;
+            Ok::<_, UpstreamError>(piece.map(|piece| (piece, follower)))
+        });
+        Some(Body::from_stream(pieces))
+    }
+}
+
+/// One client's place in a download.
+struct Follower {
+    read: Arc<Read>,
+    spool: SpoolReader,
+    range: Range<u64>,
+    position: u64,
+    /// The start of a range that the download had not reached, from a request of its own. It is compared
+    /// with the verified file before the response ends.
+    preview: Option<Bytes>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl Follower {
+    async fn next(&mut self) -> Result<Option<Bytes>, UpstreamError> {
+        let clock = Arc::clone(&self.read.upstreams.registry.state.runtime.clock);
+        let mut silence = clock.sleep(KEEP_ALIVE_INTERVAL);
+        let piece = loop {
+            let Progress { written, end } = self.spool.progress.borrow_and_update().clone();
+            if let Some(entry) = end.transpose()? {
+                break Box::pin(self.read_verified(&entry, written)).await?;
+            }
+            let arrived = written.clamp(self.range.start, self.range.end);
+            let free = arrived - HELD_BYTES.min((arrived - self.range.start).div_ceil(2));
+            if self.position < free {
+                break self.read_until(free).await?;
+            }
+            let is_silent = tokio::select! {
+                changed = self.spool.progress.changed() => changed.map(|()| false).map_err(|_| cancelled())?,
+                () = &mut silence => true,
+            };
+            if is_silent {
+                match Box::pin(self.spare_byte(arrived)).await? {
+                    Some(byte) => break byte,
+                    None => silence = clock.sleep(KEEP_ALIVE_INTERVAL),
+                }
+            }
+        };
+        self.position += piece.len() as u64;
+        Ok(Some(piece).filter(|it| !it.is_empty()))
+    }
+
+    async fn read_until(&self, end: u64) -> Result<Bytes, UpstreamError> {
+        let length = (end - self.position).min(BLOCK_BYTES as u64);
+        self.spool.read(self.position, length as usize).await
+    }
+
+    /// Returns the next byte if it is known and is not the last.
+    async fn spare_byte(&mut self, arrived: u64) -> Result<Option<Bytes>, UpstreamError> {
+        if self.position + 1 < arrived {
+            return self.read_until(self.position + 1).await.map(Some);
+        }
+        let Range { start, end } = self.range;
+        if self.preview.is_none() && start > 0 && start + 1 < end && arrived == start {
+            let range = start..(end - 1).min(start + HELD_BYTES);
+            self.preview = Some(self.read.range(range).await.unwrap_or_default());
+        }
+        let sent = (self.position - start) as usize;
+        let preview = self.preview.as_ref().filter(|it| sent < it.len());
+        Ok(preview.map(|it| it.slice(sent..=sent)))
+    }
+
+    /// Returns the next piece of a download that has succeeded; an empty one at the end.
+    async fn read_verified(
+        &mut self,
+        entry: &Cached,
+        written: u64,
+    ) -> Result<Bytes, UpstreamError> {
+        let (start, end) = (self.range.start, self.range.end.min(entry.blob.size));
+        if let Some(preview) = self.preview.take()
+            && preview
+                != self
+                    .read_stored(entry, start..start + preview.len() as u64)
+                    .await?
+        {
+            return Err(self.read.remote.failed("it sent two versions of a file"));
+        }
+        if self.position < written.min(end) {
+            return self.read_until(written.min(end)).await;
+        }
+        let block_end = (self.position + 1).next_multiple_of(STORED_BLOCK_BYTES);
+        self.read_stored(entry, self.position..end.min(block_end))
+            .await
+    }
+
+    async fn read_stored(&self, entry: &Cached, range: Range<u64>) -> Result<Bytes, UpstreamError> {
+        if range.is_empty() {
+            return Ok(Bytes::new());
+        }
+        let blobs = &self.read.upstreams.registry.state.forge.blobs;
+        let (mut reader, mut bytes) = (blobs.read(&entry.blob, range), Vec::new());
+        while let Some(piece) = Box::pin(reader.next()).await? {
+            bytes.extend_from_slice(&piece);
+        }
+        Ok(bytes.into())
+    }
+}

@@ -1,0 +1,97 @@
+//! Telling a missing name from lost access.
+//!
+//! A virtual registry asks its next remote for a missing name. If expired credentials looked like
+//! one, a public package could replace a private one. So every doubt is a failure.
+
+use http::{StatusCode, header};
+use platform_outbound::HttpResponse;
+
+use crate::fetch::Read;
+use crate::{Fetch, UpstreamError};
+
+impl Read {
+    /// Fails unless a 401 or 403 response can mean that the upstream lacks the content.
+    pub(crate) async fn check_denial(&self, response: &HttpResponse) -> Result<(), UpstreamError> {
+        let (settings, status, headers) =
+            (&self.remote.settings, response.status(), response.headers());
+        let failed = |advice| {
+            Err(self
+                .remote
+                .failed(format!("it responded with {status}{advice}")))
+        };
+        let is_blocked = headers.contains_key(header::RETRY_AFTER)
+            || headers.contains_key("cf-mitigated")
+            || headers
+                .get("x-ratelimit-remaining")
+                .is_some_and(|it| it == "0");
+        if is_blocked || response.url().origin() != self.remote.url("")?.origin() {
+            return failed("");
+        }
+        let is_challenge = status == StatusCode::UNAUTHORIZED;
+        if is_challenge && self.fetch.hides_missing && !settings.has_password {
+            return Ok(());
+        }
+        if !settings.denied_means_missing {
+            return failed(
+                "; if it does so for names that it lacks, set the remote's denied_means_missing",
+            );
+        }
+        if !settings.access_check_path.is_empty() {
+            return Ok(());
+        }
+        if settings.has_password || !settings.username.is_empty() {
+            return failed(
+                "; renew the remote's credentials, or set its access_check_path if they are valid",
+            );
+        }
+        // An upstream that challenges at its root too is private.
+        if is_challenge && !self.can_read("", false).await? {
+            return failed(
+                "; give the remote credentials, or set its access_check_path if it needs none",
+            );
+        }
+        Ok(())
+    }
+
+    /// Fails if the remote has an `access_check_path` that does not prove its access.
+    pub(crate) async fn check_access(&self) -> Result<(), UpstreamError> {
+        let settings = &self.remote.settings;
+        let path = settings.access_check_path.as_str();
+        if path.is_empty() {
+            return Ok(());
+        }
+        if !self.can_read(path, true).await? {
+            return Err(self.remote.failed(
+                "it does not serve the remote's access_check_path; check that and the credentials",
+            ));
+        }
+        if settings.has_password && self.can_read(path, false).await? {
+            return Err(self.remote.failed("it serves the remote's access_check_path without credentials; choose a private file"));
+        }
+        Ok(())
+    }
+
+    /// Whether the upstream serves a path. A redirect that ends at a web page leads to a sign-in form.
+    async fn can_read(&self, path: &str, signs_in: bool) -> Result<bool, UpstreamError> {
+        let read = Self::new(&self.upstreams, &self.remote, &Fetch::index(path))?;
+        let mut request = read.request(None).await?;
+        let response = if signs_in {
+            read.exchange(request).await?
+        } else {
+            request.headers.remove(header::AUTHORIZATION);
+            Some(read.send(request).await?)
+        };
+        let Some(response) = response else {
+            return Ok(false);
+        };
+        let content_type = response.headers().get(header::CONTENT_TYPE);
+        let is_page = content_type.is_some_and(|it| it.as_bytes().starts_with(b"text/html"));
+        match response.status().as_u16() {
+            200 => Ok(!is_page || *response.url() == read.url),
+            400..=404 | 410 => Ok(false),
+            status => Err(self
+                .remote
+                .failed(format!("it responded to a check of access with {status}"))),
+        }
+    }
+}

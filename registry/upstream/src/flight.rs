@@ -1,0 +1,258 @@
+//! Single flight: concurrent requests for the same content share one read, which outlives them.
+
+use std::collections::HashMap;
+use std::sync::{Arc, MutexGuard, PoisonError};
+
+use platform_db::Failure;
+use runtime::Timestamp;
+use tokio::sync::watch;
+
+use crate::fetch::Read;
+use crate::limits::{FORCED_INTERVAL, MAX_FLIGHTS, MAX_OWNER_FLIGHTS};
+use crate::{Arriving, Cached, Content, Fetch, Remote, UpstreamError, Upstreams};
+
+type Outcome = Result<Option<Cached>, UpstreamError>;
+
+/// The purpose of a read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    /// The caller needs all of the content.
+    Whole,
+    /// The caller passes the content on while it arrives.
+    Stream,
+    /// Like `Whole`, but the upstream is asked unless it confirmed the entry after this time.
+    Force(Timestamp),
+}
+
+/// The result of a read. With both an entry and a failure, the entry is stale.
+#[derive(Clone, Debug)]
+pub(crate) struct Found {
+    pub(crate) entry: Option<Cached>,
+    pub(crate) failure: Option<UpstreamError>,
+}
+
+impl Found {
+    pub(crate) fn current(entry: Option<Cached>) -> Self {
+        Self {
+            entry,
+            failure: None,
+        }
+    }
+
+    pub(crate) fn failed(entry: Option<Cached>, failure: UpstreamError) -> Self {
+        Self {
+            entry,
+            failure: Some(failure),
+        }
+    }
+
+    fn outcome(self, fetch: &Fetch) -> Outcome {
+        let entry = self
+            .entry
+            .filter(|it| fetch.keeps_removed || it.removed.is_none());
+        match (entry, self.failure) {
+            (None, Some(failure)) => Err(failure),
+            (entry, _) => Ok(entry),
+        }
+    }
+}
+
+/// The state of a read, as its waiters see it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct FlightState {
+    pub(crate) arriving: Option<Arriving>,
+    pub(crate) found: Option<Found>,
+}
+
+/// The waiters' end of a read.
+pub(crate) type Flight = watch::Receiver<FlightState>;
+
+/// The running end of a read.
+pub(crate) struct Waiters {
+    pub(crate) mode: Mode,
+    pub(crate) state: watch::Sender<FlightState>,
+}
+
+/// A result that is used without asking the database.
+#[derive(Clone, Debug)]
+pub(crate) struct Recent {
+    entry: Option<Cached>,
+    checked: Timestamp,
+    until: Timestamp,
+}
+
+/// Ends a flight when its task does, even by a panic.
+struct FlightGuard(Arc<Upstreams>, String);
+
+impl Drop for FlightGuard {
+    fn drop(&mut self) {
+        self.0.flights().remove(&self.1);
+    }
+}
+
+pub(crate) fn cancelled() -> UpstreamError {
+    UpstreamError::Other(
+        Failure::Unavailable,
+        "the download was cancelled".to_owned(),
+    )
+}
+
+impl Upstreams {
+    /// Returns content from the cache, fetching or revalidating it if needed. `None` means that the
+    /// upstream does not have it. The download continues if the caller goes away.
+    #[boxed::future]
+    pub async fn fetch(self: &Arc<Self>, remote: &Remote, fetch: &Fetch) -> Outcome {
+        let state = self.follow(remote, fetch, Mode::Whole).await?;
+        state.found.ok_or_else(cancelled)?.outcome(fetch)
+    }
+
+    /// Like [`fetch`](Self::fetch), but asks the upstream unless that was done after `since`. This is
+    /// throttled for each entry; past the limit, it is an ordinary `fetch`.
+    #[boxed::future]
+    pub async fn revalidate(
+        self: &Arc<Self>,
+        remote: &Remote,
+        fetch: &Fetch,
+        since: Timestamp,
+    ) -> Outcome {
+        let state = self.follow(remote, fetch, Mode::Force(since)).await?;
+        state.found.ok_or_else(cancelled)?.outcome(fetch)
+    }
+
+    /// Like [`fetch`](Self::fetch), but returns as soon as a large or slow file begins to arrive.
+    #[boxed::future]
+    pub async fn open(
+        self: &Arc<Self>,
+        remote: &Remote,
+        fetch: &Fetch,
+    ) -> Result<Option<Content>, UpstreamError> {
+        let state = self.follow(remote, fetch, Mode::Stream).await?;
+        Ok(match state.found {
+            Some(found) => found.outcome(fetch)?.map(Content::Cached),
+            None => Some(Content::Arriving(state.arriving.ok_or_else(cancelled)?)),
+        })
+    }
+
+    /// Returns the cached entry, however old, and even if the upstream has removed it.
+    #[boxed::future]
+    pub async fn peek(&self, remote: &Remote, fetch: &Fetch) -> Outcome {
+        let (_, key) = fetch.locate(remote)?;
+        self.cached(&remote.scope, &key).await
+    }
+
+    /// Whether the cache has the content, however old.
+    #[boxed::future]
+    pub async fn is_cached(&self, remote: &Remote, fetch: &Fetch) -> Result<bool, UpstreamError> {
+        let found = Found::current(self.peek(remote, fetch).await?);
+        Ok(found.outcome(fetch)?.is_some())
+    }
+
+    /// Waits until a read has something for a caller in this mode.
+    async fn follow(
+        self: &Arc<Self>,
+        remote: &Remote,
+        fetch: &Fetch,
+        mode: Mode,
+    ) -> Result<FlightState, UpstreamError> {
+        let ended = |found| FlightState {
+            arriving: None,
+            found: Some(found),
+        };
+        let id = remote.scope.entry_id(&fetch.locate(remote)?.1);
+        let recent = self.recent.get(&id);
+        let recent = recent.filter(|it| it.entry.as_ref().is_none_or(|entry| fetch.accepts(entry)));
+        let is_usable = |recent: &Recent| match mode {
+            Mode::Force(since) if recent.checked > since => true,
+            Mode::Force(_) if !self.is_throttled(&id) => false,
+            _ => self.registry.db.now() < recent.until,
+        };
+        if let Some(Recent { entry, .. }) = recent.filter(is_usable) {
+            self.metrics
+                .record(entry.as_ref().map_or("missing", |_| "hit"));
+            return Ok(ended(Found::current(entry)));
+        }
+        let mode = match mode {
+            Mode::Force(_) if self.is_throttled(&id) => Mode::Whole,
+            mode => mode,
+        };
+        let joined = self.join_flight(id, Read::new(self, remote, fetch)?, mode);
+        let mut flight = match joined {
+            Ok(flight) => flight,
+            Err(overloaded) => {
+                let cached = self.peek(remote, fetch).await?;
+                return Ok(ended(Found::failed(
+                    cached.filter(|it| fetch.accepts(it)),
+                    overloaded,
+                )));
+            }
+        };
+        let is_ready =
+            |it: &FlightState| it.found.is_some() || mode == Mode::Stream && it.arriving.is_some();
+        let state = flight.wait_for(is_ready).await;
+        state.map(|it| it.clone()).map_err(|_| cancelled())
+    }
+
+    fn is_throttled(&self, id: &str) -> bool {
+        let until = self.forced.get(id);
+        until.is_some_and(|until| self.registry.db.now() < until)
+    }
+
+    fn flights(&self) -> MutexGuard<'_, HashMap<String, Flight>> {
+        self.flights.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn join_flight(
+        self: &Arc<Self>,
+        id: String,
+        read: Read,
+        mode: Mode,
+    ) -> Result<Flight, UpstreamError> {
+        let (owner, is_forced) = (
+            format!("{}/", read.remote.owner),
+            matches!(mode, Mode::Force(_)),
+        );
+        let name = format!("{owner}{id} {is_forced} {:?}", read.fetch.expected);
+        let (state, flight) = watch::channel(FlightState::default());
+        {
+            let mut flights = self.flights();
+            if let Some(flight) = flights.get(&name) {
+                return Ok(flight.clone());
+            }
+            let of_owner = flights.keys().filter(|it| it.starts_with(&owner)).count();
+            if flights.len() >= MAX_FLIGHTS || of_owner >= MAX_OWNER_FLIGHTS {
+                let message = "too many downloads from upstreams are running; try again";
+                return Err(UpstreamError::Other(
+                    Failure::Overloaded,
+                    message.to_owned(),
+                ));
+            }
+            flights.insert(name.clone(), flight.clone());
+        }
+        let guard = FlightGuard(Arc::clone(self), name);
+        let task = async move {
+            let (upstreams, waiters) = (&read.upstreams, Waiters { mode, state });
+            let (found, result) = Box::pin(read.run(&waiters)).await;
+            upstreams.metrics.record(result);
+            if found.failure.is_none() {
+                let entry = found.entry.as_ref();
+                let recent = Recent {
+                    entry: entry.cloned(),
+                    checked: entry.map_or(read.now(), |it| it.checked),
+                    until: read.valid_until(entry),
+                };
+                upstreams.recent.insert(id.clone(), recent);
+            }
+            // Only now, so that requests join a forced read while it runs.
+            if is_forced {
+                upstreams
+                    .forced
+                    .insert(id, read.now().plus(FORCED_INTERVAL));
+            }
+            drop(guard);
+            waiters.state.send_modify(|it| it.found = Some(found));
+        };
+        let tasks = &self.registry.state.runtime.tasks;
+        tasks.spawn("upstream download", Box::pin(task));
+        Ok(flight)
+    }
+}
